@@ -127,6 +127,12 @@ bench-recovery records='10000,1000000' *args:
     @tools/build rel
     @exec tools/recovery "$@"
 
+# measure how long clients wait when a leader is killed, stopped or cut off, and whether leaders that live are replaced
+[no-exit-message]
+bench-failover lives='30' case='' protocol='' rf='' *rest:
+    @tools/build rel
+    @exec tools/failover "$@"
+
 # remove the build directories (never data)
 [no-exit-message]
 clean:

@@ -39,6 +39,11 @@ struct base;
  * *problem holds one line. WIRE_DAMAGED: it may be set aside. */
 enum wire_error base_open(const char *directory, struct base **base,
                           char problem[STORE_PROBLEM_BYTES]);
+/* What the log beside it has in its own file (store_spare) need not be left to it on the disk. Call it before other
+ * threads use the base. */
+void base_set_log_spare(struct base *base, const _Atomic uint64_t *spare);
+/* Whether a record of the state's file fits its hash; whatever the table. */
+bool base_is_sound(const char *table, struct span key, struct span record);
 /* From now on damage that is met is set aside, and then this is called, by whichever thread met it; it
  * never returns. Without it the process ends. */
 void base_on_damage(void (*start_again)(void));

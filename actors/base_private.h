@@ -32,6 +32,7 @@ struct base {
     int code;                      /* first error of it */
     struct base_room room;         /* that it needs */
     atomic_bool full;              /* there was no room for the last one */
+    atomic_uint fillings;          /* how often that began */
     atomic_bool viewed;            /* a view is open */
     _Atomic uint64_t tree, unused; /* as base_room_need asks for them */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
@@ -84,11 +85,12 @@ uint64_t base_view_pairs(void *self);
 uint64_t base_view_bytes(void *self);
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context);
 bool base_view_is_dear(void *self);
+bool base_view_starves(void *self);
 void base_view_close(void *self);
 
 /* --- base_write.c: likewise ------------------------------------------------------------------- */
 
-uint64_t base_need(void *base, size_t bytes);
+uint64_t base_need(void *base, size_t bytes, uint64_t *spare);
 uint64_t base_free_bytes(void *base);
 void base_begin(void *base);
 void base_put(void *base, struct span key, struct span value);

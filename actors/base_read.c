@@ -125,6 +125,7 @@ struct view {
     MDB_txn *txn;      /* as of when */
     MDB_dbi table;     /* which table was the base then */
     uint64_t extent;   /* how far the file was in use then */
+    unsigned fillings; /* how often room had run out by then */
 };
 
 void *base_view_open(void *base)
@@ -134,6 +135,7 @@ void *base_view_open(void *base)
     view->base = self;
     atomic_store(&self->viewed, true);
     view->extent = database_extent(self->env);
+    view->fillings = atomic_load(&self->fillings);
     int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
     if (code != 0)
         base_die(self, "cannot read", code);
@@ -182,6 +184,12 @@ bool base_view_is_dear(void *self)
     uint64_t grown = database_extent(view->base->env) - view->extent;
     return atomic_load(&view->base->full) ||
            base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES;
+}
+
+bool base_view_starves(void *self)
+{
+    const struct view *view = self;
+    return atomic_load(&view->base->full) && atomic_load(&view->base->fillings) != view->fillings;
 }
 
 void base_view_close(void *self)

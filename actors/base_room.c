@@ -1,5 +1,6 @@
 #include "actors/base_room.h"
 
+#include <stdatomic.h>
 #include <sys/statvfs.h>
 
 #include "actors/store.h"
@@ -8,7 +9,9 @@ enum {
     PAGE_BYTES = 4096,               /* of LMDB, as is reckoned here */
     PAGE_HEAD_BYTES = 24,            /* of a large value's first page, with the pair's hash */
     RECORD_SLACK_BYTES = 64,         /* of a record: hash, node and index beside key and value */
-    RESERVE_BYTES = 4 * 1024 * 1024, /* a checkpoint that would leave less is refused as FULL */
+    RESERVE_BYTES = 4 * 1024 * 1024, /* new writes leave so much to the checkpoints that follow */
+    BRANCH_SHARE = 16,               /* of a tree, what is above its leaves */
+    LAST_BYTES = 512 * 1024,         /* a checkpoint that would leave less is refused as FULL */
 };
 
 uint64_t base_room_free(const struct base_room *self)
@@ -23,11 +26,12 @@ static uint64_t smaller(uint64_t one, uint64_t other)
     return one < other ? one : other;
 }
 
-/* Each page that is there is written anew at most once, and a change touches a leaf and now and
- * then what is above it: so a small state asks for little however many changes there are. */
+/* Each page that is there is written anew at most once, and a change touches a leaf and what is above it, which all
+ * changes share: so a small state asks for little however many changes there are. */
 static uint64_t rewritten_bytes(const struct base_room *self)
 {
-    uint64_t touched = self->ascending ? 2 * PAGE_BYTES : self->changes * 2 * PAGE_BYTES;
+    uint64_t touched =
+        self->ascending ? 2 * PAGE_BYTES : self->changes * PAGE_BYTES + self->tree / BRANCH_SHARE;
     return smaller(touched, self->tree);
 }
 
@@ -63,16 +67,22 @@ void base_room_note_change(struct base_room *self, struct span key, struct span 
                                                : 2 * bytes + pages * PAGE_BYTES;
 }
 
-/* What is free in the file counts half: a large value needs pages that lie side by side. */
+/* More of a snapshot can wait, and the logs on this disk take no writes where little is left. */
+static uint64_t left_to_logs(const struct base_room *self)
+{
+    uint64_t spare = self->log_spare == NULL ? 0 : atomic_load(self->log_spare);
+    return 2 * STORE_LOW_BYTES - smaller(spare, STORE_LOW_BYTES);
+}
+
+/* What is free in the file counts half: a large value needs pages that lie side by side. Only checkpoints let the log be
+ * cut, and give back what was deleted. So they may take the reserve, which base_room_need keeps free for them. */
 bool base_room_suffices(const struct base_room *self, size_t image_bytes)
 {
     uint64_t room = base_room_free(self);
     if (room == UINT64_MAX)
         return true;
-    /* More of a snapshot can wait, and without the reserve the logs on this disk would take no
-     * writes. */
-    uint64_t reserve = self->ascending && self->added > 0 ? 2 * STORE_LOW_BYTES : RESERVE_BYTES;
-    if (room >= RESERVE_BYTES)
+    uint64_t reserve = self->ascending && self->added > 0 ? left_to_logs(self) : LAST_BYTES;
+    if (room >= LAST_BYTES)
         room += self->usable / 2;
     return room >= self->added + rewritten_bytes(self) + image_bytes + reserve;
 }
@@ -80,13 +90,14 @@ bool base_room_suffices(const struct base_room *self, size_t image_bytes)
 bool base_room_has_any(const struct base_room *self)
 {
     uint64_t room = base_room_free(self);
-    return room != UINT64_MAX && room >= RESERVE_BYTES / 2;
+    return room != UINT64_MAX && room >= LAST_BYTES;
 }
 
 /* A change counts as 1.5 KB at least, touches two pages, and may leave those it fills half empty. */
-uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused)
+uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused, uint64_t *spare)
 {
     uint64_t added = 2 * bytes + bytes / 8; /* with the slack of each record */
-    uint64_t need = added + smaller(6 * bytes, tree) + RESERVE_BYTES;
+    uint64_t pages = added + smaller(6 * bytes, tree), need = pages + RESERVE_BYTES;
+    *spare = unused > 2 * pages ? unused - 2 * pages : 0;
     return need > unused / 2 ? need - unused / 2 : 0;
 }

@@ -8,6 +8,7 @@
 #ifndef MADKV_ACTORS_BASE_ROOM_H
 #define MADKV_ACTORS_BASE_ROOM_H
 
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -16,6 +17,7 @@
 
 struct base_room {
     const char *path; /* of its directory */
+    const _Atomic uint64_t *log_spare; /* what the log can use without the disk; NULL: unknown */
     bool ascending;   /* keys come in order, as those of a snapshot do */
     uint64_t changes; /* since the transaction was begun */
     uint64_t added;   /* bytes of new pages they may need */
@@ -42,7 +44,8 @@ bool base_room_suffices(const struct base_room *self, size_t image_bytes);
 bool base_room_has_any(const struct base_room *self);
 /* What the next checkpoint may need of the disk, at the most, for changes of so many bytes
  * (smr/machine.h, unsaved_bytes) in a table with such a tree, and a file with so many unused bytes.
- * Where some of those cannot be used yet it finds no room, and does when it is tried again. */
-uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused);
+ * Where some of those cannot be used yet it finds no room, and does when it is tried again. *spare: what is left of the
+ * unused bytes. */
+uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused, uint64_t *spare);
 
 #endif

@@ -6,6 +6,7 @@
 #include "actors/base_private.h"
 #include "actors/crash.h"
 #include "actors/lock.h"
+#include "actors/store.h"
 
 enum {
     REST_NS = 1000 * 1000, /* the threads that answer calls get the core for at least so long */
@@ -28,10 +29,10 @@ static void note_tree(struct base *self, enum table current)
         atomic_store(&self->tree, database_tree(self->writer, self->tables[current]));
 }
 
-uint64_t base_need(void *base, size_t bytes)
+uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
 {
     struct base *self = base;
-    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->unused));
+    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->unused), spare);
 }
 
 uint64_t base_free_bytes(void *base)
@@ -106,7 +107,8 @@ static bool end_transaction(struct base *self)
 }
 
 /* A transaction that changes nothing. LMDB lets the pages that a transaction freed be used not by
- * the next one, but by the one after that. */
+ * the next one, but by the one after that. Where the disk has little room they are wanted, and have
+ * to be known. */
 static void pass_room_on(struct base *self)
 {
     if (!base_room_has_any(&self->room))
@@ -121,10 +123,11 @@ static void pass_room_on(struct base *self)
 static enum wire_error end_writing(struct base *self)
 {
     bool full = end_transaction(self);
-    atomic_store(&self->full, full);
-    atomic_store(&self->unused, self->room.unused);
-    if (full)
+    bool was_full = atomic_exchange(&self->full, full);
+    atomic_fetch_add(&self->fillings, full && !was_full);
+    if (full || base_room_free(&self->room) < 2 * STORE_LOW_BYTES)
         pass_room_on(self);
+    atomic_store(&self->unused, self->room.unused);
     return full ? WIRE_FULL : WIRE_OK;
 }
 

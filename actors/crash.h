@@ -37,7 +37,9 @@
     X(TABLES_AFTER, "tables.after", "the tables are up to date")                                   \
     X(CONVERT_BEFORE, "convert.before", "a directory of an older format is about to be converted") \
     X(CONVERT_COPIED, "convert.copied", "the new data.mdb is complete, and not in its place yet")  \
-    X(CONVERT_AFTER, "convert.after", "the new data.mdb is in its place")
+    X(CONVERT_AFTER, "convert.after", "the new data.mdb is in its place")                         \
+    X(RENEW_COPIED, "renew.copied", "a data.mdb was written anew, and is not in its place yet")    \
+    X(RENEW_PLACED, "renew.placed", "it is in its place, and no other process knows yet")
 
 enum crash_point {
 #define X(NAME, name, text) CRASH_##NAME,

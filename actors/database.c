@@ -24,10 +24,9 @@
 enum {
     FILE_MODE = 0600,
     DIRECTORY_MODE = 0700,
-    TABLES_MAX = 8, /* of a file of ours, and some more */
-    TABLE_NAME_MAX = 63,
     CHILD_DAMAGED = 40, /* exit statuses of a child that reads */
     CHILD_FAILED = 41,
+    CHILD_MISCOUNTED = 42,
     FULL_BYTES = 1 << 20, /* a disk with less room is full */
 };
 
@@ -120,22 +119,6 @@ void database_drop_making(const char *directory)
     rmdir(making);
 }
 
-int database_renew(const char *directory)
-{
-    char making[PATH_MAX];
-    MDB_env *env;
-    int code = database_clear_making(directory, making);
-    if (code == 0)
-        code = mdb_env_create(&env);
-    if (code != 0)
-        return code;
-    code = mdb_env_open(env, directory, MDB_RDONLY | MDB_NOLOCK, FILE_MODE);
-    if (code == 0)
-        code = mdb_env_copy2(env, making, MDB_CP_COMPACT);
-    mdb_env_close(env);
-    return code == 0 ? database_take_place(directory) : code;
-}
-
 /* --- opening ---------------------------------------------------------------------------------- */
 
 /* Bytes that the file has; 0: not known. */
@@ -208,6 +191,14 @@ enum wire_error database_open(MDB_env *env, const char *directory, unsigned flag
     return WIRE_DAMAGED;
 }
 
+void database_close(MDB_env *env, MDB_txn *txn)
+{
+    if (txn != NULL)
+        mdb_txn_abort(txn);
+    if (env != NULL)
+        mdb_env_close(env);
+}
+
 /* --- a look by a child process ---------------------------------------------------------------- */
 
 /* Reads each byte, since any page may be one that the disk cannot give. */
@@ -255,33 +246,39 @@ static int read_table(MDB_txn *txn, MDB_dbi table)
 }
 
 /* Keys of the main table are names of tables. */
-static int read_tables(MDB_txn *txn)
+int database_open_tables(MDB_txn *txn, struct database_tables *all)
 {
-    char names[TABLES_MAX][TABLE_NAME_MAX + 1];
-    size_t count = 0;
     MDB_dbi main;
     MDB_cursor *cursor;
     MDB_val key, value;
+    all->count = 0;
     int code = mdb_dbi_open(txn, NULL, 0, &main);
     if (code == 0)
         code = mdb_cursor_open(txn, main, &cursor);
     if (code != 0)
         return code;
     while ((code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0) {
-        if (count == TABLES_MAX || key.mv_size > TABLE_NAME_MAX)
-            return MDB_CORRUPTED;
-        snprintf(names[count++], sizeof names[0], "%.*s", (int)key.mv_size,
+        if (all->count == DATABASE_TABLES_MAX || key.mv_size >= DATABASE_NAME_BYTES) {
+            code = MDB_CORRUPTED;
+            break;
+        }
+        snprintf(all->names[all->count++], DATABASE_NAME_BYTES, "%.*s", (int)key.mv_size,
                  (const char *)key.mv_data);
     }
     mdb_cursor_close(cursor);
     code = code == MDB_NOTFOUND ? 0 : code;
-    for (size_t i = 0; i < count && code == 0; i++) {
-        MDB_dbi table;
-        code = mdb_dbi_open(txn, names[i], 0, &table);
-        if (code == 0)
-            code = read_table(txn, table);
-    }
+    for (size_t i = 0; i < all->count && code == 0; i++)
+        code = mdb_dbi_open(txn, all->names[i], 0, &all->tables[i]);
     return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
+}
+
+static int read_tables(MDB_txn *txn)
+{
+    struct database_tables all;
+    int code = database_open_tables(txn, &all);
+    for (size_t i = 0; i < all.count && code == 0; i++)
+        code = read_table(txn, all.tables[i]);
+    return code;
 }
 
 static void on_assertion(MDB_env *env, const char *text)
@@ -296,16 +293,19 @@ static int open_to_read(const char *directory, MDB_env **env)
     if (code != 0)
         return code;
     mdb_env_set_assert(*env, on_assertion);
-    code = mdb_env_set_maxdbs(*env, TABLES_MAX);
+    code = mdb_env_set_maxdbs(*env, DATABASE_TABLES_MAX);
     return code == 0 ? mdb_env_open(*env, directory, MDB_RDONLY | MDB_NOLOCK | MDB_NOTLS, FILE_MODE)
                      : code;
 }
 
-/* Reads the list of free pages, too, of which LMDB tells nothing. */
-static int read_free_pages(MDB_env *env)
+/* Reads the list of free pages, too, of which LMDB tells nothing. A compacting copy counts them and
+ * the pages in use. *miscounted: together they are not all that there are. */
+static int read_free_pages(MDB_env *env, bool *miscounted)
 {
     int nowhere = open("/dev/null", O_WRONLY | O_CLOEXEC);
-    return nowhere < 0 ? errno : mdb_env_copyfd2(env, nowhere, MDB_CP_COMPACT);
+    int code = nowhere < 0 ? errno : mdb_env_copyfd2(env, nowhere, MDB_CP_COMPACT);
+    *miscounted = code == MDB_INCOMPATIBLE;
+    return *miscounted ? 0 : code;
 }
 
 /* In a child. Nothing is to be said or dumped of a death that is expected. */
@@ -344,12 +344,15 @@ static _Noreturn void write_and_exit(const char *directory, const struct wanted 
 static _Noreturn void read_and_exit(const char *directory)
 {
     MDB_txn *txn;
+    bool miscounted = false;
     int code = begin_to_read(directory, &txn);
     if (code == 0)
         code = read_tables(txn);
     if (code == 0)
-        code = read_free_pages(mdb_txn_env(txn));
-    _exit(code == 0 ? 0 : database_is_damage(code) ? CHILD_DAMAGED : CHILD_FAILED);
+        code = read_free_pages(mdb_txn_env(txn), &miscounted);
+    if (code != 0)
+        _exit(database_is_damage(code) ? CHILD_DAMAGED : CHILD_FAILED);
+    _exit(miscounted ? CHILD_MISCOUNTED : 0);
 }
 
 /* Whether the file is shorter than it says. 0 or a code of LMDB: it cannot be opened. */
@@ -363,10 +366,12 @@ static int look_at_size(const char *directory, bool *is_short)
     return code;
 }
 
-enum wire_error database_check(const char *directory, bool closely, char *problem, size_t room)
+enum wire_error database_check(const char *directory, bool closely, bool *miscounted, char *problem,
+                               size_t room)
 {
     int status;
     bool is_short;
+    *miscounted = false;
     if (!database_is_there(directory))
         return WIRE_OK;
     int code = look_at_size(directory, &is_short);
@@ -384,7 +389,8 @@ enum wire_error database_check(const char *directory, bool closely, char *proble
                  child < 0 ? strerror(errno) : "it cannot be read");
         return WIRE_FAILED;
     }
-    if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+    *miscounted = WIFEXITED(status) && WEXITSTATUS(status) == CHILD_MISCOUNTED;
+    if (*miscounted || (WIFEXITED(status) && WEXITSTATUS(status) == 0))
         return WIRE_OK;
     snprintf(problem, room, "data.mdb is damaged: %s",
              WIFEXITED(status) ? "a table lacks records or has them out of order"

@@ -6,7 +6,7 @@
  * way. So a file that is in doubt is read by a child process first (database_check): whatever
  * becomes of the child, this process knows afterwards.
  *
- * Thread: `main` opens, checks and renews, before other threads begin; the rest: any. */
+ * Thread: `main` opens, checks and replaces, before other threads begin; the rest: any. */
 #ifndef MADKV_ACTORS_DATABASE_H
 #define MADKV_ACTORS_DATABASE_H
 
@@ -19,6 +19,8 @@
 #include "wire/error.h"
 
 #define DATABASE_PROBLEM_BYTES 256
+#define DATABASE_TABLES_MAX 8 /* of a file of ours, and some more */
+#define DATABASE_NAME_BYTES 64
 
 /* Opens `env`, which has its map size and tables set, on <directory>/data.mdb, with these flags of
  * LMDB's and MDB_NOMETASYNC (see database_commit). Makes the file where there is none; it gets its
@@ -27,6 +29,9 @@
 enum wire_error database_open(MDB_env *env, const char *directory, unsigned flags, char *problem,
                               size_t room);
 
+/* Gives up the transaction, and then closes the environment. Either may be NULL. */
+void database_close(MDB_env *env, MDB_txn *txn);
+
 /* Whether the directory has a data.mdb that holds something, sound or not; also if that cannot be
  * told, since a new file would take its place. */
 bool database_is_there(const char *directory);
@@ -34,13 +39,19 @@ bool database_is_there(const char *directory);
 /* Has a child process read all of <directory>/data.mdb, if there is one: `closely`, or if the file
  * is shorter than it says. Nobody may have the file open. WIRE_DAMAGED: the child died of it, or a
  * table does not hold as many records as it says, in order. WIRE_FAILED: the child could not be
- * started, or may not read the file. */
-enum wire_error database_check(const char *directory, bool closely, char *problem, size_t room);
+ * started, or may not read the file. *miscounted: all tables are whole, and LMDB's list of free
+ * pages is wrong, so nothing may be written to the file (actors/renew.h). */
+enum wire_error database_check(const char *directory, bool closely, bool *miscounted, char *problem,
+                               size_t room);
 
-/* Writes <directory>/data.mdb anew and has the copy take its place, durably. To be used when a
- * flush of the file failed: what the page cache shows need not be on the disk, and never gets there
- * by another flush. Nobody may have it open. 0, a code of LMDB or an errno. */
-int database_renew(const char *directory);
+/* All tables of a file of ours. */
+struct database_tables {
+    size_t count;
+    char names[DATABASE_TABLES_MAX][DATABASE_NAME_BYTES];
+    MDB_dbi tables[DATABASE_TABLES_MAX];
+};
+/* The environment has room for so many. 0 or a code of LMDB. */
+int database_open_tables(MDB_txn *txn, struct database_tables *all);
 
 /* A new file takes the place of an old one in two steps. clear_making gives an empty directory to
  * make it in, as <making>/data.mdb, to be complete when its environment is closed; take_place makes

@@ -14,10 +14,10 @@ enum {
     FILE_MODE = 0600,
     TEXT_BYTES = 64,
     SOON_S = 10, /* a process that ends sooner after its start has ended in quick succession */
-    NOTES = 3,
+    NOTES = 4,
 };
 
-static const char letters[NOTES + 1] = "lsp"; /* of the notes 1 << 0, 1 << 1, ... */
+static const char letters[NOTES + 1] = "lspq"; /* of the notes 1 << 0, 1 << 1, ... */
 
 static atomic_int held = -1; /* LOCK's descriptor, for notes */
 static atomic_int notes;     /* that are in it */
@@ -34,11 +34,12 @@ static struct lock_past read_past(int file)
     sudden_ends = 0;
     if (size > 0 && sscanf(text, "%ld %u %63[a-z]", &pid, &sudden_ends, found) > 0) {
         bool soon = fstat(file, &status) == 0 && time(NULL) - status.st_mtime < SOON_S;
-        sudden_ends = soon ? sudden_ends + 1 : 1;
+        for (int i = 0; i < NOTES; i++)
+            noted |= strchr(found, letters[i]) != NULL ? 1 << i : 0;
+        if ((noted & LOCK_LOOKING) == 0)
+            sudden_ends = soon ? sudden_ends + 1 : 1;
     }
-    for (int i = 0; i < NOTES; i++)
-        noted |= strchr(found, letters[i]) != NULL ? 1 << i : 0;
-    atomic_store(&notes, noted);
+    atomic_store(&notes, noted | LOCK_LOOKING);
     return (struct lock_past){
         .in_doubt = sudden_ends >= LOCK_SUDDEN_ENDS_MAX || (noted & LOCK_PAGE_LOST) != 0,
         .log_failed = (noted & LOCK_LOG_FAILED) != 0,

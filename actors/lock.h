@@ -4,7 +4,8 @@
  *     <pid>            empty after an orderly end
  *     <sudden ends>    of processes that lived for less than ten seconds, one after the other, this
  *                      one not counted
- *     <letters>        what went wrong with the disk and was not seen to yet (enum lock_note)
+ *     <letters>        what went wrong with the disk and was not seen to yet, and whether the
+ * process only looked (enum lock_note)
  *
  * The text is never flushed: it tells of processes, and of what the page cache may show that the
  * disk does not have. Both are over once the power was gone.
@@ -22,6 +23,8 @@ enum lock_note {
     LOCK_LOG_FAILED = 1,   /* l: a flush of the log's data.mdb failed */
     LOCK_STATE_FAILED = 2, /* s: likewise of the state's */
     LOCK_PAGE_LOST = 4,    /* p: a page of one of them could not be read */
+    LOCK_LOOKING = 8, /* q: the process has changed nothing yet; if it ends, that is a refusal and
+                         no sudden end */
 };
 
 /* How the process before this one ended. */
@@ -31,8 +34,8 @@ struct lock_past {
     bool state_failed; /* the state's has to be */
 };
 
-/* Takes the lock of a directory, given by its descriptor. Returns LOCK's descriptor, or -1 and
- * errno; EWOULDBLOCK: process *owner has it. */
+/* Takes the lock of a directory, given by its descriptor, and notes LOCK_LOOKING. Returns LOCK's
+ * descriptor, or -1 and errno; EWOULDBLOCK: process *owner has it. */
 int lock_take(int directory, struct lock_past *past, long *owner);
 
 /* For the next process. Nothing happens while no lock is held. */

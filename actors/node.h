@@ -20,6 +20,7 @@ extern const char node_accept_data_loss_help[];
 
 /* Flags as they were given; NULL: not given. */
 #define NODE_SPIN_US_MAX 10000 /* --spin_us */
+#define NODE_FAR_MS_MAX (SMR_FAR_MAX / WIRE_MS) /* --far_ms */
 /* In units of NODE_MB bytes. */
 #define NODE_MB ((uint64_t)1024 * 1024)
 #define NODE_CHECKPOINT_MB (WIRE_CHECKPOINT_BYTES / NODE_MB) /* --checkpoint_mb if it is not given */
@@ -29,6 +30,8 @@ extern const char node_accept_data_loss_help[];
 /* For --help of both programs. */
 extern const char node_checkpoint_mb_help[];
 extern const char node_log_tail_mb_help[];
+/* Likewise, for --far_ms. */
+extern const char node_far_ms_help[];
 /* Likewise, for --protocol. */
 extern const char node_protocol_help[];
 /* Likewise, for --log_format. */
@@ -44,15 +47,18 @@ struct node_flags {
     const char *threads;     /* --threads */
     const char *log_format;  /* --log_format */
     uint64_t spin_us;        /* --spin_us */
+    uint64_t far_ms;         /* --far_ms */
     uint64_t checkpoint_mb;  /* --checkpoint_mb */
     uint64_t log_tail_mb;    /* --log_tail_mb */
     bool allow_admin;        /* --allow_admin */
     bool accept_data_loss;   /* --accept_data_loss */
 };
 
-/* Makes the courier of a replica of a chain (server/courier.h). */
-typedef struct smr_role node_courier_fn(const struct smr_config *config,
-                                        const char *const *managers, size_t manager_count);
+/* Makes a role that speaks with other groups: the courier of a replica of a chain (server/courier.h), or a conductor. */
+typedef struct smr_role node_caller_fn(const struct smr_config *config,
+                                       const char *const *managers, size_t manager_count);
+/* Makes the connections of that conductor. */
+typedef struct actor_outlet node_outlet_fn(struct smr_role conductor);
 
 struct node {
     const struct wire_program *program;                /* for usage errors */
@@ -67,6 +73,7 @@ struct node {
     const char *backer_path;                           /* NULL: memory only */
     const struct replica_placement *placement;         /* which actor on which thread */
     wire_time spin;                                    /* see runtime_spin */
+    wire_time far;                                     /* see smr_timing_far */
     size_t checkpoint_bytes;                           /* changes in memory before a checkpoint */
     uint64_t log_tail_bytes;                           /* log kept for replicas that are behind */
     enum smr_reads reads;                              /* see smr/config.h */
@@ -74,13 +81,19 @@ struct node {
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */
     struct smr_overseer overseer;                      /* see smr/config.h */
-    node_courier_fn *courier;                          /* NULL: it has none */
+    node_caller_fn *courier;                           /* NULL: it has none */
+    node_caller_fn *conductor;                         /* likewise; if there are several partitions */
+    node_outlet_fn *outlet;                            /* of a conductor */
     const char *managers[WIRE_REPLICA_COUNT_MAX];      /* addresses that one speaks with */
     size_t manager_count;                              /* how many */
+    bool is_unmanaged;                                 /* they did not answer before it served */
     char listed[WIRE_ADDRESS_TEXT_MAX];                /* where the managers send its clients; empty: not told */
-    void (*check)(const struct node *self);            /* called once it listens; may be NULL */
+    /* Called when its directory is open and nothing in it has changed: ends the process if the flags are wrong. NULL: only
+     * its ports are checked. found: of the directory. */
+    void (*check)(struct node *self, const struct wire_identity *found);
     struct store *store;                               /* once open */
     struct base *base;                                 /* likewise; NULL in memory */
+    bool compares_soon; /* a page of the state may be an older one: compare all pairs with their totals at once */
 };
 
 /* Checks the flags against each other and fills the node in; usage errors end the process. group is
@@ -96,6 +109,9 @@ enum wire_protocol node_take_protocol(const struct wire_program *program, const 
  * gets a new birth, of the next generation and no cluster yet; a replica alone in its group ends
  * instead, unless it was told to accept that. */
 void node_open(struct node *self, const struct wire_identity *known, const char *topology);
+
+/* Ends the process if it cannot listen on its addresses. */
+void node_check_ports(const struct node *self);
 
 /* Opens the state's base in the open directory; NULL: memory only. Good until node_serve returns. A damaged
  * one is set aside, now or when that is found, unless this replica is alone in its group: actors/base.h. */

@@ -33,6 +33,10 @@ void places_put(const struct wire_seat *seat);
  * replica. False: that was known. */
 bool places_mislead(uint32_t group, wire_replica peer);
 
+/* Another node answers at that address, where the peer was found or said to be: the name of a host
+ * may lead elsewhere by now. Unless it was moved there, the flags know best again. */
+void places_forget(uint32_t group, wire_replica peer, const char *p2p);
+
 /* False: the flags know best. */
 bool places_find(uint32_t group, wire_replica replica, enum places_port port,
                  char address[WIRE_ADDRESS_TEXT_MAX]);

@@ -11,7 +11,8 @@
  * The streamer sends snapshots over connections of its own, from a thread of its own: what it sends
  * stands in nobody's way here, and at its receiver's only in that of a replica that is behind anyway.
  *
- * A replica of a chain has a courier beside them, a DEALER to each manager's port for clients.
+ * A replica of a chain has a courier beside them, a DEALER to each manager's port for clients. A server beside other
+ * partitions has a conductor, with an outlet to the clients' ports of all groups.
  *
  * The proposer reaches its own acceptor over a pair of their own rather than over the acceptor's
  * ROUTER: to the roles it is a route like any other, and nobody outside can speak as the own
@@ -34,6 +35,7 @@ enum replica_actor {
     REPLICA_CHECKPOINTER,
     REPLICA_STREAMER,
     REPLICA_COURIER, /* of a chain only */
+    REPLICA_CONDUCTOR, /* of a server beside other partitions */
     REPLICA_ACTORS
 };
 
@@ -56,6 +58,7 @@ struct replica_config {
     struct smr_role roles[REPLICA_ACTORS]; /* owned by the replica from the call on; ops NULL: there
                                               is none */
     size_t manager_count;                  /* whom a courier speaks with; else 0 */
+    struct actor_outlet outlet;            /* of a conductor; owned likewise */
     struct smr_log log;                    /* of the acceptor; not owned, must live longer */
     void (*log_figures)(const void *self, struct wire_writer *out); /* may be NULL */
     const void *log_figures_self;                                   /* its argument */

@@ -5,11 +5,12 @@
  *     peers' ROUTER   bound; MANDATORY: an unknown peer is an error, counted as a loss; HANDOVER: a
  *                     peer that comes again takes its identity over from its dead connection
  *     peer DEALER     connected; IMMEDIATE: nothing queues for a peer that is not there, so nothing
- *                     stale meets its next life; a fixed identity
+ *                     stale meets its next life; an identity of its own (actors/link.h)
  *     manager DEALER  the same without an identity: to the manager it is a client
  *
  * All over TCP: a limit on unacknowledged data and the kernel's keep-alive, so that a half-open connection ends;
- * MAXMSGSIZE, so that a longer frame cuts its sender; a short time for the handshake.
+ * MAXMSGSIZE, so that a longer frame cuts its sender; a short time for the handshake; and packets that pass any
+ * tunnel, which the side that listens sees to.
  *
  * Each returns NULL or false with one line in `problem` (SOCKET_PROBLEM_BYTES). Thread: `main`,
  * before the threads that will use them. */
@@ -20,12 +21,12 @@
 
 /* Messages; past them a send is refused. Bounds of last resort: flow is governed by the roles. */
 #define SOCKET_PAIR_MESSAGES 20000  /* each way between two actors of a replica */
-#define SOCKET_PEER_MESSAGES 1024   /* each way between two replicas */
+#define SOCKET_PEER_MESSAGES 1024   /* on their way to another replica */
 #define SOCKET_BACKLOG 1024         /* connections the kernel holds for us */
 #define SOCKET_PROBLEM_BYTES 256    /* room for a line */
 #define SOCKET_ENDPOINT_BYTES 128   /* room for tcp://host:port */
 
-static_assert(SOCKET_PAIR_MESSAGES > 2 * WIRE_API_CALLS_MAX,
+static_assert(SOCKET_PAIR_MESSAGES > 2 * (WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX),
               "a submit and a read of every call fit between API and proposer");
 
 /* Two connected ends. name: of the pair, unique in the context. */

@@ -36,8 +36,8 @@
  * more than an eighth. */
 #define STORE_RESERVE_BYTES ((uint64_t)8 << 20)
 /* Less than this free on the file system, or the last eighth of the map in use: little room is left, and
- * nothing that can wait should be added (smr/log.h). More than a window of batches, which may be on
- * their way already; half as much again ends it. */
+ * nothing that can wait should be added (smr/log.h). Above the reserve there is room for the batches of all rounds, which
+ * may be on their way already, and for what goes on all the same (WIRE_SPARED_BYTES). Half as much again ends it. */
 #define STORE_LOW_BYTES ((uint64_t)20 << 20)
 /* Of the journal. An eighth of it is mostly written into the tables by one transaction: the flush of a larger one holds
  * the next commits up. The rest is for what comes meanwhile. */
@@ -51,6 +51,10 @@ struct store_config {
      * but birth and start. */
     struct wire_identity self;
     const char *topology;   /* the topology in words, kept in a new directory; NULL: none */
+    /* Called once it is known that the directory is this replica's, before it is converted and its start is counted: the
+     * last moment for a refusal that leaves it as it was. May end the process. NULL: there is nothing to check. */
+    void (*check)(void *context, const struct wire_identity *found);
+    void *check_context;    /* its first argument */
     uint64_t map_bytes;     /* 0: STORE_MAP_BYTES */
     uint64_t reserve_bytes; /* 0: STORE_RESERVE_BYTES */
     size_t journal_bytes;   /* of a new directory; 0: STORE_JOURNAL_BYTES */
@@ -78,6 +82,8 @@ const struct lock_past *store_past(const struct store *self);
 
 /* Whose directory it is; good until the next put. */
 const struct wire_identity *store_identity(const struct store *self);
+/* Bytes in the log's own file that it can use before it needs more of the disk. Any thread may read them. */
+const _Atomic uint64_t *store_spare(const struct store *self);
 
 /* Replaces the identity, durably. WIRE_OK, WIRE_FULL or WIRE_FAILED; said on stderr if not OK. */
 enum wire_error store_put_identity(struct store *self, const struct wire_identity *identity);

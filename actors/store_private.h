@@ -54,12 +54,15 @@ struct store {
 
     uint64_t reserve_bytes; /* see STORE_RESERVE_BYTES */
     uint64_t map_bytes;     /* see STORE_MAP_BYTES */
-    uint64_t checkpoint_need; /* bytes that the next checkpoint needs of the disk ... */
+    uint64_t state_spare;     /* bytes free in the state's file beyond what the next checkpoint needs */
+    uint64_t checkpoint_need; /* bytes that it needs of the disk ... */
     bool fits_checkpoint;     /* ... and whether they were free when it was last looked at */
     bool low;               /* little room was left when last asked */
+    bool notes;             /* a note of a later feature is queued, and the identity does not say so yet */
     uint64_t room;          /* for the log, when last looked at */
     uint64_t room_used;     /* what was asked of it since */
     uint64_t unused[2];     /* bytes free in the tables' file after the last two transactions */
+    _Atomic uint64_t spare; /* of them, what counts as room for the log, when last looked at */
 
     struct wire_writer scratch; /* room to encode a commit in */
     uint64_t commit_count;      /* commits made durable */
@@ -122,6 +125,8 @@ void store_begin_change(struct store *self);
 int store_end_change(struct store *self, bool wait);
 /* Waits for it. Likewise. */
 int store_settle(struct store *self);
+/* store_open.c: puts that identity in place of the own one, durably. 0 or a code of LMDB. */
+int store_replace_identity(struct store *self, const struct wire_identity *identity);
 /* Bytes that are free in the tables' file. */
 uint64_t store_unused_bytes(struct store *self);
 

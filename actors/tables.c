@@ -33,6 +33,18 @@ bool tables_slot_of(const MDB_val *key, wire_slot *slot)
     return *slot > 0;
 }
 
+bool tables_is_sound(const char *table, struct span key, struct span value)
+{
+    MDB_val at = {.mv_size = key.size, .mv_data = (void *)(uintptr_t)key.data};
+    struct wire_slot_record record;
+    struct wire_place_3 place;
+    wire_slot slot;
+    if (strcmp(table, "log") != 0)
+        return true;
+    return tables_slot_of(&at, &slot) && (wire_place_3_decode(value, &place) ||
+                                          wire_slot_record_decode(value, slot, &record) == WIRE_OK);
+}
+
 uint64_t tables_checksum(const uint8_t prefix[WIRE_SLOT_RECORD_PREFIX])
 {
     uint64_t checksum = wire_get_u64(prefix + WIRE_SLOT_RECORD_CHECKSUM);

@@ -54,6 +54,10 @@ MDB_val tables_key(wire_slot slot, uint8_t bytes[TABLES_KEY_BYTES]);
 /* False: no slot has that key. */
 bool tables_slot_of(const MDB_val *key, wire_slot *slot);
 
+/* Whether a record of a table, by name, fits its checksum. Those of `meta` are checked by whoever
+ * reads them. Also of the format before, where a value may be a place. */
+bool tables_is_sound(const char *table, struct span key, struct span value);
+
 /* The checksum that a record's prefix says, as `sum` of struct wire_mark adds it; never 0. */
 uint64_t tables_checksum(const uint8_t prefix[WIRE_SLOT_RECORD_PREFIX]);
 

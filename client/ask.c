@@ -5,9 +5,11 @@
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "client/link.h"
 #include "client/net.h"
+#include "wire/dial.h"
 #include "wire/say.h"
 
 static void say_notice(void *argument, const char *line)
@@ -238,6 +240,20 @@ void client_status_many(const char *const *addresses, size_t count, int64_t time
     struct client_asker *asker = client_asker_new(addresses, count);
     client_asker_round(asker, timeout_ms, results);
     client_asker_free(&asker);
+}
+
+bool client_who_is(const char *address, int64_t timeout_ms, struct wire_sender *found)
+{
+    struct client_status answer = {0};
+    int file = wire_dial_connect(address, (int)timeout_ms);
+    if (file < 0 && errno == ECONNREFUSED)
+        return false;
+    if (file >= 0)
+        close(file);
+    client_status_many(&address, 1, timeout_ms, &answer);
+    wire_writer_free(&answer.figures);
+    *found = answer.sender;
+    return answer.error == WIRE_OK;
 }
 
 enum wire_error client_status(const char *address, int64_t timeout_ms, struct wire_writer *figures)

@@ -60,6 +60,8 @@ void client_asker_round(struct client_asker *self, int64_t timeout_ms,
  * over. results: one for each address, zero or with writers to be used again. */
 void client_status_many(const char *const *addresses, size_t count, int64_t timeout_ms,
                         struct client_status *results);
+/* Who answers at that address within timeout_ms. False: no node does; at once if nothing listens there. */
+bool client_who_is(const char *address, int64_t timeout_ms, struct wire_sender *found);
 /* Asks one: WIRE_OK and the figures appended, or WIRE_FAILED. */
 enum wire_error client_status(const char *address, int64_t timeout_ms, struct wire_writer *figures);
 

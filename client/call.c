@@ -65,7 +65,21 @@ static void add_to(struct madkv *kv, const struct line_call *call, struct call_a
     check(kv, NULL, &effect, answer);
 }
 
-struct call_answer call_make(struct madkv *kv, const struct line_call *call, bool with_version)
+static void find_place(struct madkv *kv, const struct madkv_options *options, struct span key,
+                       struct call_answer *answer)
+{
+    bool found;
+    struct madkv_bytes value;
+    answer->problem = where_find(options, key, &answer->place);
+    answer->outcome = answer->problem == NULL ? MADKV_OK : MADKV_FAILED;
+    answer->found = answer->place.leader[0] != '\0';
+    if (answer->found &&
+        options->server_addrs != NULL) /* they may be servers of another partition */
+        answer->outcome = madkv_get(kv, key.data, key.size, &found, &value);
+}
+
+struct call_answer call_make(struct madkv *kv, const struct madkv_options *options,
+                             const struct line_call *call, bool with_version)
 {
     const struct span k = call->key;
     const struct span v = call->value;
@@ -93,6 +107,9 @@ struct call_answer call_make(struct madkv *kv, const struct line_call *call, boo
         break;
     case VERB_INCR:
         add_to(kv, call, &answer);
+        break;
+    case VERB_WHERE:
+        find_place(kv, options, k, &answer);
         break;
     default:
         assert(!"a scan, or no call");
@@ -140,6 +157,8 @@ const char *call_answer_word(const struct line_call *call, const struct call_ans
         return answer->is_set ? "swapped" : "not_swapped";
     case VERB_CREATE:
         return answer->is_set ? "created" : "not_created";
+    case VERB_WHERE:
+        return answer->place.text;
     default:
         return "null";
     }

@@ -20,9 +20,12 @@
  *     jittered exponential back-off, and takes the next replica in turn; a hint that repeats the
  *     newest ballot is worth a visit after such a pause, between two replicas in turn, so that a
  * leader that was not ready yet is soon asked again and still every replica has its turn.
- *   - Where every replica answers reads, they take turns: whoever refuses one or is silent is passed over for
- *     a while, and only if all are do reads go where writes go. Of a chain the map says so, of other groups
- *     the last answer to a read.
+ *   - While a leader is silent other replicas are asked who leads, now and then: one question, however many calls
+ *     wait. All of them move to a newer leader at once, and to nobody else: if the others name the silent one, it
+ *     is tried again.
+ *   - Where every replica answers reads, they take turns: one that refuses a read or is silent rests for a while, the
+ *     longer the longer it is silent, and the read is soon asked elsewhere. Only if all rest do reads go where writes
+ *     go. Of a chain the map says so, of other groups the last answer to a read.
  *   - Calls of one client on the same key are sent one after the other, in the order submitted, but for
  *     those that are said to be unordered.
  *
@@ -38,7 +41,8 @@
 #define CLIENT_CALLS_MAX                                                                           \
     1024                  /* unfinished calls of one client; more: submit says 0, ask again later */
 #define CLIENT_HOPS_MAX 3 /* hints followed in a row without back-off */
-#define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: the next replica is tried */
+#define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: it is tried again */
+#define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
 #define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest pause, before jitter */
 #define CLIENT_SCAN_BYTES_MAX (1024u * 1024 * 1024) /* a scan's result past it: FAILED, TOO_LARGE  \
@@ -76,11 +80,14 @@ struct client_call {
     void *context;      /* handed back with the end of the call */
 };
 
-/* A call on the managers as it is: for those who speak another language than put and get. */
+/* A call as it is, on the managers or on one partition: for those who speak another language than put and get. */
 struct client_ask {
-    enum wire_call_kind kind; /* READ or PLAIN */
-    struct span body;         /* the managers' command or query; copied */
+    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE */
+    struct span body;         /* the command or query; copied */
     wire_time timeout;        /* give up that long after submit; 0: never */
+    bool of_partition;        /* it is not for the managers, but for ... */
+    uint32_t partition;       /* ... this one; one that the map does not have: FAILED, WRONG_GROUP */
+    void *context;            /* handed back with the end of the call */
 };
 
 /* How a call ended. */
@@ -169,7 +176,7 @@ void client_core_destroy(struct client_core **core);
 /* Starts a call. Its id, or 0: CLIENT_CALLS_MAX are unfinished already, or the core is closed. */
 uint64_t client_core_submit(struct client_core *core, wire_time now, const struct client_call *call,
                             struct client_out *out);
-/* Starts a call on the managers; as submit. A PLAIN one may be applied more than once. */
+/* Starts such a call; as submit. A PLAIN one may be applied more than once. */
 uint64_t client_core_ask(struct client_core *core, wire_time now, const struct client_ask *ask,
                          struct client_out *out);
 /* A message came in over the connection to that endpoint. Anything but a fitting REPLY is counted
@@ -232,6 +239,7 @@ struct client_health client_core_health(const struct client_core *core);
     X(sends, "messages handed to the transport")                                                   \
     X(retries, "of them, sends of a request that had been sent before")                            \
     X(redirects, "hints to a leader with a newer ballot followed")                                 \
+    X(questions, "questions to other replicas who leads, as the leader did not answer")            \
     X(hints_ignored, "refusals whose hint was old, empty or about the replica itself")             \
     X(timeouts, "sends without an answer in time")                                                 \
     X(lost, "sends whose connection broke")                                                        \

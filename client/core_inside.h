@@ -4,9 +4,11 @@
  *     core.c          lifetime, events, calls and how they end
  *     core_request.c  requests: queues, sends, back-off, which replica next
  *     core_reply.c    answers, by status
+ *     core_leader.c   other replicas are asked who leads while the leader is silent
  *     core_seats.c    managers that were moved to other machines
  *     core_session.c  sessions: numbers, window, opening, losing, closing
  *     core_route.c    the map: asking for it, which group a call belongs to
+ *     core_turns.c    reads where every replica answers them
  *     core_scan.c     scans: pages of every partition merged into one result
  *
  * The life of a request:
@@ -29,7 +31,7 @@ enum request_state {
     REQUEST_HELD,    /* none: it waits for a new map, or is being handled */
     REQUEST_WAITING, /* a write without a number: no session yet, or its window is full */
     REQUEST_READY,   /* to be sent as soon as the group's pause is over */
-    REQUEST_FLIGHT,  /* sent, no answer yet */
+    REQUEST_FLIGHT,  /* sent, no answer yet; in `turns` if it is spread */
 };
 
 /* What a request is for. */
@@ -38,7 +40,7 @@ enum request_purpose {
     REQUEST_FOR_PAGE, /* a page of a scan */
     REQUEST_FOR_OPEN, /* a session of its group */
     REQUEST_FOR_MAP,  /* the cluster map */
-    REQUEST_FOR_ASK,  /* somebody's own call on the managers */
+    REQUEST_FOR_ASK,  /* somebody's own call (struct client_ask) */
 };
 
 struct request {
@@ -54,9 +56,11 @@ struct request {
     uint64_t first_serial;        /* of its first send; 0: not sent yet */
     uint64_t last_serial;         /* of its last one */
     wire_time sent;               /* when that was */
+    wire_time due;                /* for how long its answer is waited for */
     wire_replica to;              /* to which replica */
     uint64_t epoch;               /* of the group at that time */
     bool spread;                  /* that was any replica's turn, not the target */
+    bool is_for_leader;           /* a replica that answers reads cannot answer this one */
     bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
     uint64_t session;             /* of a write with a number, else 0 */
     uint64_t life;                /* likewise: which session of its group, by group.life */
@@ -72,8 +76,18 @@ struct group {
     wire_replica turn;         /* whose turn it was last, hints apart */
     bool spreads;              /* every replica answers reads */
     wire_replica read_turn;    /* whose turn it was last, of reads */
-    wire_time shunned[WIRE_REPLICA_COUNT_MAX]; /* by replica: no reads go there before */
+    wire_time rests[WIRE_REPLICA_COUNT_MAX];       /* by replica: how long it rests from reads; 0: it does not */
+    wire_time rests_until[WIRE_REPLICA_COUNT_MAX]; /* ... and when one is to try it */
+    unsigned hushed;           /* a bit for each that rests for its silence, and was not tried since */
+    wire_time patience;        /* with a replica whose turn it is; see turn_patience */
     struct wire_ballot ballot; /* newest one heard of in a hint */
+    struct wire_ballot served; /* newest one in which a target is known to have led */
+    wire_time heard;           /* when the target last answered anything */
+    wire_time asked;           /* when another replica was last asked who leads ... */
+    wire_time ask_gap;         /* ... and for how long no other one is; 0: the target has answered since */
+    wire_replica ask_turn;     /* who that was */
+    wire_time confirmed;       /* when another replica last said that the target leads */
+    bool misplaced;            /* replicas have other numbers than the places of their addresses */
     uint32_t hops;             /* hints followed since the last useful answer or pause */
     uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
     wire_time renewed;         /* when a newer ballot last made pauses short again */
@@ -84,7 +98,8 @@ struct group {
     wire_time trouble_last;       /* when a replica last gave that reason */
     struct request_queue waiting; /* by call, oldest first */
     struct request_queue ready;   /* any order */
-    struct request_queue flight;  /* by time of sending */
+    struct request_queue flight;  /* those to a target, by time of sending */
+    struct request_queue turns;   /* reads that were a replica's turn, by `due` */
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t session;             /* the open session, or 0 */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
@@ -118,7 +133,9 @@ struct scan {
 struct call {
     TAILQ_ENTRY(call) link;  /* in core->calls, oldest first */
     uint64_t id;             /* as submit returned it */
-    bool is_ask;             /* a call on the managers as it is; has no op and no key */
+    bool is_ask;             /* a call as it is, in `value`; has no op and no key */
+    enum wire_call_kind kind; /* of an ask */
+    uint32_t group;          /* of an ask: for whom */
     bool unordered;          /* may pass others on its key */
     void *context;           /* the caller's */
     enum wire_kv_op op;      /* which */
@@ -137,6 +154,12 @@ struct call {
     struct scan *scan;       /* of SCAN, once routed */
 };
 TAILQ_HEAD(call_queue, call);
+
+/* It has nothing to do with partitions and their map. */
+static inline bool call_is_for_managers(const struct call *call)
+{
+    return call->is_ask && call->group == WIRE_GROUP_MANAGERS;
+}
 
 struct client_core {
     uint8_t address_count; /* managers, or fixed servers */
@@ -197,11 +220,9 @@ struct client_effect *core_effect(struct client_core *core, enum client_effect_k
 
 /* --- core_request.c --- */
 void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count);
-/* A read that was one of many replicas' turn got nothing from it: the next one is asked at once, and that
- * one gets no reads for a while. False: it was no such read. */
-bool group_shun(struct client_core *core, struct group *group, struct request *request);
-/* A read was answered. spread: it could have gone to any replica. */
-void group_note_read(const struct client_core *core, struct group *group, bool spread);
+/* A read that was one of many replicas' turn got nothing from it, not even a refusal if `silent`: the next one is asked
+ * at once, and that one rests. False: it was no such read. */
+bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent);
 /* Drops its requests; calls must have let go of theirs before. */
 void group_clear(struct client_core *core, struct group *group);
 struct group *group_find(struct client_core *core, uint32_t id);
@@ -209,15 +230,20 @@ struct group *group_find(struct client_core *core, uint32_t id);
 struct request *request_new(struct client_core *core, enum request_purpose purpose,
                             enum wire_call_kind kind, uint32_t group, struct buf *payload);
 void request_free(struct client_core *core, struct request **request);
+/* A tag is the serial number of the send, then the place of the request. */
+#define REQUEST_PLACE_BITS 20
+#define REQUEST_PLACE_COUNT (1u << REQUEST_PLACE_BITS)
 /* Out of its queue: HELD. */
 void request_hold(struct client_core *core, struct request *request);
 /* Into READY, or WAITING if it is a write without a number. */
 void request_enqueue(struct client_core *core, struct request *request);
+/* The tag of questions who leads: no request has its place. */
+#define REQUEST_LEADER_TAG (REQUEST_PLACE_COUNT - 1)
 /* The request a tag belongs to, or NULL. */
 struct request *request_find(struct client_core *core, uint64_t tag);
 static inline uint64_t request_tag_serial(uint64_t tag)
 {
-    return tag >> 20;
+    return tag >> REQUEST_PLACE_BITS;
 }
 /* Whether it changes anything over there, if it is applied. */
 static inline bool request_changes(const struct request *request)
@@ -237,6 +263,9 @@ void group_retreat(struct client_core *core, struct group *group, uint64_t epoch
  * after a pause if it followed too many in a row. */
 bool group_follow(struct client_core *core, struct group *group, wire_replica from,
                   wire_replica leader, struct wire_ballot ballot);
+/* Goes to that leader, or after a pause if there were too many in a row. */
+void group_move(struct client_core *core, struct group *group, wire_replica leader,
+                struct wire_ballot ballot);
 /* Where a hint that was not followed leads all the same, after a pause: its leader if it repeats
  * the newest ballot, else WIRE_NO_REPLICA. */
 wire_replica group_hinted(const struct group *group, wire_replica from, wire_replica leader,
@@ -246,10 +275,24 @@ void group_well(struct group *group);
 void group_lose(struct client_core *core, struct group *group, wire_replica replica);
 void group_time_out(struct client_core *core, struct group *group);
 void group_pump(struct client_core *core, struct group *group);
-wire_time group_deadline(const struct client_core *core, const struct group *group);
+wire_time group_deadline(const struct group *group);
 /* The head of a REQUEST to the group's target. */
 struct wire_message *group_message(struct client_core *core, const struct group *group,
                                    wire_replica to);
+
+/* --- core_leader.c --- */
+/* That replica has answered a call. */
+void leader_heard(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *message);
+/* When the next question is due; WIRE_NEVER: the target owes no answer, or there is nobody to ask. */
+wire_time leader_deadline(const struct group *group);
+/* Asks it, if it is. */
+void leader_ask(struct client_core *core, struct group *group);
+/* The answer. */
+void leader_learn(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *answer);
+/* Whether another replica has named the one that the request was sent to since then. */
+bool leader_is_confirmed(const struct group *group, const struct request *request);
 
 /* --- core_reply.c --- */
 /* An answer to a send of that request came from that replica; last: to its last send, and nothing
@@ -281,8 +324,29 @@ void session_gone(struct client_core *core, struct group *group, uint64_t life);
 void session_unnumber(struct client_core *core, struct request *request);
 void session_close(struct client_core *core, struct group *group);
 
+/* --- core_turns.c --- */
+/* Makes read_turn the next replica that answers reads; false: none does. *trial: one whose rest is over,
+ * or WIRE_NO_REPLICA. */
+bool turn_take(const struct client_core *core, struct group *group, wire_replica *trial);
+/* That one is tried, and rests on until it answers. */
+void turn_try(const struct client_core *core, struct group *group, wire_replica trial);
+/* A read was not answered there. */
+void turn_fail(const struct client_core *core, struct group *group, wire_replica replica,
+               bool silent);
+/* A replica has answered something. */
+void turn_heard(const struct client_core *core, struct group *group, wire_replica from,
+                enum wire_status status);
+/* A read was answered before it was asked elsewhere. */
+void turn_answered(struct group *group);
+/* For how long a read waits before it is asked elsewhere. */
+wire_time turn_patience(const struct client_core *core, const struct group *group);
+/* A read was answered. spread: it could have gone to any replica. */
+void turn_learn(const struct client_core *core, struct group *group, bool spread);
+
 /* --- core_route.c --- */
-/* Sends a call to where its key lives, or makes it homeless. */
+/* The partition that owns a key; there has to be a map. */
+uint32_t route_group_of_key(const struct client_core *core, struct span key);
+/* Sends a call to where it belongs, or makes it homeless. */
 void route_call(struct client_core *core, struct call *call);
 /* The group that answered does not own the request's key. */
 void route_wrong_group(struct client_core *core, struct request *request);

@@ -1,6 +1,6 @@
 /* Scans of the client core: a key range lies in every partition, so every partition is asked, side
- * by side and a page at a time; the pages are merged into one result in byte order. See
- * core_inside.h.
+ * by side and a page at a time; the pages are merged into one result in byte order. Only the owner
+ * of the key is asked where the range can hold no other one. See core_inside.h.
  *
  * A part that has run out of pairs and has more pages stops the merge until its next page is there,
  * so besides the result there is one page per partition in memory. The next page begins behind the
@@ -39,6 +39,24 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
     request_enqueue(core, part->request);
 }
 
+/* Whether no two keys fit between the call's bounds. */
+static bool has_one_key(const struct call *call)
+{
+    uint8_t first[WIRE_KEY_BYTES_MAX]; /* the first key that is in the range, if any is */
+    size_t size = call->key.size;
+    memcpy(first, call->key.data, size);
+    if (call->after && size < sizeof first) {
+        first[size++] = 0;
+    } else if (call->after) { /* no key is longer: the next one differs in a byte */
+        while (size > 0 && first[size - 1] == 0xff)
+            size--;
+        if (size == 0)
+            return true;
+        first[size - 1]++;
+    }
+    return span_compare(span_of(first, size), call->value) >= 0;
+}
+
 void scan_start(struct client_core *core, struct call *call)
 {
     assert(call->scan == NULL);
@@ -46,8 +64,12 @@ void scan_start(struct client_core *core, struct call *call)
     scan->part_count = core->server_groups;
     scan->parts = wire_calloc(scan->part_count, sizeof *scan->parts);
     call->scan = scan;
-    for (uint32_t i = 0; i < scan->part_count; i++)
-        ask_page(core, call, i);
+    bool asks_one = has_one_key(call);
+    uint32_t owner = route_group_of_key(core, call->value);
+    for (uint32_t i = 0; i < scan->part_count; i++) {
+        if (!asks_one || i == owner)
+            ask_page(core, call, i);
+    }
 }
 
 void scan_stop(struct client_core *core, struct call *call)

@@ -47,6 +47,7 @@ static const struct word {
     [VERB_CAS] = {"CAS", 4, 4, "CAS takes a key, the value that it has, and a new one"},
     [VERB_CREATE] = {"CREATE", 3, 3, "CREATE takes a key and a value"},
     [VERB_INCR] = {"INCR", 3, 2, "INCR takes a key, and maybe a number"},
+    [VERB_WHERE] = {"WHERE", 2, 2, "WHERE takes a key"},
     [VERBS] = {"STOP", 1, 1, "STOP takes nothing"},
 };
 
@@ -102,6 +103,8 @@ void line_raise_word(uint8_t *bytes, size_t size)
     }
 }
 
+#define NO_SUCH_CALL(more) "no such call: expected PUT, SWAP, GET, DELETE, SCAN, CAS, CREATE, INCR" more " or STOP"
+
 struct line line_of_words(const struct span *words, size_t count)
 {
     if (count == 0)
@@ -109,7 +112,7 @@ struct line line_of_words(const struct span *words, size_t count)
     size_t index = find_word(words[0]);
     if (index > VERBS)
         return (struct line){.kind = LINE_ERROR,
-                             .problem = "no such call: expected PUT, SWAP, GET, DELETE, SCAN, CAS, CREATE, INCR or STOP",
+                             .problem = NO_SUCH_CALL(", WHERE"),
                              .unknown = true};
     if (count < WORDS[index].fewest || count > WORDS[index].fields)
         return error(WORDS[index].usage);
@@ -120,6 +123,12 @@ struct line line_of_words(const struct span *words, size_t count)
 
 static const char NUL_IN_LINE[] = "a NUL byte in the line";
 
+static bool is_plain_word(struct span word)
+{
+    size_t index = find_word(word);
+    return index <= VERBS && index != VERB_WHERE;
+}
+
 /* Programs count on an error for these, so it says how to get another answer. */
 static bool is_lower_case(struct span word)
 {
@@ -128,7 +137,7 @@ static bool is_lower_case(struct span word)
         return false;
     memcpy(raised, word.data, word.size);
     line_raise_word(raised, word.size);
-    return find_word(span_of(raised, word.size)) <= VERBS;
+    return is_plain_word(span_of(raised, word.size));
 }
 
 struct line line_parse(struct span bytes)
@@ -137,10 +146,13 @@ struct line line_parse(struct span bytes)
     size_t count = split(bytes, fields);
     if (bytes.size > 0 && memchr(bytes.data, 0, bytes.size) != NULL)
         return error(NUL_IN_LINE);
-    struct line line = line_of_words(fields, count);
-    if (line.unknown && is_lower_case(fields[0]))
-        line.problem = "a call is in upper case here; behind -w escaped either will do";
-    return line;
+    if (count == 0 || is_plain_word(fields[0]))
+        return line_of_words(fields, count);
+    return (struct line){.kind = LINE_ERROR,
+                         .problem = is_lower_case(fields[0])
+                                        ? "a call is in upper case here; behind -w escaped either will do"
+                                        : NO_SUCH_CALL(""),
+                         .unknown = true};
 }
 
 /* --- escapes ---------------------------------------------------------------------------------- */

@@ -24,6 +24,7 @@ enum line_verb {
     VERB_CAS,    /* set if the value is a given one */
     VERB_CREATE, /* set if there is no such key */
     VERB_INCR,   /* add to the number that the value is; the sum */
+    VERB_WHERE,  /* the partition that owns the key, and its leader */
     VERBS
 };
 
@@ -57,7 +58,7 @@ struct line {
 const char *line_word(enum line_verb verb);
 /* Makes the first word of a line upper case, in place: for people, who type as they like. */
 void line_raise_word(uint8_t *bytes, size_t size);
-/* What a line without its end means. */
+/* What a line without its end means. WHERE is an unknown word there, as programs may expect. */
 struct line line_parse(struct span bytes);
 /* The same where keys and values are written with escapes, which are undone in place. */
 struct line line_parse_escaped(uint8_t *bytes, size_t size);

@@ -1,8 +1,10 @@
 #include "client/link.h"
 
 #include <assert.h>
+#include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #include "client/alarm.h"
@@ -22,6 +24,7 @@ struct client_link {
     struct client_alarm *alarm;        /* rings when anything about the link has changed */
     struct wire_dial dial;             /* where it leads */
     struct wire_connection connection; /* closed: it pauses */
+    const char *problem;     /* what the system refused in the last round of attempts; NULL: nothing */
     wire_time due;           /* of an attempt: its end, or its beginning; WIRE_NEVER: up */
     wire_time pause;         /* before the next one */
     bool has_news;           /* there may be a whole message in what was received */
@@ -46,27 +49,45 @@ static bool is_up(const struct client_link *self)
     return self->connection.zmtp.stage == ZMTP_OPEN && wire_connection_is_open(&self->connection);
 }
 
+/* Pauses before the next attempt, unless the host has another number to try. */
 static void rest(struct client_link *self, wire_time now)
 {
-    char old[WIRE_ENDPOINT_BYTES];
-    wire_dial_down(&self->dial, now, old); /* sees to it that its name is looked up */
-    self->due = now + self->pause;
-    self->pause = self->pause * 2 < PAUSE_LAST ? self->pause * 2 : PAUSE_LAST;
+    self->due = now;
+    if (!wire_dial_lost(&self->dial, now)) {
+        self->due += self->pause;
+        self->pause = self->pause * 2 < PAUSE_LAST ? self->pause * 2 : PAUSE_LAST;
+    }
     client_alarm_set(self->alarm, self->due);
+}
+
+/* Why connect refused. */
+static const char *problem_of(int error, const struct wire_ends *ends)
+{
+    if (error != EADDRNOTAVAIL)
+        return strerrordesc_np(error);
+    return ends->to.ss_family == AF_INET6 ? "no local IPv6 address, or no local ports left" : "no local ports left";
 }
 
 static void begin(struct client_link *self, wire_time now)
 {
     struct wire_ends ends;
     self->has_news = self->has_ended = self->is_dry = false;
-    if (!wire_dial_ends(&self->dial, &ends) ||
-        !wire_connection_open(&self->connection, client_alarm_descriptor(self->alarm), NULL,
-                              &ends)) {
+    if (self->dial.count == 0 || self->dial.turn % self->dial.count == 0)
+        self->problem = NULL;
+    if (!wire_dial_ends(&self->dial, &ends)) {
+        self->problem = wire_dial_problem(&self->dial);
+        rest(self, now);
+        return;
+    }
+    if (!wire_connection_open(&self->connection, client_alarm_descriptor(self->alarm), NULL, &ends)) {
+        /* A host with several numbers may have IPv6 ones, and this machine no IPv6: that is no trouble. */
+        if (self->dial.count == 1 || ends.to.ss_family != AF_INET6)
+            self->problem = problem_of(errno, &ends);
         rest(self, now);
         return;
     }
     wire_stream_watch(self->connection.stream.descriptor, PROBE_S, PROBES, PROBE_S * PROBES * 1000);
-    self->due = now + WIRE_GREETING_TIME;
+    self->due = now + wire_dial_patience(&self->dial);
     client_alarm_set(self->alarm, self->due);
 }
 
@@ -143,6 +164,11 @@ int client_link_descriptor(const struct client_link *self)
 uint64_t client_link_malformed(const struct client_link *self)
 {
     return self->malformed;
+}
+
+const char *client_link_problem(const struct client_link *self)
+{
+    return self->problem;
 }
 
 /* --- news ------------------------------------------------------------------------------------- */

@@ -35,6 +35,9 @@ void client_link_flush(struct client_link *self);
 bool client_link_receive(struct client_link *self, struct wire_message *message);
 /* How much was dropped. */
 uint64_t client_link_malformed(const struct client_link *self);
+/* Of a link that is not up: why this machine cannot even try to connect, a static text. NULL: it can, and no answer
+ * comes. */
+const char *client_link_problem(const struct client_link *self);
 
 /* Microseconds since some moment, monotonic, also in suspend. */
 wire_time client_clock(void);

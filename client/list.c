@@ -33,10 +33,10 @@ static void add_line(struct list *self, struct madkv_bytes key, struct madkv_byt
     self->is_bare = !fits_line(self, key) || (!self->call->keys_only && !fits_line(self, value));
     if (self->is_bare)
         return;
-    show_shown(span_of(key.data, key.size), self->form, &self->out);
+    show_field(span_of(key.data, key.size), self->form, &self->out);
     if (!self->call->keys_only) {
         wire_write_raw(&self->out, span_text(" "));
-        show_shown(span_of(value.data, value.size), self->form, &self->out);
+        show_field(span_of(value.data, value.size), self->form, &self->out);
     }
     wire_write_raw(&self->out, span_text("\n"));
 }

@@ -11,9 +11,10 @@
  * with such keys and values fail there, and say so. Arguments are copied. Results belong to the handle and are
  * valid until the next call on it, other than madkv_start.
  *
- * A handle belongs to one thread at a time; a process may have many. It starts no thread but for looking
- * up hosts that are given by name, and touches neither signals nor stdio; writing to the network never
- * raises SIGPIPE.
+ * A handle belongs to one thread at a time; a process may have many, and threads that call at the same time want one
+ * each. The library starts no thread but for looking up hosts that are given by name, all of whose addresses it tries.
+ * It touches neither signals nor stdio; writing to the network never raises SIGPIPE. A program may close it with dlclose
+ * at any moment after madkv_close.
  *
  *     struct madkv_options options = {.manager_addrs = "127.0.0.1:3666,127.0.0.1:3667"};
  *     struct madkv *kv;
@@ -80,8 +81,8 @@ struct madkv_bytes {
  * closed. MADKV_INVALID: *kv is NULL and *problem (may be NULL) a static text that says what is
  * wrong.
  *
- * After a fork both processes may go on with it: the child then has connections of its own. Calls that were in flight
- * stay the parent's, and so does the descriptor (madkv_descriptor). */
+ * After a fork both processes may go on with it, whatever the parent's threads were doing: the child then has
+ * connections of its own. Calls that were in flight stay the parent's, and so does the descriptor (madkv_descriptor). */
 enum madkv_outcome madkv_open(const struct madkv_options *options, struct madkv **kv,
                               const char **problem);
 /* Never waits for the service. *kv becomes NULL; NULL is ignored. */
@@ -141,8 +142,8 @@ bool madkv_more(const struct madkv *kv);
 /* --- one command on several keys ---------------------------------------------------------------
  *
  * madkv_check does all of its effects at once if all of its guards hold, and else none. That is compare-and-set,
- * a counter, a lock, a queue: see the examples. Up to MADKV_CHECK_MAX guards and as many effects; all keys
- * belong to one partition, or the call fails. An effect finds what was there before the command, and a key is
+ * a counter, a lock, a queue: see the examples. Up to MADKV_CHECK_MAX guards and as many effects, whose
+ * keys may be in any partitions. An effect finds what was there before the command, and a key is
  * changed at most once.
  *
  * Each pair has a version, which is higher whenever the pair is written, also after it was removed; so it tells
@@ -283,6 +284,8 @@ enum madkv_outcome madkv_start(struct madkv *kv, enum madkv_op op, const void *k
  * effect 0 if there is none. */
 enum madkv_outcome madkv_start_check(struct madkv *kv, const struct madkv_guard *guards, size_t guard_count,
                                      const struct madkv_effect *effects, size_t effect_count, uint64_t *call);
+/* The same with a scan of a range: madkv_more says whether it ended early. */
+enum madkv_outcome madkv_start_scan(struct madkv *kv, const struct madkv_range *range, uint64_t *call);
 /* MADKV_OK: a call has ended, *result says how, and it is no longer in flight. Waits at most
  * timeout_ms; 0: only sends what was begun and looks, -1: for ever. MADKV_LATE, MADKV_IDLE or
  * MADKV_HUNG_UP: *result is untouched. */

@@ -6,7 +6,10 @@
 
 Calls wait until they have an answer, however many replicas die meanwhile, unless the client was made with a
 time-out; `start` and `wait` keep many in flight. Keys and values are bytes, or text, which is sent as UTF-8; what
-comes back is bytes. A client belongs to one thread at a time.
+comes back is bytes.
+
+Threads may share a client: none waits for another one's call. A process may fork at any moment, and the child may go on
+with its clients.
 """
 
 import ctypes
@@ -14,11 +17,16 @@ import dataclasses
 import enum
 import math
 import os
+import select
+import sys
+import threading
+import time
 import types
+import weakref
 from collections.abc import Callable, Iterator
 
 CALLS_MAX = 64  # in flight at once
-_PATIENCE_MS = 100  # Python sees Ctrl-C between two waits of that length
+_PATIENCE_MS = 100  # Python sees Ctrl-C, and that a client was closed, between two waits of that length
 
 
 class Action(enum.IntEnum):
@@ -110,7 +118,7 @@ class Result:
 
     call: int                        # its number, as `start` returned it
     action: Action
-    found: bool                      # there was a value
+    found: bool                      # there was a value; of SCAN: there are more pairs than these
     value: bytes | None              # of GET and SWAP, if found
     pairs: list[tuple[bytes, bytes]]  # of SCAN
     checked: Checked | None          # of CHECK
@@ -118,7 +126,8 @@ class Result:
 
 
 class Check:
-    """Guards and effects on keys of one partition: all effects happen at once if all guards hold, else none does.
+    """Guards and effects on up to 64 keys each, wherever they are: all effects happen at once if all guards hold, else
+    none does.
 
         kv.check(madkv.Check().has_value("k", "old").put("k", "new"))
     """
@@ -135,6 +144,11 @@ class Check:
             amount_and_life: tuple[int, int] = (0, _EVER)) -> "Check":
         self.effects.append((kind, _to_bytes(key), _to_bytes(value), *amount_and_life))
         return self
+
+    def first_key(self) -> bytes:
+        """The one that decides on its place among calls on the same key."""
+        keys = [guard[1] for guard in self.guards] + [effect[1] for effect in self.effects]
+        return keys[0] if keys else b""
 
     def absent(self, key: bytes | str) -> "Check":
         """Only if there is no such key."""
@@ -190,6 +204,13 @@ class _Options(ctypes.Structure):
                 ("watched", ctypes.c_int)]
 
 
+class _Range(ctypes.Structure):
+    _fields_ = [("from", ctypes.c_char_p), ("from_size", ctypes.c_size_t), ("to", ctypes.c_char_p),
+                ("to_size", ctypes.c_size_t), ("prefix", ctypes.c_char_p), ("prefix_size", ctypes.c_size_t),
+                ("after", ctypes.c_char_p), ("after_size", ctypes.c_size_t), ("limit", ctypes.c_uint64),
+                ("keys_only", ctypes.c_bool), ("one_page", ctypes.c_bool)]
+
+
 class _Checked(ctypes.Structure):
     _fields_ = [("end", ctypes.c_int), ("which", ctypes.c_size_t)]
 
@@ -230,12 +251,15 @@ def _load() -> ctypes.CDLL:
             ("next_item", ctypes.c_bool, [handle, pointer(_RawItem)]),
             ("next", ctypes.c_bool, [handle, pointer(_Bytes), pointer(_Bytes)]),
             ("in_flight", size, [handle]),
+            ("more", ctypes.c_bool, [handle]),
             ("descriptor", ctypes.c_int, [handle]),
             ("problem", ctypes.c_char_p, [handle]),
             ("timed_out", ctypes.c_bool, [handle]),
             ("version", ctypes.c_char_p, [])):
         function = getattr(library, "madkv_" + name)
         function.restype, function.argtypes = result, arguments
+    if hasattr(library, "madkv_start_scan"):  # older libraries lack it
+        library.madkv_start_scan.argtypes = [handle, pointer(_Range), pointer(ctypes.c_uint64)]
     return library
 
 
@@ -262,119 +286,55 @@ def _of_64_bits(number: int, signed: bool) -> int:
     return number
 
 
-def _caller(notice: Callable[[str], None] | None,
-            interrupts: list[KeyboardInterrupt]) -> Callable[[int | None, bytes], None]:
-    """What the library calls. It would go on if Ctrl-C ended that: so this is kept for when it has returned."""
-    def call(_: int | None, line: bytes) -> None:
-        try:
-            if notice:
-                notice(line.decode())
-        except KeyboardInterrupt as interrupt:
-            interrupts.append(interrupt)
-    return call
+def tell(line: str) -> None:
+    """What a client does with its notices unless told otherwise: it says them on stderr."""
+    if sys.stderr is not None:
+        print("madkv:", line, file=sys.stderr, flush=True)
 
 
-class Client:
-    """A client of one cluster. Nothing is connected before the first call."""
+@dataclasses.dataclass(frozen=True)
+class _Settings:
+    """How a client was made."""
 
-    def __init__(self, manager_addrs: str | None = None, *, server_addrs: str | None = None, timeout: float = 0,
-                 notice: Callable[[str], None] | None = None, watched: int | None = None) -> None:
-        """`manager_addrs`: host:port of every manager, comma-separated, in the order of their replica ids.
+    manager_addrs: str | None
+    server_addrs: str | None
+    timeout: float
+    wants_notices: bool
+    watched: int | None
 
-        `server_addrs`: instead, the servers of a service that has no managers. Without either, MADKV_MANAGER_ADDRS in
-        the environment names the managers. `timeout`: seconds after which a call
-        gives up; 0: never. `notice` is told when the service cannot be reached, and when it can be again. `watched`: a
-        descriptor; calls end when it hangs up.
-        """
+
+class _Session:
+    """A handle of the library. It belongs to one thread at a time."""
+
+    def __init__(self, settings: _Settings) -> None:
         self._handle = ctypes.c_void_p()
-        self._ended: list[Result] = []  # taken while a blocking call waited for another one
-        self._process = os.getpid()
-        self._given_up: set[int] = set()  # interrupted calls whose results are dropped
-        self._interrupts: list[KeyboardInterrupt] = []  # that came while `notice` ran
-        self._notice = _Notice(_caller(notice, self._interrupts))  # lives as long as the handle
-        options = _Options(manager_addrs=manager_addrs.encode() if manager_addrs is not None else None,
-                           server_addrs=server_addrs.encode() if server_addrs is not None else None,
-                           timeout_ms=math.ceil(timeout * 1000), watch=watched is not None,
-                           watched=watched or 0)
-        if notice is not None:
+        self.keys: dict[int, bytes] = {}  # of calls in flight: the one that decides on their order
+        self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
+        self._notice = _Notice(_keep_in(self.notices))  # lives as long as the handle
+        managers, servers = settings.manager_addrs, settings.server_addrs
+        options = _Options(manager_addrs=managers.encode() if managers is not None else None,
+                           server_addrs=servers.encode() if servers is not None else None,
+                           timeout_ms=math.ceil(settings.timeout * 1000), watch=settings.watched is not None,
+                           watched=settings.watched or 0)
+        if settings.wants_notices:
             options.notice = self._notice
         problem = ctypes.c_char_p()
         if _library.madkv_open(options, self._handle, problem) != Outcome.OK:
             raise Error(bytes(problem.value or b"").decode(), Outcome.INVALID)
 
     def close(self) -> None:
-        """Never waits for the service."""
+        """Drops what is in flight."""
         _library.madkv_close(self._handle)
 
-    def __enter__(self) -> "Client":
-        return self
-
-    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
-                 trace: types.TracebackType | None) -> None:
-        self.close()
-
     def __del__(self) -> None:
-        if getattr(self, "_handle", None):
+        if self._handle:
             self.close()
 
-    # -- calls that wait for their answer
-
-    def put(self, key: bytes | str, value: bytes | str) -> bool:
-        """Sets the value of a key. True: there was one before."""
-        return self._run(Action.PUT, key, value).found
-
-    def swap(self, key: bytes | str, value: bytes | str) -> bytes | None:
-        """Sets the value of a key and returns the one before; None: there was none."""
-        return self._run(Action.SWAP, key, value).value
-
-    def get(self, key: bytes | str) -> bytes | None:
-        """The value of a key; None: there is none."""
-        return self._run(Action.GET, key).value
-
-    def delete(self, key: bytes | str) -> bool:
-        """Removes a key. True: there was a value."""
-        return self._run(Action.DELETE, key).found
-
-    def scan(self, first: bytes | str, last: bytes | str) -> list[tuple[bytes, bytes]]:
-        """The pairs from key `first` to key `last`, both included, in byte order."""
-        return self._run(Action.SCAN, first, last).pairs
-
-    def check(self, check: Check) -> Checked:
-        """Does all that the check says, or nothing."""
-        checked = self._run(check).checked
-        assert checked is not None
-        return checked
-
-    def _run(self, action: Action | Check, key: bytes | str = b"", value: bytes | str = b"") -> Result:
-        while self._under_way() >= CALLS_MAX:
-            self._ended += self._take(_PATIENCE_MS)
-        call = self.start_check(action) if isinstance(action, Check) else self.start(action, key, value)
-        try:
-            while True:
-                for result in self._take(_PATIENCE_MS):
-                    if result.call != call:
-                        self._ended.append(result)
-                    elif result.error is not None:
-                        raise result.error
-                    else:
-                        return result
-        except KeyboardInterrupt:
-            self._given_up.add(call)
-            raise
-
-    # -- many calls in flight
-
-    def start(self, action: Action, key: bytes | str, value: bytes | str = b"") -> int:
-        """Begins a call and returns its number; `wait` hands out the result. SCAN: `value` is the key to end at.
-
-        Calls on the same key take effect in the order in which they were begun. Nothing is sent before `wait`.
-        """
+    def start(self, action: Action, key: bytes, value: bytes) -> int:
+        """Begins a call and returns its number."""
         call = ctypes.c_uint64()
-        first, second = _to_bytes(key), _to_bytes(value)
-        outcome = Outcome(_library.madkv_start(self._open(), action, first, len(first), second, len(second), call))
-        if outcome != Outcome.OK:
-            raise self._error(outcome)
-        return call.value
+        return self._started(call, key if action != Action.SCAN else b"", _library.madkv_start(
+            self._handle, action, key, len(key), value, len(value), call))
 
     def start_check(self, check: Check) -> int:
         """The same with a check."""
@@ -384,55 +344,47 @@ class Client:
         effects = (_RawEffect * len(check.effects))(
             *[_RawEffect(kind, key, len(key), value, len(value), amount, life)
               for kind, key, value, amount, life in check.effects])
-        outcome = Outcome(_library.madkv_start_check(self._open(), guards, len(guards), effects, len(effects), call))
+        return self._started(call, check.first_key(), _library.madkv_start_check(
+            self._handle, guards, len(guards), effects, len(effects), call))
+
+    def start_page(self, first: bytes, last: bytes, prefix: bytes, after: bytes) -> int:
+        """The same with the next page of a scan."""
+        call = ctypes.c_uint64()
+        if not hasattr(_library, "madkv_start_scan"):
+            raise Error(f"libmadkv.so.0 is too old for `pairs` (version {version()}): madkv_start_scan is missing",
+                        Outcome.INVALID)
+        scanned = _Range(first, len(first), last, len(last), prefix, len(prefix), after, len(after), one_page=True)
+        return self._started(call, b"", _library.madkv_start_scan(self._handle, scanned, call))
+
+    def _started(self, call: ctypes.c_uint64, key: bytes, outcome: int) -> int:
         if outcome != Outcome.OK:
-            raise self._error(outcome)
+            raise self._error(Outcome(outcome))
+        self.keys[call.value] = key
         return call.value
 
-    def wait(self, timeout: float | None = None) -> Result | None:
-        """The result of a call that has ended. None: none has in `timeout` seconds, or none is in flight."""
-        self._open()
-        if self._ended:
-            return self._ended.pop(0)
-        left_ms = float("inf") if timeout is None else timeout * 1000
-        while self._under_way():
-            for result in self._take(int(min(left_ms, _PATIENCE_MS))):
-                return result
-            left_ms -= _PATIENCE_MS
-            if left_ms <= 0:
-                return None
-        self._take(0)  # an event loop woke for a connection
-        return None
+    def take(self, timeout_ms: int) -> Result | None:
+        """The result of a call that has ended. None: none has in that time, or none is in flight."""
+        raw = _Result()
+        outcome = Outcome(_library.madkv_wait(self._handle, timeout_ms, raw))
+        if outcome == Outcome.HUNG_UP:
+            raise self._error(outcome)
+        if outcome != Outcome.OK:
+            return None
+        self.keys.pop(raw.call, None)
+        error = None if raw.outcome == Outcome.OK else self._error(Outcome(raw.outcome))
+        value = raw.value.copy() if raw.found and raw.op in (Action.GET, Action.SWAP) else None
+        pairs = list(self._pairs()) if raw.op == Action.SCAN else []
+        checked = self._checked(raw.checked) if raw.op == Action.CHECK and error is None else None
+        found = bool(_library.madkv_more(self._handle)) if raw.op == Action.SCAN else raw.found
+        return Result(raw.call, Action(raw.op), found, value, pairs, checked, error)
 
-    @property
     def in_flight(self) -> int:
-        """Calls begun whose results `wait` has not handed out."""
-        return self._under_way() - len(self._given_up) + len(self._ended)
-
-    def _under_way(self) -> int:
-        return int(_library.madkv_in_flight(self._open()))
+        """Calls begun whose results `take` has not returned."""
+        return int(_library.madkv_in_flight(self._handle))
 
     def fileno(self) -> int:
-        """For event loops, where only `start` and `wait` belong: a descriptor that is readable when `wait(0)` is due.
-
-        Call that until it returns None, each time.
-        """
-        descriptor = int(_library.madkv_descriptor(self._open()))
-        if descriptor < 0:
-            raise OSError("out of descriptors")
-        return descriptor
-
-    # -- what the library says
-
-    def _open(self) -> ctypes.c_void_p:
-        if not self._handle:
-            raise ValueError("the client is closed")
-        if self._process != os.getpid():  # what was under way is the parent's
-            self._process = os.getpid()
-            self._ended.clear()
-            self._given_up.clear()
-            self._interrupts.clear()
-        return self._handle
+        """A descriptor that is readable when `take` is due; -1: there is none left."""
+        return int(_library.madkv_descriptor(self._handle))
 
     def _error(self, outcome: Outcome) -> Error:
         return Error(_library.madkv_problem(self._handle).decode(), outcome, _library.madkv_timed_out(self._handle))
@@ -449,21 +401,269 @@ class Client:
                               item.value.copy() if item.has_value else None))
         return Checked(End(raw.end), raw.which, items)
 
-    def _take(self, timeout_ms: int) -> list[Result]:
-        """One result, or none: of a call that ended and that is wanted."""
-        if self._interrupts:
-            raise self._interrupts.pop()
-        raw = _Result()
-        outcome = Outcome(_library.madkv_wait(self._open(), timeout_ms, raw))
-        if outcome == Outcome.HUNG_UP:
-            raise self._error(outcome)
-        if outcome != Outcome.OK:
-            return []
-        if raw.call in self._given_up:
-            self._given_up.remove(raw.call)
-            return []
-        error = None if raw.outcome == Outcome.OK else self._error(Outcome(raw.outcome))
-        value = raw.value.copy() if raw.found and raw.op in (Action.GET, Action.SWAP) else None
-        pairs = list(self._pairs()) if raw.op == Action.SCAN else []
-        checked = self._checked(raw.checked) if raw.op == Action.CHECK and error is None else None
-        return [Result(raw.call, Action(raw.op), raw.found, value, pairs, checked, error)]
+
+def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, bytes], None]:
+    """What the library calls. Ctrl-C would be lost if it ended that, so it is kept, too."""
+    def keep(_: int | None, line: bytes) -> None:
+        try:
+            notices.append(line.decode())
+        except KeyboardInterrupt as interrupt:
+            notices.append(interrupt)
+    return keep
+
+
+class _Own:
+    """What a client has in one process."""
+
+    def __init__(self) -> None:
+        # Of what follows. No thread holds it while it waits for the service. A signal's handler may take it once more.
+        self.lock = threading.RLock()
+        self.idle: list[_Session] = []
+        self.looped: _Session | None = None  # has the calls that `start` began
+        self.ended: list[Result] = []  # of them, results for `wait`
+        self.trouble = ""  # the last notice; empty: all is well
+
+
+class Client:
+    """A client of one cluster. Nothing is connected before the first call.
+
+    Each thread that waits for an answer has connections of its own meanwhile, which the client keeps for later calls.
+    What `start` begins goes over one more, and any thread may `wait` for it.
+    """
+
+    def __init__(self, manager_addrs: str | None = None, *, server_addrs: str | None = None, timeout: float = 0,
+                 notice: Callable[[str], None] | None = tell, watched: int | None = None) -> None:
+        """`manager_addrs`: host:port of every manager, comma-separated, in the order of their replica ids.
+
+        `server_addrs`: instead, the servers of a service that has no managers. Without either, MADKV_MANAGER_ADDRS in
+        the environment names the managers. `timeout`: seconds after which a call
+        gives up; 0: never. `notice` is told when the service cannot be reached, and when it can be again; unless given,
+        that goes to stderr, and None turns it off. `watched`: a descriptor; calls end when it hangs up.
+        """
+        self._settings = _Settings(manager_addrs, server_addrs, timeout, notice is not None, watched)
+        self._notice = notice
+        self._is_closed = False
+        self._own = _Own()
+        self._own.idle.append(_Session(self._settings))
+        if manager_addrs is None and server_addrs is None:  # the environment may change before the next session
+            self._settings = dataclasses.replace(self._settings, manager_addrs=os.environ.get("MADKV_MANAGER_ADDRS"))
+        _clients.add(self)
+
+    def close(self) -> None:
+        """Never waits for the service. Calls of other threads end with an error."""
+        own = self._own
+        with own.lock:
+            self._is_closed = True
+            sessions, own.idle = own.idle, []
+            if own.looped is not None:
+                own.looped.close()
+        for session in sessions:
+            session.close()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
+                 trace: types.TracebackType | None) -> None:
+        self.close()
+
+    def begin_as_child(self) -> None:
+        """After a fork. What the parent has, its other threads may have locked, or may have been changing."""
+        self._own = _Own()
+
+    # -- calls that wait for their answer
+
+    def put(self, key: bytes | str, value: bytes | str) -> bool:
+        """Sets the value of a key. True: there was one before."""
+        return self._call(Action.PUT, key, value).found
+
+    def swap(self, key: bytes | str, value: bytes | str) -> bytes | None:
+        """Sets the value of a key and returns the one before; None: there was none."""
+        return self._call(Action.SWAP, key, value).value
+
+    def get(self, key: bytes | str) -> bytes | None:
+        """The value of a key; None: there is none."""
+        return self._call(Action.GET, key).value
+
+    def delete(self, key: bytes | str) -> bool:
+        """Removes a key. True: there was a value."""
+        return self._call(Action.DELETE, key).found
+
+    def scan(self, first: bytes | str, last: bytes | str) -> list[tuple[bytes, bytes]]:
+        """The pairs from key `first` to key `last`, both included, in byte order. For many there is `pairs`."""
+        return self._call(Action.SCAN, first, last).pairs
+
+    def pairs(self, first: bytes | str = b"", last: bytes | str = b"", *,
+              prefix: bytes | str = b"") -> Iterator[tuple[bytes, bytes]]:
+        """The same one by one: they are fetched page by page, so that any number takes little memory.
+
+        Where `first` or `last` is left out, there is no such end. `prefix`: only keys that begin so. Each pair is as of
+        some moment since its page was asked for. The iterator itself belongs to one thread at a time.
+        """
+        ends = _to_bytes(first), _to_bytes(last), _to_bytes(prefix)
+        after = b""
+
+        def start(session: _Session) -> int:
+            return session.start_page(*ends, after)
+        while True:
+            page = self._run(b"", start, is_read=True)
+            yield from page.pairs
+            if not page.found:
+                return
+            after = page.pairs[-1][0]
+
+    def check(self, check: Check) -> Checked:
+        """Does all that the check says, or nothing."""
+        checked = self._run(check.first_key(), lambda session: session.start_check(check)).checked
+        assert checked is not None
+        return checked
+
+    def _call(self, action: Action, key: bytes | str, value: bytes | str = b"") -> Result:
+        first, second = _to_bytes(key), _to_bytes(value)
+        return self._run(first if action != Action.SCAN else b"", lambda session: session.start(action, first, second),
+                         is_read=action in (Action.GET, Action.SCAN))
+
+    def _run(self, key: bytes, start: Callable[[_Session], int], is_read: bool = False) -> Result:
+        """Makes the call that `start` begins, on a session that no other thread has. key: as in _Session.keys."""
+        self._let_pass(key)
+        session = self._take_idle()
+        try:
+            start(session)
+            while (result := session.take(_PATIENCE_MS)) is None:
+                self._pass_on(session)
+                if self._is_closed or not session.in_flight():
+                    raise Error("the client was closed, or the process forked, during the call: " + (
+                        "nothing was read or changed" if is_read else
+                        "may or may not have been applied, and may still be"),
+                        Outcome.FAILED if is_read else Outcome.UNKNOWN)
+            self._pass_on(session)
+        finally:
+            self._give_back(session)
+        if result.error is not None:
+            raise result.error
+        return result
+
+    def _take_idle(self) -> _Session:
+        with self._own.lock:
+            self._require_open()
+            if self._own.idle:
+                return self._own.idle.pop()
+        return _Session(self._settings)
+
+    def _give_back(self, session: _Session) -> None:
+        """A call that was interrupted is dropped, and its session with it."""
+        with self._own.lock:
+            if not self._is_closed and not session.in_flight():
+                self._own.idle.append(session)
+                return
+        session.close()
+
+    def _let_pass(self, key: bytes) -> None:
+        """Sends the calls that `start` began, and waits for those on that key: they come first."""
+        while (looped := self._own.looped) is not None and looped.keys:
+            with self._own.lock:
+                self._require_open()
+                while (result := looped.take(0)) is not None:
+                    self._own.ended.append(result)
+                if not key or key not in looped.keys.values():
+                    return
+            self._pass_on(looped)
+            self._sleep(looped, _PATIENCE_MS)
+
+    # -- many calls in flight
+
+    def start(self, action: Action, key: bytes | str, value: bytes | str = b"") -> int:
+        """Begins a call and returns its number; `wait` hands out the result. SCAN: `value` is the key to end at.
+
+        Calls on the same key take effect in the order in which they were begun. Nothing is sent before `wait`.
+        """
+        first, second = _to_bytes(key), _to_bytes(value)
+        with self._own.lock:
+            return self._loop().start(action, first, second)
+
+    def start_check(self, check: Check) -> int:
+        """The same with a check."""
+        with self._own.lock:
+            return self._loop().start_check(check)
+
+    def wait(self, timeout: float | None = None) -> Result | None:
+        """The result of a call that has ended. None: none has in `timeout` seconds, or none is in flight."""
+        end = math.inf if timeout is None else time.monotonic() + timeout
+        while True:
+            with self._own.lock:
+                looped = self._loop()
+                if self._own.ended:
+                    return self._own.ended.pop(0)
+                result = looped.take(0)
+            self._pass_on(looped)
+            if result is not None or not looped.keys:
+                return result
+            left_ms = (end - time.monotonic()) * 1000
+            if left_ms <= 0:
+                return None
+            self._sleep(looped, min(left_ms, _PATIENCE_MS))
+
+    @property
+    def in_flight(self) -> int:
+        """Calls begun whose results `wait` has not handed out."""
+        with self._own.lock:
+            return len(self._loop().keys) + len(self._own.ended)
+
+    def fileno(self) -> int:
+        """For event loops, where only `start` and `wait` belong: a descriptor that is readable when `wait(0)` is due.
+
+        Call that until it returns None, each time.
+        """
+        with self._own.lock:
+            descriptor = self._loop().fileno()
+        if descriptor < 0:
+            raise OSError("out of descriptors")
+        return descriptor
+
+    def _loop(self) -> _Session:
+        """With the lock."""
+        self._require_open()
+        if self._own.looped is None:
+            self._own.looped = _Session(self._settings)
+        return self._own.looped
+
+    def _sleep(self, looped: _Session, time_ms: float) -> None:
+        """Until there may be a result. Other threads may begin calls meanwhile."""
+        with self._own.lock:
+            self._require_open()
+            descriptor = looped.fileno()
+        ready = select.poll()
+        if descriptor >= 0:
+            ready.register(descriptor, select.POLLIN)
+        ready.poll(time_ms)
+
+    # -- either way
+
+    def _require_open(self) -> None:
+        if self._is_closed:
+            raise ValueError("the client is closed")
+
+    def _pass_on(self, session: _Session) -> None:
+        """What the library said. Many threads wait for the same trouble: each change is told once."""
+        while session.notices:
+            with self._own.lock:
+                said = session.notices.pop(0) if session.notices else ""
+                trouble = "" if isinstance(said, str) and said.startswith("connected again") else said
+                is_news = trouble != self._own.trouble
+                if isinstance(trouble, str):
+                    self._own.trouble = trouble
+            if isinstance(said, KeyboardInterrupt):
+                raise said
+            if is_news and self._notice is not None:
+                self._notice(said)
+
+
+_clients: "weakref.WeakSet[Client]" = weakref.WeakSet()
+
+
+def _begin_as_child() -> None:
+    for client in _clients:
+        client.begin_as_child()
+
+
+os.register_at_fork(after_in_child=_begin_as_child)

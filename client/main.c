@@ -33,11 +33,12 @@ enum {
 
 struct program {
     struct madkv *kv;          /* the service */
+    const struct madkv_options *options; /* it was opened with them */
     struct wire_writer answer; /* what is about to be written */
     struct wire_text text;     /* stdin, as far as it was read */
     struct wire_writer input;  /* what its last piece says */
     struct line_reader reader; /* the line at hand */
-    enum show_form form;       /* of answers: PLAIN or ESCAPED */
+    enum show_form form;       /* of answers: PLAIN, SAFE or ESCAPED */
     bool is_bare;              /* a pair of the scan at hand did not fit a line */
     bool any_error;            /* a line got ERROR */
     bool ended;                /* STOP, or nobody reads any more */
@@ -100,7 +101,7 @@ static bool fits_line(const struct program *self, struct madkv_bytes bytes)
 
 static void do_key_call(struct program *self, const struct line_call *call)
 {
-    struct call_answer answer = call_make(self->kv, call, false);
+    struct call_answer answer = call_make(self->kv, self->options, call, false);
     if (answer.outcome != MADKV_OK)
         fail(self, &answer);
     else if (!call_has_value(call, &answer) || fits_line(self, answer.value))
@@ -217,6 +218,7 @@ static const char *server_addrs;
 static const char *timeout_seconds = "0";
 static wire_time timeout;
 static const char *form_text = "plain";
+static bool form_given;
 static const char *life_seconds = "0";
 static struct once_flags of_call = {.line = 1};
 
@@ -240,7 +242,8 @@ static const struct wire_flag FLAGS[] = {
      .letter = 'w',
      .argument = "plain|escaped|json|raw",
      .help = "how answers are printed: see below",
-     .text = &form_text},
+     .text = &form_text,
+     .given = &form_given},
     {.name = "prefix",
      .argument = "P",
      .help = "scan, dump: only keys that begin so",
@@ -283,7 +286,7 @@ static const struct wire_program PROGRAM = {
             "  1  some line got ERROR, the one call was not made, stdin cannot be read, or the\n"
             "     reader of the answers is gone\n"
             "  2  a flag is wrong or missing, or the words behind the flags are not a call\n"
-            "  8  get: there is no such key; cas, create: k was left as it is\n"
+            "  8  get: there is no such key; cas, create: k was left as it is; where: no replica leads\n"
             "  9  the one call may or may not take effect",
     .flags = FLAGS,
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
@@ -330,6 +333,8 @@ static int parse_flags(int argc, char **argv)
     int first = wire_flags_parse(&PROGRAM, argc, argv);
     if (!show_form_parse(form_text, &of_call.form))
         wire_flags_fail(&PROGRAM, "write", form_text, "escaped, raw, plain or json");
+    if (of_call.form == SHOW_PLAIN && isatty(STDOUT_FILENO))
+        of_call.form = SHOW_SAFE;
     timeout = wire_flags_seconds(&PROGRAM, "timeout", timeout_seconds, 0);
     of_call.life_ms = (uint64_t)(wire_flags_seconds(&PROGRAM, "life", life_seconds, 0) + WIRE_MS - 1) / WIRE_MS;
     if (manager_addrs == NULL && server_addrs == NULL)
@@ -352,15 +357,17 @@ static void say_notice(void *argument, const char *line)
 /* One call, or those that stdin holds. */
 static int run_calls(const struct madkv_options *options, int count, char **words)
 {
-    struct program self = {0};
+    struct program self = {.options = options};
     const char *problem;
     int status;
     if (madkv_open(options, &self.kv, &problem) != MADKV_OK)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
     if (count > 0) {
+        of_call.options = options;
         status = once_run(self.kv, count, words, &of_call);
     } else {
-        self.form = of_call.form == SHOW_ESCAPED ? SHOW_ESCAPED : SHOW_PLAIN;
+        bool is_of_lines = of_call.form == SHOW_ESCAPED || of_call.form == SHOW_SAFE;
+        self.form = is_of_lines ? of_call.form : SHOW_PLAIN;
         self.reader.escaped = of_call.form == SHOW_ESCAPED;
         do_input(&self);
         status = self.any_error ? WIRE_EXIT_FAILED : WIRE_EXIT_OK;
@@ -370,6 +377,13 @@ static int run_calls(const struct madkv_options *options, int count, char **word
     wire_writer_free(&self.input);
     line_reader_free(&self.reader);
     return status;
+}
+
+/* On a terminal, unless the answers are to be those of a pipe. */
+static bool is_shell(void)
+{
+    bool wants_lines = form_given && (of_call.form == SHOW_SAFE || of_call.form == SHOW_ESCAPED);
+    return isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) && !wants_lines;
 }
 
 int main(int argc, char **argv)
@@ -383,6 +397,5 @@ int main(int argc, char **argv)
                                     .notice = say_notice,
                                     .watch = true,
                                     .watched = STDOUT_FILENO};
-    bool shell = first == argc && isatty(STDIN_FILENO) && isatty(STDOUT_FILENO);
-    return shell ? shell_run(&options) : run_calls(&options, argc - first, argv + first);
+    return first == argc && is_shell() ? shell_run(&options) : run_calls(&options, argc - first, argv + first);
 }

@@ -311,13 +311,28 @@ static void name_missing(const struct client_net *self, uint32_t group, char *te
         snprintf(text + used, size - used, "; a new cluster begins when each manager has been started once");
 }
 
+/* Why this machine cannot even try to connect to them. */
+static void name_problems(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    size_t used = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < self->peer_count; i++) {
+        const struct peer *peer = &self->peers[i];
+        const char *problem = peer->link == NULL ? "no descriptors left" : client_link_problem(peer->link);
+        if (peer->endpoint.group == group && peer->state == PEER_DOWN && problem != NULL && used < size)
+            used += (size_t)snprintf(text + used, size - used, "; %s: %s", peer->address, problem);
+    }
+}
+
 static void say_trouble(struct client_net *self, const struct client_health *health, wire_time now)
 {
-    char group[GROUP_BYTES], missing[GROUP_BYTES] = "";
+    char group[GROUP_BYTES], missing[GROUP_BYTES];
     char line[LINE_BYTES];
     name_group(self, health->group, group, sizeof group);
     if (health->trouble == CLIENT_TROUBLE_NO_LEADER)
         name_missing(self, health->group, missing, sizeof missing);
+    else
+        name_problems(self, health->group, missing, sizeof missing);
     snprintf(line, sizeof line, "waiting for %s: %s%s", group, client_trouble_text(health->trouble), missing);
     self->config.notice(self->config.notice_argument, line);
     self->said_since = self->said == CLIENT_TROUBLE_NONE ? health->since : self->said_since;

@@ -20,7 +20,7 @@ static void add_answer(const struct line_call *call, const struct call_answer *a
                        struct wire_writer *out)
 {
     if (call_has_value(call, answer)) {
-        show_shown(span_of(answer->value.data, answer->value.size), form, out);
+        show_field(span_of(answer->value.data, answer->value.size), form, out);
         wire_write_raw(out, span_text(form == SHOW_RAW ? "" : "\n"));
     } else if (call->verb != VERB_GET && call->verb != VERB_SWAP) {
         wire_write_raw(out, span_text(call_answer_word(call, answer)));
@@ -35,6 +35,7 @@ static int status_of(const struct line_call *call, const struct call_answer *ans
     if (answer->outcome != MADKV_OK)
         return WIRE_EXIT_FAILED;
     bool is_refused = (call->verb == VERB_GET && !answer->found) ||
+                      (call->verb == VERB_WHERE && !answer->found) ||
                       ((call->verb == VERB_CAS || call->verb == VERB_CREATE) && !answer->is_set);
     return is_refused ? WIRE_EXIT_ABSENT : WIRE_EXIT_OK;
 }
@@ -47,12 +48,11 @@ static struct line parse(int count, char **words, struct wire_writer *first)
     line_raise_word(first->data, first->size);
     if (count == 1 && span_equal(wire_writer_span(first), span_text(line_word(VERB_SCAN))))
         return (struct line){.kind = LINE_CALL, .call.verb = VERB_SCAN};
-    if (count == 1)
-        return line_parse(wire_writer_span(first));
     fields[0] = wire_writer_span(first);
     for (int i = 1; i < count && i < WORDS_MAX; i++)
         fields[i] = span_text(words[i]);
-    return line_of_words(fields, (size_t)count);
+    struct line line = line_of_words(fields, (size_t)count);
+    return count == 1 && line.unknown ? line_parse(fields[0]) : line;
 }
 
 /* The value is all that stdin holds. */
@@ -71,10 +71,11 @@ static struct span read_value(struct wire_writer *value)
     return wire_writer_span(value);
 }
 
-static int make(struct madkv *kv, const struct line_call *call, enum show_form form)
+static int make(struct madkv *kv, const struct line_call *call, const struct once_flags *flags)
 {
+    const enum show_form form = flags->form;
     struct wire_writer out = {0};
-    struct call_answer answer = call_make(kv, call, form == SHOW_JSON);
+    struct call_answer answer = call_make(kv, flags->options, call, form == SHOW_JSON);
     int status = status_of(call, &answer);
     if (form == SHOW_JSON)
         show_json(call, &answer, &out);
@@ -109,7 +110,7 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
         wire_say_die(WIRE_EXIT_USAGE, "%s", line.problem);
     if (line.kind != LINE_CALL)
         wire_say_die(WIRE_EXIT_USAGE,
-                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, dump or load, as in get k",
+                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, dump or load, as in get k",
                      words[0]);
     bool is_scan = line.call.verb == VERB_SCAN;
     if (!is_scan && span_equal(line.call.value, span_text("-")))
@@ -119,7 +120,7 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
     line.call.limit = flags->limit;
     line.call.keys_only = flags->keys_only;
     line.call.life_ms = flags->life_ms;
-    int status = is_scan ? list_run(kv, &line.call, flags->form) : make(kv, &line.call, flags->form);
+    int status = is_scan ? list_run(kv, &line.call, flags->form) : make(kv, &line.call, flags);
     wire_writer_free(&first);
     wire_writer_free(&value);
     return status;

@@ -17,12 +17,14 @@
     "  madkv-client cas k old new     sets k to new if its value is old: swapped or not_swapped\n"                      \
     "  madkv-client create k v        sets k if there is no such key: created or not_created\n"                         \
     "  madkv-client incr k [n]        adds n, or 1, to the whole number that k is: the sum; no key counts as 0\n"       \
+    "  madkv-client where k           the partition that owns k, its leader, and the leader's address\n"                \
     "  madkv-client dump [FILE]       all pairs as text, complete if its last line is STOP\n"                            \
     "  madkv-client load [FILE]       puts what such a text says\n"                                                     \
     "  A dash for v or new: the value comes from stdin. Behind -- a word may begin with a dash.\n"
 
 /* What flags say of the call. */
 struct once_flags {
+    const struct madkv_options *options; /* those of the service */
     enum show_form form; /* how its answer is printed */
     const char *prefix;  /* of a scan and a dump: only keys that begin so; NULL: all */
     uint64_t limit;      /* of a scan: at most so many; 0: any number */
@@ -33,7 +35,7 @@ struct once_flags {
 };
 
 /* Makes the call that the words are (upper or lower case, without STOP) and prints its answer to
- * stdout. On a terminal plain values are shown safely, else as they are. Returns the exit status.
+ * stdout. Returns the exit status.
  * Words that are no call: one line on stderr and status 2. */
 int once_run(struct madkv *kv, int count, char **words, const struct once_flags *flags);
 

@@ -170,7 +170,7 @@ static struct call_answer call_watched(struct shell *self, const struct line_cal
     self->pairs = 0;
     self->keys_only = call->keys_only;
     struct call_answer answer =
-        call->verb == VERB_SCAN ? call_scan(self->kv, call, add_pair, self) : call_make(self->kv, call, false);
+        call->verb == VERB_SCAN ? call_scan(self->kv, call, add_pair, self) : call_make(self->kv, &self->options, call, false);
     sigset_t interrupts;
     sigemptyset(&interrupts);
     sigaddset(&interrupts, SIGINT);
@@ -240,6 +240,7 @@ static const struct command {
     {"cas", "cas k old new   sets k to new if its value is old", NULL},
     {"create", "create k v      sets k if there is no such key", NULL},
     {"incr", "incr k [n]      adds n, or 1, to the whole number that k is; the sum", NULL},
+    {"where", "where k         the partition that owns k, and its leader", NULL},
     {"scan", "scan from to    all pairs with from <= key <= to, in byte order", NULL},
     {"status", "status          the nodes and what they do", show_status},
     {"timing", "timing          shows how long calls take, or not", toggle_timing},

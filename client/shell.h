@@ -8,7 +8,8 @@
 /* For --help. */
 #define SHELL_HELP                                                                                 \
     "on a terminal: a prompt with the cluster's state, editing, history and completion (Tab);\n"   \
-    "  `help` lists what it knows. History: $XDG_STATE_HOME/madkv/history, for the user only.\n"
+    "  `help` lists what it knows. History: $XDG_STATE_HOME/madkv/history, for the user only.\n"      \
+    "  With -w plain or -w escaped it takes and answers lines as in a pipe.\n"
 
 /* Reads and makes calls until exit, STOP or the end of the input; returns the exit status. The
  * service is opened with the options, of which `watch` is the shell's own, so that Ctrl-C ends a

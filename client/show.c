@@ -2,7 +2,6 @@
 
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "client/line.h"
 #include "wire/json.h"
@@ -76,6 +75,23 @@ static void add_found(struct json *json, const struct line_call *call, const str
     }
 }
 
+/* text: empty where there is none. */
+static void add_text(struct json *json, const char *name, const char *text)
+{
+    json_name(json, span_text(name));
+    if (text[0] == '\0')
+        json_null(json);
+    else
+        json_text(json, span_text(text));
+}
+
+static void add_place(struct json *json, const struct where_place *place)
+{
+    add_text(json, "partition", place->partition);
+    add_text(json, "leader", place->leader);
+    add_text(json, "address", place->address);
+}
+
 static void begin_json(struct json *json, const struct line_call *call)
 {
     json_open(json, '{');
@@ -102,7 +118,9 @@ void show_json(const struct line_call *call, const struct call_answer *answer, s
     struct json json = {.out = out};
     begin_json(&json, call);
     end_json(&json, answer);
-    if (answer->outcome == MADKV_OK)
+    if (answer->outcome == MADKV_OK && call->verb == VERB_WHERE)
+        add_place(&json, &answer->place);
+    else if (answer->outcome == MADKV_OK)
         add_found(&json, call, answer);
     json_close(&json, '}');
     add(out, "\n");
@@ -182,14 +200,8 @@ void show_field(struct span bytes, enum show_form form, struct wire_writer *out)
 {
     if (form == SHOW_ESCAPED)
         line_escape(bytes, out);
-    else
-        wire_write_raw(out, bytes);
-}
-
-void show_shown(struct span bytes, enum show_form form, struct wire_writer *out)
-{
-    if (form == SHOW_PLAIN && isatty(STDOUT_FILENO))
+    else if (form == SHOW_SAFE)
         show_safe(bytes, out);
     else
-        show_field(bytes, form, out);
+        wire_write_raw(out, bytes);
 }

@@ -13,16 +13,15 @@ enum show_form {
     SHOW_ESCAPED, /* with escapes (client/line.h), so that every field is one word */
     SHOW_JSON,    /* an object; of one call only */
     SHOW_RAW,     /* the value and no end of line; of one call only */
+    SHOW_SAFE,    /* PLAIN on a terminal, which no byte of them controls */
 };
-/* False: there is none of that name. */
+/* False: no form has that name. */
 bool show_form_parse(const char *text, enum show_form *form);
 /* What to say of a field that has white space or NUL bytes, or none at all, where lines are PLAIN. */
 #define SHOW_BARE "has white space or NUL bytes, or none at all: --write escaped shows it"
 
-/* A key or a value; of the forms PLAIN and ESCAPED. */
+/* A key or a value; of all forms but JSON. */
 void show_field(struct span bytes, enum show_form form, struct wire_writer *out);
-/* The same for whom stdout leads to: on a terminal PLAIN is shown safely. */
-void show_shown(struct span bytes, enum show_form form, struct wire_writer *out);
 /* The answer of a call on a key as the line protocol has it (CONTRACT, section 3), with its end of
  * line. */
 void show_line(const struct line_call *call, const struct call_answer *answer, enum show_form form,

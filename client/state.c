@@ -139,22 +139,32 @@ static bool is_in_chain(const struct state *self, size_t node)
     return find_figure(self, node, "chain.epoch", &figure);
 }
 
+/* It leads a group whose disks have no room. */
+static bool refuses_writes(const struct state *self, size_t node)
+{
+    struct wire_figure figure;
+    return find_figure(self, node, "proposer.full", &figure) && figure.number != 0;
+}
+
 /* Whether the group of `count` nodes from `first` on does not work; then why. */
 static bool group_trouble(const struct state *self, size_t first, size_t count, const char *name,
                           char text[STATE_TEXT_BYTES])
 {
     size_t up = 0, needed = count / 2 + 1;
-    bool led = false;
+    bool led = false, full = false;
     for (size_t i = first; i < first + count; i++) {
         up += is_up(self, i);
         led |= span_equal(role_of(self, i), span_text("leading"));
         needed = is_in_chain(self, i) ? 1 : needed;
+        full |= refuses_writes(self, i);
     }
     if (up < needed)
         snprintf(text, STATE_TEXT_BYTES, "%s stopped", name);
     else if (!led)
         snprintf(text, STATE_TEXT_BYTES, "no leader in %s", name);
-    return up < needed || !led;
+    else if (full)
+        snprintf(text, STATE_TEXT_BYTES, "disks of %s full", name);
+    return up < needed || !led || full;
 }
 
 static bool any_trouble(const struct state *self, char text[STATE_TEXT_BYTES])

@@ -3,14 +3,18 @@
 #include <stdlib.h>
 
 #include "actors/crash.h"
+#include "actors/link.h"
 #include "actors/node.h"
 #include "actors/places.h"
 #include "actors/process.h"
 #include "actors/random.h"
+#include "client/ask.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
 #include "wire/map.h"
 #include "wire/say.h"
+
+enum { ANSWER_MS = 500 }; /* for another manager */
 
 /* What the command line said. */
 struct settings {
@@ -79,6 +83,11 @@ static const struct wire_flag flags[] = {
              "is one client",
      .number = &settings.node.spin_us,
      .max = NODE_SPIN_US_MAX},
+    {.name = "far_ms",
+     .argument = "N",
+     .help = node_far_ms_help,
+     .number = &settings.node.far_ms,
+     .max = NODE_FAR_MS_MAX},
     {.name = "checkpoint_mb",
      .argument = "N",
      .help = node_checkpoint_mb_help,
@@ -224,6 +233,31 @@ static void require_memory(const struct node *node, const struct wire_map *map)
                         "a directory with --server_rf above 1, because managers must remember the disks of all replicas");
 }
 
+/* A directory that has been this manager's keeps the flags that it began with, so an empty one must not begin with flags
+ * that a majority of the managers contradicts. */
+static void check_founders(const struct node *node, const struct wire_identity *found)
+{
+    const struct wire_sender own = {.cluster = found->topology, .group = node->group, .replica = node->replica};
+    char line[LINK_LINE_BYTES];
+    unsigned others = 0;
+    for (wire_replica peer = 0; peer < node->replica_count; peer++) {
+        const char *address = node->peers[peer].text;
+        struct wire_sender there;
+        if (peer == node->replica || !client_who_is(address, ANSWER_MS, &there))
+            continue;
+        bool is_other = there.group == node->group && there.replica == peer && there.cluster != own.cluster;
+        if (is_other && !link_judge(address, &own, peer, &there, line) && ++others == smr_quorum(node->replica_count))
+            wire_say_die(WIRE_EXIT_TOPOLOGY, "%s", line);
+    }
+}
+
+static void check_start(struct node *node, const struct wire_identity *found)
+{
+    node_check_ports(node);
+    if (found->birth.generation == 0)
+        check_founders(node, found);
+}
+
 /* Of chains the managers are the oracle. */
 static void oversee_chains(struct node *node, const struct wire_map *map)
 {
@@ -240,6 +274,7 @@ int main(int argc, char **argv)
     node.protocol = map.protocol == WIRE_PROTOCOL_RAFT ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
     if (map.protocol == WIRE_PROTOCOL_CHAIN)
         oversee_chains(&node, &map);
+    node.check = check_start;
     node.context = process_begin();
 
     const uint64_t topology = wire_map_topology(node.replica_count, &map);

@@ -182,8 +182,9 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
     return WIRE_STATUS_OK;
 }
 
-static enum wire_status map_query(void *self, struct span body, struct wire_writer *answer)
+static enum wire_status map_query(void *self, uint64_t time_ms, struct span body, struct wire_writer *answer)
 {
+    (void)time_ms; /* nothing ends by itself */
     if (map_classify(body) != SMR_BODY_QUERY)
         return WIRE_STATUS_MALFORMED;
     return map_apply(self, NULL, body, answer);
@@ -323,7 +324,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
     static const struct smr_machine_ops ops = {
         .classify = map_classify,
         .subject = map_subject,
-        .features = WIRE_FEATURE_SEATS,
+        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER,
         .at_once = WIRE_FEATURE_SEATS, /* wanted when a manager is dead, and cannot say that it knows it */
         .needs = map_needs,
         .apply = map_apply,

@@ -9,6 +9,7 @@
 #define ORACLE_FRESH (WIRE_SECOND)   /* heard within that: alive for sure; some pulses long */
 #define ORACLE_FORM (3 * WIRE_SECOND) /* a first epoch waits so long for replicas that never came */
 #define ORACLE_LEAVE (200 * WIRE_MS) /* between saying that it leaves and being cut out */
+#define ORACLE_ENDED (200 * WIRE_MS) /* word that a process has ended counts for so long: it is repeated sooner */
 #define NEVER_HEARD (INT64_MIN / 2)
 
 /* What is known of a replica by its own word. */
@@ -16,6 +17,8 @@ struct seen {
     struct wire_birth birth; /* disk of the newest pulse; generation 0: none ever */
     wire_time heard;         /* when that came in */
     wire_time asked;         /* any life on that disk did last, and may have got a lease */
+    wire_time leased;        /* and so its leases are over by then */
+    wire_time ended;         /* another member said last that its machine refuses connections */
     wire_time since;         /* when that disk was first heard: no other one gets a lease later */
     bool known;              /* that disk is registered, as an answer said: no other one is heard */
     uint64_t start;          /* of the life that is believed */
@@ -63,7 +66,8 @@ static void begin_term(struct oracle *self, wire_time now)
         self->watches[p] = (struct chain_watch){.first_heard = WIRE_NEVER, .all_silent = NEVER_HEARD};
         for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
             self->watches[p].seen[i] = (struct seen){.heard = NEVER_HEARD, .asked = NEVER_HEARD,
-                                                     .since = NEVER_HEARD, .leaves = NEVER_HEARD};
+                                                     .ended = NEVER_HEARD, .since = NEVER_HEARD,
+                                                     .leaves = NEVER_HEARD};
     }
 }
 
@@ -82,7 +86,27 @@ static void oracle_lead(void *role, wire_time now, bool leading)
  * where the copy was: so once nothing is heard of later ones this is what lives there now. */
 static bool is_late(const struct seen *seen, wire_time now, uint64_t start)
 {
-    return start < seen->start && now < seen->heard + smr_lease_granted(SMR_CHAIN_LEASE);
+    return start < seen->start && now < seen->heard + smr_lease_granted(SMR_CHAIN_LEASE_MAX);
+}
+
+/* The chain is looked at as soon as the lease is over. */
+static void note_ended(struct oracle *self, struct chain_watch *watch, wire_time now, uint64_t replicas)
+{
+    for (int i = 0; i < self->server_rf; i++) {
+        if ((replicas >> i & 1) == 0)
+            continue;
+        struct seen *seen = &watch->seen[i];
+        seen->ended = now;
+        wire_time due = seen->leased > now ? seen->leased : now;
+        if (due < self->next_check)
+            self->next_check = due;
+    }
+}
+
+/* Until when the lease lasts at most that this question asks for. */
+static wire_time lease_end(const struct wire_chain_call *call, wire_time now)
+{
+    return now + smr_lease_granted(call->lease_ms == 0 ? SMR_CHAIN_LEASE_MAX : call->lease_ms * WIRE_MS);
 }
 
 static void oracle_asked(void *role, wire_time now, struct span query)
@@ -90,8 +114,11 @@ static void oracle_asked(void *role, wire_time now, struct span query)
     struct oracle *self = role;
     struct wire_chain_call call;
     if (wire_chain_call_decode(query, &call) != WIRE_OK || call.op != WIRE_CHAIN_PULSE ||
-        call.partition >= self->partitions || call.replica >= self->server_rf ||
-        (call.flags & WIRE_PULSE_LOST) != 0)
+        call.partition >= self->partitions || call.replica >= self->server_rf)
+        return;
+    if (call.flags == WIRE_PULSE_ENDED)
+        note_ended(self, &self->watches[call.partition], now, call.reached);
+    if ((call.flags & WIRE_PULSE_LOST) != 0)
         return;
     self->counters.pulses++;
     struct chain_watch *watch = &self->watches[call.partition];
@@ -103,6 +130,8 @@ static void oracle_asked(void *role, wire_time now, struct span query)
         seen->start = 0;
     }
     seen->asked = now;
+    if (seen->leased < lease_end(&call, now))
+        seen->leased = lease_end(&call, now);
     if ((call.flags & WIRE_PULSE_LEAVING) == 0)
         seen->leaves = NEVER_HEARD; /* another life, and it may get a lease, whatever its number */
     if (is_late(seen, now, call.start))
@@ -125,8 +154,13 @@ static void note_registered(struct seen *seen, wire_time now, struct wire_birth 
     if (seen->known && birth.generation <= seen->birth.generation)
         return;
     if (!birth_equal(seen->birth, birth))
-        *seen = (struct seen){
-            .birth = birth, .heard = now, .asked = now, .since = now, .leaves = NEVER_HEARD};
+        *seen = (struct seen){.birth = birth,
+                              .heard = now,
+                              .asked = now,
+                              .leased = now + smr_lease_granted(SMR_CHAIN_LEASE_MAX),
+                              .ended = NEVER_HEARD,
+                              .since = now,
+                              .leaves = NEVER_HEARD};
     seen->known = true;
 }
 
@@ -160,16 +194,24 @@ static bool is_fresh(const struct seen *seen, wire_time now)
     return seen->heard != NEVER_HEARD && now < seen->heard + ORACLE_FRESH;
 }
 
-/* No lease of that member can be left. */
+/* As far as other members can tell. Wrong word costs the member its place, and never a lease. */
+static bool has_ended(const struct seen *seen, wire_time now)
+{
+    return seen->ended > seen->asked && now < seen->ended + ORACLE_ENDED;
+}
+
+/* No lease of that member can be left, and its process has ended, or it was not heard for the longest lease. */
 static bool is_silent(const struct oracle *self, const struct chain_watch *watch,
                       const struct wire_chain_member *member, wire_time now)
 {
     const struct seen *seen = &watch->seen[member->replica];
-    wire_time granted = smr_lease_granted(SMR_CHAIN_LEASE);
-    wire_time asked = birth_equal(seen->birth, member->birth) ? seen->asked : seen->since;
+    wire_time granted = smr_lease_granted(SMR_CHAIN_LEASE_MAX);
+    bool same = birth_equal(seen->birth, member->birth);
+    wire_time asked = same ? seen->asked : seen->since;
     if (watch->avoids && watch->avoided == member->replica && watch->avoided_since < asked)
         asked = watch->avoided_since;
-    return now >= self->taken_at + granted && now >= asked + granted;
+    bool ended = same && has_ended(seen, now) && now >= seen->leased;
+    return now >= self->taken_at + granted && (ended || now >= asked + granted);
 }
 
 static struct wire_chain_call change_of(uint32_t partition, const struct wire_chain *chain,
@@ -222,7 +264,7 @@ static uint64_t leaver(const struct oracle *self, const struct chain_watch *watc
         if (!leaves(watch, &watch->chain.members[i]))
             continue;
         if (found != 0 || now < watch->seen[replica].leaves + ORACLE_LEAVE ||
-            now < self->taken_at + smr_lease_granted(SMR_CHAIN_LEASE))
+            now < self->taken_at + smr_lease_granted(SMR_CHAIN_LEASE_MAX))
             return 0;
         found = (uint64_t)1 << replica;
     }
@@ -250,7 +292,7 @@ static bool cut(struct oracle *self, uint32_t partition, wire_time now,
     watch->silent = left == 0;
     if (left == 0)
         watch->all_silent = now;
-    if (drop == 0 || whole_left == 0 || now < watch->all_silent + smr_lease_granted(SMR_CHAIN_LEASE))
+    if (drop == 0 || whole_left == 0 || now < watch->all_silent + smr_lease_granted(SMR_CHAIN_LEASE_MAX))
         return false;
     *call = change_of(partition, &watch->chain, drop, 0);
     return true;
@@ -419,7 +461,7 @@ static unsigned count_bits(uint64_t bits)
     return (unsigned)__builtin_popcountll(bits);
 }
 
-static void count_done(struct oracle *self, const struct wire_chain_answer *answer)
+static void count_done(struct oracle *self, wire_time now, const struct wire_chain_answer *answer)
 {
     struct oracle_counters *counters = &self->counters;
     const struct chain_watch *watch = &self->watches[self->call.partition];
@@ -429,9 +471,12 @@ static void count_done(struct oracle *self, const struct wire_chain_answer *answ
         counters->chains_formed++;
     } else {
         counters->members_cut += count_bits(self->call.drop);
-        for (int i = 0; i < watch->chain.count; i++)
-            counters->members_left += (self->call.drop >> watch->chain.members[i].replica & 1) != 0 &&
-                                      leaves(watch, &watch->chain.members[i]);
+        for (int i = 0; i < watch->chain.count; i++) {
+            const struct wire_chain_member *member = &watch->chain.members[i];
+            bool dropped = (self->call.drop >> member->replica & 1) != 0;
+            counters->members_left += dropped && leaves(watch, member);
+            counters->members_ended += dropped && has_ended(&watch->seen[member->replica], now);
+        }
         counters->members_joined += count_bits(self->call.add);
     }
 }
@@ -456,7 +501,7 @@ static void oracle_done(void *role, wire_time now, enum wire_status status, stru
         self->next_check = now + ORACLE_CHECK;
     } else {
         if (answer.verdict == WIRE_CHAIN_OK)
-            count_done(self, &answer);
+            count_done(self, now, &answer);
         else
             self->next_check = now + ORACLE_CHECK;
         self->watches[self->call.partition].chain = answer.chain;

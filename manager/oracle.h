@@ -1,10 +1,14 @@
 /* The oracle of the chains: notices which servers live, and orders what follows from it (van Renesse and
  * Schneider, OSDI 2004, 3, where the oracle is another replicated service).
  *
- * A server asks for its chain every ORACLE_PULSE (wire/chain.h: PULSE), a plain query. The answer is a
- * lease: until ORACLE_LEASE after it asked, the server may answer reads in that epoch, and none of the
- * members is cut out before that. So here a member counts as dead only when it was not heard for a lease,
- * made longer by what clocks may differ; a lease was granted at the latest when the question came in.
+ * A server asks for its chain every SMR_CHAIN_PULSE (wire/chain.h: PULSE), a plain query. The answer is a
+ * lease: for as long as the question says, counted from when it asked, the server may answer reads in that epoch,
+ * and it is not cut out before that. A lease was granted at the latest when the question came in, and is counted
+ * here longer by what clocks may differ.
+ *
+ * A member counts as dead when it was not heard for the longest lease that there may be. If its process has ended,
+ * other members say so again and again, since its machine refuses connections. Then it counts as dead as soon as its
+ * own lease is over. So wrong word of others costs a silent member its place, and never a lease.
  *
  * A member that leaves in good order answers no read any more, and says so. It is cut out as soon as it has
  * said so for ORACLE_LEAVE, in which others that leave with it would have spoken: nothing is changed for those
@@ -37,6 +41,7 @@ struct oracle_counters {
     X(chains_formed)  /* first epochs */                                                           \
     X(members_cut)    /* members taken for dead */                                                 \
     X(members_left)   /* of them, leaving in good order */                                         \
+    X(members_ended)  /* of them, whose processes had ended, as others said */                     \
     X(members_avoided) /* members that others do not reach */                                      \
     X(members_joined) /* replicas made the tail */                                                 \
     X(members_whole)  /* of them, found to hold everything */                                      \

@@ -1,21 +1,21 @@
 #include "server/courier.h"
 
 #include <stdlib.h>
-#include "client/core.h"
+#include "server/caller.h"
 #include "wire/figures.h"
 
-#define COURIER_TRY SMR_CHAIN_PULSE            /* then another manager is asked */
-#define COURIER_PATIENCE (3 * SMR_CHAIN_PULSE) /* with a question */
-static_assert(COURIER_PATIENCE > COURIER_TRY, "a question does not end with who does not answer it");
-#define COURIER_OPEN_MAX 8 /* questions under way; more: dropped, and the forwarder asks again */
+#define COURIER_TRY (250 * WIRE_MS) /* then another manager is asked, unless they are far */
+#define COURIER_TRIES 3             /* so long a question is asked */
+static_assert(COURIER_TRIES > 1, "a question does not end with who does not answer it");
+#define COURIER_OPEN_MAX 32 /* questions under way; more: dropped, and the forwarder asks again */
 
 struct courier {
-    struct wire_sender self;   /* how it signs towards the forwarder */
-    struct client_core *core;  /* finds the manager that leads */
-    struct client_out effects; /* of the core */
+    struct wire_sender self; /* how it signs towards the forwarder */
+    struct caller caller;    /* finds the manager that leads */
+    wire_time patience;      /* with a question */
     struct {
-        uint64_t call;         /* the core's name for it; 0: free place */
-        uint64_t number;       /* the forwarder's */
+        uint64_t call;       /* the caller's name for it; 0: free place */
+        uint64_t number;     /* the forwarder's */
     } open[COURIER_OPEN_MAX];
     uint64_t questions, answers, dropped; /* so far */
 };
@@ -41,19 +41,9 @@ static void answer(struct courier *self, const struct client_done *done, struct 
 
 static void carry_out(struct courier *self, struct smr_out *out)
 {
-    for (size_t i = 0; i < self->effects.count; i++) {
-        struct client_effect *effect = &self->effects.effects[i];
-        if (effect->kind == CLIENT_DONE) {
-            answer(self, &effect->done, out);
-            continue;
-        }
-        struct wire_message *m =
-            smr_out_send(out, SMR_SEND, &effect->message.sender, WIRE_MESSAGE_REQUEST,
-                         WIRE_ROLE_MANAGER, effect->to.replica);
-        *m = effect->message;
-        buf_ref(m->payload);
-    }
-    client_out_clear(&self->effects);
+    struct client_done done;
+    while (caller_next(&self->caller, &done, out))
+        answer(self, &done, out);
 }
 
 static void ask(struct courier *self, wire_time now, const struct wire_message *m)
@@ -67,8 +57,8 @@ static void ask(struct courier *self, wire_time now, const struct wire_message *
         return;
     }
     struct client_ask question = {
-        .kind = WIRE_CALL_READ, .body = buf_span(m->payload), .timeout = COURIER_PATIENCE};
-    uint64_t call = client_core_ask(self->core, now, &question, &self->effects);
+        .kind = WIRE_CALL_READ, .body = buf_span(m->payload), .timeout = self->patience};
+    uint64_t call = caller_ask(&self->caller, now, &question);
     assert(call != 0);
     self->open[place].call = call;
     self->open[place].number = m->pulse.number;
@@ -78,25 +68,24 @@ static void courier_receive(void *role, wire_time now, const struct wire_message
                             struct smr_out *out)
 {
     struct courier *self = role;
-    if (m->type == WIRE_MESSAGE_PULSE && m->sender.role == WIRE_ROLE_PROPOSER) {
+    struct client_endpoint from = {WIRE_GROUP_MANAGERS, m->sender.replica};
+    if (m->type == WIRE_MESSAGE_PULSE && m->sender.role == WIRE_ROLE_PROPOSER)
         ask(self, now, m);
-    } else {
-        struct client_endpoint from = {WIRE_GROUP_MANAGERS, m->sender.replica};
-        client_core_receive(self->core, now, from, m, &self->effects);
-    }
+    else
+        caller_receive(&self->caller, now, from, m);
     carry_out(self, out);
 }
 
 static void courier_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct courier *self = role;
-    client_core_wake(self->core, now, &self->effects);
+    caller_wake(&self->caller, now);
     carry_out(self, out);
 }
 
 static wire_time courier_deadline(const void *role)
 {
-    return client_core_deadline(((const struct courier *)role)->core);
+    return caller_deadline(&((const struct courier *)role)->caller);
 }
 
 static void courier_figures(const void *role, wire_time now, struct wire_writer *out)
@@ -111,8 +100,7 @@ static void courier_figures(const void *role, wire_time now, struct wire_writer 
 static void courier_destroy(void *role)
 {
     struct courier *self = role;
-    client_core_destroy(&self->core);
-    client_out_free(&self->effects);
+    caller_free(&self->caller);
     free(self);
 }
 
@@ -128,12 +116,15 @@ struct smr_role courier_new(const struct smr_config *config, const char *const *
         .destroy = courier_destroy,
     };
     struct courier *self = wire_calloc(1, sizeof *self);
+    /* The manager that leads may have to ask the others before it answers. */
+    wire_time try_timeout = COURIER_TRY + 2 * config->timing.far;
     const struct client_core_config core = {.managers = managers,
                                             .manager_count = manager_count,
                                             .seed = config->seed,
-                                            .try_timeout = COURIER_TRY};
+                                            .try_timeout = try_timeout};
+    self->patience = COURIER_TRIES * try_timeout;
     self->self = config->self;
     self->self.role = WIRE_ROLE_COURIER;
-    self->core = client_core_new(&core);
+    caller_init(&self->caller, &core, WIRE_ROLE_MANAGER);
     return (struct smr_role){.ops = &ops, .self = self};
 }

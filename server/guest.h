@@ -11,8 +11,8 @@
 
 /* Fetches what the peers' logs do not reach back to; does nothing if that is here, or if there is
  * no such thing. What an earlier start fetched is not fetched again. Gives up when no peer helps:
- * then this replica catches up as one that has taken its place already. Thread: `main`, before
- * anything is served. */
-void guest_catch_up(struct node *node, const struct wire_map *map);
+ * then this replica catches up as one that has taken its place already. False: there was nothing to
+ * do. Thread: `main`, before anything is served. */
+bool guest_catch_up(struct node *node, const struct wire_map *map);
 
 #endif

@@ -8,6 +8,7 @@
 #include "actors/process.h"
 #include "client/ask.h"
 #include "server/guest.h"
+#include "server/reach.h"
 #include "wire/figures.h"
 #include "wire/hash.h"
 #include "wire/map.h"
@@ -74,9 +75,9 @@ static struct wire_map learn_map(const struct node *self)
     return map;
 }
 
-static void check_topology(const struct node *node, const struct wire_map *map)
+/* cluster: of the directory; 0: none yet. */
+static void check_topology(const struct node *node, uint64_t cluster, const struct wire_map *map)
 {
-    uint64_t cluster = node_identity(node)->cluster;
     if (cluster != 0 && cluster != map->cluster)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "backer_path '%s' belongs to cluster %016" PRIx64 ", these managers founded "
@@ -148,33 +149,35 @@ static bool says_it_remembers(const struct node *node, const struct client_statu
     return wire_figure_find(wire_writer_span(&answer->figures), name, &figure) && figure.number != 0;
 }
 
-/* One round of STATUS: how many other replicas of the group remember. A process that serves as this one ends
- * this one. *silent: the first that does not. */
-static unsigned count_others(const struct node *node, const struct wire_map *map,
-                             wire_replica *silent)
+/* The other replicas of the group, as they answer. */
+struct others {
+    unsigned up;         /* a bit for each that does */
+    unsigned count;      /* those that remember */
+    wire_replica silent; /* the first that does not */
+};
+
+/* One round of STATUS. A process that serves as this replica ends this one. */
+static struct others ask_others(const struct node *node, const struct wire_map *map)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
-    unsigned count = 0;
+    struct others others = {.silent = WIRE_NO_REPLICA};
     for (wire_replica i = 0; i < node->replica_count; i++)
         addresses[i] = map->servers[node->group * map->server_rf + i].address;
     client_status_many(addresses, node->replica_count, STATUS_MS, answers);
-    *silent = WIRE_NO_REPLICA;
     for (wire_replica i = 0; i < node->replica_count; i++) {
         bool there = answers[i].error == WIRE_OK && answers[i].sender.group == node->group &&
                      answers[i].sender.replica == i && answers[i].sender.cluster == map->cluster;
         bool remembers = there && says_it_remembers(node, &answers[i]);
         wire_writer_free(&answers[i].figures);
         if (there && i == node->replica)
-            wire_say_die(WIRE_EXIT_IDENTITY,
-                         "this replica is running already, at %s, with another directory than '%s'; stop "
-                         "that process first",
-                         addresses[i], node->backer_path == NULL ? "none" : node->backer_path);
-        count += remembers;
-        if (!remembers && i != node->replica && *silent == WIRE_NO_REPLICA)
-            *silent = i;
+            reach_refuse_second(node, addresses[i]);
+        others.up |= (unsigned)there << i;
+        others.count += remembers;
+        if (!remembers && i != node->replica && others.silent == WIRE_NO_REPLICA)
+            others.silent = i;
     }
-    return count;
+    return others;
 }
 
 static void say_waiting(const struct node *node, wire_replica silent)
@@ -189,24 +192,58 @@ static void say_waiting(const struct node *node, wire_replica silent)
                   others_needed(node), node->replica_count - 1u, silent);
 }
 
+/* The replica may have been moved in the meantime. */
+static void look_again(struct node *node, struct wire_map *map)
+{
+    enum wire_map_verdict verdict;
+    struct wire_map next = {0};
+    bool is_there = read_map(node, CHECK_MS, &verdict, &next) && next.cluster == map->cluster;
+    if (is_there) {
+        const struct wire_map old = *map;
+        *map = next;
+        next = old;
+        note_address(node, map);
+    }
+    wire_map_free(&next);
+}
+
+/* A second cluster whose servers were given the managers of the first must not take the places of its replicas. */
+static void say_not_found(const struct node *node)
+{
+    wire_warn("reborn: this replica lost its disk, and returns once it is found at '%s', where the managers send its "
+              "clients; if it has moved, give the order 'madkv-admin replace'; if that address leads here for clients only, "
+              "give --accept_data_loss",
+              node->listed);
+}
+
 /* Being registered puts the disk before out of date for good, so that is put off until it is not missed:
  * while a majority of the group, itself left out, votes, or somebody else of the chain holds everything. If
  * they were all started on wrong directories, the right ones are still good. */
-static void wait_for_others(const struct node *node, const struct wire_map *map)
+static void wait_for_others(struct node *node, struct wire_map *map)
 {
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
-    wire_replica silent;
-    bool said = false;
-    while (count_others(node, map, &silent) < others_needed(node)) {
-        if (!said)
-            say_waiting(node, silent);
-        said = true;
+    bool said_waiting = false, said_not_found = false;
+    for (;;) {
+        struct others others = ask_others(node, map);
+        bool are_there = others.count >= others_needed(node), is_found = node->accept_data_loss || reach_is_here(node);
+        if (are_there && is_found) {
+            reach_check_peers(node, map->cluster, others.up);
+            return;
+        }
+        if (!are_there && !said_waiting)
+            say_waiting(node, others.silent);
+        if (!is_found && !said_not_found)
+            say_not_found(node);
+        said_waiting |= !are_there;
+        said_not_found |= !is_found;
         nanosleep(&pause, NULL);
+        if (!is_found)
+            look_again(node, map);
     }
 }
 
 /* A directory whose birth is not known yet must have one of a later generation than all that are. */
-static void choose_birth(struct node *node, const struct wire_map *map)
+static void choose_birth(struct node *node, struct wire_map *map)
 {
     struct wire_birth known = registered(node, map);
     struct wire_birth own = node_identity(node)->birth;
@@ -216,7 +253,8 @@ static void choose_birth(struct node *node, const struct wire_map *map)
         accept_loss(node);
     else if (known.generation > 0) {
         wait_for_others(node, map);
-        guest_catch_up(node, map);
+        if (guest_catch_up(node, map))
+            wait_for_others(node, map); /* that took a while */
     }
     if (own.generation <= known.generation)
         node_take_birth(node, known.generation + 1);
@@ -263,30 +301,34 @@ static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions)
     node_put_identity(node, &identity);
 }
 
-static void check_known(const struct node *node, const struct wire_map *map)
+static void check_known(const struct node *node, const struct wire_identity *found, const struct wire_map *map)
 {
-    check_topology(node, map);
+    check_topology(node, found->cluster, map);
     uint32_t known = registered(node, map).generation;
-    uint32_t own = node_identity(node)->birth.generation;
+    uint32_t own = found->birth.generation;
     if (known > own)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "backer_path '%s' is out of date: it is disk %" PRIu32 " of this replica, which "
-                     "was started from disk %" PRIu32 " since; give it that one, or an empty directory",
+                     "was started from disk %" PRIu32 " since; give it that one, or an empty directory; if no replica of "
+                     "the group starts, madkv-admin salvage saves its data",
                      node->backer_path, own, known);
 }
 
 /* A directory that was founded serves without managers. But if they are there, and are those of
  * another cluster or other flags, its owner wants to hear that before clients wait in vain. */
-static void check_founded(struct node *node)
+void server_check(struct node *node, const struct wire_identity *found)
 {
-    enum wire_map_verdict verdict;
+    enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
     struct wire_map map = {0};
-    if (!read_map(node, CHECK_MS, &verdict, &map))
-        wire_warn("the managers do not answer; starting without them, in cluster %016" PRIx64,
-                  node_identity(node)->cluster);
-    else if (verdict != WIRE_MAP_NOT_FOUNDED) {
-        check_known(node, &map);
+    if (found->cluster == 0)
+        return; /* server_join checks all before it registers the directory */
+    node->is_unmanaged = !read_map(node, CHECK_MS, &verdict, &map);
+    if (verdict == WIRE_MAP_NOT_FOUNDED) {
+        node_check_ports(node);
+    } else {
+        check_known(node, found, &map);
         note_address(node, &map);
+        reach_check(node, map.cluster);
         learn_places(node);
     }
     wire_map_free(&map);
@@ -297,12 +339,15 @@ void server_join(struct node *node)
     assert(node->manager_count >= 1);
     bool may_wait = node_identity(node)->birth.generation > 1; /* for its peers, once it serves */
     if (node_identity(node)->cluster != 0 && (node_is_admitted(node) || may_wait)) {
-        check_founded(node);
+        if (node->is_unmanaged)
+            wire_warn("the managers do not answer; starting without them, in cluster %016" PRIx64,
+                      node_identity(node)->cluster);
         return;
     }
     struct wire_map map = learn_map(node);
-    check_topology(node, &map);
+    check_topology(node, node_identity(node)->cluster, &map);
     note_address(node, &map);
+    reach_check(node, map.cluster);
     learn_places(node);
     register_birth(node, &map);
     settle_in(node, map.cluster, wire_map_partition_count(&map));

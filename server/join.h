@@ -2,6 +2,7 @@
  * checks its flags against it, makes itself a birth and has that registered.
  *
  *     ask for the map, until there is one        nothing durable yet: the flags may be wrong
+ *     check flags, ports and addresses           likewise (server/reach.h)
  *     if one is known already: wait until a      so that no disk is put out of date by one that
  *     majority of the group votes without it,    never comes to vote, or that is still needed
  *     or one of the chain holds everything;
@@ -24,6 +25,9 @@
 #define MADKV_SERVER_JOIN_H
 
 #include "actors/node.h"
+
+/* Holds a founded directory and the flags against the managers' map, before anything in it changes; see node.check. */
+void server_check(struct node *node, const struct wire_identity *found);
 
 /* Does what is missing; asks the node's managers for as long as it takes. What makes no sense ends the
  * process. */

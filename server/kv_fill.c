@@ -9,7 +9,7 @@ static void put(struct kv_store *store, const struct wire_fill_pair *pair, struc
     if (found.is_there)
         return; /* from before an interruption, or a client's, which is newer */
     if (pair->life != 0)
-        head.expiry = store->now_ms + pair->life + 1;
+        head.expiry = kv_expiry_after(pair->life, store->now_ms);
     kv_store_replace(store, &found, pair->key, kv_value_store(&head, pair->value, room));
 }
 

@@ -12,6 +12,7 @@ enum {
 void kv_store_init(struct kv_store *self, const struct smr_base *base)
 {
     *self = (struct kv_store){.base = base, .active.is_brief = base != NULL};
+    kv_deals_init(&self->deals);
 }
 
 void kv_store_clear(struct kv_store *self)
@@ -19,6 +20,7 @@ void kv_store_clear(struct kv_store *self)
     kv_tree_clear(&self->active);
     kv_tree_clear(&self->frozen);
     kv_due_clear(&self->due);
+    kv_deals_clear(&self->deals);
     buf_unref(&self->lent);
 }
 
@@ -39,10 +41,12 @@ static struct span read_base(struct kv_store *self, struct span key)
     return buf_span(self->lent);
 }
 
-static bool is_gone(const struct kv_store *self, struct span stored)
+static bool is_gone(struct kv_store *self, struct span stored)
 {
     uint64_t expiry = self->expiring == 0 ? 0 : kv_value_expiry(stored);
-    return expiry != 0 && expiry <= self->now_ms;
+    bool gone = expiry != 0 && expiry <= self->now_ms;
+    self->meets_end |= expiry != 0 && expiry <= self->asked_ms && !gone;
+    return gone;
 }
 
 /* While pairs have an expiry its value tells whether this one has. */
@@ -125,7 +129,8 @@ uint64_t kv_store_digest(const struct kv_store *self)
     wire_put_u64(text + 32, self->era);
     wire_put_u64(text + 40, self->fill_id);
     wire_put_u64(text + 48, self->fill_is_over);
-    return wire_hash(span_of(text, self->fill_id != 0 ? sizeof text : self->expiring != 0 ? 32 : 16));
+    uint64_t digest = wire_hash(span_of(text, self->fill_id != 0 ? sizeof text : self->expiring != 0 ? 32 : 16));
+    return kv_deals_are_unused(&self->deals) ? digest : kv_deals_digest(&self->deals, digest);
 }
 
 /* --- a range ---------------------------------------------------------------------------------- */
@@ -157,7 +162,7 @@ static void step(struct changes *changes)
 
 /* The three levels while a scan goes over them. */
 struct merge {
-    const struct kv_store *store; /* whose they are */
+    struct kv_store *store;  /* whose they are */
     bool all;                /* those that have expired are wanted, too */
     struct changes changes;  /* not yet visited */
     struct span to;          /* the last key wanted; no bytes: any */
@@ -175,7 +180,7 @@ static bool is_past(const struct merge *merge, struct span key)
 static void hand_on(struct merge *merge, struct span key, struct span value)
 {
     if (merge->all || !is_gone(merge->store, value))
-        merge->enough = !merge->visit(merge->context, key, value);
+        merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
 }
 
 /* Visits the changes with keys below `limit`, or all of them. */
@@ -242,10 +247,14 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
     return bytes > least ? bytes : least;
 }
 
-/* How many values a part of an image has. */
-static uint32_t part_values(uint64_t expiring, uint64_t fill_id)
+/* How many values a part of an image has: those of older programs, as long as it needs no more. */
+enum { PART_VALUES = 3, PART_VALUES_TIME = 5, PART_VALUES_FILL = 8, PART_VALUES_DEALS = 9 };
+
+static uint32_t part_values(const struct kv_store *self)
 {
-    return fill_id != 0 ? 8 : expiring != 0 ? 5 : 3;
+    if (!kv_deals_are_unused(&self->deals))
+        return PART_VALUES_DEALS;
+    return self->fill_id != 0 ? PART_VALUES_FILL : self->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
 }
 
 void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
@@ -254,19 +263,22 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->frozen = self->active;
     self->active = (struct kv_tree){.is_brief = true};
     self->is_frozen = true;
-    wire_write_array(part, part_values(self->expiring, self->fill_id));
+    uint32_t values = part_values(self);
+    wire_write_array(part, values);
     wire_write_uint(part, self->records);
     wire_write_uint(part, self->bytes);
     wire_write_uint(part, self->hash_sum);
-    if (self->expiring > 0 || self->fill_id != 0) {
+    if (values >= PART_VALUES_TIME) {
         wire_write_uint(part, self->expiring);
         wire_write_uint(part, self->now_ms);
     }
-    if (self->fill_id != 0) {
+    if (values >= PART_VALUES_FILL) {
         wire_write_uint(part, self->era);
         wire_write_uint(part, self->fill_id);
         wire_write_bool(part, self->fill_is_over);
     }
+    if (values == PART_VALUES_DEALS)
+        kv_deals_encode(&self->deals, part);
 }
 
 enum wire_error kv_store_save(const struct kv_store *self, struct span image)
@@ -286,6 +298,33 @@ void kv_store_thaw(struct kv_store *self)
     kv_tree_clear(&self->frozen);
 }
 
+/* Whether all changes together take less room than the frozen ones. Deletions take next to none. */
+static bool is_lighter_unfrozen(const struct kv_store *self)
+{
+    size_t more = 0, less = 0;
+    for (const struct kv_record *change = kv_tree_seek(&self->active, span_of(NULL, 0), false); change != NULL;
+         change = kv_tree_next(change)) {
+        const struct kv_record *frozen = kv_tree_find(&self->frozen, change->key);
+        more += change->key.size + change->value.size;
+        less += frozen == NULL ? 0 : frozen->key.size + frozen->value.size;
+    }
+    return more < less;
+}
+
+bool kv_store_unfreeze(struct kv_store *self)
+{
+    assert(self->is_frozen);
+    if (!is_lighter_unfrozen(self))
+        return false;
+    for (const struct kv_record *change = kv_tree_seek(&self->frozen, span_of(NULL, 0), false); change != NULL;
+         change = kv_tree_next(change)) {
+        if (kv_tree_find(&self->active, change->key) == NULL)
+            kv_tree_set(&self->active, change->key, change->value);
+    }
+    kv_store_thaw(self);
+    return true;
+}
+
 /* What freeze appended. */
 struct part {
     struct smr_totals totals; /* of all pairs */
@@ -294,6 +333,7 @@ struct part {
     uint64_t era;             /* likewise */
     uint64_t fill_id;         /* likewise; 0: there was no restore, and no era */
     bool fill_is_over;        /* likewise */
+    struct span deals;        /* as kv_deals_encode wrote them; no bytes: there were none */
 };
 
 static bool read_part(struct span bytes, struct part *part)
@@ -304,16 +344,21 @@ static bool read_part(struct span bytes, struct part *part)
     part->totals.pairs = wire_read_uint(&in, UINT64_MAX);
     part->totals.bytes = wire_read_uint(&in, UINT64_MAX);
     part->totals.hash_sum = wire_read_uint(&in, UINT64_MAX);
-    if (values >= 5) {
+    if (values >= PART_VALUES_TIME) {
         part->expiring = wire_read_uint(&in, part->totals.pairs);
         part->now_ms = wire_read_uint(&in, UINT64_MAX);
     }
-    if (values == 8) {
+    if (values >= PART_VALUES_FILL) {
         part->era = wire_read_uint(&in, WIRE_ERA_MAX);
         part->fill_id = wire_read_uint(&in, UINT64_MAX);
         part->fill_is_over = wire_read_bool(&in);
     }
-    return wire_read_end(&in) == WIRE_OK && values == part_values(part->expiring, part->fill_id);
+    if (values == PART_VALUES_DEALS) {
+        part->deals = span_of(in.at, (size_t)(in.end - in.at));
+        return !in.bad;
+    }
+    uint32_t needed = part->fill_id != 0 ? PART_VALUES_FILL : part->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
+    return wire_read_end(&in) == WIRE_OK && values == needed;
 }
 
 uint64_t kv_store_era(struct span part)
@@ -337,7 +382,7 @@ bool kv_store_restore(struct kv_store *self, struct span part)
     self->era = read.era;
     self->fill_id = read.fill_id;
     self->fill_is_over = read.fill_is_over;
-    return true;
+    return kv_deals_decode(&self->deals, read.deals);
 }
 
 bool kv_store_fits(struct span part, const struct smr_totals *totals)

@@ -12,12 +12,13 @@
  * A pair whose expiry has come by log time is not there, for every call but kv_store_walk, and yet takes room
  * until it is removed (server/kv_sweep.h). So log time belongs to the state while there are pairs with an expiry,
  * and is in the image then, with their number. What a restore leaves behind (wire/fill.h) is in the image, too, once there was
- * one.
+ * one, and so are deals (server/kv_deals.h).
  *
  * The applier's thread, but for kv_store_save: the checkpointer's, while something is frozen. */
 #ifndef MADKV_SERVER_KV_STORE_H
 #define MADKV_SERVER_KV_STORE_H
 
+#include "server/kv_deals.h"
 #include "server/kv_due.h"
 #include "server/kv_tree.h"
 #include "smr/machine.h"
@@ -32,16 +33,26 @@ struct kv_store {
     uint64_t bytes;              /* of their keys and values */
     uint64_t hash_sum;           /* of their hashes, modulo 2^64 */
     uint64_t now_ms;             /* log time of the last command; the machine sets it */
+    uint64_t asked_ms;           /* see kv_store_ask; at least now_ms; no part of the state */
+    bool meets_end;              /* the call has met a pair that expires between the two; likewise */
     uint64_t expiring;           /* of the records, those with an expiry */
     uint64_t era;                /* of versions (wire/fill.h) */
     uint64_t fill_id;            /* of the restore that filled it; 0: none did */
     bool fill_is_over;           /* and it was completed */
     struct kv_due due;           /* of those, all that are known in this life */
+    struct kv_deals deals;       /* that concern other partitions, too */
     struct buf *lent;            /* last value read from the base */
 };
 
 void kv_store_init(struct kv_store *self, const struct smr_base *base);
 void kv_store_clear(struct kv_store *self);
+
+/* The call at hand came at that log time by the replica's clock. */
+static inline void kv_store_ask(struct kv_store *self, uint64_t time_ms)
+{
+    self->asked_ms = time_ms > self->now_ms ? time_ms : self->now_ms;
+    self->meets_end = false;
+}
 
 /* What is under a key that is to be changed; good until the next change, and the value until the next call, too. */
 struct kv_found {
@@ -69,7 +80,7 @@ void kv_store_scan(struct kv_store *self, struct span from, bool after, struct s
                    smr_base_visit *visit, void *context);
 /* Visits all pairs behind `from` like that, those that have expired, too. */
 void kv_store_walk(struct kv_store *self, struct span from, smr_base_visit *visit, void *context);
-/* Equal for stores with the same pairs and, if some have an expiry, the same log time. */
+/* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */
 uint64_t kv_store_digest(const struct kv_store *self);
 
 /* As in struct smr_machine_ops. */
@@ -77,6 +88,7 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self);
 void kv_store_freeze(struct kv_store *self, struct wire_writer *part);
 enum wire_error kv_store_save(const struct kv_store *self, struct span image);
 void kv_store_thaw(struct kv_store *self);
+bool kv_store_unfreeze(struct kv_store *self);
 bool kv_store_restore(struct kv_store *self, struct span part);
 /* The era in `part`, which is one of a checkpoint. */
 uint64_t kv_store_era(struct span part);

@@ -3,7 +3,8 @@
  * A pair expires by log time, and log time passes only with commands. So while there are pairs with
  * an expiry the leader has a SWEEP ordered now and then, which names keys that are due. Where it is
  * applied each of them is removed if it has expired there and then, and not if its life was renewed
- * meanwhile. A SWEEP without keys passes time, too. One thread, the applier's. */
+ * meanwhile. A SWEEP without keys passes time, too: so readers find a pair gone as soon as its life
+ * is over (kv_query in kv_machine.c). One thread, the applier's. */
 #ifndef MADKV_SERVER_KV_SWEEP_H
 #define MADKV_SERVER_KV_SWEEP_H
 
@@ -25,7 +26,7 @@ enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *
 /* Appends a SWEEP of the keys that are due, as far as the index knows; which learns of some more,
  * if it lacks any since a restart. */
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command);
-/* Applies a SWEEP of these keys. Was a pair removed. */
+/* Applies a SWEEP of these keys, but for those that a deal keeps. Was a pair removed. */
 bool kv_sweep_run(struct kv_sweep *self, struct kv_store *store, struct span keys);
 
 #endif

@@ -19,6 +19,13 @@ struct kv_head {
     uint64_t expiry;  /* log time, in milliseconds, from which on the pair is gone; 0: it stays */
 };
 
+/* Log time is in whole milliseconds, and the first may be nearly over when the command comes: with
+ * one more no pair goes early. */
+static inline uint64_t kv_expiry_after(uint64_t life, uint64_t now_ms)
+{
+    return now_ms + life + 1;
+}
+
 /* What is to be stored for a value: itself, or what is written to `room` instead. */
 struct span kv_value_store(const struct kv_head *head, struct span value, struct wire_writer *room);
 /* The value of what was stored, and its head. Empty bytes, which say that nothing is there, stay

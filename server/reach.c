@@ -3,21 +3,19 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "actors/link.h"
+#include "actors/places.h"
+#include "actors/ports.h"
 #include "client/ask.h"
 #include "wire/dial.h"
 #include "wire/say.h"
 
 enum {
-    ANSWER_MS = 1000, /* for a process at that address */
+    ANSWER_MS = 1000, /* for a process at an address */
     LINE_BYTES = 2 * WIRE_ADDRESS_TEXT_MAX + 256,
 };
 
-static bool is_self(const struct node *node, const struct wire_sender *found)
-{
-    const struct wire_identity *own = node_identity(node);
-    return found->cluster == own->cluster && found->group == node->group &&
-           found->replica == node->replica && birth_equal(found->birth, own->birth);
-}
+/* --- clients ------------------------------------------------------------------------------- */
 
 static bool is_same_port(const struct node *node)
 {
@@ -38,26 +36,75 @@ static void refuse_other(const struct node *node, const struct wire_sender *foun
     wire_warn("%s", line);
 }
 
-void reach_check(const struct node *node)
+void reach_refuse_second(const struct node *node, const char *address)
 {
-    const char *listed = node->listed, *listens = node->listen.text;
-    struct client_status answer = {0};
-    if (listed[0] == '\0')
-        return;
-    client_status_many(&listed, 1, ANSWER_MS, &answer);
-    wire_writer_free(&answer.figures);
-    if (answer.error == WIRE_OK && is_self(node, &answer.sender))
-        return;
-    if (answer.error == WIRE_OK) {
-        refuse_other(node, &answer.sender);
-        return;
-    }
-    if (!is_same_port(node) && wire_dial_is_free_here(listed, ANSWER_MS))
+    wire_say_die(WIRE_EXIT_IDENTITY,
+                 "this replica is running already, at %s, with another directory than '%s'; stop "
+                 "that process first",
+                 address, node->backer_path == NULL ? "none" : node->backer_path);
+}
+
+static void refuse_nobody(const struct node *node)
+{
+    if (!is_same_port(node) && wire_dial_is_free_here(node->listed, ANSWER_MS))
         wire_say_die(WIRE_EXIT_TOPOLOGY,
                      "--api_listen: this replica listens on '%s', but the managers' list has '%s' "
                      "for it, where nothing listens; give it the listed port",
-                     listens, listed);
+                     node->listen.text, node->listed);
     wire_warn(
         "no answer at '%s', where the managers send clients of this replica; it listens on '%s'",
-        listed, listens);
+        node->listed, node->listen.text);
+}
+
+bool reach_is_here(const struct node *node)
+{
+    return ports_lead_to(node->listen.text, node->listed, ANSWER_MS);
+}
+
+void reach_check(const struct node *node, uint64_t cluster)
+{
+    char problem[SOCKET_PROBLEM_BYTES];
+    struct wire_sender found;
+    bool are_free = ports_are_free(node, problem);
+    if (are_free && reach_is_here(node))
+        return;
+    bool answered = client_who_is(node->listed, ANSWER_MS, &found);
+    if (answered && found.cluster == cluster && found.group == node->group &&
+        found.replica == node->replica)
+        reach_refuse_second(node, node->listed);
+    if (!are_free)
+        wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
+    if (answered)
+        refuse_other(node, &found);
+    else
+        refuse_nobody(node);
+}
+
+/* --- peers --------------------------------------------------------------------------------- */
+
+/* Where that peer is by now. */
+static void find_peer(const struct node *node, wire_replica peer,
+                      char address[WIRE_ADDRESS_TEXT_MAX])
+{
+    if (!places_find(node->group, peer, PLACES_P2P, address))
+        memcpy(address, node->peers[peer].text, WIRE_ADDRESS_TEXT_MAX);
+}
+
+void reach_check_peers(const struct node *node, uint64_t cluster, unsigned up)
+{
+    const struct wire_sender own = {
+        .cluster = cluster, .group = node->group, .replica = node->replica};
+    for (wire_replica peer = 0; peer < node->replica_count; peer++) {
+        char address[WIRE_ADDRESS_TEXT_MAX], line[LINK_LINE_BYTES];
+        struct wire_sender found;
+        if (peer == node->replica || (up >> peer & 1) != 0)
+            continue;
+        find_peer(node, peer, address);
+        if (wire_dial_is_name(address))
+            continue;
+        bool is_self = ports_lead_to(node->p2p_listen.text, address, ANSWER_MS);
+        if ((is_self || client_who_is(address, ANSWER_MS, &found)) &&
+            !link_judge(address, &own, peer, is_self ? &own : &found, line))
+            wire_say_die(WIRE_EXIT_TOPOLOGY, "%s", line);
+    }
 }

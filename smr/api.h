@@ -7,6 +7,7 @@
  * network is trusted: a request is classified by its bytes before anything is kept of it. What a refusal says
  * is definite (not proposed); when leadership is lost, calls that were handed on are answered IN_DOUBT, but for those that a
  * proposer which hands over sees to. So are they when the own state came as a snapshot: it may hold them.
+ * While the leader is dead and the next one is being elected, calls wait here to be taken or refused.
  *
  * A read is handed to the proposer, which finds out whether it may be answered. While the proposer has said in
  * advance that it may (LEASE), it goes to the applier straight away, which is one hop less of four. Why that is

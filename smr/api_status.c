@@ -1,8 +1,9 @@
 /* STATUS: what the actors of a replica say about themselves, put together for a client. */
 #include "smr/api_state.h"
+#include "wire/version.h"
 
 enum {
-    SIBLINGS = 6,      /* actors whose figures are put together ... */
+    SIBLINGS = 7,      /* actors whose figures are put together ... */
     LONG_SIBLINGS = 2, /* ... of them, those that may be at work for long */
     PATIENCE_MS = 300, /* after that an answer without a sibling that is stuck */
     LONG_MS = 40,      /* ... and so long after all others have answered, without one whose work
@@ -42,7 +43,7 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     wire_figure_number(out, "replica.id", self->self.replica);
     wire_figure_number(out, "replica.birth_generation", self->self.birth.generation);
     wire_figure_number(out, "replica.start", self->self.start);
-    wire_figure_text(out, "replica.version", MADKV_VERSION);
+    wire_figure_text(out, "replica.version", wire_version);
     wire_figure_text(out, "replica.protocol", wire_protocol_text(self->protocol));
     wire_figure_number(out, "api.open_calls", self->open_count);
     wire_figure_number(out, "api.open_bytes", self->open_bytes);
@@ -55,10 +56,24 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     smr_events_figures(&self->events, "api", now, out);
 }
 
+static const enum wire_role siblings[SIBLINGS] = {
+    WIRE_ROLE_PROPOSER, WIRE_ROLE_ACCEPTOR, WIRE_ROLE_APPLIER,  WIRE_ROLE_CHECKPOINTER,
+    WIRE_ROLE_STREAMER, WIRE_ROLE_COURIER,  WIRE_ROLE_CONDUCTOR};
+
 /* Only a replica of a chain has a courier. */
+static bool has_sibling(const struct api *self, enum wire_role role)
+{
+    return role == WIRE_ROLE_COURIER     ? self->protocol == WIRE_PROTOCOL_CHAIN
+           : role == WIRE_ROLE_CONDUCTOR ? self->conducts > 1
+                                         : true;
+}
+
 static unsigned sibling_count(const struct api *self)
 {
-    return self->protocol == WIRE_PROTOCOL_CHAIN ? SIBLINGS : SIBLINGS - 1;
+    unsigned count = 0;
+    for (int i = 0; i < SIBLINGS; i++)
+        count += has_sibling(self, siblings[i]);
+    return count;
 }
 
 void api_status_ask(struct api *self, wire_time now, const struct wire_message *m,
@@ -81,10 +96,9 @@ void api_status_ask(struct api *self, wire_time now, const struct wire_message *
     ask->client_tag = m->status_ask.tag;
     wire_writer_clear(&ask->text);
     api_own_figures(self, now, &ask->text);
-    static const enum wire_role siblings[SIBLINGS] = {WIRE_ROLE_PROPOSER, WIRE_ROLE_ACCEPTOR,
-                                                      WIRE_ROLE_APPLIER,  WIRE_ROLE_CHECKPOINTER,
-                                                      WIRE_ROLE_STREAMER, WIRE_ROLE_COURIER};
-    for (unsigned i = 0; i < sibling_count(self); i++) {
+    for (int i = 0; i < SIBLINGS; i++) {
+        if (!has_sibling(self, siblings[i]))
+            continue;
         struct wire_message *s = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_STATUS_ASK,
                                               siblings[i], self->self.replica);
         s->status_ask.tag = ask->tag;

@@ -9,16 +9,34 @@
  * than the pause lasts, as a group of one replica applies nothing meanwhile. */
 #define FREEZE_PATIENCE (WIRE_PAUSE_MS * WIRE_MS)
 
+/* Else a backup would have one half of what several groups do together. */
+static bool is_whole(struct applier *self, uint64_t until_ms)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    return (self->features & WIRE_FEATURE_DEALS) == 0 || ops->is_whole == NULL ||
+           ops->is_whole(self->machine.self, until_ms);
+}
+
+static uint64_t resume(struct applier *self, const struct wire_command *command)
+{
+    if (!smr_pause_end(&self->pause, command->session, command->number))
+        return 0;
+    is_whole(self, 0);
+    return command->number;
+}
+
 uint64_t applier_pause(struct applier *self, const struct smr_moment *moment,
                        const struct wire_command *command)
 {
     if (command->kind == WIRE_CALL_RESUME)
-        return smr_pause_end(&self->pause, command->session, command->number) ? command->number : 0;
+        return resume(self, command);
     struct smr_pause wanted = {.id = command->session,
                                .slot = moment->slot,
                                .since_ms = moment->log_time_ms,
                                .giver = (wire_replica)command->number};
     bool was_paused = self->pause.id != 0;
+    if (!was_paused && !is_whole(self, moment->log_time_ms + WIRE_PAUSE_MS))
+        return 0; /* asked again soon, it is: that takes two rounds at most */
     wire_slot slot = smr_pause_begin(&self->pause, &wanted);
     if (was_paused || slot == 0)
         return slot;
@@ -35,10 +53,14 @@ void applier_expire_pause(struct applier *self)
     self->counters.pauses_expired += was_paused && self->pause.id == 0;
 }
 
-void applier_answer(struct applier *self, enum wire_call_kind kind,
+void applier_answer(struct applier *self, const struct wire_command *command,
                     const struct smr_kept_answer *answer, struct smr_out *out)
 {
-    bool is_free = kind == WIRE_CALL_PAUSE || kind == WIRE_CALL_RESUME;
+    bool is_free = command->kind == WIRE_CALL_PAUSE || command->kind == WIRE_CALL_RESUME;
+    if (answer->status == SMR_NOT_NOW) {
+        applier_hold(self, command);
+        return;
+    }
     if (self->pause.id == 0 || is_free) {
         applier_send_result(self, out, answer->tag, answer->status, answer->session, answer->body);
         return;

@@ -24,21 +24,47 @@ static bool may_read(const struct applier *self)
     return self->installing == 0 && self->pause.id == 0;
 }
 
-static void answer_read(struct applier *self, const struct waiting_read *read, struct smr_out *out)
+/* Log time stands still between two batches. The next one will add at least what has passed since
+ * this replica had the last one. */
+static uint64_t time_by_clock(const struct applier *self)
+{
+    wire_time passed = self->timed_at == 0 ? 0 : (self->now - self->timed_at) / WIRE_MS;
+    if (passed < 0) /* the clock was set back */
+        passed = 0;
+    return self->log_time_ms +
+           (passed < WIRE_LOG_TIME_STEP_MS_MAX ? (uint64_t)passed : WIRE_LOG_TIME_STEP_MS_MAX);
+}
+
+/* The machine cannot answer it before another batch. False: it waits for that. Only a leader can
+ * have one ordered, so another replica sends the client there. */
+static bool put_off(struct applier *self, struct waiting_read *read, struct smr_out *out)
+{
+    self->counters.reads_put_off++;
+    read->after = self->applied + 1;
+    if (read->follows)
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);
+    return read->follows;
+}
+
+/* False: it has to wait. */
+static bool answer_read(struct applier *self, struct waiting_read *read, struct smr_out *out)
 {
     if (is_overtaken(self, read)) {
         self->counters.reads_overtaken++;
         applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 0, NULL);
-        return;
+        return true;
     }
     wire_writer_clear(&self->answer);
-    enum wire_status status =
-        self->machine.ops->query(self->machine.self, buf_span(read->body), &self->answer);
+    enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,
+                                                       buf_span(read->body), &self->answer);
+    if (status == SMR_NOT_NOW)
+        return put_off(self, read, out);
     struct buf *answer = wire_writer_take(&self->answer);
     self->given += answer->size;
     self->given_at = self->now;
     applier_send_result(self, out, read->tag, status, 0, answer)->result.until = read->until;
     buf_unref(&answer);
+    return true;
 }
 
 void applier_answer_waiting(struct applier *self, struct smr_out *out)
@@ -48,12 +74,10 @@ void applier_answer_waiting(struct applier *self, struct smr_out *out)
         return;
     for (size_t i = 0; i < self->read_count; i++) {
         struct waiting_read *read = &self->reads[i];
-        if (read->index > self->applied || !applier_has_room(self)) {
+        if (read->after > self->applied || !applier_has_room(self) || !answer_read(self, read, out))
             self->reads[left++] = *read;
-            continue;
-        }
-        answer_read(self, read, out);
-        buf_unref(&read->body);
+        else
+            buf_unref(&read->body);
     }
     self->read_count = left;
 }
@@ -63,13 +87,15 @@ void applier_receive_read(struct applier *self, const struct wire_message *messa
 {
     struct waiting_read read = {.tag = message->read_at.tag,
                                 .index = message->read_at.index,
+                                .after = message->read_at.index,
                                 .until = message->read_at.until,
+                                .follows = message->read_at.follows,
+                                .time_ms = time_by_clock(self),
                                 .body = message->payload};
-    if (read.index <= self->applied && may_read(self) && applier_has_room(self)) {
-        answer_read(self, &read, out);
+    if (read.after <= self->applied && may_read(self) && applier_has_room(self) &&
+        answer_read(self, &read, out))
         return;
-    }
-    self->counters.reads_waited++;
+    self->counters.reads_waited += read.after == read.index;
     if (self->read_count == self->read_capacity) {
         self->read_capacity = self->read_capacity == 0 ? 16 : self->read_capacity * 2;
         self->reads = wire_realloc(self->reads, self->read_capacity * sizeof *self->reads);

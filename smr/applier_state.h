@@ -1,9 +1,11 @@
-/* What applier.c (batches, checkpoints) and applier_reads.c share, and applier_pause.c. No other
- * file includes it. */
+/* What the files applier*.c share: applier.c has batches and checkpoints. No other file includes
+ * it.
+ */
 #ifndef MADKV_SMR_APPLIER_STATE_H
 #define MADKV_SMR_APPLIER_STATE_H
 
 #include "smr/applier.h"
+#include "smr/calls.h"
 #include "smr/events.h"
 #include "smr/pause.h"
 #include "smr/session.h"
@@ -12,15 +14,19 @@
 
 struct waiting_read {
     uint64_t tag;     /* the API's name for it */
-    wire_slot index;  /* answered once this is applied */
+    wire_slot index;  /* answered once this is applied, ... */
+    wire_slot after;  /* ... and this one, which is later if the machine has put it off */
     uint64_t until;   /* as in READ_AT */
+    bool follows;     /* likewise */
+    uint64_t time_ms; /* when it came, as of smr_machine_ops.query */
     struct buf *body; /* the query */
 };
 
 /* A chosen slot that came before its turn. */
 struct early_slot {
     wire_slot slot;    /* which */
-    uint64_t at;       /* as CHOSEN said */
+    uint64_t at;       /* as CHOSEN said ... */
+    uint64_t made;     /* ... likewise */
     struct buf *batch; /* NULL: an empty place */
 };
 
@@ -30,9 +36,17 @@ struct applier {
     struct smr_machine machine;    /* the state */
     struct smr_sessions *sessions; /* likewise */
     uint64_t log_time_ms;          /* likewise: sum of what batches add */
+    wire_time timed_at;            /* it was that then, or earlier; 0: in an earlier life */
     uint64_t features;             /* likewise: in use in the group (wire/feature.h) */
     struct smr_pause pause;        /* likewise: in force in the group */
     struct smr_kept_answers kept;  /* because of it */
+    struct smr_calls held;       /* commands that the machine told "not now", to be ordered again */
+    uint64_t turns;              /* the machine's, as it last said */
+    bool turned;                 /* it has changed since they were looked at */
+    wire_time told_preferred_at; /* the proposer was told last who is to lead, ... */
+    uint8_t told_preferred;      /* ... and that was this one */
+    uint8_t preferred;      /* part of the state: 1 + the replica that is to lead; 0: any may */
+    bool chain;             /* of a chain: any member proposes nothing, and all may answer reads */
     wire_time tick_due;     /* something is to be ordered then, for its sake; WIRE_NEVER: nothing */
     wire_time freeze_until; /* this replica gives the backup: it applies nothing before the state of
                                this slot is frozen, or this time has come; 0: it need not be */
@@ -40,7 +54,6 @@ struct applier {
     wire_time unread_until; /* no checkpoint begins before, so that the last one can be read */
     wire_slot applied;      /* all slots up to it are in the state */
     wire_slot foreign;      /* newest of them that this life did not propose, or cannot tell */
-    bool chain;             /* of a chain: any member proposes nothing, and all may answer reads */
     struct early_slot early[WIRE_WINDOW_SLOTS]; /* by slot modulo size; none is further ahead */
     wire_slot reported;                         /* last APPLIED sent */
     size_t unreported_bytes;                    /* of batches applied since */
@@ -51,39 +64,54 @@ struct applier {
     size_t log_bytes;                           /* of batches applied since the last freeze */
     uint8_t replica_count;                      /* r */
     bool froze;                                 /* a checkpoint was begun in this life */
-    bool is_behind;                 /* many slots are chosen that are still to be applied */
-    struct buf *image;              /* of the checkpoint being written; NULL: none is */
-    wire_time look_at;              /* look at the free room of the disk by then */
-    size_t looked_bytes;            /* unsaved_bytes() at the last look */
-    uint64_t need;                  /* disk space for the next checkpoint, as of then */
-    bool in_a_hurry;                /* the disk has little room: begin a checkpoint now */
-    wire_slot frozen;               /* the slot it is of */
-    size_t frozen_bytes;            /* of changes in it */
-    size_t image_size;              /* of the last checkpoint's image */
-    wire_time retry;                /* ask for it again then */
-    wire_slot installing;           /* the snapshot that becomes the base just now; 0: none */
-    wire_time install_retry;        /* ask for it again then */
-    bool pressed;                   /* the API was told to put writes off ... */
-    wire_time pressed_at;           /* ... last then */
-    wire_time chore_due;            /* the machine's next chore is; WIRE_NEVER: it has none */
-    size_t session_count_max;       /* see smr/config.h */
-    const char *broken;             /* why this life cannot begin; NULL: all well */
-    wire_time report_deadline;      /* say it again then: the edge may have refused it */
-    struct waiting_read *reads;     /* in order of arrival */
-    size_t read_count;              /* how many */
-    size_t read_capacity;           /* room at reads */
-    uint64_t given;                 /* bytes of answers to reads, in this life ... */
-    uint64_t taken;                 /* ... of them, those that the API has taken */
-    wire_time given_at;             /* the last of them was given */
-    struct wire_writer answer;      /* scratch */
-    wire_time now;                  /* of the message at hand; results carry it */
-    wire_time frozen_at;            /* when the checkpoint being written was begun */
-    wire_time saved_at;             /* when the last one became durable; 0: none in this life */
-    struct wire_histogram learn_us; /* stage of a call: from chosen to here */
+    bool is_behind;             /* many slots are chosen that are still to be applied */
+    struct buf *image;          /* of the checkpoint being written; NULL: none is */
+    wire_time look_at;          /* look at the free room of the disk by then */
+    size_t looked_bytes;        /* unsaved_bytes() at the last look */
+    uint64_t room;              /* free bytes of the disk, as of then */
+    uint64_t need;              /* of them, those for the next checkpoint ... */
+    uint64_t spare;             /* ... and what the base has itself beyond that */
+    bool in_a_hurry;            /* the disk has little room: begin a checkpoint now */
+    bool refused;               /* the last checkpoint found no room */
+    bool is_idle;               /* the last question to save one was answered ... */
+    uint64_t attempt;           /* ... which had this number */
+    wire_slot frozen;           /* the slot it is of */
+    size_t frozen_bytes;        /* of changes in it */
+    size_t image_size;          /* of the last checkpoint's image */
+    wire_time retry;            /* ask for it again then */
+    wire_slot installing;       /* the snapshot that becomes the base just now; 0: none */
+    wire_time install_retry;    /* ask for it again then */
+    bool pressed;               /* the API was told to put writes off ... */
+    bool starved;               /* ... because the disk has no room for more in a checkpoint ... */
+    wire_time pressed_at;       /* ... last then */
+    wire_time chore_due;        /* the machine's next chore is; WIRE_NEVER: it has none */
+    wire_slot chore_slot;       /* applied when the last one was wanted */
+    size_t session_count_max;   /* see smr/config.h */
+    const char *broken;         /* why this life cannot begin; NULL: all well */
+    wire_time report_deadline;  /* say it again then: the edge may have refused it */
+    struct waiting_read *reads; /* in order of arrival */
+    size_t read_count;          /* how many */
+    size_t read_capacity;       /* room at reads */
+    uint64_t given;             /* bytes of answers to reads, in this life ... */
+    uint64_t taken;             /* ... of them, those that the API has taken */
+    wire_time given_at;         /* the last of them was given */
+    struct wire_writer answer;  /* scratch */
+    wire_time now;              /* of the message at hand; results carry it */
+    wire_time frozen_at;        /* when the checkpoint being written was begun */
+    wire_time saved_at;         /* when the last one became durable; 0: none in this life */
+    struct wire_histogram learn_us;      /* stage of a call: from chosen to here */
     struct wire_histogram checkpoint_us; /* from freezing a state to its being durable */
     struct smr_events events;            /* what happened lately */
     struct smr_counters counters;
 };
+
+/* Of changes that a checkpoint is still to be made of, or that one is being made of. */
+static inline size_t applier_unsaved_bytes(const struct applier *self)
+{
+    if (self->machine.base == NULL)
+        return 0;
+    return self->frozen_bytes + self->machine.ops->unsaved_bytes(self->machine.self);
+}
 
 /* To the API, of a call that it handed on. */
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
@@ -97,20 +125,44 @@ uint64_t applier_pause(struct applier *self, const struct smr_moment *moment,
                        const struct wire_command *command);
 /* Log time has moved on. */
 void applier_expire_pause(struct applier *self);
-/* Sends the answer to a command of that kind, or keeps it back. */
-void applier_answer(struct applier *self, enum wire_call_kind kind,
+/* Sends the answer to a command, or keeps it back. */
+void applier_answer(struct applier *self, const struct wire_command *command,
                     const struct smr_kept_answer *answer, struct smr_out *out);
 /* Sends what was kept back, unless the group is still paused. */
 void applier_answer_kept(struct applier *self, struct smr_out *out);
 /* While the group is paused something is ordered now and then, so that log time moves on. */
 void applier_tick(struct applier *self, wire_time now, struct smr_out *out);
 
+/* --- applier_chores.c ------------------------------------------------------------------------- */
+
+/* Asks the API for the machine's next chore, if one is due. */
+void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out);
+
+/* --- applier_prefer.c: a preferred leader (smr/proposer/prefer.c) ----------------------------- */
+
+enum wire_status applier_prefer(struct applier *self, const struct wire_command *command);
+/* Tells the proposer which replica it is, if that has changed, and now and then. */
+void applier_tell_preferred(struct applier *self, wire_time now, struct smr_out *out);
+
+/* --- applier_figures.c ------------------------------------------------------------------------ */
+
+void applier_figures(const void *role, wire_time now, struct wire_writer *out);
+
+/* --- applier_held.c: calls that the machine told "not now" ------------------------------------ */
+
+/* This replica took the command: it is kept to be ordered again. */
+void applier_hold(struct applier *self, const struct wire_command *command);
+/* After each command: if calls may go on now, reads do. */
+void applier_take_turn(struct applier *self, struct smr_out *out);
+/* After each batch: has those commands ordered that may go on. */
+void applier_order_held(struct applier *self, struct smr_out *out);
+
 /* --- applier_reads.c -------------------------------------------------------------------------- */
 
 /* READ_AT: answers the query, or keeps it until it can be answered. */
 void applier_receive_read(struct applier *self, const struct wire_message *message,
                           struct smr_out *out);
-/* Answers those that can be answered by now. */
+/* Answers those that can be answered by now; also amid a batch. */
 void applier_answer_waiting(struct applier *self, struct smr_out *out);
 /* Small queries may have large answers, and nobody knows how large before they are there: whether
  * there is room for another one. */

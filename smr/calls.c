@@ -32,6 +32,15 @@ struct smr_call smr_calls_pop(struct smr_calls *queue)
     return call;
 }
 
+void smr_calls_part(struct smr_calls *queue, struct smr_calls *others)
+{
+    for (size_t left = queue->count; left > 0; left--) {
+        struct smr_call call = smr_calls_pop(queue);
+        smr_calls_push(call.frees ? queue : others, &call);
+        buf_unref(&call.body);
+    }
+}
+
 void smr_calls_free(struct smr_calls *queue)
 {
     while (queue->count > 0) {

@@ -9,6 +9,7 @@ struct smr_call {
     uint64_t tag;     /* the API's name */
     wire_time since;  /* it waits since then */
     struct buf *body; /* encoded entry or query; owned */
+    bool frees;       /* of an entry: it is ordered also while disks are full */
 };
 
 /* First in, first out. Zero-initialised is empty. */
@@ -24,6 +25,8 @@ struct smr_calls {
 void smr_calls_push(struct smr_calls *queue, const struct smr_call *call);
 /* Hands over the oldest; the caller owns its body. */
 struct smr_call smr_calls_pop(struct smr_calls *queue);
+/* Moves the calls that must wait for room on the disks to `others`; the rest keep their order. */
+void smr_calls_part(struct smr_calls *queue, struct smr_calls *others);
 void smr_calls_free(struct smr_calls *queue);
 /* As many as make a full batch wait. */
 bool smr_calls_fill_batch(const struct smr_calls *queue);

@@ -32,6 +32,7 @@ static void receive_checkpoint(struct checkpointer *self, wire_time now,
                                           WIRE_ROLE_APPLIER, self->self.replica);
     m->checkpointed.slot = slot;
     m->checkpointed.outcome = (uint8_t)outcome;
+    m->checkpointed.attempt = message->checkpoint.attempt;
 }
 
 static enum wire_error install(struct checkpointer *self, wire_time now, wire_slot slot,

@@ -11,11 +11,13 @@
     /* elections, counted by the proposer */                                                       \
     X(asks)               /* "would you promise" rounds begun */                                   \
     X(asks_denied)        /* answers that said no */                                               \
+    X(dead_leaders)       /* leaders whose process was found to have ended */                      \
     X(campaigns)          /* ballots claimed */                                                    \
     X(elections)          /* campaigns won */                                                      \
     X(step_downs)         /* leaderships that ended by a higher ballot */                          \
     X(majority_lost)      /* leaderships that ended because a majority went silent */              \
     X(hand_overs)         /* begun: as ordered, or because the process was ending */              \
+    X(preferred)          /* of them for the sake of a preferred replica */                         \
     X(stalls)             /* of them for a commit of their own that took too long */               \
     X(full_leaders)       /* of them for a disk of their own without room */                       \
     X(hand_overs_done)    /* of them, those that ended with another leader's first word */        \
@@ -130,10 +132,12 @@
     X(calls_stale)        /* calls answered before and forgotten since */                          \
     X(applier_gaps)       /* slots that came before their predecessor */                           \
     X(reads_waited)       /* reads that had to wait for their index */                             \
+    X(commands_held)      /* commands that had to wait, and were ordered again */                  \
+    X(reads_put_off)      /* times that a read had to wait for the next batch */                   \
     X(reads_late)         /* answers that came after the time for which the leader had allowed them */ \
     X(reads_overtaken)    /* reads turned down: a later leader's slots were applied meanwhile */   \
     X(checkpoints)        /* states made durable */                                                \
-    X(checkpoints_for_peers) /* of them begun because a peer has lost its state */                 \
+    X(checkpoints_for_peers) /* of them begun because a peer or the own log needs one */           \
     X(checkpoints_failed) /* attempts that found no room */                                        \
     X(restores)           /* lives begun from a checkpoint */                                      \
     X(takeovers)          /* snapshots taken over */                                               \
@@ -142,6 +146,8 @@
     /* counted by the API */                                                                       \
     X(requests)           /* calls taken */                                                        \
     X(replies)            /* calls answered */                                                     \
+    X(requests_waited)    /* of them, those that waited for the next leader */                     \
+    X(requests_joined)    /* of them, writes that were sent again while the first was under way */ \
     X(requests_refused)   /* not leader, busy, malformed */                                        \
     X(orders)             /* orders of operators handed on */                                      \
     X(orders_refused)     /* not allowed, not leader, busy, malformed */                           \

@@ -22,6 +22,7 @@
     X(ABANDONED, "leader", "stepped down: no majority answers ballot %b")                         \
     X(UNFIT, "leader", "stepped down: its own log is damaged; ballot %b")                         \
     X(ORDERED, "leader", "stepped down: ordered to hand over; ballot %b")                         \
+    X(PREFERRED, "leader", "stepped down: another replica is preferred; ballot %b")               \
     X(ENDING, "leader", "stepped down: this process is ending; ballot %b")                        \
     X(STALLED, "alarm", "stepped down: its own disk stalls; ballot %b")                           \
     X(FULL, "alarm", "stepped down: its own disk is full; ballot %b")                             \
@@ -38,6 +39,7 @@
     X(NO_ROOM, "alarm", "no room on the disk: it neither stores nor votes")                        \
     X(LOW, "alarm", "little room on the disk: it takes no new writes")                             \
     X(ROOM, "disk", "there is room on the disk again")                                             \
+    X(FAR, "alarm", "a replica is %n ms away, and --far_ms says less")                             \
     X(SLOW_COMMIT, "alarm", "a commit to the disk took %n ms")
 
 enum smr_event_name {

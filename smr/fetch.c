@@ -195,15 +195,23 @@ static void complain(struct smr_fetch *self, wire_time now, struct smr_out *out)
                  self->from);
 }
 
-/* If nobody has what was begun, something newer will do. */
+/* A newer snapshot will do, too. */
+static void give_up_begun(struct smr_fetch *self)
+{
+    bool loses = self->at.snapshot != 0;
+    self->counters->fetches_restarted += loses;
+    self->lost += loses && self->lost < LOST_MAX;
+    start_over(self);
+}
+
+/* If no peer has what was begun, another snapshot will do: first of the peer that said last that it has one, since the
+ * next in turn may be dead. */
 static void ask_somebody(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     wire_replica peer = pick(self, now);
     if (peer == WIRE_NO_REPLICA && self->without != 0) {
-        self->counters->fetches_restarted++;
-        self->lost += self->lost < LOST_MAX;
-        start_over(self);
-        peer = pick(self, now);
+        give_up_begun(self);
+        peer = may_ask(self, now, self->alternative) ? self->alternative : pick(self, now);
     }
     if (peer == WIRE_NO_REPLICA) {
         self->state = SMR_FETCH_RESTING;
@@ -225,6 +233,7 @@ static void begin(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->counters->fetches++;
     self->counters->fetches_resumed += self->at.snapshot != 0;
     self->begun = self->alone_since = now;
+    self->alternative = self->self.replica;
     self->bytes = 0;
     self->pairs = 0;
     if (self->at.snapshot == 0)
@@ -262,16 +271,30 @@ static bool is_awaited(const struct smr_fetch *self, wire_replica peer)
     return self->state == SMR_FETCH_ASKING && peer == self->peer;
 }
 
+/* What is here came in less time than it takes to find out that one peer is dead. */
+static bool is_soon_here_again(const struct smr_fetch *self)
+{
+    return self->at.totals.bytes <= self->bytes && self->alone_since - self->begun < self->timing.silence;
+}
+
 void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                       struct smr_out *out)
 {
     const struct wire_snapshot_denied_body *denied = &m->snapshot_denied;
     if (!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot)
         return;
-    if (!denied->busy && denied->newest >= self->from && self->at.snapshot != 0)
-        self->without |= 1u << denied->peer; /* it has another one */
-    else
+    bool has_another = !denied->busy && denied->newest >= self->from && self->at.snapshot != 0;
+    if (has_another && is_soon_here_again(self)) {
+        give_up_begun(self);
+        ask_next(self, now, out);
+        return;
+    }
+    if (has_another) {
+        self->without |= 1u << denied->peer;
+        self->alternative = denied->peer;
+    } else {
         shun(self, now, BUSY_FOR);
+    }
     ask_somebody(self, now, out);
 }
 
@@ -474,6 +497,7 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
     shun(self, now, self->timing.silence);
+    self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
     ask_somebody(self, now, out);
     if (self->state == SMR_FETCH_ASKING)
         smr_out_say(out, false, "replica %u sends no snapshot: asking replica %u", silent, self->peer);

@@ -7,8 +7,10 @@
  * together is thrown away, and its peer avoided for longer.
  *
  * Peers that are left for their silence may each have another snapshot, and what came from one is of no use
- * with the other's: so each time something is lost that way they are given twice as long, and where all
- * of them (or this replica itself) are slow, one gets to its end.
+ * with the other's. If it came quickly the newer one is taken at once, else all others are asked for the same one
+ * first, and then the peer that said last that it has another one, which surely lives. Each time something is
+ * lost that way they are given twice as long, and where all of them (or this replica itself) are slow, one gets
+ * to its end.
  *
  * It stops when nobody has said for a while that it is wanted. */
 #ifndef MADKV_SMR_FETCH_H
@@ -47,7 +49,8 @@ struct smr_fetch {
     struct smr_pace pace;       /* how long to rest after it */
     bool rests;                 /* pacing: that is settled, and counted from then on */
     unsigned repeats;           /* and how often since */
-    unsigned without;           /* bit per peer that does not have this snapshot */
+    unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
+    wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */
     unsigned lost;              /* times that what had come was of no use, since the last install */

@@ -6,7 +6,8 @@
  *
  * Once the group uses features (wire/feature.h), their set stands behind that, and the format is another one, so that
  * a program which knows none of them does not take the state for its own. While the group is paused (smr/pause.h), the
- * pause stands behind that: its id, slot, log time and giver.
+ * pause stands behind that: its id, slot, log time and giver. While a replica is preferred as the leader
+ * (smr/proposer/prefer.c), its number plus one stands at the end.
  *
  * Cluster and group say whose state it is: any replica of a group may live on the state of another, and
  * none on that of another group. */
@@ -26,6 +27,7 @@ struct smr_image {
     struct span part;      /* the machine's freeze */
     uint64_t features;     /* in use at that slot */
     struct smr_pause pause; /* in force at that slot */
+    uint8_t preferred;      /* likewise: 1 + the replica that is to lead whenever it can; 0: any may */
 };
 
 void smr_image_encode(const struct smr_image *image, struct wire_writer *out);

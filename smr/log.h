@@ -40,8 +40,9 @@ struct smr_log_ops {
     enum wire_error (*commit)(void *self);
     /* Bytes that the durable slot records take. */
     uint64_t (*bytes)(void *self);
-    /* So many bytes of the disk will be needed for the next checkpoint: the log leaves them free. */
-    void (*leave)(void *self, uint64_t bytes);
+    /* So many bytes of the disk will be needed for the next checkpoint: the log leaves them free. spare: so many more
+     * changes the state takes without the disk. */
+    void (*leave)(void *self, uint64_t bytes, uint64_t spare);
     /* Bytes that may be added, more or less, until there is hardly more left than what is_low asks for. */
     uint64_t (*room)(void *self);
     /* Whether so little room is left that nothing should be added which can wait. */

@@ -26,6 +26,7 @@ struct memory_base {
     bool open;           /* there is one */
     bool afresh;         /* it is a stage, and begins with nothing */
     bool full;           /* commits find no room */
+    unsigned fillings;   /* how often that began; in a view: until it was opened */
     const struct memory_base *of; /* of a view: what it shows */
     bool image_damaged;  /* its checksum does not fit */
     bool *lost;          /* what was damaged has been read, of the base or of a view of it */
@@ -242,6 +243,7 @@ static void *memory_view_open(void *self)
     view->image_damaged = base->image_damaged;
     view->lost = base->lost;
     view->of = base;
+    view->fillings = base->fillings;
     return view;
 }
 
@@ -272,9 +274,10 @@ static void release(struct memory_base *self)
     free(self);
 }
 
-static uint64_t memory_need(void *self, size_t bytes)
+static uint64_t memory_need(void *self, size_t bytes, uint64_t *spare)
 {
     (void)self;
+    *spare = 0;
     return bytes;
 }
 
@@ -286,6 +289,12 @@ static uint64_t memory_room(void *self)
 static bool memory_view_is_dear(void *view)
 {
     return ((const struct memory_base *)view)->of->full;
+}
+
+static bool memory_view_starves(void *self)
+{
+    const struct memory_base *view = self;
+    return view->of->full && view->of->fillings != view->fillings;
 }
 
 static void memory_view_close(void *view)
@@ -315,6 +324,7 @@ static const struct smr_base_ops memory_ops = {
     .view_bytes = memory_view_bytes,
     .view_scan = memory_scan,
     .view_is_dear = memory_view_is_dear,
+    .view_starves = memory_view_starves,
     .view_close = memory_view_close,
 };
 
@@ -372,7 +382,9 @@ void smr_memory_base_crash(struct smr_base base)
 void smr_memory_base_set_full(struct smr_base base, bool full)
 {
     assert(base.ops == &memory_ops);
-    ((struct memory_base *)base.self)->full = full;
+    struct memory_base *self = base.self;
+    self->fillings += full && !self->full;
+    self->full = full;
 }
 
 void smr_memory_base_free(struct smr_base *base)

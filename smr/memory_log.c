@@ -177,9 +177,10 @@ static void drop_queue(struct memory_log *log)
     log->state_queued = false;
 }
 
-static void memory_leave(void *self, uint64_t bytes)
+static void memory_leave(void *self, uint64_t bytes, uint64_t spare)
 {
     (void)self;
+    (void)spare;
     (void)bytes;
 }
 

@@ -64,6 +64,7 @@ static void order(const struct smr_quest *self, wire_time now, uint64_t features
     struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SUBMIT,
                                           WIRE_ROLE_PROPOSER, self->self.replica);
     m->submit.at = (uint64_t)now;
+    m->submit.frees = true; /* what frees room may need the features */
     m->payload = wire_writer_take(&entry);
     wire_writer_free(&entry);
 }

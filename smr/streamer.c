@@ -216,7 +216,8 @@ static bool goes_on(const struct streamer *self, const struct wire_message *m)
 }
 
 /* Pages that a view keeps cannot be used again, so where room runs short it is closed, whoever may be served. If
- * one that is opened soon after finds no more room, it is not for the view's sake. */
+ * one that is opened soon after finds no more room, it is not for the view's sake, unless checkpoints had room without
+ * it: a replica that can make none refuses writes for ever. */
 static void look_for_room(struct streamer *self, wire_time now)
 {
     self->look_at = now + LOOK_FOR_ROOM;
@@ -224,7 +225,8 @@ static void look_for_room(struct streamer *self, wire_time now)
         return;
     if (!self->base->ops->view_is_dear(self->view)) {
         self->spared_at = 0;
-    } else if (self->spared_at == 0 || self->opened - self->spared_at >= 4 * SPARE_ROOM) {
+    } else if (self->spared_at == 0 || self->opened - self->spared_at >= 4 * SPARE_ROOM ||
+               self->base->ops->view_starves(self->view)) {
         self->counters.views_given_up++;
         close_view(self);
         self->spared_at = now;

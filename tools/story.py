@@ -102,6 +102,23 @@ def parameter_problem(given, parameters):
     return ""
 
 
+# Parameters that only name a log: what the service's status says of each.
+SIZES = {"nservers": len, "server_rf": lambda partitions: len(partitions[0]["replicas"])}
+
+
+def size_of_service(name, given, managers):
+    """The parameter as the running service has it, for a log; says so in a line if another one was given."""
+    status = local.read_status(managers) or {"groups": []}
+    partitions = [group for group in status["groups"] if group["group"] != "m"]
+    if not partitions:
+        say(f"the managers do not answer; {name} was given as {given}, and names the log")
+        return f"{name} not known"
+    size = SIZES[name](partitions)
+    if str(size) != given:
+        say(f"the service has {name} {size}; {given} was given, and names the log")
+    return f"{name} {size}"
+
+
 def words_of(allowed):
     """The words that a parameter may be, for people."""
     if isinstance(allowed, range):

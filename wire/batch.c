@@ -107,6 +107,16 @@ bool wire_batch_next(struct wire_batch *batch, struct wire_command *command)
     return true;
 }
 
+bool wire_batch_notes_later(struct span bytes)
+{
+    struct wire_batch batch = wire_batch_open(bytes);
+    struct wire_command command;
+    bool notes = false;
+    while (!notes && wire_batch_next(&batch, &command))
+        notes = command.kind == WIRE_CALL_USE && (command.number & WIRE_FEATURES_ASKED_FOR) != 0;
+    return notes;
+}
+
 uint64_t wire_batch_checksum(struct span bytes)
 {
     assert(bytes.size >= BATCH_PREFIX);

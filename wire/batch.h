@@ -24,8 +24,8 @@ struct wire_command {
     enum wire_call_kind kind; /* what it is */
     uint64_t tag;             /* the origin's name for the call, to route the answer */
     uint64_t session;         /* of WRITE and CLOSE; of OPEN who took it (smr_session_id); of PAUSE and RESUME; else 0 */
-    uint64_t number;          /* of WRITE: which call of the session, from 1; of USE: a set of features; of PAUSE and
-                               * RESUME: see enum wire_call_kind */
+    uint64_t number;          /* of WRITE: which call of the session, from 1; of USE: a set of features; of PAUSE,
+                               * RESUME and PREFER: see enum wire_call_kind */
     uint64_t lowest;          /* of WRITE: the lowest number without an answer at the client */
     struct span body;         /* the machine's command */
 };
@@ -53,6 +53,9 @@ enum wire_error wire_batch_check(struct span bytes);
 struct wire_batch wire_batch_open(struct span bytes);
 /* The next command; false at the end. */
 bool wire_batch_next(struct wire_batch *batch, struct wire_command *command);
+
+/* Whether a checked batch holds a USE that programs of commit c9a539e do not know. */
+bool wire_batch_notes_later(struct span bytes);
 
 /* The checksum a checked batch carries: names its content. */
 uint64_t wire_batch_checksum(struct span bytes);

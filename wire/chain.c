@@ -13,6 +13,8 @@ enum {
 
 #define PULSE_FLAGS (WIRE_PULSE_READY | WIRE_PULSE_WHOLE | WIRE_PULSE_LOST | WIRE_PULSE_LEAVING)
 #define MASK_MAX ((1u << WIRE_REPLICA_COUNT_MAX) - 1)
+#define START_BITS 48 /* of the number that says start and length of lease */
+#define START_MASK ((UINT64_C(1) << START_BITS) - 1)
 
 /* --- chains ------------------------------------------------------------------------------------ */
 
@@ -93,7 +95,7 @@ static void write_pulse(const struct wire_chain_call *call, struct wire_writer *
     wire_write_uint(out, call->replica);
     wire_write_uint(out, call->birth.generation);
     wire_write_uint(out, call->birth.nonce);
-    wire_write_uint(out, call->start);
+    wire_write_uint(out, (uint64_t)call->lease_ms << START_BITS | (call->start & START_MASK));
     wire_write_uint(out, call->epoch);
     wire_write_uint(out, call->flags);
     wire_write_uint(out, call->reached);
@@ -127,7 +129,9 @@ static void read_pulse(struct wire_reader *in, struct wire_chain_call *call)
     call->replica = (wire_replica)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX - 1);
     call->birth.generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
     call->birth.nonce = wire_read_uint(in, UINT64_MAX);
-    call->start = wire_read_uint(in, UINT64_MAX / 2);
+    uint64_t life = wire_read_uint(in, (uint64_t)WIRE_CHAIN_LEASE_MS_MAX << START_BITS | START_MASK);
+    call->start = life & START_MASK;
+    call->lease_ms = (uint32_t)(life >> START_BITS);
     call->epoch = wire_read_uint(in, UINT64_MAX / 2);
     call->flags = wire_read_uint(in, PULSE_FLAGS);
     call->reached = wire_read_uint(in, MASK_MAX);

@@ -5,8 +5,8 @@
  *     command  [TAKE, term]                                          a new leader takes over
  *              [CHANGE, term, partition, epoch, drop mask, add mask]
  *              [WHOLE, term, partition, epoch, replica]
- *     query    [PULSE, cluster, partition, replica, generation, nonce, start, epoch, flags,
- *                  mask of members reached]
+ *     query    [PULSE, cluster, partition, replica, generation, nonce, start and length of lease, epoch,
+ *                  flags, mask of members reached]
  *     answer   [CHAIN, verdict, term, partition, replica, generation, nonce, epoch, count,
  *                  (replica, generation, nonce, since, whole) ...]
  *
@@ -54,8 +54,14 @@ enum wire_chain_verdict {
 #define WIRE_PULSE_WHOLE 2u /* a member that holds all that was acknowledged before `epoch` */
 #define WIRE_PULSE_LOST 4u  /* no sign of life, and no lease is taken: a member that cannot do its work asks
                                whether it is cut out yet */
+#define WIRE_PULSE_ENDED (WIRE_PULSE_LOST | WIRE_PULSE_READY) /* like LOST, and about others: the machines of the
+                               members in `reached` refuse connections. Managers of commit c9a539e see a LOST */
 #define WIRE_PULSE_LEAVING 8u /* it answers no read any more in this life, so that no lease of it has to run
                                  out: it is to be cut out if others can do without it */
+
+/* A PULSE may say how long the lease is to last that it asks for. One that does not asks for the longest, as replicas
+ * of commit c9a539e do. The length shares a number with `start`, above it, which their managers only compare. */
+#define WIRE_CHAIN_LEASE_MS_MAX 2000
 
 struct wire_chain_call {
     enum wire_chain_op op;
@@ -66,6 +72,7 @@ struct wire_chain_call {
     wire_replica replica;    /* of WHOLE and PULSE */
     struct wire_birth birth; /* of PULSE */
     uint64_t start;          /* of PULSE: the life of the process */
+    uint32_t lease_ms;       /* of PULSE: length of the lease; 0: it does not say */
     uint64_t drop, add;      /* of CHANGE: bit per replica */
     uint64_t flags;          /* of PULSE: WIRE_PULSE_... */
     uint64_t reached;        /* of PULSE: bit per member that it reaches, itself too */

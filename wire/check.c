@@ -139,6 +139,20 @@ enum wire_error wire_check_decode(struct span bytes, struct wire_check *check)
 
 /* --- the answer ------------------------------------------------------------------------------- */
 
+bool wire_guard_holds(const struct wire_guard *guard, const struct wire_item *item)
+{
+    switch (guard->kind) {
+    case WIRE_GUARD_ABSENT:
+        return !item->found;
+    case WIRE_GUARD_VERSION:
+        return item->found && item->version == guard->version;
+    case WIRE_GUARD_VALUE:
+        return item->found && span_equal(item->value, guard->value);
+    default:
+        return item->found;
+    }
+}
+
 void wire_checked_begin(struct wire_writer *out, enum wire_check_outcome outcome, size_t which,
                         size_t items)
 {

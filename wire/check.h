@@ -97,6 +97,9 @@ struct wire_item {
     struct span value; /* the value then; of ADD the sum, in decimal */
 };
 
+/* Whether a guard holds where this is what there is, with its value. */
+bool wire_guard_holds(const struct wire_guard *guard, const struct wire_item *item);
+
 void wire_checked_begin(struct wire_writer *out, enum wire_check_outcome outcome, size_t which,
                         size_t items);
 void wire_checked_add(struct wire_writer *out, const struct wire_item *item);

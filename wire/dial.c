@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netdb.h>
-#include <poll.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
@@ -63,24 +62,26 @@ static bool host_of(const char *address, char host[WIRE_ADDRESS_TEXT_MAX])
     return inet_pton(AF_INET, host, &ignored) != 1;
 }
 
-/* False: the number of the host is not known yet. */
-static bool find_number(const char *address, char number[WIRE_NUMBER_BYTES])
+/* How many numbers the host has, and that of this turn; 0: none is known yet. */
+static size_t find_number(const char *address, size_t turn, char number[WIRE_NUMBER_BYTES])
 {
     char host[WIRE_ADDRESS_TEXT_MAX];
     if (host_of(address, host))
-        return wire_names_find(host, number);
+        return wire_names_find(host, turn, number);
     snprintf(number, WIRE_NUMBER_BYTES, "%.*s", WIRE_NUMBER_BYTES - 1, host);
-    return true;
+    return 1;
 }
 
-static bool find_endpoint(const char *address, char endpoint[WIRE_ENDPOINT_BYTES])
+/* False: the number of the host is not known yet. */
+static bool find_endpoint(struct wire_dial *self, char endpoint[WIRE_ENDPOINT_BYTES])
 {
     char number[WIRE_NUMBER_BYTES];
-    if (!find_number(address, number))
+    self->count = find_number(self->address, self->turn, number);
+    if (self->count == 0)
         return false;
     const char *format = strchr(number, ':') == NULL ? "tcp://%s%s%s" : "tcp://%s[%s]%s";
     snprintf(endpoint, WIRE_ENDPOINT_BYTES, format, source_for(number), number,
-             strrchr(address, ':'));
+             strrchr(self->address, ':'));
     return true;
 }
 
@@ -95,7 +96,7 @@ void wire_dial_begin(struct wire_dial *self, const char *address, wire_time now)
 {
     *self = (struct wire_dial){.down_since = now};
     snprintf(self->address, sizeof self->address, "%s", address);
-    find_endpoint(address, self->endpoint);
+    find_endpoint(self, self->endpoint);
 }
 
 bool wire_dial_is_name(const char *address)
@@ -104,15 +105,33 @@ bool wire_dial_is_name(const char *address)
     return host_of(address, host);
 }
 
+wire_time wire_dial_patience(const struct wire_dial *self)
+{
+    if (self->count < 2)
+        return WIRE_DIAL_PATIENCE;
+    size_t rounds = self->failures / self->count;
+    return rounds < WIRE_DIAL_TRIALS ? WIRE_DIAL_TRIAL << rounds : WIRE_DIAL_PATIENCE;
+}
+
+bool wire_dial_lost(struct wire_dial *self, wire_time now)
+{
+    bool was_up = self->down_since == 0;
+    self->down_since = now;
+    renew(self->address);
+    if (was_up)
+        return false;
+    self->turn++;
+    self->failures++;
+    return self->count > 0 && self->failures % self->count != 0;
+}
+
 bool wire_dial_down(struct wire_dial *self, wire_time now, char old[WIRE_ENDPOINT_BYTES])
 {
     char found[WIRE_ENDPOINT_BYTES];
-    bool is_due = self->down_since != 0 && now - self->down_since >= WIRE_DIAL_PATIENCE;
-    if (self->down_since == 0 || is_due) {
-        self->down_since = now;
-        renew(self->address);
-    }
-    if (!find_endpoint(self->address, found) || (!is_due && strcmp(found, self->endpoint) == 0))
+    bool is_due = self->down_since != 0 && now - self->down_since >= wire_dial_patience(self);
+    if (self->down_since == 0 || is_due)
+        wire_dial_lost(self, now);
+    if (!find_endpoint(self, found) || (!is_due && strcmp(found, self->endpoint) == 0))
         return false;
     memcpy(old, self->endpoint, sizeof self->endpoint);
     memcpy(self->endpoint, found, sizeof found);
@@ -122,8 +141,9 @@ bool wire_dial_down(struct wire_dial *self, wire_time now, char old[WIRE_ENDPOIN
 void wire_dial_again(struct wire_dial *self, char old[WIRE_ENDPOINT_BYTES])
 {
     renew(self->address);
+    self->turn++;
     memcpy(old, self->endpoint, sizeof self->endpoint);
-    find_endpoint(self->address, self->endpoint);
+    find_endpoint(self, self->endpoint);
 }
 
 /* number: of a host; port: with a colon before it, or "". */
@@ -141,34 +161,61 @@ static bool put_address(const char *number, const char *port, struct sockaddr_st
     return true;
 }
 
-bool wire_dial_ends(const struct wire_dial *self, struct wire_ends *ends)
+bool wire_dial_ends(struct wire_dial *self, struct wire_ends *ends)
 {
     char number[WIRE_NUMBER_BYTES];
     *ends = (struct wire_ends){0};
-    if (!find_number(self->address, number) ||
+    self->count = find_number(self->address, self->turn, number);
+    if (self->count == 0 ||
         !put_address(number, strrchr(self->address, ':'), &ends->to, &ends->to_size))
         return false;
     return source_for(number)[0] == '\0' ||
            put_address(OTHER_LOOPBACK, "", &ends->from, &ends->from_size);
 }
 
-/* 0, or why there is no connection; ETIMEDOUT: nothing was heard in time. */
-static int try_to_connect(const struct sockaddr *to, socklen_t to_size, int timeout_ms)
+const char *wire_dial_problem(const struct wire_dial *self)
 {
-    int error = 0;
-    socklen_t size = sizeof error;
-    int file = socket(to->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-    struct pollfd wait = {.fd = file, .events = POLLOUT};
+    char host[WIRE_ADDRESS_TEXT_MAX];
+    return host_of(self->address, host) ? wire_names_problem(host) : NULL;
+}
+
+/* -1 and errno; ETIMEDOUT: nothing was heard in time. */
+static int connect_to(const struct wire_ends *ends, int timeout_ms)
+{
+    int file = wire_stream_connect(ends);
+    int error = file < 0 ? 0 : wire_stream_outcome(file, timeout_ms);
+    if (error == 0)
+        return file;
+    close(file);
+    errno = error == EINPROGRESS ? ETIMEDOUT : error;
+    return -1;
+}
+
+int wire_dial_connect(const char *address, int timeout_ms)
+{
+    struct wire_dial dial;
+    struct wire_ends ends;
+    int file = -1, error = EAGAIN;
+    wire_dial_begin(&dial, address, 0);
+    while (file < 0 && wire_dial_ends(&dial, &ends)) {
+        file = connect_to(&ends, timeout_ms);
+        error = errno;
+        if (++dial.turn >= dial.count)
+            break;
+    }
+    errno = error;
+    return file;
+}
+
+/* 0, or why there is no connection; ETIMEDOUT: nothing was heard in time. */
+static int try_to_connect(const struct sockaddr_storage *to, socklen_t to_size, int timeout_ms)
+{
+    const struct wire_ends ends = {.to = *to, .to_size = to_size};
+    int file = connect_to(&ends, timeout_ms);
     if (file < 0)
         return errno;
-    if (connect(file, to, to_size) != 0 && errno != EINPROGRESS)
-        error = errno;
-    else if (poll(&wait, 1, timeout_ms) != 1)
-        error = ETIMEDOUT;
-    else
-        getsockopt(file, SOL_SOCKET, SO_ERROR, &error, &size);
     close(file);
-    return error;
+    return 0;
 }
 
 bool wire_dial_is_free_here(const char *address, int timeout_ms)
@@ -176,7 +223,16 @@ bool wire_dial_is_free_here(const char *address, int timeout_ms)
     char number[WIRE_NUMBER_BYTES];
     struct sockaddr_storage to;
     socklen_t size;
-    return find_number(address, number) && put_address(number, strrchr(address, ':'), &to, &size) &&
-           try_to_connect((struct sockaddr *)&to, size, timeout_ms) == ECONNREFUSED &&
-           may_bind((struct sockaddr *)&to, size);
+    size_t count = find_number(address, 0, number);
+    bool is_here = false;
+    for (size_t i = 0; i < count; i++) {
+        if (find_number(address, i, number) == 0 ||
+            !put_address(number, strrchr(address, ':'), &to, &size))
+            return false;
+        int error = try_to_connect(&to, size, timeout_ms);
+        if (error == 0 || error == ETIMEDOUT)
+            return false;
+        is_here |= error == ECONNREFUSED && may_bind((struct sockaddr *)&to, size);
+    }
+    return is_here;
 }

@@ -18,7 +18,9 @@
     X(ANY_BYTES, 0) /* keys and values with white space and NUL, and empty values */               \
     X(VERSIONS, 1)  /* pairs get a version; CHECK, LOOK and SWEEP */                               \
     X(BACKUP, 2)    /* PAUSE and RESUME, for backups; FILL, for what a restore writes */           \
-    X(SEATS, 3)     /* of managers: replicas move to other machines */
+    X(SEATS, 3)     /* of managers: replicas move to other machines */                             \
+    X(PREFER, 4)    /* PREFER: a replica that leads whenever it can */                             \
+    X(DEALS, 5)     /* a CHECK over several partitions (wire/deal.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -32,5 +34,13 @@ enum {
     WIRE_FEATURES_KNOWN = 0 WIRE_FEATURES(X)
 #undef X
 };
+
+/* Those that a group uses only once somebody asks for them. The others are used from the first
+ * leader of a group on (smr/quest.h), and programs of commit c9a539e know them all.
+ *
+ * A directory whose log notes one of these says so in its identity record
+ * (WIRE_RECORD_FORMAT_NOTED), so that older programs leave it alone. Features that come later need
+ * another format there. */
+enum { WIRE_FEATURES_ASKED_FOR = WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS };
 
 #endif

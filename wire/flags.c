@@ -12,10 +12,7 @@
 
 #include "wire/error.h"
 #include "wire/layout.h"
-
-#ifndef MADKV_VERSION /* the build says it; compiled by hand there is none */
-#define MADKV_VERSION "unreleased"
-#endif
+#include "wire/version.h"
 
 enum {
     FLAG_COUNT_MAX = 64, /* of a program; more is a bug */
@@ -181,7 +178,7 @@ static void tell_version(const struct wire_program *program) __attribute__((nore
 
 static void tell_version(const struct wire_program *program)
 {
-    printf("%s %s\n", program->name, MADKV_VERSION);
+    printf("%s %s\n", program->name, wire_version);
     exit(WIRE_EXIT_OK);
 }
 

@@ -1,6 +1,7 @@
 #include "wire/kv.h"
 
 #include "wire/check.h"
+#include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/fill.h"
 
@@ -50,6 +51,8 @@ uint64_t wire_kv_needs(struct span body)
         return 0;
     if (op == WIRE_KV_FILL)
         return WIRE_FEATURE_VERSIONS | WIRE_FEATURE_BACKUP;
+    if (wire_kv_is_of_deals(op))
+        return wire_kv_is_read(op) ? 0 : WIRE_FEATURE_VERSIONS | WIRE_FEATURE_DEALS;
     if (wire_kv_has_form(op))
         return WIRE_FEATURE_VERSIONS;
     return wire_kv_is_any(body) ? WIRE_FEATURE_ANY_BYTES : 0;
@@ -113,6 +116,38 @@ static enum wire_error read_check(struct wire_reader *in, struct wire_kv_call *r
     return WIRE_OK;
 }
 
+static enum wire_error judge_deal(enum wire_kv_op op, struct span body, struct wire_check *part)
+{
+    struct wire_try try;
+    struct wire_decide decide;
+    struct wire_deal deals[WIRE_FORGET_DEALS_MAX];
+    uint64_t reign, number;
+    size_t count;
+    bool yes;
+    switch (op) {
+    case WIRE_KV_TRY:
+        return wire_try_decode(body, &try, part);
+    case WIRE_KV_DECIDE:
+        return wire_decide_decode(body, &decide, part);
+    case WIRE_KV_END:
+        return wire_end_decode(body, deals, &yes);
+    case WIRE_KV_BEGIN:
+        return wire_begin_decode(body, &number);
+    case WIRE_KV_FORGET:
+        return wire_forget_decode(body, deals, &count);
+    case WIRE_KV_HOW:
+        return wire_how_decode(body, &reign, &number);
+    default:
+        return body.size == 0 ? WIRE_OK : WIRE_MALFORMED;
+    }
+}
+
+static enum wire_error read_deal(struct wire_reader *in, struct wire_kv_call *read, struct wire_check *part)
+{
+    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
+    return wire_read_end(in) == WIRE_OK ? judge_deal(read->op, read->value, part) : WIRE_MALFORMED;
+}
+
 enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call)
 {
     struct wire_check check;
@@ -132,6 +167,12 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     if (wire_kv_is_check(read.op)) {
         read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
         if (read_check(&in, &read, check) != WIRE_OK)
+            return WIRE_MALFORMED;
+        *call = read;
+        return WIRE_OK;
+    }
+    if (wire_kv_is_of_deals(read.op)) {
+        if (read_deal(&in, &read, check) != WIRE_OK)
             return WIRE_MALFORMED;
         *call = read;
         return WIRE_OK;
@@ -180,7 +221,12 @@ enum wire_error wire_kv_answer_decode(enum wire_kv_op op, struct span bytes,
 {
     struct wire_reader in = wire_reader_of(bytes);
     struct wire_kv_answer read = {0};
-    if (wire_kv_is_check(op)) {
+    if (op == WIRE_KV_TRY || op == WIRE_KV_BEGIN || op == WIRE_KV_HOW || op == WIRE_KV_DEALS) {
+        read.value = bytes;
+        *answer = read;
+        return WIRE_OK; /* wire/deal.h judges it */
+    }
+    if (wire_kv_is_check(op) || op == WIRE_KV_DECIDE) {
         enum wire_check_outcome outcome;
         size_t which;
         read.value = bytes;

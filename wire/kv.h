@@ -1,6 +1,6 @@
 /* The key-value calls: commands and queries of the servers' state machine, and their answers.
  *
- *     command  [op, key]  [op, key, value]  [SCAN, from, to, after]  [CHECK, LOOK or FILL, body]  [SWEEP, keys]
+ *     command  [op, key]  [op, key, value]  [SCAN, from, to, after]  [CHECK, LOOK, FILL or TRY ..., body]  [SWEEP, keys]
  *              [SCAN, from, to, after, limit, keys only]
  *     answer   PUT, DELETE, SWEEP: [found]    SWAP, GET, FILL: [nil] or [value]    SCAN: [more, key, value, ...]
  *
@@ -9,6 +9,8 @@
  * Body and answer of CHECK and LOOK are those of wire/check.h; they and SWEEP need the feature VERSIONS, but for a LOOK
  * that *peeks*: it has the bit WIRE_KV_ANY, and finds versions of 0 where the group does not use them yet. The keys of a
  * SWEEP follow each other as msgpack has them; there may be none.
+ *
+ * TRY and all behind it are of deals, and their bodies and answers those of wire/deal.h. Servers send them to each other.
  *
  * Keys and values are any bytes. A command whose keys and value are all text (wire_kv_is_text) is as programs of commit
  * d6bf024 have it; they refuse any other, so its op has a bit of its own, WIRE_KV_ANY, and to change something it needs
@@ -29,6 +31,13 @@ enum wire_kv_op {
     WIRE_KV_LOOK,   /* the same where no effect changes anything */
     WIRE_KV_SWEEP,  /* remove those keys that have expired; was there one. No client sends it */
     WIRE_KV_FILL,   /* pairs of a backup (wire/fill.h) */
+    WIRE_KV_TRY,    /* check a part of a deal and keep its keys */
+    WIRE_KV_DECIDE, /* a client's CHECK over several partitions */
+    WIRE_KV_END,    /* carry out what is kept, or not */
+    WIRE_KV_BEGIN,  /* a leader begins to decide deals */
+    WIRE_KV_FORGET, /* deals that are ended everywhere */
+    WIRE_KV_HOW,    /* what became of a deal */
+    WIRE_KV_DEALS,  /* the deals that a partition knows */
     WIRE_KV_OPS
 };
 
@@ -36,8 +45,8 @@ struct wire_check;
 
 struct wire_kv_call {
     enum wire_kv_op op;
-    struct span key;   /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys, told by the body; of FILL: none */
-    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK and FILL: the body; of SWEEP: the keys */
+    struct span key;   /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys, told by the body; of FILL and deals: none */
+    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL and deals: the body; of SWEEP: the keys */
     bool after;        /* of SCAN: without `from` itself, to go on behind a page */
     uint64_t limit;    /* of SCAN: a page ends after so many pairs, too; 0: it does not */
     bool keys_only;    /* of SCAN: the values are left out, as if they were empty */
@@ -61,7 +70,18 @@ static inline bool wire_kv_is_any(struct span body)
 
 static inline bool wire_kv_is_read(enum wire_kv_op op)
 {
-    return op == WIRE_KV_GET || op == WIRE_KV_SCAN || op == WIRE_KV_LOOK;
+    return op == WIRE_KV_GET || op == WIRE_KV_SCAN || op == WIRE_KV_LOOK || op == WIRE_KV_HOW || op == WIRE_KV_DEALS;
+}
+
+/* Applied twice it does no harm, so it needs no session. */
+static inline bool wire_kv_is_plain(enum wire_kv_op op)
+{
+    return op == WIRE_KV_SWEEP || op == WIRE_KV_END || op == WIRE_KV_BEGIN || op == WIRE_KV_FORGET;
+}
+
+static inline bool wire_kv_is_of_deals(enum wire_kv_op op)
+{
+    return op >= WIRE_KV_TRY;
 }
 
 static inline bool wire_kv_is_check(enum wire_kv_op op)
@@ -72,7 +92,7 @@ static inline bool wire_kv_is_check(enum wire_kv_op op)
 /* The body of these is one span of bytes, with a form of its own. */
 static inline bool wire_kv_has_form(enum wire_kv_op op)
 {
-    return wire_kv_is_check(op) || op == WIRE_KV_SWEEP || op == WIRE_KV_FILL;
+    return wire_kv_is_check(op) || op >= WIRE_KV_SWEEP;
 }
 
 /* Is this a legal key, a legal value? Any bytes within the limits; a value may be empty. */
@@ -94,7 +114,7 @@ void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *ou
 /* WIRE_OK, WIRE_MALFORMED (also for illegal keys and values, and for those that are no text without WIRE_KV_ANY).
  * Spans point into bytes. */
 enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call);
-/* Likewise; of CHECK and LOOK it also fills in what the body says. */
+/* Likewise; of CHECK and LOOK it also fills in what the body says, of TRY and DECIDE the partition's own part. */
 enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call *call, struct wire_check *check);
 
 /* The keys of a SWEEP that decodes, one after the other; false at the end. */
@@ -103,7 +123,7 @@ bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key);
 /* The answer of all but SCAN. */
 struct wire_kv_answer {
     bool found;        /* was there a value */
-    struct span value; /* of SWAP and GET where found; of CHECK and LOOK: the whole answer */
+    struct span value; /* of SWAP and GET where found; of CHECK, LOOK and deals: the whole answer */
 };
 
 void wire_kv_answer_encode(enum wire_kv_op op, const struct wire_kv_answer *answer,

@@ -28,6 +28,11 @@
 #define WIRE_SCAN_PAGE_COUNT 1000             /* likewise, pairs */
 #define WIRE_RESULT_BYTES_MAX (WIRE_SCAN_PAGE_BYTES + 2 * WIRE_COMMAND_BYTES_MAX)
 
+/* --- deals: one CHECK over several partitions (server/kv_deals.h) -------------------------------- */
+#define WIRE_DEALS_OPEN_MAX 4096 /* decided, and not ended everywhere; more: none is decided */
+#define WIRE_DEALS_KEPT_MAX 1024 /* of which a partition keeps a part; more: it keeps no more */
+#define WIRE_DEALS_KEPT_BYTES_MAX (16 * 1024 * 1024) /* of those parts; likewise */
+
 /* --- messages ---------------------------------------------------------------------------------- */
 #define WIRE_HEAD_BYTES_MAX 1024 /* the first frame of a message; longer: dropped and counted */
 #define WIRE_FRAMES_MAX 2        /* frames after the routing id; more: dropped and counted */
@@ -67,6 +72,9 @@
 #define WIRE_CHECKPOINT_BEHIND 3
 #define WIRE_IMAGE_BYTES_MAX (256 * 1024 * 1024) /* sessions and a machine's own part of one */
 #define WIRE_UNSAVED_BYTES_MAX (192 * 1024 * 1024) /* changes in no checkpoint; more: writes are BUSY */
+/* Of the room that a log has on its disk: new writes leave so much to commands that free room, and to the checkpoint that
+ * lets the log be cut behind them. */
+#define WIRE_SPARED_BYTES (4 * 1024 * 1024)
 #define WIRE_PRESSURE_MS 3000 /* how long the API relies on the applier's report of that */
 /* Chosen slots on their way to the applier. What it has applied is heard only between two commits, so where one takes
  * half a second no more than twice as many are applied in a second. */
@@ -99,7 +107,11 @@
 
 /* --- the API ------------------------------------------------------------------------------------ */
 #define WIRE_API_CALLS_MAX 8192 /* calls a replica works on; more: BUSY */
+/* Beside them: calls over several partitions and parts of them. On those others wait, so they need places of their own;
+ * more: BUSY. */
+#define WIRE_API_DEALS_MAX 1536
 #define WIRE_API_BYTES_MAX (128 * 1024 * 1024) /* their bytes; more: BUSY */
+#define WIRE_API_WAITING_MAX 1024 /* calls that wait for the next leader, within the same bytes; more: NOT_LEADER */
 #define WIRE_API_ANSWER_BYTES_MAX (128 * 1024 * 1024) /* of their answers, as far as those of late tell; more: BUSY */
 #define WIRE_UNTAKEN_BYTES (32 * 1024 * 1024) /* answers to reads that the API has not taken yet; then reads wait */
 /* Of clients' connections (actors/door.h). */
@@ -128,9 +140,10 @@ static_assert(WIRE_RESULT_BYTES_MAX < WIRE_FRAME_BYTES_MAX, "a result fits a fra
 static_assert(2 * WIRE_COMPANY_SLOTS <= WIRE_WINDOW_SLOTS / 2 && 4 * WIRE_COMPANY_BYTES <= WIRE_FEED_BYTES,
               "messages held for coalescing never fill a window");
 static_assert(WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX +
-                      WIRE_SESSION_COUNT_MAX * (64 + WIRE_SESSION_WINDOW * 16) + 1024 * 1024 <
+                      WIRE_SESSION_COUNT_MAX * (64 + WIRE_SESSION_WINDOW * 16) + WIRE_DEALS_KEPT_BYTES_MAX +
+                      1024 * 1024 <
                   WIRE_IMAGE_BYTES_MAX,
-              "an image holds one session that is all there may be, all heads, and a map");
+              "an image holds one session that is all there may be, all heads, kept parts, and a map");
 static_assert(WIRE_SESSION_BYTES_MAX <= WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX,
               "several sessions hold no more than that one");
 static_assert(WIRE_AHEAD_SLOTS >= 2 * WIRE_WINDOW_SLOTS, "the steady state never meets the bound");

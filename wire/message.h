@@ -37,7 +37,9 @@
     X(CHECKPOINTER, "checkpointer") /* writes state to the disk, beside the applier */             \
     X(STREAMER, "streamer") /* sends snapshots of that state to peers */                           \
     X(COURIER, "courier")   /* speaks with the managers for a replica of a chain */                \
-    X(MANAGER, "manager")   /* a manager's API, as the courier sees it; never a sender */
+    X(MANAGER, "manager")   /* a manager's API, as the courier sees it; never a sender */          \
+    X(CONDUCTOR, "conductor") /* sees to calls that concern several groups */                      \
+    X(GROUP, "group")       /* the API of any group, as the conductor sees it; never a sender */
 
 enum wire_role {
 #define X(name, text) WIRE_ROLE_##name,
@@ -105,8 +107,9 @@ struct wire_generations {
     F(ballot, ballot) F(slot, slot) F(slot, chosen) F(generations, births)
 /* "I promised more", or (promised not higher) "I am too far behind for that slot". */
 #define WIRE_NACK_FIELDS(F) F(ballot, ballot) F(ballot, promised) F(slot, slot) F(slot, chosen)
-/* The leader is there; round numbers the heartbeats of a ballot. safe: the lowest
- * `stored` of all replicas of the group, so that none of them will ask for slots up to it. */
+/* The leader is there; round numbers the heartbeats of a ballot and says how long a lease the leader wants
+ * (smr/round.h). safe: the lowest `stored` of all replicas of the group, so that none of them will ask for slots up to
+ * it. */
 #define WIRE_HEARTBEAT_FIELDS(F) F(ballot, ballot) F(slot, chosen) F(u64, round) F(slot, safe)
 /* "I have promised nothing higher than this ballot." stored: whatever happens to this process, it has
  * no need of a slot up to this one: they are in a durable checkpoint, and known chosen. (After a loss of power
@@ -143,13 +146,13 @@ struct wire_generations {
 /* The proposer is up and wants to know where things stand. */
 #define WIRE_ATTACH_FIELDS(F)
 /* promised and chosen of this acceptor; leader: the last one it heard (none: no leader) and heard_ago how
- * many microseconds before it said so; fit: it votes and can read all that is chosen, so that its
- * proposer may lead; standing: enum wire_standing, and wanted: the slot up to which a reborn replica
- * must know what was chosen; full: its disk has no room for more. Sent when asked (ATTACH) and when
- * anything but the time has changed. */
+ * many microseconds before it said so; leased: for so many more it gives nobody else its vote; fit: it
+ * votes and can read all that is chosen, so that its proposer may lead; standing: enum wire_standing, and
+ * wanted: the slot up to which a reborn replica must know what was chosen; full: its disk has no room for
+ * more. Sent when asked (ATTACH) and when anything but the time has changed. */
 #define WIRE_HEARD_FIELDS(F)                                                                       \
-    F(ballot, leader) F(ballot, promised) F(slot, chosen) F(u64, heard_ago) F(flag, fit)           \
-    F(u8, standing) F(slot, wanted) F(flag, full)
+    F(ballot, leader) F(ballot, promised) F(slot, chosen) F(u64, heard_ago) F(u64, leased)         \
+    F(flag, fit) F(u8, standing) F(slot, wanted) F(flag, full)
 /* "Slots up to `upto` are chosen and `peer` has them." Makes the acceptor fetch. */
 #define WIRE_CATCH_UP_FIELDS(F) F(slot, upto) F(replica, peer)
 /* --- learning: learner <-> acceptor of a peer ----------------------------------------------------- */
@@ -159,51 +162,66 @@ struct wire_generations {
 #define WIRE_LEARNED_FIELDS(F) F(slot, from) F(slot, chosen) F(slot, cut) F(u64, held)
 /* --- to and from the applier --------------------------------------------------------------------- */
 /* Slot is chosen. Payload: the batch. From the acceptor and, of what it chose itself, from the proposer: from
- * either in slot order. at: since when, if this replica's own proposer said so. behind: many more are chosen
- * behind it. */
-#define WIRE_CHOSEN_FIELDS(F) F(slot, slot) F(u64, at) F(flag, behind)
+ * either in slot order. at: since when, if this replica's own proposer said so. made: when this replica had the batch
+ * first; 0: it cannot tell. behind: many more are chosen behind it. */
+#define WIRE_CHOSEN_FIELDS(F) F(slot, slot) F(u64, at) F(u64, made) F(flag, behind)
 /* All slots up to `slot` are applied, so the acceptor may feed on; those up to `saved` are in a durable
  * checkpoint, so the log need not keep them for this replica. The next checkpoint will need so many bytes of the
- * disk. */
-#define WIRE_APPLIED_FIELDS(F) F(slot, slot) F(slot, saved) F(u64, need)
-/* Make the frozen state durable together with the image. Payload: the image (smr/image.h). */
-#define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot)
-/* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. */
-#define WIRE_CHECKPOINTED_FIELDS(F) F(slot, slot) F(u8, outcome)
+ * disk; spare: so many are free in the state's own file beyond what it needs. */
+#define WIRE_APPLIED_FIELDS(F) F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare)
+/* Make the frozen state durable together with the image. attempt: counts up. Payload: the image (smr/image.h). */
+#define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot) F(u64, attempt)
+/* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. attempt: of the question. */
+#define WIRE_CHECKPOINTED_FIELDS(F) F(slot, slot) F(u8, outcome) F(u64, attempt)
 /* Answer the query once `index` is applied. To the applier, from the role that allows the read: proposer,
- * forwarder or API. until: the answer may leave this replica before that time of its clock; 0: at any time. Payload:
- * the query. */
-#define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until)
-/* The outcome of a call. status: enum wire_status. at: when the applier took it. given: bytes of all answers to
+ * forwarder or API. until: the answer may leave this replica before that time of its clock; 0: at any time. follows:
+ * this replica can have nothing ordered. Payload: the query. */
+#define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
+/* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
+ * before. at: when the applier took it. given: bytes of all answers to
  * reads so far, this one's included. until: as in READ_AT. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
     F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
-/* Order this. at: when the API took it. Payload: one encoded batch entry, packed into a batch as it is. */
-#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at)
+/* Order this. at: when the API took it. frees: also while disks are full. Payload: one encoded batch entry, packed
+ * into a batch as it is. */
+#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees)
 /* Read this by the leader's index. at: as in Submit. Payload: the query. */
 #define WIRE_READ_FIELDS(F) F(u64, tag) F(u64, at)
 /* This call was not proposed. */
 #define WIRE_REFUSED_FIELDS(F) F(u64, tag) F(u8, status)
 /* Who leads, as far as the proposer knows. When leading ends, what was submitted is in doubt; but
  * answering: each call handed on will be answered yet. why: enum wire_loss, of the last leadership of
- * this replica that ended. reads: this replica answers reads, whether it leads or not. */
+ * this replica that ended. reads: this replica answers reads, whether it leads or not. vacant: the
+ * leader's process has ended, and there soon is another leader, for which calls may wait. */
 #define WIRE_LEADERSHIP_FIELDS(F)                                                                  \
-    F(flag, leading) F(ballot, ballot) F(flag, answering) F(u8, why) F(flag, reads)
+    F(flag, leading) F(ballot, ballot) F(flag, answering) F(u8, why) F(flag, reads) F(flag, vacant)
 /* As long as the clock of this process shows less than `until`, nobody else leads: what the API takes by then
  * it may have read by the applier straight away, once slot `floor` is applied. Takes the place of any earlier
  * one. */
 #define WIRE_LEASE_FIELDS(F) F(ballot, ballot) F(u64, until) F(slot, floor)
 /* Proposer to API: there is no lease in this ballot any more, for good. And back: so I know, and use none. */
 #define WIRE_LEASE_OVER_FIELDS(F) F(ballot, ballot)
+/* --- API <-> conductor: calls that concern several groups (smr/api_conduct.c) ------------------------ */
+/* See to this call. reads: it changes nothing. Payload: the client's body. */
+#define WIRE_CONDUCT_FIELDS(F) F(u64, tag) F(flag, reads)
+/* order: have the payload ordered as that call (0: for nobody), and tell what came of it. Else answer the call so. */
+#define WIRE_CONDUCTED_FIELDS(F) F(u64, tag) F(flag, order) F(u8, status)
+/* What came of it. IN_DOUBT: it may yet be applied; OK: it was; any other status: it changed nothing. repeated: the
+ * answer is that to an earlier command under the call's number. open: the call is still to be seen to; else the client
+ * has been answered. Payload: the machine's answer. */
+#define WIRE_ORDERED_FIELDS(F) F(u64, tag) F(u8, status) F(flag, repeated) F(flag, open)
+/* A part of a call that another group conducts has come in. */
+#define WIRE_PART_FIELDS(F)
 /* --- clients <-> API ----------------------------------------------------------------------------- */
 /* kind: enum wire_call_kind. tag: the client's own, returned. lowest: the lowest number the client
  * has no answer to. Payload: the machine's command or query. */
 #define WIRE_REQUEST_FIELDS(F) F(u64, tag) F(u8, kind) F(u64, session) F(u64, number) F(u64, lowest)
 /* status: enum wire_status. leader, ballot: where to try next if the status asks for it. session: of
- * an OPEN; of a READ, 1: all replicas of the group answer reads. Payload: the machine's answer. */
+ * an OPEN; of a READ, 1: all replicas of the group answer reads; of a READ that is refused with NOT_LEADER, 1: only the
+ * leader can answer this one now. Payload: the machine's answer. */
 #define WIRE_REPLY_FIELDS(F)                                                                       \
     F(u64, tag) F(u8, status) F(replica, leader) F(ballot, ballot) F(u64, session)
 /* --- seeing inside -------------------------------------------------------------------------------- */
@@ -212,9 +230,9 @@ struct wire_generations {
 #define WIRE_STATUS_FIELDS(F) F(u64, tag)
 
 /* --- orders: a tool of an operator -> API -> the actor concerned, and back --------------------------- */
-/* action: enum wire_admin_action. replica: of MOVE_LEADER the successor. To the API of any replica, as
- * a REQUEST is sent (role CLIENT, the group's number in the head); refused unless that process was
- * started with --allow_admin. Answered once, within some seconds. */
+/* action: enum wire_admin_action. replica: of MOVE_LEADER the successor, of PREFER the preferred one. To the API
+ * of any replica, as a REQUEST is sent (role CLIENT, the group's number in the head); refused unless that process
+ * was started with --allow_admin. Answered once, within some seconds. */
 #define WIRE_ADMIN_FIELDS(F) F(u64, tag) F(u8, action) F(replica, replica)
 /* outcome: enum wire_admin_outcome. leader: who leads as far as this replica knows, WIRE_NO_REPLICA if
  * nobody; ballot: its ballot. */
@@ -254,7 +272,7 @@ struct wire_generations {
  * will need what is behind. */
 #define WIRE_STREAMING_FIELDS(F) F(slot, slot) F(u64, bytes) F(replica, peer)
 /* To the own applier: somebody needs a saved state of that slot or later, and the last checkpoint here is older. A
- * peer that lost its own; or the own log, which lacks slots that all have cut. */
+ * peer that lost its own; or the own log, which lacks slots that all have cut, or has no room. */
 #define WIRE_SAVE_FIELDS(F) F(slot, slot)
 /* --- installing: checkpointer <-> applier ---------------------------------------------------------- */
 /* A whole snapshot of that slot lies ready. */
@@ -264,9 +282,9 @@ struct wire_generations {
 /* outcome: enum wire_error. OK: the base is the state after that slot. Else nothing has changed. */
 #define WIRE_INSTALLED_FIELDS(F) F(slot, slot) F(u8, outcome)
 /* --- applier -> API --------------------------------------------------------------------------------- */
-/* So much is not in a checkpoint that writes must wait; `on` false: no longer. Holds for WIRE_PRESSURE_MS,
- * and is said again before. */
-#define WIRE_PRESSURE_FIELDS(F) F(flag, on)
+/* So much is not in a checkpoint that writes must wait; `on` false: no longer. full: because the disk has no room for
+ * more in one. Holds for WIRE_PRESSURE_MS, and is said again before. */
+#define WIRE_PRESSURE_FIELDS(F) F(flag, on) F(flag, full)
 /* A snapshot stands in for the slots up to this one: calls that were ordered in them get no RESULT. */
 #define WIRE_SKIPPED_FIELDS(F) F(slot, slot)
 /* A chore (smr/machine.h): have this ordered if you lead. Payload: the body of a PLAIN command; without bytes:
@@ -325,6 +343,10 @@ struct wire_generations {
 /* replica: whose program knows them. used: in use in the group, if the applier says it; else 0. Comes to the API
  * by the way that the question took. */
 #define WIRE_FEATURES_FIELDS(F) F(replica, replica) F(u64, known) F(u64, used)
+
+/* --- a preferred leader (smr/proposer/prefer.c) ------------------------------------------------------ */
+/* Applier to proposer: that replica is to lead whenever it can; WIRE_NO_REPLICA: any may. */
+#define WIRE_PREFERRED_FIELDS(F) F(replica, replica)
 
 /* --- seats (wire/seat.h) ---------------------------------------------------------------------------- */
 /* Where the sender is, and who was moved: between connections of replicas (actors/places.h); no role sees it. */
@@ -404,7 +426,12 @@ struct wire_generations {
     M(APPENDED, appended, false)                                                                   \
     M(LAST, last, false)                                                                           \
     M(INDEX_ASK, index_ask, false)                                                                 \
-    M(INDEX_TELL, index_tell, false)
+    M(INDEX_TELL, index_tell, false)                                                               \
+    M(PREFERRED, preferred, false)                                                                 \
+    M(CONDUCT, conduct, true)                                                                      \
+    M(CONDUCTED, conducted, true)                                                                  \
+    M(ORDERED, ordered, true)                                                                      \
+    M(PART, part, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -472,7 +499,13 @@ enum wire_call_kind {
      * answer `session` is the slot where it began; 0: there is no such pause. */
     WIRE_CALL_PAUSE,  /* begin it; `number`: the replica that is to keep the state of that slot */
     WIRE_CALL_RESUME, /* end it; `number`: the slot where it began */
-    WIRE_CALL_KINDS
+    /* In batches only, with the feature PREFER: the replica `number` - 1 is to lead whenever it can; 0: any may. */
+    WIRE_CALL_PREFER,
+    WIRE_CALL_KINDS,
+    /* Never ordered: who leads? The head of every REPLY says it, so programs that do not know this kind answer it,
+     * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than `number` (its round)
+     * and `lowest` (its replica), but within a second. No body. */
+    WIRE_CALL_LEADER = 128
 };
 
 /* What became of a call (REPLY, RESULT and REFUSED). */
@@ -504,7 +537,8 @@ enum wire_status {
     X(ORDER, "ordered to hand over")                                                               \
     X(ENDING, "this process is ending")                                                            \
     X(STALLED, "its disk stalls: a commit takes too long")                                         \
-    X(FULL, "its disk is full, and those of others are not")
+    X(FULL, "its disk is full, and those of others are not")                                       \
+    X(PREFERRED, "another replica is preferred")
 
 enum wire_loss {
 #define X(name, text) WIRE_LOSS_##name,
@@ -518,6 +552,7 @@ enum wire_admin_action {
     WIRE_ADMIN_STEP_DOWN,   /* of a leader: hand leadership to the follower that is fittest */
     WIRE_ADMIN_MOVE_LEADER, /* of a leader: hand leadership to that replica */
     WIRE_ADMIN_CHECKPOINT,  /* of any replica: begin a checkpoint; STATUS tells when it is durable */
+    WIRE_ADMIN_PREFER,      /* of a leader: that replica is to lead whenever it can; WIRE_NO_REPLICA: any may */
     WIRE_ADMIN_ACTIONS
 };
 
@@ -529,7 +564,8 @@ enum wire_admin_action {
     X(UNFIT, "no such follower is up and caught up, so nothing was changed")                       \
     X(BUSY, "an earlier order is still being carried out")                                         \
     X(FAILED, "tried without success")                                                             \
-    X(MALFORMED, "there is no such order")
+    X(MALFORMED, "there is no such order")                                                         \
+    X(UNKNOWN, "a replica of the group is down, or of a version that does not know this order")
 
 enum wire_admin_outcome {
 #define X(name, text) WIRE_ADMIN_##name,

@@ -15,12 +15,20 @@ enum {
     PAUSE_SECONDS = 2
 }; /* from one look-up of a name to the next, less a fraction of a second */
 
+struct numbers {
+    size_t count;                                    /* how many */
+    char texts[WIRE_NUMBERS_MAX][WIRE_NUMBER_BYTES]; /* each once */
+};
+
 struct name {
-    struct name *next;              /* in `names` */
-    bool busy;                      /* a thread looks it up */
-    struct timespec begun;          /* when the last one began */
-    char number[WIRE_NUMBER_BYTES]; /* found last; empty: none was yet */
-    char text[];                    /* the name; never changes */
+    struct name *next;      /* in `names` */
+    bool busy;              /* a thread looks it up */
+    bool has_thread;        /* that is there, or its end has not been waited for */
+    pthread_t thread;       /* then */
+    struct timespec begun;  /* when the last one began */
+    struct numbers numbers; /* found last; none: none was yet */
+    int error;              /* what the last look-up ended with: 0 or an EAI code */
+    char text[];            /* the name; never changes */
 };
 
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
@@ -28,36 +36,145 @@ static pthread_cond_t ended = PTHREAD_COND_INITIALIZER; /* a look-up did */
 static struct name
     *names; /* each one ever asked for, for good: as many as hosts in flags and maps */
 
-/* Empty: it has none, or the name servers did not say. */
-static void look_up(const char *text, char number[WIRE_NUMBER_BYTES])
+/* --- forks ------------------------------------------------------------------------------------ */
+
+static void lock(void)
+{
+    pthread_mutex_lock(&mutex);
+}
+
+static void unlock(void)
+{
+    pthread_mutex_unlock(&mutex);
+}
+
+/* With the mutex. Waits until the look-up of that name has ended or has lasted
+ * WIRE_NAMES_PATIENCE_MS. False: there was nothing to wait for. */
+static bool wait_for(const struct name *self)
+{
+    struct timespec now, until = self->begun;
+    until.tv_nsec += WIRE_NAMES_PATIENCE_MS * 1000000L;
+    until.tv_sec += until.tv_nsec / 1000000000L;
+    until.tv_nsec %= 1000000000L;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    if (!self->busy || now.tv_sec > until.tv_sec ||
+        (now.tv_sec == until.tv_sec && now.tv_nsec >= until.tv_nsec))
+        return false;
+    while (self->busy &&
+           pthread_cond_clockwait(&ended, &mutex, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
+        continue;
+    return true;
+}
+
+/* With the mutex, after its look-up. */
+static void join(struct name *self)
+{
+    if (self->has_thread)
+        pthread_join(self->thread, NULL);
+    self->has_thread = false;
+}
+
+/* While a look-up begins, and while its thread ends, the C library holds locks of its own. A child
+ * that was forked then would find them locked for ever. In between, the thread only waits for name
+ * servers. */
+static void settle(void)
+{
+    lock();
+    for (struct name *one = names; one != NULL;) {
+        bool has_waited = wait_for(one);
+        if (!one->busy)
+            join(one);
+        one = has_waited ? names : one->next; /* others may have begun meanwhile */
+    }
+}
+
+/* The threads that look names up are the parent's, and so are those that wait for them. */
+static void begin_as_child(void)
+{
+    ended = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
+    for (struct name *one = names; one != NULL; one = one->next) {
+        if (one->busy)
+            one->begun.tv_sec = -PAUSE_SECONDS;
+        one->busy = one->has_thread = false;
+    }
+    unlock();
+}
+
+static void watch_forks(void)
+{
+    pthread_atfork(settle, unlock, begin_as_child);
+}
+
+/* Locks for a thread of the caller. */
+static void enter(void)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    pthread_once(&once, watch_forks);
+    lock();
+}
+
+/* --- look-ups --------------------------------------------------------------------------------- */
+
+static bool has(const struct numbers *self, const char *number)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (strcmp(self->texts[i], number) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void add(struct numbers *self, const struct addrinfo *one)
+{
+    char number[WIRE_NUMBER_BYTES];
+    if (self->count < WIRE_NUMBERS_MAX &&
+        getnameinfo(one->ai_addr, one->ai_addrlen, number, sizeof number, NULL, 0,
+                    NI_NUMERICHOST) == 0 &&
+        !has(self, number))
+        memcpy(self->texts[self->count++], number, sizeof number);
+}
+
+/* IPv4 addresses come first, else the order is the system's. Returns 0 or an EAI code. */
+static int look_up(const char *text, struct numbers *found)
 {
     const struct addrinfo hints = {.ai_socktype = SOCK_STREAM};
     struct addrinfo *all;
-    number[0] = '\0';
-    if (getaddrinfo(text, NULL, &hints, &all) != 0 || all == NULL)
-        return;
-    const struct addrinfo *best = all;
-    for (const struct addrinfo *one = all; one != NULL; one = one->ai_next) {
-        if (one->ai_family == AF_INET && best->ai_family != AF_INET)
-            best = one;
+    int error = getaddrinfo(text, NULL, &hints, &all);
+    if (error != 0)
+        return error;
+    for (int old = 1; old >= 0; old--) {
+        for (const struct addrinfo *one = all; one != NULL; one = one->ai_next) {
+            if ((one->ai_family == AF_INET) == old)
+                add(found, one);
+        }
     }
-    if (getnameinfo(best->ai_addr, best->ai_addrlen, number, WIRE_NUMBER_BYTES, NULL, 0,
-                    NI_NUMERICHOST) != 0)
-        number[0] = '\0';
     freeaddrinfo(all);
+    return found->count > 0 ? 0 : EAI_NONAME;
+}
+
+/* Name servers may give the same numbers in another order each time. Then the old order stays, so
+ * that a caller that tries them in turn leaves none out. */
+static void keep(struct name *self, const struct numbers *found)
+{
+    bool same = self->numbers.count == found->count;
+    for (size_t i = 0; i < found->count && same; i++)
+        same = has(&self->numbers, found->texts[i]);
+    if (!same)
+        self->numbers = *found;
 }
 
 static void *run(void *argument)
 {
     struct name *self = argument;
-    char number[WIRE_NUMBER_BYTES];
-    look_up(self->text, number);
-    pthread_mutex_lock(&mutex);
-    if (number[0] != '\0')
-        memcpy(self->number, number, sizeof number);
+    struct numbers found = {0};
+    int error = look_up(self->text, &found);
+    lock();
+    self->error = error;
+    if (error == 0)
+        keep(self, &found);
     self->busy = false;
     pthread_cond_broadcast(&ended);
-    pthread_mutex_unlock(&mutex);
+    unlock();
     return NULL;
 }
 
@@ -66,20 +183,16 @@ static void *run(void *argument)
 static void begin(struct name *self)
 {
     struct timespec now;
-    pthread_attr_t detached;
-    pthread_t thread;
     sigset_t all, before;
     clock_gettime(CLOCK_MONOTONIC, &now);
     if (self->busy || now.tv_sec - self->begun.tv_sec < PAUSE_SECONDS)
         return;
+    join(self);
     self->begun = now;
-    pthread_attr_init(&detached);
-    pthread_attr_setdetachstate(&detached, PTHREAD_CREATE_DETACHED);
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
-    self->busy = pthread_create(&thread, &detached, run, self) == 0;
+    self->busy = self->has_thread = pthread_create(&self->thread, NULL, run, self) == 0;
     pthread_sigmask(SIG_SETMASK, &before, NULL);
-    pthread_attr_destroy(&detached);
 }
 
 /* With the mutex. *fresh: it was not asked for before. */
@@ -100,36 +213,38 @@ static struct name *find(const char *text, bool *fresh)
     return self;
 }
 
-/* With the mutex. */
-static void wait_for(const struct name *self)
-{
-    struct timespec until;
-    clock_gettime(CLOCK_REALTIME, &until);
-    until.tv_nsec += WIRE_NAMES_PATIENCE_MS * 1000000L;
-    until.tv_sec += until.tv_nsec / 1000000000L;
-    until.tv_nsec %= 1000000000L;
-    while (self->busy && pthread_cond_timedwait(&ended, &mutex, &until) != ETIMEDOUT)
-        ;
-}
-
-bool wire_names_find(const char *name, char number[WIRE_NUMBER_BYTES])
+size_t wire_names_find(const char *name, size_t turn, char number[WIRE_NUMBER_BYTES])
 {
     bool fresh;
-    pthread_mutex_lock(&mutex);
+    enter();
     struct name *self = find(name, &fresh);
-    if (self->number[0] == '\0')
+    if (self->numbers.count == 0)
         begin(self);
     if (fresh)
         wait_for(self);
-    memcpy(number, self->number, WIRE_NUMBER_BYTES);
-    pthread_mutex_unlock(&mutex);
-    return number[0] != '\0';
+    size_t count = self->numbers.count;
+    if (count > 0)
+        memcpy(number, self->numbers.texts[turn % count], WIRE_NUMBER_BYTES);
+    unlock();
+    return count;
 }
 
 void wire_names_renew(const char *name)
 {
     bool fresh;
-    pthread_mutex_lock(&mutex);
+    enter();
     begin(find(name, &fresh));
-    pthread_mutex_unlock(&mutex);
+    unlock();
+}
+
+const char *wire_names_problem(const char *name)
+{
+    bool fresh;
+    enter();
+    const struct name *self = find(name, &fresh);
+    int error = self->numbers.count == 0 ? self->error : 0;
+    unlock();
+    if (error == 0)
+        return NULL;
+    return error == EAI_NONAME || error == EAI_NODATA ? "unknown host name" : gai_strerror(error);
 }

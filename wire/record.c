@@ -105,7 +105,8 @@ static struct wire_reader seal_open(struct span bytes, unsigned oldest, unsigned
 
 unsigned wire_record_format(struct span bytes)
 {
-    return seal_checks(bytes) ? bytes.data[0] : 0;
+    unsigned format = seal_checks(bytes) ? bytes.data[0] : 0;
+    return format == WIRE_RECORD_FORMAT_NOTED ? WIRE_RECORD_FORMAT : format;
 }
 
 void wire_hard_state_encode(const struct wire_hard_state *state, struct wire_writer *out)
@@ -228,12 +229,15 @@ void wire_identity_encode(const struct wire_identity *identity, struct wire_writ
     if (identity->protocol != WIRE_PROTOCOL_MULTIPAXOS)
         wire_write_uint(out, identity->protocol);
     seal_end(out, begin);
+    if (identity->noted)
+        out->data[begin] = WIRE_RECORD_FORMAT_NOTED;
 }
 
 enum wire_error wire_identity_decode(struct span bytes, struct wire_identity *identity)
 {
-    struct wire_reader in = seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, WIRE_RECORD_FORMAT);
+    struct wire_reader in = seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, WIRE_RECORD_FORMAT_NOTED);
     struct wire_identity read;
+    read.noted = !in.bad && bytes.data[0] == WIRE_RECORD_FORMAT_NOTED;
     read.cluster = wire_read_uint(&in, UINT64_MAX);
     read.topology = wire_read_uint(&in, UINT64_MAX);
     read.group = (uint32_t)wire_read_uint(&in, UINT32_MAX);

@@ -32,6 +32,9 @@
 /* Records of this format say the same in the same bytes and are read as well: a directory of it is converted when it is
  * opened (actors/convert.h). Any other one is another program's. */
 #define WIRE_RECORD_FORMAT_BEFORE 3
+/* The identity record alone has this one from before a log holds a note of a feature that programs of commit c9a539e do
+ * not know (wire/feature.h): they would take that note for damage, and now refuse the directory as it is. */
+#define WIRE_RECORD_FORMAT_NOTED 5
 
 struct wire_slot_record {
     wire_slot slot;            /* where in the log */
@@ -86,7 +89,8 @@ struct wire_journal_head {
 void wire_journal_head_encode(const struct wire_journal_head *head, struct wire_writer *out);
 enum wire_error wire_journal_head_decode(struct span bytes, struct wire_journal_head *head);
 
-/* The format of a small record, whether this program knows it or not; 0: the record is damaged. */
+/* The format of a small record, whether this program knows it or not, where NOTED counts as WIRE_RECORD_FORMAT; 0: the
+ * record is damaged. */
 unsigned wire_record_format(struct span bytes);
 
 /* What format 3 has and this one does not. Its journal was in segments, records of the table `meta` called "journal",
@@ -114,6 +118,7 @@ struct wire_identity {
     uint32_t group;          /* partition, or WIRE_GROUP_MANAGERS */
     wire_replica replica;    /* which replica */
     uint8_t replica_count;   /* r of the group */
+    bool noted;              /* see WIRE_RECORD_FORMAT_NOTED */
     enum wire_protocol protocol; /* how the group agrees: what its slots and promises mean */
     uint32_t partitions;     /* servers: how many partitions share the hash slots; 0: not known */
     struct wire_birth birth; /* of this directory; generation 0: may not vote yet */

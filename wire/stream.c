@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -40,13 +41,12 @@ static bool come_from(int descriptor, const struct wire_ends *ends)
             bind(descriptor, (const struct sockaddr *)&ends->from, ends->from_size) == 0);
 }
 
-bool wire_stream_open(struct wire_stream *self, int epoll, void *owner,
-                      const struct wire_ends *ends)
+int wire_stream_connect(const struct wire_ends *ends)
 {
     int one = 1;
     int descriptor = socket(ends->to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (descriptor < 0)
-        return false;
+        return -1;
     if (setsockopt(descriptor, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one) != 0 ||
         !come_from(descriptor, ends) ||
         (connect(descriptor, (const struct sockaddr *)&ends->to, ends->to_size) != 0 &&
@@ -54,8 +54,27 @@ bool wire_stream_open(struct wire_stream *self, int epoll, void *owner,
         int why = errno;
         close(descriptor);
         errno = why;
-        return false;
+        return -1;
     }
+    return descriptor;
+}
+
+int wire_stream_outcome(int descriptor, int timeout_ms)
+{
+    int error = 0;
+    socklen_t size = sizeof error;
+    struct pollfd wait = {.fd = descriptor, .events = POLLOUT};
+    if (poll(&wait, 1, timeout_ms) != 1)
+        return EINPROGRESS;
+    return getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
+}
+
+bool wire_stream_open(struct wire_stream *self, int epoll, void *owner,
+                      const struct wire_ends *ends)
+{
+    int descriptor = wire_stream_connect(ends);
+    if (descriptor < 0)
+        return false;
     *self = (struct wire_stream){.descriptor = descriptor, .epoll = epoll, .owner = owner};
     self->wants_room = true;
     set_events(self, EPOLL_CTL_ADD, EPOLLIN | EPOLLOUT);

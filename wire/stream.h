@@ -14,6 +14,11 @@ struct wire_ends {
     socklen_t to_size, from_size;     /* ... and their sizes; from 0: any */
 };
 
+/* The descriptor of a socket that has begun to connect and never blocks; -1 and errno: it is refused already. */
+int wire_stream_connect(const struct wire_ends *ends);
+/* 0: it is connected; EINPROGRESS: it is not within that time; else why there is no connection. */
+int wire_stream_outcome(int descriptor, int timeout_ms);
+
 struct wire_stream {
     int descriptor;  /* of the socket; -1: closed */
     int epoll;       /* the set it is in */

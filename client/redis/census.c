@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -14,11 +15,11 @@
 enum { ANSWER_MS = 1000 }; /* a server that takes longer is passed over */
 
 struct census {
-    int bell;            /* an eventfd: rings when a count has ended */
-    bool is_running;     /* the thread has not been joined */
-    pthread_t thread;    /* asks */
-    struct wire_map map; /* whom; the thread's until it rings */
-    int64_t pairs;       /* what came of it; likewise */
+    int bell;                  /* an eventfd: rings when a count has ended */
+    bool is_running;           /* the thread has not been joined */
+    pthread_t thread;          /* asks */
+    struct wire_map map;       /* whom; the thread's until it rings */
+    struct census_count found; /* what came of it; likewise */
 };
 
 struct census *census_new(void)
@@ -50,11 +51,11 @@ int census_descriptor(const struct census *self)
     return self->bell;
 }
 
-/* Of the replica that is furthest; below 0: none answered. */
-static int64_t count_partition(const struct client_status *replicas, size_t count)
+/* Of the replica that is furthest. */
+static struct census_count count_partition(const struct client_status *replicas, size_t count)
 {
-    struct wire_figure records, applied;
-    int64_t pairs = -1;
+    struct wire_figure records, expiring, applied;
+    struct census_count found = {-1, -1};
     uint64_t furthest = 0;
     for (size_t i = 0; i < count; i++) {
         struct span figures = wire_writer_span(&replicas[i].figures);
@@ -63,9 +64,16 @@ static int64_t count_partition(const struct client_status *replicas, size_t coun
             applied.number < furthest)
             continue;
         furthest = applied.number;
-        pairs = (int64_t)records.number;
+        found.pairs = (int64_t)records.number;
+        bool says_it = wire_figure_find(figures, "kv.expiring_records", &expiring);
+        found.expiring = says_it ? (int64_t)expiring.number : -1;
     }
-    return pairs;
+    return found;
+}
+
+static void add(int64_t *sum, int64_t number)
+{
+    *sum = number < 0 || *sum < 0 ? -1 : *sum + number;
 }
 
 static void *count_all(void *with)
@@ -77,10 +85,11 @@ static void *count_all(void *with)
     for (uint32_t i = 0; i < count; i++)
         addresses[i] = self->map.servers[i].address;
     client_status_many(addresses, count, ANSWER_MS, results);
-    self->pairs = 0;
+    self->found = (struct census_count){0};
     for (uint32_t i = 0; i < count; i += self->map.server_rf) {
-        int64_t pairs = count_partition(&results[i], self->map.server_rf);
-        self->pairs = pairs < 0 || self->pairs < 0 ? -1 : self->pairs + pairs;
+        struct census_count found = count_partition(&results[i], self->map.server_rf);
+        add(&self->found.pairs, found.pairs);
+        add(&self->found.expiring, found.expiring);
     }
     for (uint32_t i = 0; i < count; i++)
         wire_writer_free(&results[i].figures);
@@ -92,22 +101,32 @@ static void *count_all(void *with)
     return NULL;
 }
 
-void census_begin(struct census *self, const struct wire_map *map)
+bool census_begin(struct census *self, const struct client_core_config *core,
+                  const struct wire_map *map)
 {
-    if (self->is_running)
-        return;
+    struct wire_map_server servers[WIRE_REPLICA_COUNT_MAX] = {0};
+    const struct wire_map fixed = {.server_rf = (uint8_t)core->server_count,
+                                   .server_count = (uint32_t)core->server_count,
+                                   .servers = servers};
+    for (size_t i = 0; i < core->server_count; i++)
+        snprintf(servers[i].address, sizeof servers[i].address, "%s", core->servers[i]);
+    if (core->server_count > 0)
+        map = &fixed;
+    if (map == NULL || self->is_running)
+        return map != NULL;
     wire_map_copy(&self->map, map);
     int failed = thread_begin(&self->thread, count_all, self);
     assert(failed == 0);
     self->is_running = true;
+    return true;
 }
 
-bool census_take(struct census *self, int64_t *pairs)
+bool census_take(struct census *self, struct census_count *count)
 {
     uint64_t rings;
     if (read(self->bell, &rings, sizeof rings) != sizeof rings)
         return false;
-    *pairs = self->pairs;
+    *count = self->found;
     join(self);
     return true;
 }

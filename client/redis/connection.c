@@ -3,6 +3,10 @@
 #include <assert.h>
 #include <errno.h>
 #include <linux/sockios.h>
+#include <netdb.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
@@ -10,16 +14,44 @@
 
 enum {
     READ_BYTES = 64 * 1024, /* at a time, so that every connection has its turn */
+    UNACKED_MS = 60000,     /* sent and not acknowledged: the client is gone; one that only does not
+                               read is looked at by the loop */
+    IDLE_S = 60,            /* nothing came for so long: the kernel asks whether it is there */
     KEPT_BYTES = 16 * 1024, /* room that an empty buffer keeps */
     AHEAD_BYTES =
         1024 * 1024, /* of answers that are put together before the client has read them */
 };
 
+/* As Redis shows them: 127.0.0.1:5000 or [::1]:5000. `get`: getpeername or getsockname. */
+static void name_address(int file, int (*get)(int, struct sockaddr *, socklen_t *),
+                         char text[SESSION_ADDRESS_BYTES])
+{
+    struct sockaddr_storage address = {0};
+    socklen_t size = sizeof address;
+    char host[INET6_ADDRSTRLEN] = "?", port[8] = "0";
+    if (get(file, (struct sockaddr *)&address, &size) == 0)
+        getnameinfo((struct sockaddr *)&address, size, host, sizeof host, port, sizeof port,
+                    NI_NUMERICHOST | NI_NUMERICSERV);
+    snprintf(text, SESSION_ADDRESS_BYTES, address.ss_family == AF_INET6 ? "[%s]:%s" : "%s:%s", host,
+             port);
+}
+
+static void set_option(int file, int level, int option, int value)
+{
+    setsockopt(file, level, option, &value, sizeof value); /* without it things go on, worse */
+}
+
 struct connection *connection_new(int file, const struct host *host, uint64_t number)
 {
     struct connection *self = wire_calloc(1, sizeof *self);
     self->file = file;
+    set_option(file, IPPROTO_TCP, TCP_NODELAY, 1);
+    set_option(file, SOL_SOCKET, SO_KEEPALIVE, 1);
+    set_option(file, IPPROTO_TCP, TCP_KEEPIDLE, IDLE_S);
+    set_option(file, IPPROTO_TCP, TCP_USER_TIMEOUT, UNACKED_MS);
     session_begin(&self->session, host, number);
+    name_address(file, getpeername, self->session.address);
+    name_address(file, getsockname, self->session.own_address);
     self->reader.is_stranger = !self->session.is_known;
     TAILQ_INIT(&self->jobs);
     return self;
@@ -133,7 +165,8 @@ size_t connection_count_bytes(const struct connection *self)
 {
     const struct job *job;
     size_t bytes = sizeof *self + self->in.capacity + self->out.capacity +
-                   self->session.kept_bytes + self->reader.room * sizeof *self->reader.places;
+                   self->session.kept_bytes + self->reader.room * sizeof *self->reader.places +
+                   self->reader.line.capacity;
     TAILQ_FOREACH(job, &self->jobs, link)
     bytes += sizeof *job + job->answer.capacity + (job->work == NULL ? 0 : work_bytes(job->work));
     return bytes;

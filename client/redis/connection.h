@@ -18,6 +18,7 @@ struct job {
     struct job_queue *waits_in;    /* NULL: none */
     struct connection *connection; /* NULL: it is gone */
     struct work *work;             /* NULL: it is done */
+    bool is_late;                  /* it goes on when those before it have their answers */
     struct wire_writer answer;     /* of one that is done before others that came earlier */
 };
 

@@ -16,6 +16,10 @@ enum kind_flag {
     KIND_STRANGER = 16, /* also before AUTH */
     KIND_NOW = 32,      /* between MULTI and EXEC it is not queued but done */
     KIND_BULK = 64,     /* its answer may take many megabytes */
+    KIND_WALKS = 128,   /* on all keys (walk.h) */
+    KIND_MOMENT = 256,  /* it takes or tells when a key ends, not how long that is from now */
+    KIND_SCRIPT = 512,  /* it runs where scripts do (script_child.h); the word before its first key
+                           says how many there are */
 };
 
 struct kind {
@@ -36,12 +40,15 @@ struct kind {
                  const struct resp_answer *answer);
 };
 
-/* The commands on pairs. */
-extern const struct kind KINDS_OF_PAIRS[];
-extern const size_t KINDS_OF_PAIRS_COUNT;
-/* The others. */
-extern const struct kind KINDS_OF_TALK[];
-extern const size_t KINDS_OF_TALK_COUNT;
+struct kinds {
+    const struct kind *all; /* the commands of a table */
+    size_t count;           /* how many */
+};
+
+extern const struct kinds KINDS_OF_STRINGS; /* on pairs and their values */
+extern const struct kinds KINDS_OF_KEYS;    /* on pairs, whatever they hold */
+extern const struct kinds KINDS_OF_SCRIPTS; /* Lua, and what knows of it */
+extern const struct kinds KINDS_OF_TALK;    /* the others */
 
 /* NULL: there is no such command. Upper or lower case. */
 const struct kind *kind_find(struct span name);

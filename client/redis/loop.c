@@ -2,8 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <sched.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -18,16 +16,16 @@
 #include "client/redis/census.h"
 #include "client/redis/connection.h"
 #include "client/redis/gather.h"
+#include "client/redis/lacks.h"
 #include "client/redis/lanes.h"
+#include "client/redis/script_child.h"
+#include "client/redis/script_lines.h"
 
 enum {
-    EVENTS_MAX = 256,   /* taken from the system at a time */
-    ACCEPTS_MAX = 64,   /* connections accepted at a time */
-    SWEEP_MS = 1000,    /* between two looks at who does not read */
-    UNACKED_MS = 60000, /* sent and not acknowledged: the client is gone; one that only does not
-                           read is looked at here */
-    IDLE_S = 60,        /* nothing came for so long: the kernel asks whether it is there */
-    BULK_MAX = 16,      /* MGETs of a connection under way; one, while their answers are large */
+    EVENTS_MAX = 256, /* taken from the system at a time */
+    ACCEPTS_MAX = 64, /* connections accepted at a time */
+    SWEEP_MS = 1000,  /* between two looks at who does not read */
+    BULK_MAX = 16,    /* MGETs of a connection under way; one, while their answers are large */
     SMALL_BYTES = 256 * 1024, /* a larger answer is a large one */
 };
 #define LAST_TIME (2 * WIRE_SECOND) /* for what is under way when the process ends */
@@ -41,8 +39,13 @@ TAILQ_HEAD(connection_queue, connection);
 struct loop {
     struct loop_config config;
     struct host *host;               /* in config */
+    struct session_list sessions;    /* of all connections */
+    struct lacks *lacks;             /* commands that somebody wanted, and there are none */
     struct lanes *lanes;             /* the store's clients */
     struct gather *gather;           /* reads that are about to leave */
+    struct script_children *scripts; /* run those of clients */
+    struct script_lines *lines;      /* in which these wait for each other */
+    struct job_queue joined;         /* works for several of them, which no connection has */
     int set;                         /* epoll */
     int bell;                        /* an eventfd: loop_stop rings it */
     atomic_bool stops;               /* loop_stop was called */
@@ -53,11 +56,13 @@ struct loop {
     struct wire_writer room;         /* scratch, of calls */
     struct wire_writer answer;       /* scratch */
     wire_time now;                   /* of this round */
-    bool is_brisk[2];      /* the last wait ended within LONE_SPIN: for a command, for an answer */
-    uint64_t unix_ms;      /* likewise, time of day */
-    wire_time sweep_at;    /* next look at who does not read */
-    size_t bytes;          /* that connections take */
-    struct census *census; /* counts pairs */
+    bool is_brisk[2];   /* the last wait ended within LONE_SPIN: for a command, for an answer */
+    uint64_t unix_ms;   /* likewise, time of day */
+    wire_time sweep_at; /* next look at who does not read */
+    wire_time swept_at; /* the last one ... */
+    uint64_t swept_commands;   /* ... and how many commands there were by then */
+    size_t bytes;              /* that connections take */
+    struct census *census;     /* counts pairs */
     struct job_queue counting; /* want to know how many */
 };
 
@@ -76,6 +81,9 @@ struct loop *loop_new(const struct loop_config *config)
     self->config = *config;
     self->host = &self->config.host;
     self->host->began = client_clock();
+    self->host->pairs = -1;
+    TAILQ_INIT(&self->sessions);
+    self->host->sessions = &self->sessions;
     self->set = epoll_create1(EPOLL_CLOEXEC);
     self->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     assert(self->set >= 0 && self->bell >= 0);
@@ -88,9 +96,15 @@ struct loop *loop_new(const struct loop_config *config)
     self->host->cursors = cursors_new((uint64_t)client_clock() << 20);
     self->lanes = lanes_new(&config->net, self->set);
     self->gather = gather_new();
+    self->scripts = script_children_new(self->set);
+    self->lines = script_lines_new();
+    TAILQ_INIT(&self->joined);
+    self->host->scripts = script_texts_new();
+    self->lacks = lacks_new();
     watch(self, self->bell, &self->bell);
     watch(self, census_descriptor(self->census), self->census);
-    watch(self, config->listener, self);
+    for (size_t i = 0; i < config->listener_count; i++)
+        watch(self, config->listeners[i], self);
     return self;
 }
 
@@ -141,9 +155,35 @@ static bool is_bulk(const struct work *work)
     return work != NULL && work->said_count == 1 && (work->said[0]->kind->flags & KIND_BULK) != 0;
 }
 
+/* Where the answer goes. */
+static struct wire_writer *answer_of(struct job *job)
+{
+    bool is_first = job->connection != NULL && job == TAILQ_FIRST(&job->connection->jobs);
+    return is_first ? &job->connection->out : &job->answer;
+}
+
+static void free_orphan(struct loop *self, struct job *job)
+{
+    bool is_needed =
+        job->work != NULL && (job->work->begun != job->work->ended || job->work->turn.is_joined);
+    if (is_needed) {
+        wait_in(&self->orphans, job);
+        return;
+    }
+    stop_waiting(job);
+    if (job->work != NULL && work_is_away(job->work))
+        script_children_forget(self->scripts, job->work);
+    if (job->work != NULL)
+        script_lines_leave(self->lines, job->work);
+    work_free(&job->work);
+    wire_writer_free(&job->answer);
+    free(job);
+}
+
 static void finish(struct loop *self, struct job *job)
 {
     struct connection *connection = job->connection;
+    script_lines_leave(self->lines, job->work);
     if (is_bulk(job->work))
         connection->has_small_bulk = work_bytes(job->work) < SMALL_BYTES;
     stop_waiting(job);
@@ -154,25 +194,45 @@ static void finish(struct loop *self, struct job *job)
     touch(self, connection);
 }
 
+/* A work for several scripts is done. If it came to nothing because of one of them, each runs by
+ * itself. */
+static void finish_joined(struct loop *self, struct job *job)
+{
+    struct work *work = job->work;
+    bool has_ended = work->fault == NULL || (work->said_count == 1 && !work_has_unnamed(work));
+    struct span error = wire_writer_span(&job->answer);
+    if (!has_ended)
+        script_lines_part(self->lines, work);
+    for (size_t i = 0; i < work->said_count; i++) {
+        struct work *member = work->members[i];
+        struct job *other = member->owner;
+        if (has_ended)
+            member->turn = (struct turn){0};
+        if (other->connection == NULL) {
+            free_orphan(self, other);
+        } else if (has_ended) {
+            wire_write_raw(answer_of(other),
+                           error.size > 0 ? error : wire_writer_span(&member->answer));
+            finish(self, other);
+        }
+    }
+    TAILQ_REMOVE(&self->joined, job, link);
+    free_orphan(self, job);
+}
+
+/* False: there is no cluster map yet. */
+static bool begin_census(struct loop *self)
+{
+    return census_begin(self->census, &self->config.net.core, lanes_map(self->lanes));
+}
+
 /* Whoever comes while pairs are counted gets that number, too. */
 static void count_pairs(struct loop *self, struct job *job)
 {
-    const struct client_core_config *core = &self->config.net.core;
-    const struct wire_map *map = lanes_map(self->lanes);
-    struct wire_map_server servers[WIRE_REPLICA_COUNT_MAX] = {0};
-    const struct wire_map fixed = {.server_rf = (uint8_t)core->server_count,
-                                   .server_count = (uint32_t)core->server_count,
-                                   .servers = servers};
-    for (size_t i = 0; i < core->server_count; i++)
-        snprintf(servers[i].address, sizeof servers[i].address, "%s", core->servers[i]);
-    if (core->server_count > 0)
-        map = &fixed;
-    if (map == NULL) {
+    if (begin_census(self))
+        wait_in(&self->counting, job);
+    else
         work_tell_count(job->work, -1);
-        return;
-    }
-    wait_in(&self->counting, job);
-    census_begin(self->census, map);
 }
 
 /* Asks the store for what the job needs now. */
@@ -194,30 +254,65 @@ static void advance(struct loop *self, struct job *job)
                 wait_in(&self->waiting, job);
             return;
         }
-        bool is_first = job == TAILQ_FIRST(&job->connection->jobs);
-        if (work_step(job->work, &place, is_first ? &job->connection->out : &job->answer)) {
-            finish(self, job);
+        if (work_step(job->work, &place, answer_of(job))) {
+            if (job->work->members == NULL)
+                finish(self, job);
+            else
+                finish_joined(self, job);
             return;
+        }
+        if (work_is_away(job->work)) {
+            script_lines_join(job->work, self->now);
+            script_children_add(self->scripts, job->work);
         }
     }
 }
 
-static void free_orphan(struct loop *self, struct job *job)
+/* A script that uses keys that it did not name reads them after all that its client said before. So
+ * it cannot run with those of others, nor have them wait. */
+static void take_script(void *loop, struct work *work)
 {
-    if (job->work != NULL && job->work->begun != job->work->ended) {
-        wait_in(&self->orphans, job);
-        return;
+    struct loop *self = loop;
+    struct job *job = work->owner;
+    if (work_has_unnamed(work) && work->members != NULL)
+        work_lose_report(work, "one of several scripts uses keys that it does not name");
+    else if (work_has_unnamed(work) && job != TAILQ_FIRST(&job->connection->jobs))
+        job->is_late = true;
+    if (job->is_late)
+        script_lines_leave(self->lines, work);
+    else
+        advance(self, job);
+}
+
+/* Scripts for the same keys take turns. */
+static void start(struct loop *self, struct job *job)
+{
+    if (!script_lines_add(self->lines, job->work))
+        advance(self, job);
+}
+
+static bool start_scripts(struct loop *self)
+{
+    struct work *work;
+    bool any = false;
+    while ((work = script_lines_next(self->lines, self->now)) != NULL) {
+        if (work->members != NULL) {
+            struct job *job = wire_calloc(1, sizeof *job);
+            job->work = work;
+            work->owner = job;
+            TAILQ_INSERT_TAIL(&self->joined, job, link);
+        }
+        advance(self, work->owner);
+        any = true;
     }
-    stop_waiting(job);
-    work_free(&job->work);
-    wire_writer_free(&job->answer);
-    free(job);
+    return any;
 }
 
 static void take_done(void *loop, struct client_done *done)
 {
     struct loop *self = loop;
     if (done->context == NULL) { /* the first one */
+        begin_census(self);
         buf_unref(&done->result);
         return;
     }
@@ -226,7 +321,7 @@ static void take_done(void *loop, struct client_done *done)
         return;
     struct job *job = work_of(done)->owner;
     work_take(done);
-    if (job->connection == NULL)
+    if (job->connection == NULL && job->work->members == NULL)
         free_orphan(self, job);
     else
         advance(self, job);
@@ -235,12 +330,16 @@ static void take_done(void *loop, struct client_done *done)
 static void take_census(struct loop *self)
 {
     struct job *job;
-    int64_t pairs;
-    if (!census_take(self->census, &pairs))
+    struct census_count count;
+    if (!census_take(self->census, &count))
         return;
+    if (count.pairs >= 0) {
+        self->host->pairs = count.pairs;
+        self->host->expiring = count.expiring;
+    }
     while ((job = TAILQ_FIRST(&self->counting)) != NULL) {
         stop_waiting(job);
-        work_tell_count(job->work, pairs);
+        work_tell_count(job->work, count.pairs);
         advance(self, job);
     }
 }
@@ -281,11 +380,6 @@ static void close_connection(struct loop *self, struct connection *connection)
     connection_free(&connection);
 }
 
-static void set_option(int file, int level, int option, int value)
-{
-    setsockopt(file, level, option, &value, sizeof value); /* without it things go on, worse */
-}
-
 static void add_connection(struct loop *self, int file)
 {
     static const char full[] = "-ERR max number of clients reached\r\n";
@@ -295,13 +389,9 @@ static void add_connection(struct loop *self, int file)
         close(file);
         return;
     }
-    set_option(file, IPPROTO_TCP, TCP_NODELAY, 1);
-    set_option(file, SOL_SOCKET, SO_KEEPALIVE, 1);
-    set_option(file, IPPROTO_TCP, TCP_KEEPIDLE, IDLE_S);
-    set_option(file, IPPROTO_TCP, TCP_USER_TIMEOUT, UNACKED_MS);
     struct connection *connection = connection_new(file, self->host, ++self->host->accepted);
     connection->events = EPOLLIN;
-    connection->moved = self->now;
+    connection->moved = connection->session.began = connection->session.now = self->now;
     self->host->clients++;
     TAILQ_INSERT_TAIL(&self->all, connection, link);
     watch(self, file, connection);
@@ -310,14 +400,16 @@ static void add_connection(struct loop *self, int file)
 static void listen_again(struct loop *self, bool yes)
 {
     struct epoll_event event = {.events = yes ? EPOLLIN : 0, .data.ptr = self};
-    int failed = epoll_ctl(self->set, EPOLL_CTL_MOD, self->config.listener, &event);
-    assert(failed == 0);
+    for (size_t i = 0; i < self->config.listener_count; i++) {
+        int failed = epoll_ctl(self->set, EPOLL_CTL_MOD, self->config.listeners[i], &event);
+        assert(failed == 0);
+    }
 }
 
-static void accept_connections(struct loop *self)
+static void accept_connections(struct loop *self, int listener)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
-        int file = accept4(self->config.listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int file = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (file < 0) {
             /* Nothing is left for another one: the system would tell of it on and on. */
             if (errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM)
@@ -343,6 +435,7 @@ static void begin_job(struct loop *self, struct connection *connection, struct w
     job->connection = connection;
     job->work = work;
     work->owner = job;
+    work->timeout = self->config.timeout;
     if (self->config.timeout > 0)
         work->deadline = self->now + self->config.timeout;
     bool must_wait = collides(connection, work);
@@ -351,7 +444,7 @@ static void begin_job(struct loop *self, struct connection *connection, struct w
     if (must_wait)
         connection->held = job;
     else
-        advance(self, job);
+        start(self, job);
 }
 
 /* What their answers will take is not known before they are there: as much as the last one,
@@ -363,6 +456,20 @@ static bool has_enough_bulk(const struct connection *connection)
     TAILQ_FOREACH(job, &connection->jobs, link)
     count += is_bulk(job->work);
     return count >= (connection->has_small_bulk ? BULK_MAX : 1);
+}
+
+/* What a command left behind for others than its client. */
+static void tell_of(struct loop *self, struct session *session)
+{
+    char line[2 * SESSION_LACKS_BYTES];
+    if (session->wants_count)
+        begin_census(self);
+    session->wants_count = false;
+    if (session->lacks[0] != '\0' && lacks_add(self->lacks, session->lacks)) {
+        snprintf(line, sizeof line, "clients call %s, which is missing here", session->lacks);
+        self->config.net.notice(self->config.net.notice_argument, line);
+    }
+    session->lacks[0] = '\0';
 }
 
 /* False: the command has to wait for others. */
@@ -381,6 +488,7 @@ static bool take_command(struct loop *self, struct connection *connection)
     const struct resp_answer answer = {.out = &self->answer, .is_3 = session->is_3};
     wire_writer_clear(&self->answer);
     struct work *work = session_take(session, kind, &connection->reader, &answer);
+    tell_of(self, session);
     connection->ends |= session->ends;
     connection->reader.is_stranger = !session->is_known;
     if (work == NULL) {
@@ -396,7 +504,7 @@ static bool take_command(struct loop *self, struct connection *connection)
 static bool is_open(const struct connection *connection)
 {
     return !connection->ends && !connection->is_quiet && connection->held == NULL &&
-           connection->job_count < LOOP_JOBS_MAX &&
+           connection->job_count < (connection->bytes < LOOP_JOBS_BYTES ? LOOP_JOBS_MAX : 1) &&
            connection_unread(connection) < LOOP_UNREAD_BYTES;
 }
 
@@ -426,11 +534,16 @@ static void take_commands(struct loop *self, struct connection *connection)
 
 static void go_on_held(struct loop *self, struct connection *connection)
 {
-    struct job *job = connection->held;
+    struct job *job = TAILQ_FIRST(&connection->jobs);
+    if (job != NULL && job->is_late) {
+        job->is_late = false;
+        advance(self, job);
+    }
+    job = connection->held;
     if (job == NULL || collides(connection, job->work))
         return;
     connection->held = NULL;
-    advance(self, job);
+    start(self, job);
 }
 
 static void set_events(struct loop *self, struct connection *connection)
@@ -452,6 +565,11 @@ static void count_bytes(struct loop *self, struct connection *connection)
     size_t bytes = connection_count_bytes(connection);
     self->bytes += bytes - connection->bytes;
     connection->bytes = bytes;
+    connection->session.memory =
+        (struct session_memory){.in = connection->in.size,
+                                .room = connection->in.capacity - connection->in.size,
+                                .out = connection->out.capacity,
+                                .all = bytes};
 }
 
 /* It has all its answers, and gets no more. */
@@ -491,7 +609,8 @@ static void look_after(struct loop *self, struct connection *connection)
     count_bytes(self, connection);
     bool may_go_on =
         connection->is_waiting ? TAILQ_EMPTY(&connection->jobs) : !was_open && is_open(connection);
-    if (may_go_on)
+    const struct job *first = TAILQ_FIRST(&connection->jobs);
+    if (may_go_on || (first != NULL && first->is_late))
         touch(self, connection); /* what it said before has not all been taken */
 }
 
@@ -509,7 +628,13 @@ static void make_room(struct loop *self)
 static void sweep(struct loop *self)
 {
     struct connection *connection = TAILQ_FIRST(&self->all);
+    wire_time passed = self->now - self->swept_at;
+    self->host->rate =
+        (self->host->commands - self->swept_commands) * WIRE_SECOND / (uint64_t)passed;
+    self->swept_at = self->now;
+    self->swept_commands = self->host->commands;
     self->sweep_at = self->now + SWEEP_MS * WIRE_MS;
+    script_lines_hurry(self->lines, self->now);
     if (!atomic_load(&self->stops)) /* else it is no longer waited for */
         listen_again(self, true);
     while (connection != NULL) {
@@ -538,10 +663,12 @@ static void take_event(struct loop *self, const struct epoll_event *event)
 {
     void *who = event->data.ptr;
     if (who == self) {
-        accept_connections(self);
+        for (size_t i = 0; i < self->config.listener_count; i++)
+            accept_connections(self, self->config.listeners[i]);
     } else if (who == self->census) {
         take_census(self);
-    } else if (!lanes_wake(self->lanes, who) && who != &self->bell) {
+    } else if (!lanes_wake(self->lanes, who) && !script_children_wake(self->scripts, who) &&
+               who != &self->bell) {
         struct connection *connection = who;
         if ((event->events & (EPOLLERR | EPOLLHUP)) != 0) {
             close_connection(self, connection);
@@ -570,8 +697,10 @@ static void work_off(struct loop *self)
     bool more;
     do {
         look_after_touched(self);
+        more = start_scripts(self);
         send_gathered(self);
-        more = lanes_work(self->lanes, take_done, self);
+        more |= lanes_work(self->lanes, take_done, self);
+        more |= script_children_work(self->scripts, self->now, take_script, self);
         go_on_waiting(self);
         more |= gather_is_due(self->gather) && lanes_have_room(self->lanes);
     } while (more || !TAILQ_EMPTY(&self->touched));
@@ -604,10 +733,10 @@ static void run_round(struct loop *self, int timeout_ms)
     take_time(self);
     for (int i = 0; i < count; i++)
         take_event(self, &events[i]);
-    work_off(self);
-    make_room(self);
     if (self->now >= self->sweep_at)
         sweep(self);
+    work_off(self);
+    make_room(self);
 }
 
 /* So that the cluster map is there, and connections are, before anybody needs them; and a line says
@@ -626,7 +755,8 @@ void loop_run(struct loop *self)
     while (!atomic_load(&self->stops))
         run_round(self, SWEEP_MS);
     wire_time end = self->now + LAST_TIME;
-    epoll_ctl(self->set, EPOLL_CTL_DEL, self->config.listener, NULL);
+    for (size_t i = 0; i < self->config.listener_count; i++)
+        epoll_ctl(self->set, EPOLL_CTL_DEL, self->config.listeners[i], NULL);
     epoll_ctl(self->set, EPOLL_CTL_DEL, self->bell, NULL);
     while (lanes_calls(self->lanes) > 0 && self->now < end)
         run_round(self, SWEEP_MS / 10);
@@ -641,6 +771,13 @@ void loop_free(struct loop **self_p)
         close_connection(self, TAILQ_FIRST(&self->all));
     lanes_free(&self->lanes);
     gather_free(&self->gather);
+    TAILQ_FOREACH(job, &self->joined, link)
+    {
+        for (size_t i = 0; i < job->work->said_count; i++)
+            job->work->members[i]->turn = (struct turn){0};
+        stop_waiting(job);
+        wait_in(&self->orphans, job);
+    }
     while ((job = TAILQ_FIRST(&self->orphans)) != NULL) {
         TAILQ_REMOVE(&self->orphans, job, wait);
         job->waits_in = NULL;
@@ -648,10 +785,15 @@ void loop_free(struct loop **self_p)
         free_orphan(self, job);
     }
     census_free(&self->census);
+    lacks_free(&self->lacks);
     cursors_free(&self->host->cursors);
+    script_children_free(&self->scripts);
+    script_lines_free(&self->lines);
+    script_texts_free(&self->host->scripts);
     wire_writer_free(&self->room);
     wire_writer_free(&self->answer);
-    close(self->config.listener);
+    for (size_t i = 0; i < self->config.listener_count; i++)
+        close(self->config.listeners[i]);
     close(self->set);
     close(self->bell);
     free(self);

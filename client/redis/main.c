@@ -12,6 +12,7 @@
 #include "actors/socket.h"
 #include "actors/thread.h"
 #include "client/redis/loop.h"
+#include "client/redis/script_serve.h"
 #include "wire/address.h"
 #include "wire/flags.h"
 #include "wire/say.h"
@@ -26,6 +27,8 @@ static struct settings {
     const char *manager_addrs, *server_addrs, *listen, *timeout, *password_file, *log_format;
 } settings = {.listen = "127.0.0.1:6379", .timeout = "10", .log_format = "text"};
 
+static bool keeps_all; /* --no_flush */
+
 static const struct wire_flag FLAGS[] = {
     {.name = "manager_addrs",
      .variable = "MADKV_MANAGER_ADDRS",
@@ -39,8 +42,8 @@ static const struct wire_flag FLAGS[] = {
      .help = "instead: the servers of a service that has no managers",
      .text = &settings.server_addrs},
     {.name = "listen",
-     .argument = "ADDRESS",
-     .help = "where Redis clients connect",
+     .argument = "ADDRESSES",
+     .help = "where Redis clients connect, comma-separated; 127.0.0.1 stands for [::1], too",
      .text = &settings.listen},
     {.name = "timeout",
      .argument = "SECONDS",
@@ -50,6 +53,10 @@ static const struct wire_flag FLAGS[] = {
      .argument = "PATH",
      .help = "its first line is the password that clients say with AUTH",
      .text = &settings.password_file},
+    {.name = "no_flush",
+     .help =
+         "refuse FLUSHDB and FLUSHALL, which remove what other programs keep in the cluster, too",
+     .on = &keeps_all},
     {.name = "log_format",
      .variable = "MADKV_LOG_FORMAT",
      .argument = "text|time|json",
@@ -124,6 +131,40 @@ static uint64_t count_clients(void)
     return limit.rlim_cur / 2 > FILES_KEPT ? limit.rlim_cur - FILES_KEPT : limit.rlim_cur / 2;
 }
 
+/* --- listening -------------------------------------------------------------------------------- */
+
+static struct wire_address listens[LOOP_LISTENERS_MAX];
+
+static bool listen_at(struct loop_config *config, const char *address, char *problem)
+{
+    int file = socket_listen("--listen", address, problem);
+    if (file >= 0)
+        config->listeners[config->listener_count++] = file;
+    return file >= 0;
+}
+
+/* Clients that are given "localhost" may try only one of its two addresses. So 127.0.0.1 stands for
+ * [::1], too, if this machine has it and the port is free there. `text` gets the addresses. */
+static void listen_at_all(struct loop_config *config, size_t count, char *text, size_t size)
+{
+    char problem[SOCKET_PROBLEM_BYTES];
+    size_t used = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!listen_at(config, listens[i].text, problem))
+            wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
+        used +=
+            (size_t)snprintf(text + used, size - used, "%s%s", i == 0 ? "" : ",", listens[i].text);
+    }
+    for (size_t i = 0; i < count && config->listener_count < LOOP_LISTENERS_MAX; i++) {
+        char other[16];
+        snprintf(other, sizeof other, "[::1]:%u", (unsigned)listens[i].port);
+        bool is_loopback = strncmp(listens[i].text, "127.0.0.1:", 10) == 0 ||
+                           strncmp(listens[i].text, "localhost:", 10) == 0;
+        if (is_loopback && listen_at(config, other, problem))
+            used += (size_t)snprintf(text + used, size - used, ",%s", other);
+    }
+}
+
 /* --- serving ---------------------------------------------------------------------------------- */
 
 static void say_notice(void *argument, const char *line)
@@ -141,15 +182,15 @@ static void *serve(void *loop)
 int main(int argc, char **argv)
 {
     struct loop_config config = {.net.notice = say_notice};
-    struct wire_address address;
-    const char *fault;
     enum wire_layout layout;
-    char problem[SOCKET_PROBLEM_BYTES];
+    char listening[2 * LOOP_LISTENERS_MAX * WIRE_ADDRESS_TEXT_MAX];
     pthread_t thread;
+    if (script_serve_is_this(argc, argv))
+        return script_serve(argv);
     wire_flags_parse(&PROGRAM, argc, argv);
     take_store(&config.net.core);
-    if (wire_address_parse(settings.listen, &address, &fault) != WIRE_OK)
-        wire_flags_fail(&PROGRAM, "listen", settings.listen, "%s", fault);
+    size_t count =
+        wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, LOOP_LISTENERS_MAX);
     config.host.password = take_password();
     config.timeout = wire_flags_seconds(&PROGRAM, "timeout", settings.timeout, 0);
     if (!wire_layout_parse(settings.log_format, &layout))
@@ -157,16 +198,15 @@ int main(int argc, char **argv)
     wire_say_in(layout);
     wire_say_as("madkv-redis", NULL);
     process_begin();
-    config.host.port = address.port;
+    config.host.keeps_all = keeps_all;
+    config.host.port = listens[0].port;
     config.host.clients_max = count_clients();
-    config.listener = socket_listen("--listen", settings.listen, problem);
-    if (config.listener < 0)
-        wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
+    listen_at_all(&config, count, listening, sizeof listening);
     struct loop *loop = loop_new(&config);
     process_hold_signals();
     if (thread_begin(&thread, serve, loop) != 0)
         wire_say_die(WIRE_EXIT_FAILED, "cannot start a thread: %s", strerror(errno));
-    wire_say("serving Redis clients at %s", settings.listen);
+    wire_say("serving Redis clients at %s", listening);
     notify_send(NOTIFY_READY);
     int got = process_wait();
     notify_send(NOTIFY_STOPPING);

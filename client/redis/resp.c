@@ -1,5 +1,6 @@
 #include "client/redis/resp.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -16,6 +17,7 @@ enum {
 void resp_reader_free(struct resp_reader *self)
 {
     free(self->places);
+    wire_writer_free(&self->line);
     *self = (struct resp_reader){0};
 }
 
@@ -95,14 +97,90 @@ static bool is_blank(uint8_t byte)
     return byte == ' ' || byte == '\t';
 }
 
+/* Where the places of the words count from. */
+static const uint8_t *first_byte(const struct resp_reader *self, struct span in)
+{
+    return self->line.size > 0 ? self->line.data : in.data;
+}
+
 /* A web page can have a browser send lines here, commands among them. */
 static bool is_of_web(const struct resp_reader *self, struct span in)
 {
-    struct span word = self->count == 0
-                           ? span_of(NULL, 0)
-                           : span_of(in.data + self->places[0].begin, self->places[0].size);
+    struct span word = self->count == 0 ? span_of(NULL, 0)
+                                        : span_of(first_byte(self, in) + self->places[0].begin,
+                                                  self->places[0].size);
     return (word.size == 4 && strncasecmp((const char *)word.data, "post", 4) == 0) ||
            (word.size == 5 && strncasecmp((const char *)word.data, "host:", 5) == 0);
+}
+
+/* What stands behind a backslash between double quotes. */
+static uint8_t take_escaped(struct span line, size_t *at)
+{
+    static const char names[] = "nrtba", bytes[] = "\n\r\t\b\a";
+    const uint8_t *next = line.data + *at;
+    unsigned byte;
+    if (line.size - *at > 2 && next[0] == 'x' && isxdigit(next[1]) && isxdigit(next[2])) {
+        char digits[] = {(char)next[1], (char)next[2], '\0'};
+        byte = (unsigned)strtoul(digits, NULL, 16);
+        *at += 3;
+        return (uint8_t)byte;
+    }
+    const char *name = next[0] == '\0' ? NULL : strchr(names, next[0]);
+    ++*at;
+    return name == NULL ? next[0] : (uint8_t)bytes[name - names];
+}
+
+/* `at` is behind the quote that opens, and afterwards behind the one that closes. False: none does.
+ */
+static bool take_quoted(struct resp_reader *self, struct span line, uint8_t quote, size_t *at)
+{
+    while (*at < line.size) {
+        uint8_t byte = line.data[(*at)++];
+        bool is_escape = byte == '\\' && *at < line.size;
+        if (byte == quote)
+            return true;
+        if (is_escape && quote == '"')
+            byte = take_escaped(line, at);
+        else if (is_escape && line.data[*at] == quote)
+            byte = line.data[(*at)++];
+        wire_write_raw(&self->line, span_of(&byte, 1));
+    }
+    return false;
+}
+
+/* As Redis reads them: a quote opens anywhere, and ends its word. */
+static bool read_quoted_words(struct resp_reader *self, struct span line)
+{
+    for (size_t at = 0; at < line.size;) {
+        size_t begin = self->line.size;
+        if (is_blank(line.data[at])) {
+            at++;
+            continue;
+        }
+        while (at < line.size && !is_blank(line.data[at])) {
+            uint8_t byte = line.data[at++];
+            bool is_quote = byte == '"' || byte == '\'';
+            if (!is_quote)
+                wire_write_raw(&self->line, span_of(&byte, 1));
+            else if (!take_quoted(self, line, byte, &at) ||
+                     (at < line.size && !is_blank(line.data[at])))
+                return false;
+        }
+        add_word(self, begin, self->line.size - begin);
+    }
+    return true;
+}
+
+static void read_plain_words(struct resp_reader *self, struct span line, size_t begin)
+{
+    for (size_t i = 0, end; i < line.size; i = end) {
+        for (end = i; end < line.size && !is_blank(line.data[end]);)
+            end++;
+        if (end > i)
+            add_word(self, begin + i, end - i);
+        else
+            end++;
+    }
 }
 
 /* What somebody types who has no client at hand. */
@@ -112,16 +190,12 @@ static enum resp_event read_line(struct resp_reader *self, struct span in)
     enum resp_event event = take_line(self, in, RESP_LINE_BYTES_MAX, &line);
     if (event != RESP_COMMAND)
         return event == RESP_BAD ? bad(self, "a line has at most 64 KiB") : event;
-    size_t begin = (size_t)(line.data - in.data);
-    for (size_t i = 0, end; i < line.size; i = end) {
-        for (end = i; end < line.size && !is_blank(line.data[end]); end++)
-            if (line.data[end] == '"' || line.data[end] == '\'')
-                return bad(self, "a command that is a line takes no quotes");
-        if (end > i)
-            add_word(self, begin + i, end - i);
-        else
-            end++;
-    }
+    bool has_quotes = line.size > 0 && (memchr(line.data, '"', line.size) != NULL ||
+                                        memchr(line.data, '\'', line.size) != NULL);
+    if (!has_quotes)
+        read_plain_words(self, line, (size_t)(line.data - in.data));
+    else if (!read_quoted_words(self, line))
+        return bad(self, "unbalanced quotes in request");
     if (is_of_web(self, in))
         return bad(self, "this is no web server");
     return RESP_COMMAND;
@@ -151,6 +225,7 @@ enum resp_event resp_read(struct resp_reader *self, struct span *in)
     for (;;) {
         if (self->at == 0) {
             self->count = self->left = self->bytes = 0;
+            wire_writer_free(&self->line);
             enum resp_event begun = in->size == 0 ? RESP_NOTHING : begin_command(self, *in);
             if (begun != RESP_COMMAND)
                 return begun;
@@ -158,7 +233,7 @@ enum resp_event resp_read(struct resp_reader *self, struct span *in)
         enum resp_event event = read_words(self, *in);
         if (event != RESP_COMMAND)
             return event;
-        self->whole = in->data;
+        self->whole = first_byte(self, *in);
         *in = span_of(in->data + self->at, in->size - self->at);
         self->at = 0;
         if (self->count > 0)

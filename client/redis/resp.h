@@ -38,8 +38,10 @@ struct resp_reader {
     struct resp_place *places; /* of its words so far */
     size_t count;              /* how many */
     size_t room;               /* at places */
-    const uint8_t *whole;      /* of COMMAND: its first byte */
-    const char *problem;       /* of RESP_BAD: why */
+    struct wire_writer
+        line;             /* a line with quotes: its words without them, instead of those there */
+    const uint8_t *whole; /* of COMMAND: its first byte */
+    const char *problem;  /* of RESP_BAD: why */
 };
 
 void resp_reader_free(struct resp_reader *self);

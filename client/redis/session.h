@@ -3,36 +3,78 @@
 #ifndef MADKV_CLIENT_REDIS_SESSION_H
 #define MADKV_CLIENT_REDIS_SESSION_H
 
+#include <sys/queue.h>
+
 #include "client/redis/kinds.h"
+#include "client/redis/script_texts.h"
 
 #define SESSION_NAME_BYTES 128 /* of a client's name, with its NUL */
 #define SESSION_QUEUE_MAX 4096 /* commands between MULTI and EXEC; more: an error */
 #define SESSION_QUEUE_BYTES_MAX ((size_t)16 * 1024 * 1024) /* of them; likewise */
 #define SESSION_VERSION "7.0.15" /* of the Redis whose answers these are */
 
+#define SESSION_ADDRESS_BYTES 64 /* of host and port, with a NUL */
+#define SESSION_LACKS_BYTES 48   /* of two names, likewise */
+
+TAILQ_HEAD(session_list, session);
+
 /* What all sessions of the process share. */
 struct host {
-    struct cursors *cursors; /* of SCAN */
-    const char *password;    /* NULL: none is asked for */
-    wire_time began;         /* when the process did */
-    uint16_t port;           /* that it listens on */
-    uint64_t clients;        /* connected now */
-    uint64_t accepted;       /* since it began */
-    uint64_t commands;       /* likewise */
-    uint64_t clients_max;    /* more are not taken */
+    struct cursors *cursors;       /* of SCAN */
+    struct script_texts *scripts;  /* that EVALSHA knows */
+    struct session_list *sessions; /* all of them, in the order in which they came */
+    bool keeps_all;                /* FLUSHDB and FLUSHALL are refused */
+    const char *password;          /* NULL: none is asked for */
+    wire_time began;               /* when the process did */
+    uint16_t port;                 /* that it listens on */
+    uint64_t clients;              /* connected now */
+    uint64_t accepted;             /* since it began */
+    uint64_t commands;             /* likewise */
+    uint64_t clients_max;          /* more are not taken */
+    uint64_t rate;                 /* commands in the last second */
+    int64_t pairs;                 /* in the store, at the last count; below 0: not known */
+    int64_t expiring;              /* of them, those that have an end; likewise */
+};
+
+/* What a client chose for its connection. */
+struct session_choices {
+    bool is_3;                     /* version 3 of the protocol */
+    bool is_known;                 /* it said the password, or there is none */
+    unsigned database;             /* of its commands */
+    char name[SESSION_NAME_BYTES]; /* that it gave itself */
+};
+
+/* Bytes that a client takes, when they were last counted. */
+struct session_memory {
+    size_t in;   /* received, and not begun */
+    size_t room; /* for more of them */
+    size_t out;  /* of answers */
+    size_t all;  /* with what is under way */
 };
 
 struct session {
-    const struct host *host;       /* see above */
-    uint64_t number;               /* of the client; never used again */
-    wire_time now;                 /* of the command at hand */
-    uint64_t unix_ms;              /* likewise, time of day */
-    bool is_3;                     /* version 3 of the protocol */
-    bool is_known;                 /* it said the password, or there is none */
-    bool ends;                     /* it said QUIT */
-    char name[SESSION_NAME_BYTES]; /* that it gave itself */
+    TAILQ_ENTRY(session) link;               /* in host->sessions */
+    const struct host *host;                 /* see above */
+    uint64_t number;                         /* of the client; never used again */
+    char address[SESSION_ADDRESS_BYTES];     /* where it is ... */
+    char own_address[SESSION_ADDRESS_BYTES]; /* ... and where it connected to */
+    wire_time began;                         /* when it did */
+    struct session_memory memory;            /* see above */
+    const struct kind *last;                 /* command that it said; NULL: none yet */
+    bool wants_count; /* it was told how many pairs there are: time to count them again */
+    char lacks[SESSION_LACKS_BYTES]; /* a command that it wanted, and there is none; "": none */
+    wire_time now;                   /* of the command at hand */
+    uint64_t unix_ms;                /* likewise, time of day */
+    bool is_3;                       /* version 3 of the protocol */
+    bool is_known;                   /* it said the password, or there is none */
+    bool ends;                       /* it said QUIT */
+    unsigned database;               /* that it selected */
+    char name[SESSION_NAME_BYTES];   /* that it gave itself */
+    struct session_choices before;   /* while the commands of an EXEC run: as it was */
+    struct session_choices after;    /* then: what they chose, if the EXEC happens */
 
     bool in_multi;           /* commands are kept */
+    unsigned kept_database;  /* of the next one: SELECT may be among them */
     bool is_spoiled;         /* one of them was none: EXEC will do nothing */
     struct statement **kept; /* since MULTI; owned */
     size_t kept_count;       /* how many */
@@ -53,9 +95,16 @@ void session_learn(struct session *self, const struct work *work);
  * ends. */
 bool session_wants_quiet(const struct session *self, const struct kind *kind);
 
+/* The commands of an EXEC run between these, more than once, perhaps: what they choose for the
+ * connection holds when session_learn hears that it has happened. */
+void session_try(struct session *self);
+void session_end_try(struct session *self);
+
 /* For the table of commands. */
 void session_forget(struct session *self); /* what was kept since MULTI, and all watches */
 void session_reset(struct session *self);
+/* It wanted a command that is missing, or a subcommand. */
+void session_lacks(struct session *self, struct span name, struct span subcommand);
 /* Whether that is the password. */
 bool session_unlock(struct session *self, struct span name, struct span password);
 

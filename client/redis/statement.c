@@ -2,7 +2,18 @@
 
 #include <stdlib.h>
 
+#include "client/redis/database.h"
 #include "client/redis/kinds.h"
+
+/* 0 also where the word that says it is wrong. */
+static size_t counted_keys(const struct statement *said)
+{
+    size_t first = (size_t)said->kind->first;
+    int64_t count;
+    bool is_right = said->count >= first && wire_number_parse(said->words[first - 1], &count) &&
+                    count >= 0 && (uint64_t)count <= said->count - first;
+    return is_right ? (size_t)count : 0;
+}
 
 static size_t last_key(const struct kind *kind, size_t words)
 {
@@ -14,6 +25,8 @@ size_t statement_key_count(const struct statement *said)
     const struct kind *kind = said->kind;
     if (kind->first == 0)
         return 0;
+    if ((kind->flags & KIND_SCRIPT) != 0)
+        return counted_keys(said);
     return (last_key(kind, said->count) - (size_t)kind->first) / (size_t)kind->step + 1;
 }
 
@@ -22,13 +35,12 @@ struct span statement_key(const struct statement *said, size_t index)
     return said->words[(size_t)said->kind->first + index * (size_t)said->kind->step];
 }
 
-struct statement *statement_new(const struct kind *kind, const struct resp_reader *reader)
+/* With room for words of so many bytes together, which begin at *at. */
+static struct statement *new_empty(const struct kind *kind, size_t count, size_t bytes,
+                                   uint8_t **at)
 {
-    size_t count = reader->count;
-    size_t bytes =
-        sizeof(struct statement) + count * (sizeof(struct span) + sizeof(uint32_t)) + reader->bytes;
-    for (size_t i = 0; reader->bytes == 0 && i < count; i++) /* a line has no sizes */
-        bytes += resp_word(reader, i).size;
+    bytes += sizeof(struct statement) +
+             count * (sizeof(struct span) + sizeof(uint32_t) + DATABASE_MARK_BYTES);
     struct statement *self = wire_alloc(bytes);
     struct span *words = (struct span *)(self + 1);
     *self = (struct statement){.kind = kind,
@@ -36,15 +48,72 @@ struct statement *statement_new(const struct kind *kind, const struct resp_reade
                                .count = count,
                                .pairs = (uint32_t *)(words + count),
                                .bytes = bytes};
-    uint8_t *at = (uint8_t *)(self->pairs + count);
-    for (size_t i = 0; i < count; i++) {
-        struct span word = resp_word(reader, i);
-        if (word.size > 0)
-            memcpy(at, word.data, word.size);
-        words[i] = span_of(at, word.size);
-        at += word.size;
-    }
+    *at = (uint8_t *)(self->pairs + count);
     return self;
+}
+
+static void copy_word(struct statement *self, size_t index, struct span word, uint8_t **at)
+{
+    *at += DATABASE_MARK_BYTES; /* if it is a key */
+    if (word.size > 0)
+        memcpy(*at, word.data, word.size);
+    self->words[index] = span_of(*at, word.size);
+    *at += word.size;
+}
+
+struct statement *statement_new(const struct kind *kind, const struct resp_reader *reader)
+{
+    uint8_t *at;
+    size_t bytes = reader->bytes;
+    for (size_t i = 0; reader->bytes == 0 && i < reader->count; i++) /* a line has no sizes */
+        bytes += resp_word(reader, i).size;
+    struct statement *self = new_empty(kind, reader->count, bytes, &at);
+    for (size_t i = 0; i < reader->count; i++)
+        copy_word(self, i, resp_word(reader, i), &at);
+    return self;
+}
+
+struct statement *statement_of(const struct kind *kind, const struct span *words, size_t count)
+{
+    uint8_t *at;
+    size_t bytes = 0;
+    for (size_t i = 0; i < count; i++)
+        bytes += words[i].size;
+    struct statement *self = new_empty(kind, count, bytes, &at);
+    for (size_t i = 0; i < count; i++)
+        copy_word(self, i, words[i], &at);
+    return self;
+}
+
+/* What COPY says behind DB, if that is one. */
+static unsigned last_database(const struct statement *said)
+{
+    unsigned database = said->database;
+    for (size_t i = 3; strcmp(said->kind->name, "copy") == 0 && i + 1 < said->count; i++)
+        if (kind_word_is(said->words[i], "DB"))
+            database_read(said->words[++i], &database);
+    return database;
+}
+
+static unsigned database_at(const struct statement *said, size_t index)
+{
+    return index + 1 == statement_key_count(said) ? said->database_last : said->database;
+}
+
+void statement_enter(struct statement *said, unsigned database)
+{
+    said->database = database;
+    said->database_last = last_database(said);
+    for (size_t i = 0; i < statement_key_count(said); i++)
+        database_write_mark((uint8_t *)statement_key(said, i).data - DATABASE_MARK_BYTES,
+                            database_at(said, i));
+}
+
+struct span statement_stored_key(const struct statement *said, size_t index)
+{
+    struct span key = statement_key(said, index);
+    size_t mark = database_mark_size(database_at(said, index));
+    return span_of(key.data - mark, key.size + mark);
 }
 
 void statement_free(struct statement **self)
@@ -56,11 +125,16 @@ void statement_free(struct statement **self)
 const char *statement_fault(const struct statement *said)
 {
     size_t keys = statement_key_count(said);
-    if (keys > STATEMENT_KEYS_MAX)
-        return "a command has at most 4096 keys";
-    for (size_t i = 0; i < keys; i++)
-        if (!wire_kv_key_ok(statement_key(said, i)))
-            return "a key has 1 to 511 bytes";
+    for (size_t i = 0; i < keys; i++) {
+        bool is_in_0 = database_at(said, i) == 0;
+        if (statement_key(said, i).size == 0 || !wire_kv_key_ok(statement_stored_key(said, i)))
+            return is_in_0 ? "a key has 1 to 511 bytes"
+                           : "a key of databases 1 to 15 has 1 to 504 bytes";
+        if (is_in_0 && database_of(statement_key(said, i)) != 0)
+            return "no key of database 0 begins with the bytes FF FF, 'db', two digits and a "
+                   "colon: "
+                   "so keys of the others are stored";
+    }
     for (size_t i = 1; i < said->count; i++)
         if (!wire_kv_value_ok(said->words[i]))
             return "a value has at most 1 MiB";

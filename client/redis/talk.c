@@ -1,29 +1,71 @@
 /* Commands that need no key: what clients say before they come to the point, and MULTI. */
-#include "client/redis/glob.h"
-#include "client/redis/session.h"
+#include "client/redis/database.h"
+#include "client/redis/talk_inside.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <unistd.h>
 
-#define SECONDS_A_DAY 86400
 #define BAD_NAME "ERR Client names cannot contain spaces, newlines or special characters."
 
-static void refuse_subcommand(const struct statement *said, const struct resp_answer *answer)
+/* --- subcommands ------------------------------------------------------------------------------ */
+
+static void refuse_subcommand(struct session *session, const struct statement *said,
+                              const struct resp_answer *answer)
 {
     char name[KIND_NAME_BYTES];
     struct span word = said->words[1];
+    session_lacks(session, said->words[0], word);
     resp_write_error(answer, "ERR unknown subcommand '%.*s'. Try %s HELP.",
                      word.size < 128 ? (int)word.size : 128, (const char *)word.data,
                      kind_upper(said->kind, name));
 }
 
-static void refuse_count(const struct statement *said, const char *subcommand,
-                         const struct resp_answer *answer)
+static void write_help_line(const struct resp_answer *answer, const char *begin, const char *end)
 {
-    resp_write_error(answer, "ERR wrong number of arguments for '%s|%s' command", said->kind->name,
-                     subcommand);
+    char line[160];
+    snprintf(line, sizeof line, "%s%s", begin, end);
+    resp_write_simple(answer, line);
+}
+
+static void write_help(const struct branches *branches, const struct kind *kind,
+                       const struct resp_answer *answer)
+{
+    char name[KIND_NAME_BYTES];
+    resp_write_array(answer, 2 * branches->count + 3);
+    write_help_line(answer, kind_upper(kind, name),
+                    " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
+    for (size_t i = 0; i < branches->count; i++) {
+        const struct branch *branch = &branches->all[i];
+        kind_upper(&(struct kind){.name = branch->name}, name);
+        write_help_line(answer, name, branch->arguments);
+        write_help_line(answer, "    ", branch->help);
+    }
+    resp_write_simple(answer, "HELP");
+    resp_write_simple(answer, "    Prints this help.");
+}
+
+static const struct branch *find_branch(const struct branches *branches, struct span name)
+{
+    static const struct branch help = {.name = "help", .arity = 2};
+    for (size_t i = 0; i < branches->count; i++)
+        if (kind_word_is(name, branches->all[i].name))
+            return &branches->all[i];
+    return kind_word_is(name, help.name) ? &help : NULL;
+}
+
+void talk_branch(const struct branches *branches, struct session *session,
+                 const struct statement *said, const struct resp_answer *answer)
+{
+    const struct branch *branch = find_branch(branches, said->words[1]);
+    if (branch == NULL)
+        refuse_subcommand(session, said, answer);
+    else if (!kind_takes(&(struct kind){.arity = branch->arity}, said->count))
+        resp_write_error(answer, "ERR wrong number of arguments for '%s|%s' command",
+                         said->kind->name, branch->name);
+    else if (branch->talk == NULL)
+        write_help(branches, said->kind, answer);
+    else
+        branch->talk(session, said, answer);
 }
 
 /* --- who is there ----------------------------------------------------------------------------- */
@@ -66,12 +108,9 @@ static void talk_reset(struct session *session, const struct statement *said,
 static void talk_select(struct session *session, const struct statement *said,
                         const struct resp_answer *answer)
 {
-    int64_t number;
-    (void)session;
-    if (!wire_number_parse(said->words[1], &number))
-        resp_write_error(answer, "ERR value is not an integer or out of range");
-    else if (number != 0)
-        resp_write_error(answer, "ERR DB index is out of range");
+    const char *problem = database_read(said->words[1], &session->database);
+    if (problem != NULL)
+        resp_write_error(answer, "%s", problem);
     else
         resp_write_simple(answer, "OK");
 }
@@ -106,30 +145,139 @@ static bool take_name(struct session *session, struct span name)
     return true;
 }
 
+static void say_id(struct session *session, const struct statement *said,
+                   const struct resp_answer *answer)
+{
+    (void)said;
+    resp_write_number(answer, (int64_t)session->number);
+}
+
+static void say_name(struct session *session, const struct statement *said,
+                     const struct resp_answer *answer)
+{
+    (void)said;
+    if (session->name[0] == '\0')
+        resp_write_none(answer);
+    else
+        resp_write_text(answer, session->name);
+}
+
+static void set_name(struct session *session, const struct statement *said,
+                     const struct resp_answer *answer)
+{
+    if (take_name(session, said->words[2]))
+        resp_write_simple(answer, "OK");
+    else
+        resp_write_error(answer, BAD_NAME);
+}
+
+/* The client's library and its version: nobody asks for them. */
+static void set_info(struct session *session, const struct statement *said,
+                     const struct resp_answer *answer)
+{
+    (void)session;
+    (void)said;
+    resp_write_simple(answer, "OK");
+}
+
+/* What `self` sees of a client. */
+static void describe(const struct session *self, const struct session *other,
+                     struct wire_writer *text)
+{
+    char line[SESSION_NAME_BYTES + 2 * SESSION_ADDRESS_BYTES + 512];
+    const struct session_memory *memory = &other->memory;
+    int size = snprintf(
+        line, sizeof line,
+        "id=%" PRIu64 " addr=%s laddr=%s name=%s age=%" PRId64 " idle=%" PRId64
+        " flags=%s db=%u sub=0 psub=0 ssub=0 multi=%d qbuf=%zu qbuf-free=%zu argv-mem=0 "
+        "multi-mem=%zu obl=0 oll=0 omem=%zu tot-mem=%zu cmd=%s user=default redir=-1 resp=%d\n",
+        other->number, other->address, other->own_address, other->name,
+        (self->now - other->began) / WIRE_SECOND, (self->now - other->now) / WIRE_SECOND,
+        other->in_multi ? "x" : "N", other->database, other->in_multi ? (int)other->kept_count : -1,
+        memory->in, memory->room, other->kept_bytes, memory->out, memory->all,
+        other->last == NULL ? "NULL" : other->last->name, other->is_3 ? 3 : 2);
+    wire_write_raw(text, span_of(line, (size_t)size));
+}
+
+static void say_client(struct session *session, const struct statement *said,
+                       const struct resp_answer *answer)
+{
+    struct wire_writer text = {0};
+    (void)said;
+    describe(session, session, &text);
+    resp_write_string(answer, wire_writer_span(&text));
+    wire_writer_free(&text);
+}
+
+/* Whom CLIENT LIST is to show: all clients are normal ones. False: an error was written. */
+static bool take_list_options(const struct statement *said, bool *shows_normal,
+                              const struct resp_answer *answer)
+{
+    static const char *const others[] = {"master", "replica", "slave", "pubsub"};
+    int64_t number;
+    bool has_ids = said->count > 3 && kind_word_is(said->words[2], "ID");
+    *shows_normal = true;
+    if (said->count == 2)
+        return true;
+    if (!has_ids && (said->count != 4 || !kind_word_is(said->words[2], "TYPE"))) {
+        resp_write_error(answer, "ERR syntax error");
+        return false;
+    }
+    for (size_t i = 3; has_ids && i < said->count; i++)
+        if (!wire_number_parse(said->words[i], &number) || number <= 0) {
+            resp_write_error(answer, "ERR Invalid client ID");
+            return false;
+        }
+    struct span type = said->words[3];
+    if (has_ids || kind_word_is(type, "normal"))
+        return true;
+    *shows_normal = false;
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
+        if (kind_word_is(type, others[i]))
+            return true;
+    resp_write_error(answer, "ERR Unknown client type '%.*s'",
+                     type.size < 128 ? (int)type.size : 128, (const char *)type.data);
+    return false;
+}
+
+static bool is_listed(const struct session *session, const struct statement *said)
+{
+    int64_t number;
+    for (size_t i = 3; i < said->count; i++)
+        if (wire_number_parse(said->words[i], &number) && (uint64_t)number == session->number)
+            return true;
+    return said->count == 2 || kind_word_is(said->words[2], "TYPE");
+}
+
+static void list_clients(struct session *session, const struct statement *said,
+                         const struct resp_answer *answer)
+{
+    struct wire_writer text = {0};
+    const struct session *other;
+    bool shows_normal;
+    if (!take_list_options(said, &shows_normal, answer))
+        return;
+    TAILQ_FOREACH(other, session->host->sessions, link)
+    if (shows_normal && is_listed(other, said))
+        describe(session, other, &text);
+    resp_write_string(answer, wire_writer_span(&text));
+    wire_writer_free(&text);
+}
+
 static void talk_client(struct session *session, const struct statement *said,
                         const struct resp_answer *answer)
 {
-    struct span word = said->words[1];
-    if (kind_word_is(word, "ID")) {
-        resp_write_number(answer, (int64_t)session->number);
-    } else if (kind_word_is(word, "GETNAME")) {
-        if (session->name[0] == '\0')
-            resp_write_none(answer);
-        else
-            resp_write_text(answer, session->name);
-    } else if (kind_word_is(word, "SETINFO") && said->count == 4) {
-        resp_write_simple(answer,
-                          "OK"); /* the client's library and its version: nobody asks for them */
-    } else if (kind_word_is(word, "SETNAME") && said->count == 3) {
-        if (take_name(session, said->words[2]))
-            resp_write_simple(answer, "OK");
-        else
-            resp_write_error(answer, BAD_NAME);
-    } else if (kind_word_is(word, "SETNAME") || kind_word_is(word, "SETINFO")) {
-        refuse_count(said, kind_word_is(word, "SETNAME") ? "setname" : "setinfo", answer);
-    } else {
-        refuse_subcommand(said, answer);
-    }
+    static const struct branch all[] = {
+        {"id", 2, "", "Returns the number of this connection.", say_id},
+        {"getname", 2, "", "Returns the name of this connection.", say_name},
+        {"setname", 3, " <name>", "Gives this connection a name.", set_name},
+        {"setinfo", 4, " <option> <value>", "Takes what the client's library says of itself.",
+         set_info},
+        {"info", 2, "", "Returns what is known of this connection.", say_client},
+        {"list", -2, " [TYPE <type>|ID <id> [<id> ...]]", "Returns what is known of connections.",
+         list_clients},
+    };
+    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
 }
 
 static void write_hello(const struct session *session, const struct resp_answer *answer)
@@ -200,191 +348,6 @@ static void talk_hello(struct session *session, const struct statement *said,
     }
 }
 
-/* --- INFO and CONFIG -------------------------------------------------------------------------- */
-
-struct info {
-    const struct statement *said; /* which sections are asked for */
-    struct wire_writer text;      /* so far */
-    bool is_wanted;               /* the section at hand */
-};
-
-static void say(struct info *self, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void say(struct info *self, const char *format, ...)
-{
-    char line[256];
-    va_list arguments;
-    if (!self->is_wanted)
-        return;
-    va_start(arguments, format);
-    vsnprintf(line, sizeof line, format, arguments);
-    va_end(arguments);
-    wire_write_raw(&self->text, span_text(line));
-    wire_write_raw(&self->text, span_text("\r\n"));
-}
-
-static void begin_section(struct info *self, const char *name)
-{
-    self->is_wanted = self->said->count == 1;
-    for (size_t i = 1; i < self->said->count; i++) {
-        struct span word = self->said->words[i];
-        self->is_wanted |= kind_word_is(word, name) || kind_word_is(word, "all") ||
-                           kind_word_is(word, "default") || kind_word_is(word, "everything");
-    }
-    if (self->text.size > 0)
-        say(self, "%s", "");
-    say(self, "# %s", name);
-}
-
-static void talk_info(struct session *session, const struct statement *said,
-                      const struct resp_answer *answer)
-{
-    const struct host *host = session->host;
-    int64_t seconds = (session->now - host->began) / WIRE_SECOND;
-    struct info info = {.said = said};
-    begin_section(&info, "Server");
-    say(&info, "redis_version:" SESSION_VERSION);
-    say(&info, "redis_mode:standalone");
-    say(&info, "madkv_version:" MADKV_VERSION);
-    say(&info, "process_id:%d", (int)getpid());
-    say(&info, "tcp_port:%u", host->port);
-    say(&info, "uptime_in_seconds:%" PRId64, seconds);
-    say(&info, "uptime_in_days:%" PRId64, seconds / SECONDS_A_DAY);
-    begin_section(&info, "Clients");
-    say(&info, "connected_clients:%" PRIu64, host->clients);
-    say(&info, "maxclients:%" PRIu64, host->clients_max);
-    begin_section(&info, "Persistence");
-    say(&info, "loading:0");
-    say(&info, "aof_enabled:1");
-    begin_section(&info, "Stats");
-    say(&info, "total_connections_received:%" PRIu64, host->accepted);
-    say(&info, "total_commands_processed:%" PRIu64, host->commands);
-    begin_section(&info, "Replication");
-    say(&info, "role:master");
-    say(&info, "connected_slaves:0");
-    begin_section(&info, "Cluster");
-    say(&info, "cluster_enabled:0");
-    resp_write_string(answer, wire_writer_span(&info.text));
-    wire_writer_free(&info.text);
-}
-
-/* What is so here, in the words of Redis. */
-static const char *const SETTINGS[][2] = {
-    {"appendfsync", "always"},
-    {"appendonly", "yes"},
-    {"databases", "1"},
-    {"maxmemory", "0"},
-    {"proto-max-bulk-len", "1048576"},
-    {"replica-read-only", "no"},
-    {"save", ""},
-    {"slave-read-only", "no"},
-    {"timeout", "0"},
-};
-enum { SETTINGS_COUNT = sizeof SETTINGS / sizeof SETTINGS[0] };
-
-static bool is_asked_for(const struct statement *said, const char *name)
-{
-    for (size_t i = 2; i < said->count; i++)
-        if (glob_fits(said->words[i], span_text(name)))
-            return true;
-    return false;
-}
-
-static void talk_config(struct session *session, const struct statement *said,
-                        const struct resp_answer *answer)
-{
-    size_t count = 0;
-    (void)session;
-    if (!kind_word_is(said->words[1], "GET")) {
-        refuse_subcommand(said, answer);
-        return;
-    }
-    if (said->count < 3) {
-        refuse_count(said, "get", answer);
-        return;
-    }
-    for (size_t i = 0; i < SETTINGS_COUNT; i++)
-        count += is_asked_for(said, SETTINGS[i][0]);
-    resp_write_map(answer, count);
-    for (size_t i = 0; i < SETTINGS_COUNT; i++) {
-        if (!is_asked_for(said, SETTINGS[i][0]))
-            continue;
-        resp_write_text(answer, SETTINGS[i][0]);
-        resp_write_text(answer, SETTINGS[i][1]);
-    }
-}
-
-/* --- COMMAND ---------------------------------------------------------------------------------- */
-
-static void write_command(const struct kind *kind, const struct resp_answer *answer)
-{
-    if (kind == NULL) {
-        resp_write_no_array(answer);
-        return;
-    }
-    resp_write_array(answer, 6);
-    resp_write_text(answer, kind->name);
-    resp_write_number(answer, kind->arity);
-    resp_write_array(answer, kind->first > 0);
-    if (kind->first > 0)
-        resp_write_simple(answer, (kind->flags & KIND_WRITES) != 0 ? "write" : "readonly");
-    resp_write_number(answer, kind->first);
-    resp_write_number(answer, kind->last);
-    resp_write_number(answer, kind->step);
-}
-
-static void write_docs(const struct kind *kind, const struct resp_answer *answer)
-{
-    resp_write_text(answer, kind->name);
-    resp_write_map(answer, 2);
-    resp_write_text(answer, "summary");
-    resp_write_text(answer, kind->summary);
-    resp_write_text(answer, "group");
-    resp_write_text(answer, kind->group);
-}
-
-static size_t count_kinds(void)
-{
-    size_t count = 0;
-    while (kind_at(count) != NULL)
-        count++;
-    return count;
-}
-
-static void write_all_docs(const struct statement *said, const struct resp_answer *answer)
-{
-    size_t known = 0;
-    for (size_t i = 2; i < said->count; i++)
-        known += kind_find(said->words[i]) != NULL;
-    resp_write_map(answer, said->count == 2 ? count_kinds() : known);
-    for (size_t i = 0; said->count == 2 && i < count_kinds(); i++)
-        write_docs(kind_at(i), answer);
-    for (size_t i = 2; i < said->count; i++)
-        if (kind_find(said->words[i]) != NULL)
-            write_docs(kind_find(said->words[i]), answer);
-}
-
-static void talk_command(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
-{
-    (void)session;
-    if (said->count == 1 || (said->count == 2 && kind_word_is(said->words[1], "INFO"))) {
-        resp_write_array(answer, count_kinds());
-        for (size_t i = 0; i < count_kinds(); i++)
-            write_command(kind_at(i), answer);
-    } else if (kind_word_is(said->words[1], "INFO")) {
-        resp_write_array(answer, said->count - 2);
-        for (size_t i = 2; i < said->count; i++)
-            write_command(kind_find(said->words[i]), answer);
-    } else if (kind_word_is(said->words[1], "COUNT") && said->count == 2) {
-        resp_write_number(answer, (int64_t)count_kinds());
-    } else if (kind_word_is(said->words[1], "DOCS")) {
-        write_all_docs(said, answer);
-    } else {
-        refuse_subcommand(said, answer);
-    }
-}
-
 /* --- MULTI ------------------------------------------------------------------------------------ */
 
 static void talk_multi(struct session *session, const struct statement *said,
@@ -396,6 +359,7 @@ static void talk_multi(struct session *session, const struct statement *said,
         return;
     }
     session->in_multi = true;
+    session->kept_database = session->database;
     resp_write_simple(answer, "OK");
 }
 
@@ -415,37 +379,41 @@ static void talk_unwatch(struct session *session, const struct statement *said,
                          const struct resp_answer *answer)
 {
     (void)said;
-    if (session != NULL) /* else EXEC has forgotten it */
-        session_forget(session);
+    session_forget(session);
     resp_write_simple(answer, "OK");
 }
 
 /* --- the table -------------------------------------------------------------------------------- */
 
-const struct kind KINDS_OF_TALK[] = {
+static const struct kind ALL[] = {
     {"ping", "connection", "Answers PONG, or what it is given.", -1, .talk = talk_ping},
     {"echo", "connection", "Answers what it is given.", 2, .talk = talk_echo},
-    {"hello", "connection", "Chooses the version of the protocol.", -1,
-     .flags = KIND_STRANGER | KIND_NO_MULTI, .talk = talk_hello},
-    {"auth", "connection", "Says the password.", -2, .flags = KIND_STRANGER | KIND_NO_MULTI,
-     .talk = talk_auth},
-    {"select", "connection", "Takes database 0, the only one.", 2, .flags = KIND_NO_MULTI,
+    {"hello", "connection", "Chooses the version of the protocol.", -1, .flags = KIND_STRANGER,
+     .talk = talk_hello},
+    {"auth", "connection", "Says the password.", -2, .flags = KIND_STRANGER, .talk = talk_auth},
+    {"select", "connection", "Chooses database 0 to 15 for the commands that follow.", 2,
      .talk = talk_select},
-    {"client", "connection", "ID, GETNAME, SETNAME and SETINFO.", -2, .flags = KIND_NO_MULTI,
+    {"client", "connection", "Returns what is known of connections, and names them.", -2,
      .talk = talk_client},
-    {"info", "server", "Returns figures of this process.", -1, .flags = KIND_NO_MULTI,
-     .talk = talk_info},
-    {"config", "server", "GET: returns settings.", -2, .flags = KIND_NO_MULTI, .talk = talk_config},
-    {"command", "server", "COUNT, INFO and DOCS: returns what commands there are.", -1,
-     .flags = KIND_NO_MULTI, .talk = talk_command},
+    {"time", "server", "Returns the time of day: seconds and microseconds.", 1, .talk = talk_time},
+    {"info", "server", "Returns figures of this process.", -1, .talk = talk_info},
+    {"config", "server", "Returns settings, and takes those that change nothing here.", -2,
+     .talk = talk_config},
+    {"command", "server", "Returns what commands there are.", -1, .talk = talk_command},
     {"quit", "connection", "Ends the connection.", -1, .flags = KIND_STRANGER | KIND_NOW,
      .talk = talk_quit},
     {"reset", "connection", "Makes the connection as it was when it began.", 1,
      .flags = KIND_STRANGER | KIND_NOW | KIND_ALONE, .talk = talk_reset},
     {"scan", "generic", "Returns some keys, and a number to go on with.", -2,
-     .flags = KIND_NO_MULTI | KIND_ALONE},
-    {"dbsize", "server", "Returns how many keys there are.", 1,
-     .flags = KIND_NO_MULTI | KIND_ALONE},
+     .flags = KIND_ALONE | KIND_WALKS},
+    {"keys", "generic", "Returns all keys that fit a pattern.", 2,
+     .flags = KIND_ALONE | KIND_WALKS},
+    {"randomkey", "generic", "Returns any key.", 1, .flags = KIND_ALONE | KIND_WALKS},
+    {"flushdb", "server", "Removes all keys of the database, one after the other.", -1,
+     .flags = KIND_ALONE | KIND_WALKS | KIND_WRITES},
+    {"flushall", "server", "Removes the keys of all databases, as FLUSHDB does.", -1,
+     .flags = KIND_ALONE | KIND_WALKS | KIND_WRITES},
+    {"dbsize", "server", "Returns how many keys there are.", 1, .flags = KIND_ALONE | KIND_WALKS},
     {"multi", "transactions", "Keeps the following commands for EXEC.", 1, .flags = KIND_NOW,
      .talk = talk_multi},
     {"exec", "transactions", "Does all commands since MULTI at once.", 1,
@@ -455,4 +423,4 @@ const struct kind KINDS_OF_TALK[] = {
     {"unwatch", "transactions", "Forgets what WATCH saw.", 1, .flags = KIND_ALONE,
      .talk = talk_unwatch},
 };
-const size_t KINDS_OF_TALK_COUNT = sizeof KINDS_OF_TALK / sizeof KINDS_OF_TALK[0];
+const struct kinds KINDS_OF_TALK = {.all = ALL, .count = sizeof ALL / sizeof ALL[0]};

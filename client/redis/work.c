@@ -1,3 +1,4 @@
+#include "client/redis/session.h"
 #include "client/redis/work_inside.h"
 
 #include <assert.h>
@@ -36,6 +37,8 @@ static void begin_read(struct work *self, const struct work_place *place)
 {
     bool gets = needs_values(self);
     begin_round(self, WORK_READ);
+    self->errand = WORK_AT_HOME;
+    self->has_latecomers = false;
     work_drop_kept(self);
     for (uint32_t i = 0; i < self->pair_count; i++) {
         struct pair *pair = &self->pairs[i];
@@ -80,28 +83,37 @@ static void begin_write(struct work *self, const struct work_place *place)
     work_split(self, place, true);
 }
 
-static void run_one(struct work *self, const struct statement *said,
-                    const struct resp_answer *answer)
+static void run_one(struct work *self, size_t index, const struct resp_answer *answer)
 {
+    const struct statement *said = self->said[index];
     const struct run run = {.work = self, .said = said, .answer = answer};
-    if (said->kind->run != NULL)
+    if (self->walks != NULL && self->walks[index] != NULL)
+        walk_write(self->walks[index], self, answer);
+    else if (said->kind->run != NULL)
         said->kind->run(&run);
     else
-        said->kind->talk(NULL, said, answer);
+        said->kind->talk(self->session, said, answer);
 }
 
 static void run_all(struct work *self, struct wire_writer *out)
 {
-    const struct resp_answer answer = {.out = out, .is_3 = self->is_3};
+    struct resp_answer answer = {.out = out, .is_3 = self->is_3};
     for (uint32_t i = 0; i < self->pair_count; i++) {
         struct pair *pair = &self->pairs[i];
         pair->was_found = pair->found;
         pair->has_new_value = pair->has_new_life = false;
     }
-    if (self->is_exec)
-        resp_write_array(&answer, self->said_count);
-    for (size_t i = 0; i < self->said_count; i++)
-        run_one(self, self->said[i], &answer);
+    if (!self->is_exec) {
+        run_one(self, 0, &answer);
+        return;
+    }
+    resp_write_array(&answer, self->said_count);
+    session_try(self->session);
+    for (size_t i = 0; i < self->said_count; i++) {
+        run_one(self, i, &answer);
+        answer.is_3 = self->session->is_3;
+    }
+    session_end_try(self->session);
 }
 
 /* --- how it ends ------------------------------------------------------------------------------ */
@@ -112,7 +124,7 @@ static bool changes(const struct work *self)
            (self->round == WORK_DIRECT && work_has_flag(self, KIND_WRITES));
 }
 
-static void answer_failure(const struct work *self, const struct resp_answer *answer)
+void work_answer_failure(const struct work *self, const struct resp_answer *answer)
 {
     const char *why = client_reason_text(self->reason);
     bool marks = self->round == WORK_MARK; /* nobody sees that change */
@@ -136,13 +148,14 @@ static void answer_failure(const struct work *self, const struct resp_answer *an
 static bool end_with(struct work *self, struct wire_writer *out)
 {
     wire_write_raw(out, wire_writer_span(&self->answer));
+    self->has_happened = true;
     return true;
 }
 
 static bool end_with_failure(struct work *self, struct wire_writer *out)
 {
     const struct resp_answer answer = {.out = out, .is_3 = self->is_3};
-    answer_failure(self, &answer);
+    work_answer_failure(self, &answer);
     return true;
 }
 
@@ -186,16 +199,23 @@ static bool step_read(struct work *self, const struct work_place *place, struct 
 {
     const struct resp_answer answer = {.out = out, .is_3 = self->is_3};
     bool once = is_once(self), several = self->part_count > 1;
+    bool is_back = self->errand == WORK_BACK;
     if (is_stale(self)) {
         resp_write_no_array(&answer);
         return true;
     }
-    wire_writer_clear(&self->answer);
-    run_all(self, &self->answer);
+    if (!is_back && work_has_flag(self, KIND_SCRIPT)) {
+        self->errand = WORK_AWAY;
+        return false;
+    }
+    if (!is_back) {
+        wire_writer_clear(&self->answer);
+        run_all(self, &self->answer);
+    }
     bool changed = any_changed(self);
     if ((once || changed) && any_without_version(self))
         begin_mark(self, place);
-    else if (changed ||
+    else if (changed || self->has_latecomers || /* for them what was read may be too old */
              (once && several)) /* or what was read at several moments may not fit together */
         begin_write(self, place);
     else
@@ -210,19 +230,33 @@ static bool asks_directly(struct work *self)
     return run.said->kind->ask != NULL && run.said->kind->ask(&run);
 }
 
+/* What they do depends on the commands before them, which run elsewhere if there is a script. */
+static bool has_strangers(const struct work *self)
+{
+    bool has_any = self->walks != NULL;
+    for (size_t i = 0; i < self->said_count; i++)
+        has_any |= strcmp(self->said[i]->kind->name, "hello") == 0;
+    return has_any;
+}
+
 static bool begin(struct work *self, const struct work_place *place, struct wire_writer *out)
 {
     if (is_once(self) && self->pair_count > WIRE_CHECK_KEYS_MAX)
-        return fail(self, "what happens at once, as a whole, has at most 64 keys", out);
+        return fail(self,
+                    "nothing was changed: MULTI, MSETNX and scripts take at most 64 keys; a "
+                    "pipeline without MULTI takes any number",
+                    out);
+    if (work_has_flag(self, KIND_SCRIPT) && has_strangers(self))
+        return fail(self,
+                    "nothing was changed: between MULTI and EXEC scripts cannot be with HELLO or "
+                    "commands on all keys",
+                    out);
     begin_round(self, WORK_DIRECT);
     if (!self->is_exec && asks_directly(self))
         work_split(self, place, is_once(self));
     else
         begin_read(self, place);
-    if (self->part_count > 0)
-        return false;
-    run_all(self, out);
-    return true;
+    return self->part_count == 0 && step_read(self, place, out);
 }
 
 bool work_has_too_much(const struct work *self)
@@ -234,45 +268,29 @@ bool work_is_due(const struct work *self)
 {
     bool is_over = self->begun == self->part_count || self->outcome != CLIENT_OK ||
                    self->fault != NULL || work_has_too_much(self);
-    return self->begun == self->ended && is_over && !self->counts;
+    return self->begun == self->ended && is_over && !self->counts && !work_is_away(self);
 }
 
-/* SCAN: a page of the store's is a round. */
-static bool step_walk(struct work *self, const struct resp_answer *answer)
+/* An EXEC that has commands on all keys lists these first. */
+static bool step_list(struct work *self, const struct work_place *place, struct wire_writer *out)
 {
-    if (self->outcome != CLIENT_OK) {
-        answer_failure(self, answer);
-        return true;
-    }
-    if (walk_is_over(self->walk)) {
-        walk_write(self->walk, answer);
-        return true;
-    }
-    self->round = WORK_READ;
-    self->parts = &self->one_part;
-    self->one_part = (struct part){.work = self};
-    self->part_count = 1;
-    self->begun = self->ended = 0;
-    return false;
-}
-
-static bool end_count(const struct work *self, const struct resp_answer *answer)
-{
-    if (self->pair_total >= 0)
-        resp_write_number(answer, self->pair_total);
-    else
-        resp_write_error(answer, "TRYAGAIN no replica of a partition says how many pairs it has");
-    return true;
+    if (self->outcome != CLIENT_OK)
+        return end_with_failure(self, out);
+    if (work_list_keys(self, place))
+        return false;
+    if (self->fault != NULL)
+        return end_with_failure(self, out);
+    return begin(self, place, out);
 }
 
 bool work_step(struct work *self, const struct work_place *place, struct wire_writer *out)
 {
     const struct resp_answer answer = {.out = out, .is_3 = self->is_3};
     assert(work_is_due(self));
-    if (self->walk != NULL)
-        return step_walk(self, &answer);
-    if (self->said_count == 1 && self->said[0]->kind->run == NULL && !self->is_exec)
-        return end_count(self, &answer);
+    if (self->walks != NULL && self->round <= WORK_LIST)
+        return step_list(self, place, out);
+    if (self->walk != NULL && !self->is_exec)
+        return work_step_walk(self, place, &answer);
     if (self->round == WORK_BEGIN)
         return begin(self, place, out);
     if (self->reason == CLIENT_REASON_APART && self->partitions != place->partitions &&

@@ -10,11 +10,15 @@
  * that every pair still has its version. If one has not: READ again. MARK     before that, for
  * pairs from before their partition used versions: they get one.
  *
+ *   LIST     before all that: a page of keys, for a command on all of them (walk.h).
+ *
  * So EXEC is nothing else than several functions on the same pairs. A round is split into parts, a
  * call each, by partition and by size; a command that is to happen at once as a whole has one part
  * that changes something. */
 #ifndef MADKV_CLIENT_REDIS_WORK_H
 #define MADKV_CLIENT_REDIS_WORK_H
+
+#include <sys/queue.h>
 
 #include "client/core.h"
 #include "client/redis/statement.h"
@@ -23,7 +27,9 @@
 
 #define WORK_VALUES_MAX                                                                            \
     ((size_t)64 * 1024 * 1024) /* bytes that the store answers to one; more: an error */
-#define WORK_PARTS_MAX 16      /* calls of one command in flight */
+#define WORK_NO_PAIR UINT32_MAX
+#define WORK_MEMBERS_MAX 64 /* of a work for several */
+#define WORK_PARTS_MAX 16   /* calls of one command in flight */
 
 /* What the store is asked about a pair in this round. */
 struct ask {
@@ -71,26 +77,56 @@ struct part {
     uint32_t gathered; /* ... and the queue it came from, plus 1; 0: it is not under way */
 };
 
-enum work_round { WORK_BEGIN, WORK_DIRECT, WORK_READ, WORK_MARK, WORK_WRITE };
+enum work_round { WORK_BEGIN, WORK_LIST, WORK_DIRECT, WORK_READ, WORK_MARK, WORK_WRITE };
+
+struct session;
+struct named_key;
+struct script_line;
+
+/* Of a script that waits for others on the same keys (script_lines.h). */
+struct turn {
+    TAILQ_ENTRY(work) link;   /* among those that wait */
+    struct script_line *line; /* where, or has its turn; NULL: nowhere */
+    bool is_alone;            /* it runs by itself */
+    bool is_joined;           /* a work for several has its command */
+};
+
+/* Where a work with a script is, once its pairs are read. */
+enum work_errand {
+    WORK_AT_HOME, /* it has not been run on them */
+    WORK_AWAY,    /* the process for scripts has it (work_script.h) */
+    WORK_BACK,    /* the pairs are as the script left them */
+};
 
 struct work {
     void *owner;             /* the caller's */
     struct statement **said; /* one, or those between MULTI and EXEC; owned */
     size_t said_count;       /* how many */
     struct watch *watches;   /* of EXEC; owned, as keys point into it */
+    struct session *session; /* that commands without keys answer to */
     bool is_exec;            /* the answer is a list; all happens at once */
     bool is_3;               /* version 3 of the protocol */
+    bool counts;             /* for DBSIZE and INFO: it waits for work_tell_count */
+    int64_t pair_total;      /* what that told */
     uint64_t unix_ms;        /* time of day when it began */
     wire_time deadline;      /* no further round after it; WIRE_NEVER */
 
-    struct walk *walk;  /* of SCAN, which has its own way; else NULL */
-    bool counts;        /* DBSIZE: it waits for work_tell_count */
-    int64_t pair_total; /* what that told */
+    struct walk *walk;   /* of SCAN and others on all keys: the one at hand; else NULL */
+    struct walk **walks; /* of EXEC, by statement; NULL: it has none */
+    size_t walked;       /* of these, so many are over ... */
+    size_t listed_bytes; /* ... and have found keys of so many bytes */
+    wire_time timeout;   /* of each round of these; 0: none */
 
     struct pair *pairs;  /* of all keys, each once */
     uint32_t pair_count; /* how many */
     uint32_t *table;     /* pairs by hash, where there are many; else NULL */
     uint32_t table_size; /* a power of two */
+
+    enum work_errand errand; /* see above */
+    struct named_key *named; /* keys of pairs that no statement names; owned */
+    struct turn turn;        /* see above */
+    struct work **members;   /* of a work for several: whose each statement is; owned. Else NULL */
+    bool has_latecomers;     /* its pairs were read before some of these came */
 
     enum work_round round;       /* see above */
     struct part *parts;          /* its calls */
@@ -101,6 +137,7 @@ struct work {
     bool is_apart;               /* a part per pair: together their values were too large */
     bool is_broken;              /* a call came to something else than was hoped for */
     bool has_applied;            /* a part that changes something succeeded */
+    bool has_happened;           /* EXEC did: its answer is that of its commands */
     enum client_outcome outcome; /* the worst of the parts' */
     enum client_reason reason;   /* of that one */
     struct buf **kept;           /* what values point into */
@@ -126,10 +163,23 @@ struct work *work_new(struct statement *said, bool is_3, uint64_t unix_ms);
 /* Takes what stood between MULTI and EXEC, and the watches. */
 struct work *work_new_exec(struct statement **said, size_t count, struct watch *watches,
                            size_t watch_count, bool is_3, uint64_t unix_ms);
-/* SCAN: takes both. */
-struct work *work_new_walk(struct statement *said, struct walk *walk, bool is_3);
-/* DBSIZE: waits until it is told the number of pairs; below 0: nobody knows it. */
-struct work *work_new_count(struct statement *said, bool is_3);
+/* Runs the scripts of several for the same keys: of this one, and of others that join. All have to
+ * stay. Their answers go to each one's `answer`; its own is empty, or an error. */
+struct work *work_new_joined(struct work *member);
+/* Also while it is away, before the order is written; not if it has WORK_MEMBERS_MAX. */
+void work_join(struct work *self, struct work *member);
+/* Whether a script of it is to be run now (work_script.h). */
+static inline bool work_is_away(const struct work *self)
+{
+    return self->errand == WORK_AWAY;
+}
+/* On all keys. */
+struct work *work_new_walk(struct statement *said, struct cursors *cursors, bool is_3);
+/* Which pair has that key of the store; pair_count or more: none. */
+uint32_t work_find_key(const struct work *self, struct span key);
+/* Begins what an EXEC has of these. */
+void work_add_walks(struct work *self, struct cursors *cursors);
+/* What work->counts waits for: the number of pairs in the store; below 0: nobody knows it. */
 void work_tell_count(struct work *self, int64_t pairs);
 void work_free(struct work **self);
 
@@ -149,7 +199,13 @@ static inline struct work *work_of(const struct client_done *done)
 {
     return ((const struct part *)done->context)->work;
 }
-/* Whether b must wait for a: they share a key that one of them changes. */
+/* Whether a script of it used keys that no command names. */
+static inline bool work_has_unnamed(const struct work *self)
+{
+    return self->named != NULL;
+}
+/* Whether b must wait for a: they share a key that one of them changes, or may: a script that names
+ * no keys may use any. */
 bool work_collides(const struct work *a, const struct work *b);
 /* Memory that it takes. */
 size_t work_bytes(const struct work *self);
@@ -163,6 +219,8 @@ struct run {
     const struct resp_answer *answer; /* where its answer goes */
 };
 
+/* Which pair has that key; WORK_NO_PAIR: none. */
+uint32_t work_find_pair(const struct work *self, struct span key);
 /* The pair of the command's key number `index`, from 0. */
 struct pair *run_pair(const struct run *run, size_t index);
 size_t run_pair_count(const struct run *run);

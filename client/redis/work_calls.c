@@ -124,7 +124,7 @@ bool work_next_call(struct work *self, const struct work_place *place, struct cl
     struct part *part = &self->parts[self->begun];
     *call = (struct client_call){
         .timeout = work_time_left(self, place->now), .unordered = true, .context = part};
-    if (self->walk != NULL) {
+    if (self->round == WORK_LIST) {
         walk_next_call(self->walk, call);
         self->begun++;
         return true;
@@ -206,10 +206,8 @@ void work_take(struct client_done *done)
         self->outcome = done->outcome;
         self->reason = done->reason;
     }
-    if (self->walk != NULL) {
-        if (done->outcome == CLIENT_OK)
-            walk_take(self->walk, done);
-        buf_unref(&done->result);
+    if (self->round == WORK_LIST) {
+        work_take_page(self, done);
     } else if (done->outcome == CLIENT_OK && wire_kv_is_check(done->op)) {
         take_checked(self, part, done);
     } else if (done->outcome == CLIENT_OK) {

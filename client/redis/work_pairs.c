@@ -14,7 +14,7 @@ static bool is_pair(const struct pair *pair, struct span key, uint64_t hash)
 }
 
 /* The place in the table where the key is, or would be. */
-static uint32_t *find_place(struct work *self, struct span key, uint64_t hash)
+static uint32_t *find_place(const struct work *self, struct span key, uint64_t hash)
 {
     uint32_t mask = self->table_size - 1, at = (uint32_t)hash & mask;
     while (self->table[at] != NO_PAIR && !is_pair(&self->pairs[self->table[at]], key, hash))
@@ -22,17 +22,25 @@ static uint32_t *find_place(struct work *self, struct span key, uint64_t hash)
     return &self->table[at];
 }
 
-static uint32_t add_pair(struct work *self, struct span key)
+uint32_t work_find_key(const struct work *self, struct span key)
 {
     uint64_t hash = wire_hash(key);
-    uint32_t *place = self->table == NULL ? NULL : find_place(self, key, hash);
-    if (place != NULL && *place != NO_PAIR)
-        return *place;
-    for (uint32_t i = 0; place == NULL && i < self->pair_count; i++)
+    if (self->table != NULL)
+        return *find_place(self, key, hash);
+    for (uint32_t i = 0; i < self->pair_count; i++)
         if (is_pair(&self->pairs[i], key, hash))
             return i;
-    if (place != NULL)
-        *place = self->pair_count;
+    return NO_PAIR;
+}
+
+uint32_t work_add_pair(struct work *self, struct span key)
+{
+    uint64_t hash = wire_hash(key);
+    uint32_t found = work_find_key(self, key);
+    if (found != NO_PAIR)
+        return found;
+    if (self->table != NULL)
+        *find_place(self, key, hash) = self->pair_count;
     self->pairs[self->pair_count] = (struct pair){.key = key, .hash = hash};
     return self->pair_count++;
 }
@@ -52,7 +60,7 @@ static void add_pairs(struct work *self, struct statement *said)
 {
     size_t keys = statement_key_count(said);
     for (size_t i = 0; i < keys; i++)
-        said->pairs[i] = add_pair(self, statement_key(said, i));
+        said->pairs[i] = work_add_pair(self, statement_stored_key(said, i));
 }
 
 /* --- lifetime --------------------------------------------------------------------------------- */
@@ -88,9 +96,12 @@ struct work *work_new_exec(struct statement **said, size_t count, struct watch *
     self->watches = watches;
     for (size_t i = 0; i < count; i++)
         keys += statement_key_count(said[i]);
+    if (work_has_flag(self, KIND_WALKS))
+        keys += WIRE_CHECK_KEYS_MAX + 1; /* that FLUSHDB finds */
     make_room(self, keys);
     for (size_t i = 0; i < watch_count; i++) {
-        struct pair *pair = &self->pairs[add_pair(self, span_of(watches[i].key, watches[i].size))];
+        struct pair *pair =
+            &self->pairs[work_add_pair(self, span_of(watches[i].key, watches[i].size))];
         pair->is_watched = true;
         pair->watched = watches[i].version;
     }
@@ -99,18 +110,26 @@ struct work *work_new_exec(struct statement **said, size_t count, struct watch *
     return self;
 }
 
-struct work *work_new_walk(struct statement *said, struct walk *walk, bool is_3)
+struct work *work_new_joined(struct work *member)
 {
-    struct work *self = work_new(said, is_3, 0);
-    self->walk = walk;
+    struct statement **said = wire_alloc(WORK_MEMBERS_MAX * sizeof(struct statement *));
+    said[0] = member->said[0];
+    struct work *self = work_new_exec(said, 1, NULL, 0, member->is_3, member->unix_ms);
+    self->is_exec = false;
+    self->members = wire_alloc(WORK_MEMBERS_MAX * sizeof(struct work *));
+    self->said_count = 0;
+    work_join(self, member);
     return self;
 }
 
-struct work *work_new_count(struct statement *said, bool is_3)
+void work_join(struct work *self, struct work *member)
 {
-    struct work *self = work_new(said, is_3, 0);
-    self->counts = true;
-    return self;
+    self->has_latecomers |= work_is_away(self);
+    self->members[self->said_count] = member;
+    self->said[self->said_count++] = member->said[0];
+    self->unix_ms = member->unix_ms;
+    self->deadline = member->deadline < self->deadline ? member->deadline : self->deadline;
+    member->turn.is_joined = true;
 }
 
 void work_tell_count(struct work *self, int64_t pairs)
@@ -147,14 +166,20 @@ void work_free(struct work **self_p)
     assert(self->begun == self->ended);
     work_drop_parts(self);
     work_drop_kept(self);
-    for (size_t i = 0; i < self->said_count; i++)
+    work_drop_named(self);
+    for (size_t i = 0; i < self->said_count && self->members == NULL; i++)
         statement_free(&self->said[i]);
+    free(self->members);
     if (self->said != &self->one_said)
         free(self->said);
     if (self->pairs != &self->one_pair)
         free(self->pairs);
     free(self->table);
-    walk_free(&self->walk);
+    for (size_t i = 0; self->walks != NULL && i < self->said_count; i++)
+        walk_free(&self->walks[i]);
+    if (self->walks == NULL)
+        walk_free(&self->walk);
+    free(self->walks);
     free(self->watches);
     wire_writer_free(&self->answer);
     free(self);
@@ -180,6 +205,7 @@ size_t work_bytes(const struct work *self)
                    self->pair_count * sizeof(struct pair);
     for (size_t i = 0; i < self->said_count; i++)
         bytes += self->said[i]->bytes;
+    bytes += self->listed_bytes;
     return bytes + (self->walk == NULL ? 0 : walk_bytes(self->walk));
 }
 
@@ -191,14 +217,35 @@ bool work_has_flag(const struct work *self, unsigned flag)
     return false;
 }
 
+static bool may_use_any_key(const struct work *self)
+{
+    return work_has_flag(self, KIND_SCRIPT) && (self->pair_count == 0 || work_has_unnamed(self));
+}
+
+static bool has_hash(const struct work *self, uint64_t hash)
+{
+    if (self->table != NULL) {
+        uint32_t mask = self->table_size - 1, at = (uint32_t)hash & mask;
+        while (self->table[at] != NO_PAIR && self->pairs[self->table[at]].hash != hash)
+            at = (at + 1) & mask;
+        return self->table[at] != NO_PAIR;
+    }
+    for (uint32_t i = 0; i < self->pair_count; i++)
+        if (self->pairs[i].hash == hash)
+            return true;
+    return false;
+}
+
 bool work_collides(const struct work *a, const struct work *b)
 {
+    const struct work *few = a->pair_count < b->pair_count ? a : b, *many = few == a ? b : a;
+    if (may_use_any_key(a) || may_use_any_key(b))
+        return true;
     if (!work_has_flag(a, KIND_WRITES) && !work_has_flag(b, KIND_WRITES))
         return false;
-    for (uint32_t i = 0; i < a->pair_count; i++)
-        for (uint32_t k = 0; k < b->pair_count; k++)
-            if (a->pairs[i].hash == b->pairs[k].hash)
-                return true;
+    for (uint32_t i = 0; i < few->pair_count; i++)
+        if (has_hash(many, few->pairs[i].hash))
+            return true;
     return false;
 }
 

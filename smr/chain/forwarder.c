@@ -38,25 +38,30 @@ void forwarder_tell_api(struct forwarder *self, wire_time now, struct smr_out *o
     m->leadership.answering = !ends;
     m->leadership.why = self->leaving_since != 0 ? WIRE_LOSS_ENDING : WIRE_LOSS_BALLOT;
     self->told_ballot = self->ballot;
-    m->leadership.reads = self->told_reads = chain_reads_are_served(self, now);
-    m->leadership.ballot = ballot_is_none(self->newer) ? self->ballot : self->newer;
+    m->leadership.reads = self->told_reads = chain_reads_are_taken(self, now);
+    m->leadership.vacant = chain_epoch_is_vacant(self, now);
+    if (!m->leadership.vacant)
+        m->leadership.ballot = ballot_is_none(self->newer) ? self->ballot : self->newer;
     self->told_at = now;
 }
 
-void forwarder_refuse(struct forwarder *self, uint64_t tag, struct smr_out *out)
+void forwarder_refuse(struct forwarder *self, uint64_t tag, enum wire_status status, struct smr_out *out)
 {
     struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_REFUSED, WIRE_ROLE_API,
                                             self->self.replica);
     m->refused.tag = tag;
-    m->refused.status = WIRE_STATUS_NOT_LEADER;
-    self->counters.refused++;
+    m->refused.status = (uint8_t)status;
+    if (status == WIRE_STATUS_FULL)
+        self->counters.refused_full++;
+    else
+        self->counters.refused++;
 }
 
-void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, struct smr_out *out)
+void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, enum wire_status status, struct smr_out *out)
 {
     while (queue->count > 0) {
         struct smr_call call = smr_calls_pop(queue);
-        forwarder_refuse(self, call.tag, out);
+        forwarder_refuse(self, call.tag, status, out);
         buf_unref(&call.body);
     }
 }
@@ -67,9 +72,9 @@ static void receive_submit(struct forwarder *self, wire_time now, const struct w
                            struct smr_out *out)
 {
     if (forwarder_is_leading(self))
-        smr_calls_push(&self->submits, &(struct smr_call){m->submit.tag, now, m->payload});
+        smr_calls_push(&self->submits, &(struct smr_call){m->submit.tag, now, m->payload, m->submit.frees});
     else
-        forwarder_refuse(self, m->submit.tag, out);
+        forwarder_refuse(self, m->submit.tag, WIRE_STATUS_NOT_LEADER, out);
 }
 
 static void receive_heard(struct forwarder *self, wire_time now, const struct wire_message *m,
@@ -80,6 +85,7 @@ static void receive_heard(struct forwarder *self, wire_time now, const struct wi
         chain_epoch_pulse(self, now, out);
     }
     self->fit = m->heard.fit;
+    self->full = m->heard.full;
     chain_epoch_note_chosen(self, now, m->heard.chosen, out);
     if (self->state == FORWARDER_ACTIVE) {
         chain_slots_acknowledge(self, self->own_chosen);
@@ -94,13 +100,16 @@ static void receive_nack(struct forwarder *self, wire_time now, const struct wir
 {
     bool about_us = ballot_equal(m->nack.ballot, self->ballot) &&
                     ballot_less(self->ballot, m->nack.promised);
+    bool behind = ballot_equal(m->nack.ballot, self->ballot) && ballot_less(m->nack.promised, self->ballot);
     self->counters.stale_votes += !about_us;
+    if (behind && self->tick > now + FORWARDER_NEWER_PULSE)
+        self->tick = now + FORWARDER_NEWER_PULSE; /* it is about to hear of this epoch */
     if (about_us && ballot_less(self->newer, m->nack.promised)) {
         self->newer = m->nack.promised;
-        forwarder_refuse_all(self, &self->submits, out);
+        forwarder_refuse_all(self, &self->submits, WIRE_STATUS_NOT_LEADER, out);
         forwarder_tell_api(self, now, out);
     }
-    if (about_us && now >= self->pulse_deadline - SMR_CHAIN_PULSE + self->timing.heartbeat / 2)
+    if (about_us && now >= self->pulse_at + FORWARDER_NEWER_PULSE)
         chain_epoch_pulse(self, now, out);
 }
 
@@ -205,7 +214,7 @@ static void receive(struct forwarder *self, wire_time now, const struct wire_mes
         receive_submit(self, now, m, out);
         return;
     case WIRE_MESSAGE_READ:
-        smr_calls_push(&self->reads, &(struct smr_call){m->read.tag, now, m->payload});
+        smr_calls_push(&self->reads, &(struct smr_call){m->read.tag, now, m->payload, false});
         return;
     case WIRE_MESSAGE_ADMIN:
         refuse_order(self, m, out);
@@ -238,8 +247,13 @@ static void forwarder_settle(void *role, wire_time now, struct smr_out *out)
     check(self);
     chain_slots_settle(self, now, out);
     chain_reads_settle(self, now, out);
-    if (self->told_reads != chain_reads_are_served(self, now))
+    if (self->told_reads != chain_reads_are_taken(self, now))
         forwarder_tell_api(self, now, out);
+}
+
+static void forwarder_line(void *role, wire_time now, wire_replica replica, bool up, struct smr_out *out)
+{
+    chain_epoch_receive_line(role, now, replica, up, out);
 }
 
 /* --- time ----------------------------------------------------------------------------------------- */
@@ -286,6 +300,15 @@ static void look_for_the_end(struct forwarder *self, wire_time now, struct smr_o
     forwarder_tell_api(self, now, out);
 }
 
+static void greet(struct forwarder *self, wire_time now, struct smr_out *out)
+{
+    if (now < self->greet_at)
+        return;
+    self->greet_at = now + FORWARDER_GREET;
+    chain_slots_link(self, out);
+    chain_epoch_greet(self, out);
+}
+
 static void forwarder_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct forwarder *self = role;
@@ -296,8 +319,7 @@ static void forwarder_wake(void *role, wire_time now, struct smr_out *out)
     }
     if (now >= self->pulse_deadline) {
         chain_epoch_pulse(self, now, out);
-        chain_slots_link(self, out);
-        chain_epoch_greet(self, out);
+        greet(self, now, out);
         if (now - self->told_at >= WIRE_SECOND)
             forwarder_tell_api(self, now, out);
     }
@@ -310,7 +332,7 @@ static bool waits_for_something(const struct forwarder *self)
 {
     return !self->attached || !forwarder_is_settled(self) || self->ring_bytes > 0 ||
            self->ask_deadline != WIRE_NEVER || (!forwarder_is_tail(self) && !self->linked) ||
-           self->own_chosen < self->acked;
+           self->own_chosen < self->acked || self->reads.count > 0;
 }
 
 static wire_time forwarder_deadline(const void *role)
@@ -338,6 +360,7 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
     bool head = self->state == FORWARDER_ACTIVE && forwarder_is_head(self);
     wire_figure_text(out, "proposer.state", head ? "leading" : "following");
     wire_figure_number(out, "proposer.replica_count", self->replica_count);
+    wire_figure_number(out, "proposer.full", head && self->full);
     wire_figure_number(out, "proposer.leader_round", self->ballot.round);
     if (self->view.count > 0)
         wire_figure_number(out, "proposer.leader_replica", self->ballot.replica);
@@ -357,7 +380,7 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
         wire_figure_number(out, "chain.position", (uint64_t)self->place);
     wire_figure_number(out, "chain.whole", self->whole && self->place >= 0);
     wire_figure_number(out, "chain.lost", self->lost_since != 0);
-    wire_figure_number(out, "chain.serves_reads", self->told_reads);
+    wire_figure_number(out, "chain.serves_reads", chain_reads_are_served(self, now));
     wire_figure_number(out, "chain.last_slot", self->last);
     wire_figure_number(out, "chain.unpassed_slots",
                        self->last > self->taken ? self->last - self->taken : 0);
@@ -382,6 +405,7 @@ static const struct smr_role_ops forwarder_ops = {
     .receive = forwarder_receive,
     .settle = forwarder_settle,
     .wake = forwarder_wake,
+    .line = forwarder_line,
     .leave = forwarder_leave,
     .left = forwarder_left,
     .deadline = forwarder_deadline,

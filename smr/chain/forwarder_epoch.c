@@ -33,7 +33,7 @@ static uint64_t pulse_flags(const struct forwarder *self, wire_time now, bool lo
 static bool is_lost(struct forwarder *self, wire_time now)
 {
     bool member = self->state >= FORWARDER_ADOPTING;
-    bool stuck = member && now - self->keeper_heard >= SMR_CHAIN_LEASE;
+    bool stuck = member && now - self->keeper_heard >= SMR_CHAIN_LEASE_MAX;
     self->counters.stuck_silences += stuck;
     return stuck || (member && (self->broken || !self->fit));
 }
@@ -86,11 +86,11 @@ void chain_epoch_greet(struct forwarder *self, struct smr_out *out)
     }
 }
 
-static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *out)
+/* The answer to a question with LOST among its flags is no lease. */
+static void ask(struct forwarder *self, wire_time now, uint64_t flags, uint64_t members, struct smr_out *out)
 {
-    note_loss(self, now, out);
-    forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
-    bool lost = is_lost(self, now);
+    bool lost = (flags & WIRE_PULSE_LOST) != 0;
+    wire_time lease = self->timing.chain_lease;
     struct wire_writer body = {0};
     struct wire_chain_call call = {.op = WIRE_CHAIN_PULSE,
                                    .cluster = self->self.cluster,
@@ -98,13 +98,13 @@ static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *
                                    .replica = self->self.replica,
                                    .birth = self->self.birth,
                                    .start = self->self.start,
+                                   .lease_ms = (uint32_t)(lease / WIRE_MS),
                                    .epoch = self->view.epoch,
-                                   .flags = pulse_flags(self, now, lost),
-                                   .reached = reached(self, now)};
+                                   .flags = flags,
+                                   .reached = members};
     wire_chain_call_encode(&call, &body);
     uint64_t number = ++self->pulse_number;
-    /* No lease is taken from the answer to a replica that the managers do not count as alive. */
-    self->pulse_sent[number & (FORWARDER_PULSES - 1)] = lost ? now - 2 * SMR_CHAIN_LEASE : now;
+    self->pulse_sent[number & (FORWARDER_PULSES - 1)] = lost ? now - 2 * lease : now;
     self->pulse_chosen[number & (FORWARDER_PULSES - 1)] = self->own_chosen;
     struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_PULSE, WIRE_ROLE_COURIER,
                                             self->self.replica);
@@ -113,10 +113,54 @@ static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *
     wire_writer_free(&body);
 }
 
+static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *out)
+{
+    note_loss(self, now, out);
+    forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
+    ask(self, now, pulse_flags(self, now, is_lost(self, now)), reached(self, now), out);
+}
+
+/* Members whose processes have ended. The managers hear of them until they would cut them out for their silence. */
+static uint64_t ended(const struct forwarder *self, wire_time now)
+{
+    uint64_t members = 0;
+    for (int i = 0; i < self->view.count && self->place >= 0; i++)
+        members |= (uint64_t)1 << self->view.members[i].replica;
+    return now - self->refused_at < smr_lease_granted(SMR_CHAIN_LEASE_MAX) ? members & self->refusing : 0;
+}
+
 void chain_epoch_pulse(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    self->pulse_deadline = now + (self->leaving_since == 0 ? SMR_CHAIN_PULSE : FORWARDER_LEAVE_PULSE);
+    uint64_t dead = ended(self, now);
+    bool soon = self->leaving_since != 0 || dead != 0;
+    self->pulse_at = now;
+    self->pulse_deadline = now + (soon ? FORWARDER_SOON_PULSE : SMR_CHAIN_PULSE);
     ask_managers(self, now, out);
+    if (dead != 0)
+        ask(self, now, WIRE_PULSE_ENDED, dead, out);
+}
+
+void chain_epoch_receive_line(struct forwarder *self, wire_time now, wire_replica replica, bool up,
+                              struct smr_out *out)
+{
+    uint64_t bit = (uint64_t)1 << replica;
+    self->refusing = up ? self->refusing & ~bit : self->refusing | bit;
+    if (up)
+        return;
+    self->refused_at = now;
+    if (!self->attached || (ended(self, now) & bit) == 0)
+        return;
+    chain_epoch_pulse(self, now, out);
+    forwarder_tell_api(self, now, out);
+}
+
+bool chain_epoch_is_vacant(const struct forwarder *self, wire_time now)
+{
+    if (self->place < 0 || self->leaving_since != 0)
+        return false;
+    if (forwarder_is_head(self))
+        return self->state == FORWARDER_ADOPTING;
+    return (ended(self, now) >> self->view.members[0].replica & 1) != 0;
 }
 
 /* A tail that cannot vouch for what its keeper has asks the managers at once whether there is a newer epoch.
@@ -194,7 +238,7 @@ static void begin_epoch(struct forwarder *self, wire_time now, const struct wire
     for (int i = 0; i < view->count; i++)
         self->greeted[view->members[i].replica] = self->place >= 0 ? now : now - FORWARDER_GREETED;
     if (!forwarder_is_head(self))
-        forwarder_refuse_all(self, &self->submits, out);
+        forwarder_refuse_all(self, &self->submits, WIRE_STATUS_NOT_LEADER, out);
     forwarder_tell_api(self, now, out);
     if (view->epoch > 0)
         chain_epoch_prepare(self, out);
@@ -235,7 +279,7 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
     if (number == self->pulse_number) /* else another question is under way */
         make_sure(self, now, out);
     wire_time until =
-        self->pulse_sent[number & (FORWARDER_PULSES - 1)] + smr_lease_held(SMR_CHAIN_LEASE);
+        self->pulse_sent[number & (FORWARDER_PULSES - 1)] + smr_lease_held(self->timing.chain_lease);
     if (self->lease_epoch != answer.chain.epoch || until > self->lease_until)
         self->lease_until = until;
     self->lease_epoch = answer.chain.epoch;

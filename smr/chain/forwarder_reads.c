@@ -14,6 +14,9 @@
 
 #include "wire/batch.h"
 
+/* Managers whose leader has died have another one by then. Less than the second that a client gives a replica. */
+#define READS_WAIT (700 * WIRE_MS)
+
 /* --- what is touched ------------------------------------------------------------------------------ */
 
 static void touch(struct forwarder *self, uint64_t subject, int by)
@@ -45,11 +48,21 @@ static bool is_touched(const struct forwarder *self, struct span query)
 
 /* --- answers ---------------------------------------------------------------------------------------- */
 
-bool chain_reads_are_served(const struct forwarder *self, wire_time now)
+static bool is_current(const struct forwarder *self)
 {
     /* A tail has not acknowledged all that it could until it can vouch for it. */
     return forwarder_is_settled(self) && self->whole && self->leaving_since == 0 &&
-           (!forwarder_is_tail(self) || forwarder_vouches(self)) && chain_epoch_holds_lease(self, now);
+           (!forwarder_is_tail(self) || forwarder_vouches(self));
+}
+
+bool chain_reads_are_served(const struct forwarder *self, wire_time now)
+{
+    return is_current(self) && chain_epoch_holds_lease(self, now);
+}
+
+bool chain_reads_are_taken(const struct forwarder *self, wire_time now)
+{
+    return is_current(self) && chain_epoch_holds_lease(self, now - READS_WAIT);
 }
 
 /* Sends a read on to the applier; takes over the reference to its body. */
@@ -59,6 +72,7 @@ static void release(struct forwarder *self, struct smr_call call, struct smr_out
                                             self->self.replica);
     m->read_at.tag = call.tag;
     m->read_at.index = self->acked;
+    m->read_at.follows = !forwarder_is_leading(self);
     m->payload = call.body;
 }
 
@@ -77,18 +91,18 @@ static void judge(struct forwarder *self, struct smr_call call, struct smr_out *
 
 void chain_reads_drop(struct forwarder *self, struct smr_out *out)
 {
-    forwarder_refuse_all(self, &self->asking, out);
-    forwarder_refuse_all(self, &self->dirty, out);
-    forwarder_refuse_all(self, &self->reads, out);
+    forwarder_refuse_all(self, &self->asking, WIRE_STATUS_NOT_LEADER, out);
+    forwarder_refuse_all(self, &self->dirty, WIRE_STATUS_NOT_LEADER, out);
+    forwarder_refuse_all(self, &self->reads, WIRE_STATUS_NOT_LEADER, out);
 }
 
 void chain_reads_settle(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    if (self->reads.count > 0 && !chain_reads_are_served(self, now)) {
+    if (self->reads.count > 0 && !chain_reads_are_taken(self, now)) {
         self->counters.unleased_reads += self->reads.count;
-        forwarder_refuse_all(self, &self->reads, out);
+        forwarder_refuse_all(self, &self->reads, WIRE_STATUS_NOT_LEADER, out);
     }
-    while (self->reads.count > 0)
+    while (self->reads.count > 0 && chain_reads_are_served(self, now))
         judge(self, smr_calls_pop(&self->reads), out);
     if (self->dirty.count == 0 || self->asking.count > 0)
         return;
@@ -161,7 +175,7 @@ void chain_reads_receive_tell(struct forwarder *self, wire_time now, const struc
     self->ask_deadline = WIRE_NEVER;
     if (!chain_reads_are_served(self, now) || chosen > self->acked) {
         self->counters.unleased_reads += self->asking.count;
-        forwarder_refuse_all(self, &self->asking, out);
+        forwarder_refuse_all(self, &self->asking, WIRE_STATUS_NOT_LEADER, out);
     }
     while (self->asking.count > 0)
         release(self, smr_calls_pop(&self->asking), out);

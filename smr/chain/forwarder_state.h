@@ -16,11 +16,15 @@ enum forwarder_state {
 };
 
 #define FORWARDER_RING WIRE_RING_SLOTS /* places for slots not known acknowledged */
+#define FORWARDER_GREET (250 * WIRE_MS) /* between two greetings, at least: they go with the next pulse */
 #define FORWARDER_GREETED (WIRE_SECOND) /* whoever answers no greeting for so long is not reached */
 #define FORWARDER_LEAVE (1500 * WIRE_MS) /* a process that ends waits so long to be cut out */
-/* Meanwhile it asks so often. Its keeper has the others, who speak with it still, ask as soon as it has
+/* Meanwhile, and while the process of another member has ended, it asks so often. Its keeper has the others, who speak with it still, ask as soon as it has
  * heard of the new epoch. */
-#define FORWARDER_LEAVE_PULSE (50 * WIRE_MS)
+#define FORWARDER_SOON_PULSE (50 * WIRE_MS)
+/* Where one replica is in a newer epoch than another, the older one asks the managers again, and the newer one speaks
+ * with it again, so long after the last time. */
+#define FORWARDER_NEWER_PULSE (10 * WIRE_MS)
 #define FORWARDER_PULSES 64            /* questions to the managers remembered; a power of two */
 #define FORWARDER_SUBJECTS 4096        /* counters for what unacknowledged slots touch; likewise */
 
@@ -48,6 +52,7 @@ struct forwarder {
     enum forwarder_state state;        /* changed by forwarder_enter only */
     bool attached;                     /* the own keeper has spoken */
     bool fit;                          /* it can read all that is acknowledged */
+    bool full;                         /* the own disk has no room for more */
     wire_time leaving_since;           /* this process ends: no read is answered any more; 0: it does not */
     bool gave_up;                      /* ... and nobody cuts this replica out */
     wire_slot own_chosen;              /* acknowledged and durable at the own keeper */
@@ -100,14 +105,18 @@ struct forwarder {
     uint64_t pulse_number;             /* last question to the managers */
     wire_time pulse_sent[FORWARDER_PULSES]; /* when each was asked, by number modulo size */
     wire_slot pulse_chosen[FORWARDER_PULSES]; /* own_chosen then */
-    wire_time pulse_deadline;          /* next one */
+    wire_time pulse_at;                /* the last one that was due by time ... */
+    wire_time pulse_deadline;          /* ... and the next one */
+    uint64_t refusing;                 /* replicas whose machines refuse connections, a bit each ... */
+    wire_time refused_at;              /* ... the last one of them since then */
     uint64_t lease_epoch;              /* epoch in which this replica may answer reads ... */
     wire_time lease_until;             /* ... before then */
     wire_time tick;                    /* next look at what is overdue */
     bool told_leading;                 /* the API was told that this is the head ... */
     struct wire_ballot told_ballot;    /* ... of this epoch */
-    bool told_reads;                   /* the API was told that reads are served here */
+    bool told_reads;                   /* the API was told that reads are taken here */
     wire_time told_at;                 /* the API was told last */
+    wire_time greet_at;                /* the other members are not greeted before then */
     wire_time greeted[WIRE_REPLICA_COUNT_MAX]; /* whose acceptor answered a greeting in this epoch last
                                                   when; to a member as if so when the epoch began */
     struct smr_counters counters;
@@ -160,12 +169,15 @@ void forwarder_enter(struct forwarder *self, enum forwarder_state state);
 struct wire_message *forwarder_send(struct forwarder *self, struct smr_out *out,
                                     enum wire_type type, enum wire_role to, wire_replica replica);
 void forwarder_tell_api(struct forwarder *self, wire_time now, struct smr_out *out);
-void forwarder_refuse(struct forwarder *self, uint64_t tag, struct smr_out *out);
-void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, struct smr_out *out);
+void forwarder_refuse(struct forwarder *self, uint64_t tag, enum wire_status status, struct smr_out *out);
+void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, enum wire_status status, struct smr_out *out);
 
 /* --- forwarder_epoch.c ------------------------------------------------------------------------------ */
 
 void chain_epoch_pulse(struct forwarder *self, wire_time now, struct smr_out *out);
+/* The machine of that replica refuses connections, or there is one again. */
+void chain_epoch_receive_line(struct forwarder *self, wire_time now, wire_replica replica, bool up,
+                              struct smr_out *out);
 void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out);
 void chain_epoch_receive_promise(struct forwarder *self, wire_time now, const struct wire_message *m,
@@ -177,6 +189,9 @@ void chain_epoch_note_chosen(struct forwarder *self, wire_time now, wire_slot ch
 /* Greets all other members; whether they answer is for the managers to know. */
 void chain_epoch_greet(struct forwarder *self, struct smr_out *out);
 bool chain_epoch_holds_lease(const struct forwarder *self, wire_time now);
+/* The chain has no head that takes calls, and soon will: the head's process has ended, or this replica is about to take
+ * its place. */
+bool chain_epoch_is_vacant(const struct forwarder *self, wire_time now);
 /* As far as is known here, nobody is left who holds all that was acknowledged. */
 bool chain_epoch_is_lost(const struct forwarder *self);
 
@@ -204,6 +219,8 @@ void chain_slots_link(struct forwarder *self, struct smr_out *out);
 
 /* --- forwarder_reads.c ------------------------------------------------------------------------------ */
 
+/* Reads wait here: it would answer them if its lease were not over since a moment ago. */
+bool chain_reads_are_taken(const struct forwarder *self, wire_time now);
 bool chain_reads_are_served(const struct forwarder *self, wire_time now);
 void chain_reads_settle(struct forwarder *self, wire_time now, struct smr_out *out);
 void chain_reads_receive_ask(struct forwarder *self, wire_time now, const struct wire_message *m,

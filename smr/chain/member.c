@@ -15,6 +15,15 @@ static struct wire_message *tell(struct keeper *self, struct smr_out *out,
     return smr_out_send(out, kind, &self->self, type, WIRE_ROLE_PROPOSER, replica);
 }
 
+/* Another replica acts in a newer epoch: the own forwarder asks the managers for it. */
+static void say_newer(struct keeper *self, struct wire_ballot newer, struct smr_out *out)
+{
+    struct wire_message *n = tell(self, out, SMR_SEND, WIRE_MESSAGE_NACK, self->self.replica);
+    n->nack.ballot = self->hard.promised;
+    n->nack.promised = newer;
+    n->nack.chosen = self->hard.chosen;
+}
+
 /* Is it of the epoch that was adopted here? */
 static bool is_current(struct keeper *self, const struct wire_message *m,
                        struct wire_ballot ballot, struct smr_out *out)
@@ -23,6 +32,8 @@ static bool is_current(struct keeper *self, const struct wire_message *m,
         return true;
     self->counters.refused_epochs++;
     keeper_nack(self, m, ballot, 0, out);
+    if (!is_own(self, m) && ballot_less(self->hard.promised, ballot))
+        say_newer(self, ballot, out);
     return false;
 }
 

@@ -25,6 +25,9 @@
  * each count what the other has forgotten. Whoever does not vote is no witness, so if more than f are
  * reborn at once, all of them wait.
  *
+ * A manager is reborn only where its peers look for it: once a message has come that a proposer of theirs sent by
+ * itself.
+ *
  * No two disks of one generation ever vote: f + 1 others wrote down each that does, and nobody writes
  * down two of a generation. A manager takes the generation after the highest it hears of, once f + 1 voters
  * have answered it; the birth is then in its hard state. Servers have theirs logged by the managers. Only a disk that votes
@@ -33,6 +36,8 @@
  *
  * Answers are collected in memory: a process that dies before it may vote begins anew. */
 #include "smr/keeper/keeper_state.h"
+
+enum { UNSOUGHT_MAX = 10 }; /* looks, some seconds: then people are told why nothing happens */
 
 static unsigned others_needed(const struct keeper *self)
 {
@@ -177,12 +182,19 @@ static unsigned count_answers(const struct keeper *self, bool of_voters)
 
 /* A new birth puts the disk before out of date for good, so it is taken only where it will come to vote. If
  * too many were started on wrong directories, the right ones must still be good. */
-static bool may_be_reborn(const struct keeper *self)
+static bool others_vote(const struct keeper *self)
 {
     unsigned voters = 0;
     for (wire_replica i = 0; i < self->replica_count; i++)
         voters += self->answers[i].given && self->answers[i].votes;
     return voters >= others_needed(self);
+}
+
+/* Nor is it taken by a process that has the flags of this manager, but is at another address: its peers know where the
+ * manager is, and that one may be well. */
+static bool may_be_reborn(const struct keeper *self)
+{
+    return others_vote(self) && self->sought;
 }
 
 static bool anybody_promised(const struct keeper *self)
@@ -278,11 +290,26 @@ static bool must_ask(const struct keeper *self, wire_replica peer)
     return peer != self->self.replica && !self->adopted && !answered;
 }
 
+/* A manager that could be reborn if its peers looked for it here: they have answered, and need not be asked again. */
+static bool is_unsought(struct keeper *self, struct smr_out *out)
+{
+    if (self->other == 0 || !others_vote(self) || self->sought)
+        return false;
+    if (++self->unsought == UNSOUGHT_MAX)
+        smr_out_warn(out, "reborn: this replica lost its disk, and returns once its peers find it at the address that they "
+                          "have for it; if it has moved, give the order 'madkv-admin replace'");
+    return true;
+}
+
 void birth_wake(struct keeper *self, wire_time now, struct smr_out *out)
 {
     bool shown = false;
     if (now < self->birth_deadline)
         return;
+    if (is_unsought(self, out)) {
+        self->birth_deadline = now + self->timing.ask;
+        return;
+    }
     for (wire_replica i = 0; i < self->replica_count; i++) {
         if (!must_ask(self, i))
             continue;
@@ -356,10 +383,11 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
 void birth_hear(struct keeper *self, wire_time now, const struct wire_message *m,
                 struct smr_out *out)
 {
+    self->sought |= m->sender.replica != self->self.replica;
     if (m->type != WIRE_MESSAGE_HEARTBEAT)
         return;
     if (!keeper_is_past(self, m->heartbeat.ballot)) {
-        keeper_hear_leader(self, now, m->heartbeat.ballot, out);
+        keeper_hear_heartbeat(self, now, m->heartbeat.ballot, out);
         learner_note_chosen(self, now, m->heartbeat.ballot, m->heartbeat.chosen, out);
     }
     if (!self->adopted || m->heartbeat.chosen >= self->wanted)

@@ -16,6 +16,7 @@
 struct slot_cached {
     struct smr_log_entry entry; /* batch NULL: empty place */
     uint64_t put_number;        /* of its last put; durable once self->durable_puts reaches it */
+    wire_time put_at;           /* when that was; 0: in an earlier life */
 };
 
 /* What a peer said about a disk of this replica that does not vote yet. */
@@ -83,16 +84,20 @@ struct keeper {
     wire_slot slots_this_round;   /* put since it last settled */
     uint64_t puts;                /* puts so far */
     uint64_t durable_puts;        /* of them known durable */
-    bool full;                    /* the disk has no room for more */
+    bool full;                    /* the disk has no room for more ... */
+    bool stuck;                   /* ... and none for what was put already */
+    wire_time full_since;         /* full: since when */
+    wire_time save_again;         /* full: no checkpoint is asked for before */
     wire_slot highest;            /* highest slot ever accepted or learned */
 
+    wire_time now;                /* of the message at hand */
     struct slot_cached cache[KEEPER_CACHE_SLOTS]; /* by slot modulo size */
     size_t cache_bytes;           /* of batches in it */
     wire_slot cache_low;          /* no slot below is cached */
     struct smr_log_entry lent;    /* last read that the cache had no place for */
 
     struct wire_ballot leader;    /* ballot last heard from a leader */
-    wire_time leader_heard;       /* when; long ago for never */
+    wire_time leader_heard;       /* its last heartbeat, or its first word; long ago for never */
     wire_time candidate_heard;    /* a candidate was promised its ballot last; likewise */
     wire_time helps_after;        /* nobody is helped before: for leases that an earlier life granted */
     struct wire_ballot lease;     /* newest leader a lease was granted to ... */
@@ -143,6 +148,8 @@ struct keeper {
     bool adopted;                 /* reborn: enough have answered */
     uint32_t other;               /* a manager: highest generation, not below the own one, that a peer
                                      knows another disk of; 0: none */
+    bool sought;                  /* likewise: a peer's proposer has come to this process */
+    unsigned unsought;            /* looks since it could have been reborn but for that */
     wire_slot wanted;             /* reborn, adopted: known chosen up to there before it votes */
     wire_time birth_deadline;     /* peers are shown this disk again then */
     uint64_t seed;                /* of the nonce of a new birth */
@@ -162,6 +169,8 @@ struct keeper {
  * WIRE_NOT_FOUND, WIRE_DAMAGED. A log that cannot be read sets out->fatal and yields WIRE_FAILED. */
 enum wire_error keeper_slot(struct keeper *self, wire_slot slot,
                               const struct smr_log_entry **entry, struct smr_out *out);
+/* When this life stored the slot; 0: it did not, or has it in memory no longer. */
+wire_time keeper_put_at(struct keeper *self, wire_slot slot);
 /* Whether the slot may be stored: its place in memory is not taken by another one that is not durable
  * yet. So what waits for a commit is bounded, however long that takes. */
 bool keeper_has_place(struct keeper *self, wire_slot slot);
@@ -207,6 +216,8 @@ void keeper_promise(struct keeper *self, struct wire_ballot ballot, struct smr_o
 /* A leader of `ballot` spoke, and nothing higher was promised. */
 void keeper_hear_leader(struct keeper *self, wire_time now, struct wire_ballot ballot,
                           struct smr_out *out);
+/* The same by a heartbeat. Only these show that it lives: values may have been on a slow line for long. */
+void keeper_hear_heartbeat(struct keeper *self, wire_time now, struct wire_ballot ballot, struct smr_out *out);
 
 /* --- birth.c ----------------------------------------------------------------------------- */
 
@@ -246,7 +257,9 @@ void vote_with_log(struct keeper *self, wire_time now, const struct wire_message
 
 /* Whether a lease forbids to promise anything to that candidate. */
 bool lease_binds(const struct keeper *self, wire_time now, wire_replica candidate);
-/* Whether the leader was heard so lately that nobody else should campaign. */
+/* For so many microseconds a lease forbids to promise anything to any candidate but the leader. */
+uint64_t lease_left(const struct keeper *self, wire_time now);
+/* Whether a leader that the candidate is not holds a lease of this acceptor. */
 bool lease_leader_lives(const struct keeper *self, wire_time now, wire_replica candidate);
 /* Somebody else was promised its ballot lately, and may be about to lead. */
 bool lease_candidate_lives(const struct keeper *self, wire_time now, wire_replica candidate);
@@ -281,6 +294,8 @@ wire_slot learner_wanted(const struct keeper *self);
 /* A question for slots is about to be asked: if all peers were asked and one has cut them, or if the own
  * state is lost, a snapshot is wanted. */
 void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out);
+/* The applier has said how far it is: while the disk is full, a checkpoint may free some of it. */
+void learner_ask_for_room(struct keeper *self, wire_time now, struct smr_out *out);
 /* A peer has no slots up to `cut` any more. */
 void learner_note_cut(struct keeper *self, wire_replica peer, wire_slot cut);
 /* Slots were learned. */

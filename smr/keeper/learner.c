@@ -9,6 +9,10 @@
 
 #define BEHIND_SLOTS (2 * WIRE_WINDOW_SLOTS) /* to be applied; more never are while a replica keeps up */
 
+/* The applier says every second how far it is, even if that is no news, so this has to be shorter. It is in this
+ * process, however far the other replicas are. */
+#define FEED_PATIENCE (300 * WIRE_MS)
+
 /* In whatever ballot: as it was heard last. */
 static bool leads(const struct keeper *self, wire_replica replica)
 {
@@ -241,7 +245,7 @@ static void note_fed(struct keeper *self, wire_time now, size_t bytes)
     self->fed_sizes[self->fed % WIRE_FEED_SLOTS] = (uint32_t)bytes;
     self->fed_bytes += bytes;
     if (self->feed_deadline == WIRE_NEVER)
-        self->feed_deadline = now + self->timing.ask;
+        self->feed_deadline = now + FEED_PATIENCE;
 }
 
 /* The applier has the next slot from the own proposer, unless that was refused on the way: then the deadline
@@ -288,6 +292,7 @@ void learner_feed(struct keeper *self, wire_time now, struct smr_out *out)
         struct wire_message *m = smr_out_send(out, how, &self->self, WIRE_MESSAGE_CHOSEN,
                                               WIRE_ROLE_APPLIER, self->self.replica);
         m->chosen.slot = self->fed + 1;
+        m->chosen.made = (uint64_t)keeper_put_at(self, m->chosen.slot);
         m->chosen.behind = known_chosen(self) - m->chosen.slot > BEHIND_SLOTS;
         m->payload = buf_ref(entry->batch);
         note_fed(self, now, entry->batch->size);
@@ -309,7 +314,7 @@ void learner_receive_applied(struct keeper *self, wire_time now, const struct wi
     }
     bool attaches = !self->applier_attached;
     self->applier_attached = true;
-    self->log.ops->leave(self->log.self, m->applied.need);
+    self->log.ops->leave(self->log.self, m->applied.need, m->applied.spare);
     self->saved = m->applied.saved;
     /* What is applied, and even in a checkpoint, may be ahead of the bar here, for the own proposer is quicker to
      * tell the applier. It will tell this log too, or a peer will, so that need not be cut. */
@@ -333,7 +338,8 @@ void learner_receive_applied(struct keeper *self, wire_time now, const struct wi
     self->applied = applied;
     if (self->fed < applied)
         self->fed = applied;
-    self->feed_deadline = self->fed == applied ? WIRE_NEVER : now + self->timing.ask;
+    self->feed_deadline = self->fed == applied ? WIRE_NEVER : now + FEED_PATIENCE;
+    learner_ask_for_room(self, now, out);
 }
 
 void learner_wake(struct keeper *self, wire_time now, struct smr_out *out)

@@ -3,6 +3,8 @@
 
 #include "wire/entry.h"
 
+#define TAIL_PATIENCE (5 * WIRE_SECOND)
+
 enum {
     LIST_SLOTS_MAX = KEEPER_CACHE_SLOTS / 2 /* however small: a learner must have places for them */
 };
@@ -65,6 +67,12 @@ static struct slot_cached *cache(struct keeper *self, struct smr_log_entry entry
     return cached;
 }
 
+wire_time keeper_put_at(struct keeper *self, wire_slot slot)
+{
+    const struct slot_cached *cached = place(self, slot);
+    return cached->entry.batch != NULL && cached->entry.slot == slot ? cached->put_at : 0;
+}
+
 enum wire_error keeper_slot(struct keeper *self, wire_slot slot,
                               const struct smr_log_entry **entry, struct smr_out *out)
 {
@@ -101,7 +109,7 @@ void keeper_store(struct keeper *self, const struct smr_log_entry *entry, struct
     smr_out_put_slot(out, entry);
     struct smr_log_entry kept = *entry;
     buf_ref(kept.batch);
-    cache(self, kept, ++self->puts);
+    cache(self, kept, ++self->puts)->put_at = self->now;
     self->put_this_round = true;
     self->slots_this_round++;
     if (entry->slot > self->highest)
@@ -144,6 +152,13 @@ static bool is_held(const struct keeper *self, wire_time now)
     return now < self->held_until && self->held >= self->hard.cut;
 }
 
+/* Nothing can be stored any more, not even what frees room; or writes are refused, and not just for a checkpoint that is
+ * late. */
+static bool must_give_up_tail(const struct keeper *self, wire_time now)
+{
+    return self->stuck || (self->full && now - self->full_since >= TAIL_PATIENCE);
+}
+
 /* Up to where only a replica that is far behind needs the log; it may fetch a snapshot. */
 static wire_slot behind_the_tail(struct keeper *self, wire_time now)
 {
@@ -152,7 +167,7 @@ static wire_slot behind_the_tail(struct keeper *self, wire_time now)
         return 0;
     uint64_t bytes = self->log.ops->bytes(self->log.self);
     wire_slot free = self->saved > keep->tail_slots ? self->saved - keep->tail_slots : 0;
-    if (bytes > keep->tail_bytes)
+    if (bytes > keep->tail_bytes || must_give_up_tail(self, now))
         free = self->saved;
     uint64_t held = bytes > keep->tail_bytes ? bytes - keep->tail_bytes : 0;
     bool holds = is_held(self, now) && held <= self->held_bytes &&

@@ -1,5 +1,6 @@
-/* Handing leadership over on purpose (Ongaro's thesis, 3.10), because an operator orders it, the process is
- * about to end, or its disk is in trouble. Nobody waits for a silence: clients notice a pause of some round trips.
+/* Handing leadership over on purpose (Ongaro's thesis, 3.10), because an operator orders it or prefers another replica,
+ * the process is about to end, or its disk is in trouble. Nobody waits for a silence: clients notice a pause of some
+ * round trips.
  *
  *   probing    leading as ever. Which acceptors answer a heartbeat sent from now on, and are ready?
  *   draining   leading still, but nothing new is proposed, so that all that was gets chosen, and other
@@ -45,14 +46,23 @@ static unsigned answered_bits(const struct proposer *self, bool ready)
     return bits;
 }
 
+static bool is_near(const struct proposer *self, wire_replica i)
+{
+    return self->acceptors[i].chosen + WIRE_WINDOW_SLOTS >= self->chosen;
+}
+
+bool hand_over_suits(const struct proposer *self, wire_replica i)
+{
+    return self->acceptors[i].ready && is_near(self, i);
+}
+
 /* The others that are ready and not far behind, and among the wanted; whoever must go takes any rather than none. */
 static unsigned fit_bits(const struct proposer *self)
 {
     unsigned bits = answered_bits(self, true);
     for (wire_replica i = 0; i < self->replica_count; i++) {
         bool wanted = self->hand.must || self->hand.wanted == WIRE_NO_REPLICA || self->hand.wanted == i;
-        if (i == self->self.replica || !wanted ||
-            self->acceptors[i].chosen + WIRE_WINDOW_SLOTS < self->chosen)
+        if (i == self->self.replica || !wanted || !is_near(self, i))
             bits &= ~(1u << i);
     }
     return bits;
@@ -281,6 +291,11 @@ void hand_over_for_disk(struct proposer *self, wire_time now, enum wire_loss why
     self->counters.stalls += why == WIRE_LOSS_STALLED;
     self->counters.full_leaders += why == WIRE_LOSS_FULL;
     begin(self, now, (struct hand_over){.why = why, .wanted = WIRE_NO_REPLICA}, out);
+}
+
+void hand_over_to(struct proposer *self, wire_time now, wire_replica wanted, struct smr_out *out)
+{
+    begin(self, now, (struct hand_over){.why = WIRE_LOSS_PREFERRED, .wanted = wanted}, out);
 }
 
 void hand_over_leave(struct proposer *self, wire_time now, struct smr_out *out)

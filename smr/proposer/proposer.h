@@ -22,7 +22,7 @@
  * LEASE_OVER and ADMIN_DONE to the API, CHOSEN and READ_AT to the applier.
  *
  * Files, by where the input comes from: proposer.c the role and its states; births.c which votes count at all;
- * election.c; leading.c; reads.c; handover.c; disk.c the own disk. */
+ * evidence.c leaders whose process has ended; election.c; leading.c; reads.c; handover.c; disk.c the own disk. */
 #ifndef MADKV_SMR_PROPOSER_PROPOSER_H
 #define MADKV_SMR_PROPOSER_PROPOSER_H
 

@@ -38,6 +38,7 @@ void reads_release(struct proposer *self, wire_time now, struct smr_call call, w
     m->read_at.tag = call.tag;
     m->read_at.index = index;
     m->read_at.until = (uint64_t)until;
+    m->read_at.follows = until != 0;
     m->payload = call.body;
 }
 

@@ -35,7 +35,7 @@ def test_recipes_take_lists_as_people_type_them(place):
 def test_server_finds_its_peers_although_its_list_is_wrong(place):
     """In the wrong order, with a port for clients, the own address, or another group's. It names the flag, and a peer
     may die all the same."""
-    with place.cluster() as cluster:
+    with place.cluster(strangers=True) as cluster:
         topology = cluster.topology
         first, second, own = (topology.p2p_address(f"s0.{i}") for i in range(3))
         client = cluster.client()
@@ -61,7 +61,7 @@ def test_server_finds_its_peers_although_its_list_is_wrong(place):
 @test
 def test_wrong_peer_is_refused_while_the_right_one_is_down(place):
     """Then nobody tells where it is."""
-    with place.cluster() as cluster:
+    with place.cluster(strangers=True) as cluster:
         topology = cluster.topology
         given = f"{topology.p2p_address('m.0')},{topology.p2p_address('s0.1')}"
         cluster.terminate("s0.2")
@@ -109,10 +109,10 @@ class Names:
         self.tell()
 
     def tell(self, **numbers):
-        """From now on."""
+        """From now on. A machine may have several, with blanks between."""
         self.numbers.update(numbers)
         with open(self.path + ".new", "w", encoding="ascii") as out:
-            out.writelines(f"{name} {number}\n" for name, number in self.numbers.items())
+            out.writelines(f"{name} {number}\n" for name, numbers in self.numbers.items() for number in numbers.split())
         os.rename(self.path + ".new", self.path)
 
 
@@ -141,6 +141,23 @@ def test_two_of_three_go_on_while_names_cannot_be_looked_up(place):
         newcomer.call("GET before")
         cluster.restart("m." + victim[-1])
         cluster.restart(victim)
+        cluster.wait_healthy()
+
+
+@test
+def test_all_numbers_of_a_machine_are_tried(place):
+    """By clients, servers and managers, though nobody can be connected to the first one."""
+    names = Names(place)
+    with named(place, names) as cluster:
+        names.tell(**{machine: "224.0.0.1 " + local.HOST for machine in names.numbers})
+        for name in cluster.names:
+            cluster.kill(name)
+        for name in cluster.names:  # a name would stand for its first number here
+            listens = {flag: f"{local.HOST}:{address.rpartition(':')[2]}" for flag, address in (
+                ("--man_listen" if name.startswith("m") else "--api_listen", cluster.topology.address(name)),
+                ("--p2p_listen", cluster.topology.p2p_address(name)))}
+            cluster.restart(name, [word for flag in listens.items() for word in flag])
+        cluster.client().call("PUT k v", WAIT_S)
         cluster.wait_healthy()
 
 
@@ -216,8 +233,9 @@ def greet_wrongly(address, count):
             stack.enter_context(connection)
             connection.sendall(b"\0")
             connection.settimeout(WAIT_S)
-            while connection.recv(4096):
-                pass
+            with contextlib.suppress(ConnectionResetError):  # it went without reading the byte
+                while connection.recv(4096):
+                    pass
 
 
 @test

@@ -142,12 +142,14 @@ def test_restore_leaves_a_cluster_with_data_as_it_is(place: Place) -> None:
     run("madkv-admin", [*flags, "restore", place.path("cut")]).refused(EXIT_IDENTITY, "no complete backup")
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
         client = cluster.client()
-        client.call("PUT other data")
-        client.call("PUT more data")
+        for key in range(20):  # in both partitions
+            client.call(f"PUT other{key} data")
         before = dump(cluster.manager_addrs)
         command = ["--manager_addrs", cluster.manager_addrs, "restore", place.path("backup")]
         run("madkv-admin", command).refused(EXIT_FAILED, "holds other data")
         require(dump(cluster.manager_addrs) == before, "something was changed")
+        kill(cluster, "s1.0")
+        run("madkv-admin", command).refused(EXIT_FAILED, "holds other data")
 
 
 @test
@@ -259,8 +261,8 @@ def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -
         require(not os.path.exists(place.path("new")), "a directory was made")
         flags = [*cluster.topology.flags("s0.0", place.path("waits")), "--manager_addrs", nobody(),
                  "--api_listen", nobody()]
-        with local.start_with_parent([local.program_path("madkv-server"), *flags]) as waits:
-            wait_until("a directory", lambda: os.path.exists(place.path("waits/data.mdb")))
+        with local.start_with_parent([local.program_path("madkv-server"), *flags], stderr=subprocess.PIPE) as waits:
+            waits.stderr.readline()  # it waits for its managers, so its directory is made
             waits.kill()
         done = run("madkv-admin", [*into, place.path("waits")])
         require(done.status == EXIT_USAGE and "none of these directories" in done.stderr, f"{done.stderr}")
@@ -322,19 +324,22 @@ def shell_line(unit: str, name: str) -> str:
 
 @test
 def test_nightly_backups_are_made_and_the_oldest_go(place: Place) -> None:
-    """As the lines of the unit say."""
+    """As the lines of the unit say. What is no whole backup does not count."""
     build = os.path.join(local.ROOT, ".build", os.environ.get("MADKV_BUILD") or "rel")
     with open(os.path.join(build, "tools", "systemd", "madkv-backup.service"), encoding="utf-8") as file:
         unit = file.read()
-    begin = re.sub(r"\S*/madkv-admin", local.program_path("madkv-admin"), shell_line(unit, "ExecStart"))
+    lines = [re.sub(r"\S*/madkv-admin", local.program_path("madkv-admin"), shell_line(unit, name))
+             for name in ("ExecStart", "ExecStartPost")]
     state = place.path("backups")
-    for name in ("2020-01-01T02-30-00", "2020-01-02T02-30-00", "2020-01-03T02-30-00"):
-        os.makedirs(os.path.join(state, name))
+    os.mkdir(state)
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        for name in ("2020-01-01T02-30-00", "2020-01-02T02-30-00"):
+            admin(cluster.manager_addrs, "backup", os.path.join(state, name))
+        os.mkdir(os.path.join(state, "2020-01-03T02-30-00"))
         environment = {**os.environ, "STATE_DIRECTORY": state, "BACKUPS_KEPT": "2",
                        "MANAGER_ADDRS": cluster.manager_addrs}
-        for line in (begin, shell_line(unit, "ExecStartPost")):
+        for line in lines:
             subprocess.run(["/bin/sh", "-c", line], env=environment, check=True, stdout=subprocess.DEVNULL)
     kept = sorted(os.listdir(state))
-    require(len(kept) == 2 and kept[0] == "2020-01-03T02-30-00", f"there are {kept}")
-    require(run("madkv-admin", ["check", os.path.join(state, kept[1])]).status == EXIT_OK, "the new one")
+    require(len(kept) == 3 and kept[:2] == ["2020-01-02T02-30-00", "2020-01-03T02-30-00"], f"there are {kept}")
+    require(run("madkv-admin", ["check", os.path.join(state, kept[2])]).status == EXIT_OK, "the new one")

@@ -35,13 +35,16 @@ def log_of(name):
 
 @test
 def test_benchmark_logs_what_scripts_parse(place):
-    """Every workload; the log holds what stdout did; the service runs on."""
+    """Every workload; the log holds what stdout did, and the real replication factor; the service runs on."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
         for workload, calls in CALLS_OF.items():
-            with benchmark("p3", "3", workload, "1", cluster.manager_addrs, str(CALLS_EACH)) as process:
+            given = "5" if workload == "f" else "1"
+            with benchmark("p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH)) as process:
                 output, _ = process.communicate(timeout=RUN_LIMIT_S)
             require(process.returncode == EXIT_OK, f"it ended with {process.returncode}: {output}")
-            require(log_of(f"bench-3-{workload}-1") == output, "the log is not what was said")
+            require(log_of(f"bench-3-{workload}-{given}") == output, "the log is not what was said")
+            require(f"{CALLS_EACH} calls each, server_rf 1\n" in output and output.startswith(
+                "the service has server_rf 1; 5 was given, and names the log\n" if given == "5" else "YCSB"), output)
             require("PARTIAL" not in output and "ERRORS" not in output, output)
             results = bench_results(output)
             run = results["Run"]

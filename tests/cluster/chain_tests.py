@@ -16,7 +16,7 @@ CALLS = 1000
 LINK_PATIENCE_S = 4.0   # longer than a connection may be silent
 ROUNDS = 3
 LEASE_S = 2.2
-LEASE_PULSES = 40      # that three replicas send in more than a lease
+LEASE_PULSES = 100     # that three replicas send in more than a lease
 GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3
 
 

@@ -8,11 +8,13 @@ import json
 import os
 import random
 import re
+import shutil
 import signal
 import subprocess
 import threading
 import time
 
+import network
 import recipes
 from course_logs import bench_results, fuzz_verdict
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Failure, Skip
@@ -27,6 +29,7 @@ RUN_LIMIT_S = 300.0
 CALLS_EACH = 50
 BENCH_CALLS = "200"       # of each client: a parameter behind the others
 NOBODY = "127.0.0.1:1"
+EXIT_NO_TOOL = 3          # of tools/build
 
 
 def addresses(count):
@@ -322,6 +325,8 @@ REFUSED = [
     (["up", "3", "2", "3", "4"], "one parameter too many: '4'"),
     (["down", "all"], "parameters are 'all'; expected none or --wipe"),
     (["build", "fast"], "kind is 'fast'; expected rel, debug"),
+    (["utils::build", "release"], "kind is 'release'; expected rel, debug"),
+    (["utils::build", "rel", "dev"], "one parameter too many: 'dev'"),
     (["build", "rel", "asan"], "one parameter too many: 'asan'"),
     (["chaos"], "plan is missing"),
     (["chaos", "some"], "plan is 'some'; expected leader, followers"),
@@ -337,6 +342,17 @@ def test_recipes_refuse_wrong_parameters_with_an_example(place):
     for words, said in REFUSED:
         done = recipes.run(*words)
         done.refused(EXIT_USAGE, "madkv: ", said, EXAMPLE)
+
+
+@test
+def test_utils_build_takes_the_modes_of_the_course(place):
+    """It gets as far as its tools, which are missing here, so that nothing is built."""
+    bare = place.path("bin")
+    os.mkdir(bare)
+    for tool in ("sh", "bash", "dirname", "mktemp", "rm"):
+        os.symlink(shutil.which(tool), os.path.join(bare, tool))
+    for mode in ([], ["rel"], ["dev"]):
+        recipes.run("utils::build", *mode, PATH=bare).refused(EXIT_NO_TOOL, "meson is missing")
 
 
 @test
@@ -371,6 +387,18 @@ def test_extra_flags_reach_the_program(place):
 
 
 @test
+def test_a_client_recipe_takes_a_call_in_place_of_its_address(place):
+    """Then it is that of the recipe's default, where nothing listens here."""
+    if reason := network.why_not():
+        raise Skip(reason)
+    del place
+    for recipe, *words in (["p1::client", "get", "k", "--timeout", "0.1"], ["p3::client", "--timeout", "0.1", "get", "k"]):
+        done = subprocess.run([*network.namespaces(), recipes.just(), recipe, *words], cwd=local.ROOT, check=False,
+                              stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+        require(done.returncode == EXIT_FAILED and "timeout" in done.stderr, f"{recipe} {words}: {done.stderr}")
+
+
+@test
 def test_a_client_recipe_takes_one_call(place):
     """With flags before it and without; in a pipe that holds other calls."""
     address, = addresses(1)
@@ -378,7 +406,8 @@ def test_a_client_recipe_takes_one_call(place):
         service.listening(service.start("p1::server", address))
         for words, status, said in ((["put", "k", "v"], EXIT_OK, "not_found\n"),
                                     (["GET", "k"], EXIT_OK, "v\n"),
-                                    (["--timeout", "60", "scan", "a", "z"], EXIT_OK, "k v\n")):
+                                    (["--timeout", "60", "scan", "a", "z"], EXIT_OK, "k v\n"),
+                                    (["where", "k"], EXIT_OK, f"s0 s0.0 {address}\n")):
             done = recipes.run("p1::client", address, *words, stdin="PUT k other\n")
             require((done.status, done.stdout) == (status, said), f"{words}: {done.stdout}{done.stderr}")
 

@@ -17,6 +17,7 @@ from harness import EXIT_STORAGE, Skip
 from harness import figure, followers, kill, replicas, require, say, test, wait_level, wait_until
 from load import Load
 from refusal_tests import mounted
+from resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, SMALL, write_much, write_while_away
 
 CALLS = 600
@@ -218,6 +219,8 @@ def test_small_disks_fill_up_and_are_freed(place):
                                cluster.log("load-k.0"))
                     full_ns = time.monotonic_ns()
                     require_no_room(cluster.client(args=["--timeout", "3"]))
+                    cluster.wait_for("unhealthy for want of room", lambda status:
+                                     status["reason"] == "s0: writes are refused, the disks are full")
                     require(client.call("GET marker") == ["GET marker before"], "a read went wrong")
                     require(all(cluster.is_running(name) for name in SERVERS), "somebody ended")
                 for name in SERVERS:
@@ -229,6 +232,49 @@ def test_small_disks_fill_up_and_are_freed(place):
             load.require_after(full_ns, CALLS)
             require(any("there is room on the disk again" in cluster.log(name) for name in SERVERS),
                     "nobody says that there is room again")
+
+
+def call_many(cache, calls):
+    """Many commands at once; their answers."""
+    for call in calls:
+        cache.send(*call)
+    return [cache.read() for _ in calls]
+
+
+def fill_with_keys_that_expire(cache, value):
+    """Until one is refused for want of room; returns how many there are."""
+    for first in range(0, 100000, 50):
+        answers = call_many(cache, [("SET", f"cache:{first + i}", value, "EX", 600) for i in range(50)])
+        refused = [answer for answer in answers if answer != "OK"]
+        if refused:
+            require(all(isinstance(answer, Said) and "no room on the disk" in str(answer) for answer in refused),
+                    f"writes without room were answered {refused}")
+            return first
+    raise AssertionError("the disks never filled up")
+
+
+@test
+def test_cache_that_fills_small_disks_makes_room_by_itself(place):
+    """Deletes, shorter lives and time go on while every write is refused, through a restart, too; and what they free is
+    room for new keys."""
+    value = b"v" * 10000
+    with place.cluster(managers=1) as cluster, on_small_disks(cluster, SERVERS), \
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "3") as port, \
+            Speaker(port) as cache:
+        require(cache.call("SET", "lock", "mine", "PX", 4000) == "OK", "no lock is given")
+        count = fill_with_keys_that_expire(cache, value)
+        victim = followers(cluster, "s0")[0]
+        kill(cluster, victim)
+        require(cache.call("DEL", "cache:0") == 1, "a DEL is refused")
+        cluster.restart(victim)
+        require(cache.call("GETDEL", "cache:1") == value, "a GETDEL is refused")
+        wait_until("the end of the lock", lambda: cache.call("GET", "lock") is None)
+        for first in range(2, count, 50):
+            answers = call_many(cache, [("PEXPIRE", f"cache:{i}", 100) for i in range(first, min(first + 50, count))])
+            require(set(answers) == {1}, f"shorter lives are refused: {answers}")
+        wait_until("room", lambda: cache.call("SET", "new", value) == "OK")
+        wait_until("the end of all keys", lambda: cache.call("GET", f"cache:{count - 1}") is None)
+        wait_level(cluster, "s0")
 
 
 @test

@@ -1,5 +1,6 @@
 """Pairs that live only so long: there at once, gone later, never too early, and nothing is left to do then."""
 
+import functools
 import time
 
 from harness import (EXIT_OK, Place, figure, hold, kill, local, replicas, require, run, say, test, wait_level,
@@ -8,6 +9,8 @@ from harness import (EXIT_OK, Place, figure, hold, kill, local, replicas, requir
 LIFE_S = 1.0
 LATE_S = 30.0    # a slow machine under sanitizers, with an election amid it
 IDLE_S = 2.0     # in which the tick would come four times
+SHORT_S = 0.15   # a life that is over long before ...
+TICK_S = 0.5     # ... the first tick after its beginning
 
 
 def put_for(cluster: local.Cluster, key: str, value: str, life_s: float) -> float:
@@ -75,3 +78,39 @@ def test_pair_with_a_life_goes_though_its_leader_dies(place: Place) -> None:
 def test_pair_with_a_life_goes_though_the_head_of_its_chain_dies(place: Place) -> None:
     """Likewise."""
     lose_leader_amid_a_life(place, local.CHAIN)
+
+
+def sees_end_before_tick(cluster: local.Cluster, client: local.Client, call: str, gone: list[str]) -> bool:
+    """Whether a reader finds a pair gone before anything but its reads can have had time pass. On a slow machine it may
+    not even get to read by then."""
+    wait_until("swept everywhere", lambda: not any(expiring(cluster)), LATE_S)
+    began = put_for(cluster, "lease", "v", SHORT_S)
+    while client.call(call) != gone:
+        require(time.monotonic() < began + LATE_S, f"{call} finds a pair for ever")
+    took_s = time.monotonic() - began
+    say(f"{call}: gone {took_s:.3f} s after it was put for {SHORT_S:g} s")
+    require(took_s >= SHORT_S, f"{call}: gone after {took_s:.3f} s")
+    return took_s < TICK_S
+
+
+def see_ends(place: Place, protocol: str, server_args: list[str]) -> None:
+    """With each call that reads."""
+    with place.cluster(managers=1, protocol=protocol, server_args=server_args) as cluster:
+        client = cluster.client()
+        for call, gone in (("GET lease", ["GET lease null"]),
+                           ("SCAN lease lease", ["SCAN lease lease BEGIN", "SCAN END"])):
+            wait_until(f"{call} told in time", functools.partial(sees_end_before_tick, cluster, client, call, gone),
+                       LATE_S)
+
+
+@test
+def test_reader_finds_a_pair_gone_as_soon_as_its_life_is_over(place: Place) -> None:
+    """Though nothing else is ordered."""
+    see_ends(place, local.MULTIPAXOS, [])
+
+
+@test
+def test_reader_at_any_replica_finds_a_pair_gone_as_soon_as_its_life_is_over(place: Place) -> None:
+    """Followers and members of a chain can have nothing ordered themselves."""
+    see_ends(place, local.RAFT, ["--reads", "spread"])
+    see_ends(place, local.CHAIN, [])

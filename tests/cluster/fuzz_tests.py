@@ -75,27 +75,31 @@ def children(pid, program):
 
 @test
 def test_fuzz_fails_when_a_client_dies(place):
-    """Whose calls nobody can judge."""
+    """Whose calls nobody can judge. The log says which replication factor the service has, not which was given."""
     with place.cluster(managers=1, rf=1) as cluster:
-        with fuzz("p3", "1", "no", cluster.manager_addrs) as process:
+        with fuzz("p3", "3", "no", cluster.manager_addrs) as process:
             clients = wait_until("at five clients", lambda: len(children(
                 process.pid, "madkv-client")) == 5 and children(process.pid, "madkv-client"))
             os.kill(clients[2], signal.SIGKILL)
             output, _ = process.communicate(timeout=FUZZ_LIMIT_S)
         require(process.returncode == EXIT_FAILED, f"it ended with {process.returncode}: {output}")
         require(verdict(output) == "FAILED", output)
+        require("; server_rf 1, crashing no" in output and "has server_rf 1; 3 was given" in output, output)
 
 
 @test
 def test_fuzz_leaves_no_client_behind(place):
-    """Interrupted in the middle."""
+    """Interrupted in the middle, while no call is answered; it says nothing more."""
     with place.cluster(managers=1, rf=1) as cluster:
         with fuzz("p3", "1", "yes", cluster.manager_addrs) as process:
             clients = wait_until("at five clients", lambda: len(children(
                 process.pid, "madkv-client")) == 5 and children(process.pid, "madkv-client"))
+            cluster.pause("s0.0")
             process.send_signal(signal.SIGINT)
             output, _ = process.communicate(timeout=FUZZ_LIMIT_S)
+            cluster.resume("s0.0")
         require(process.returncode == 128 + signal.SIGINT, f"ended with {process.returncode}")
+        require("Traceback" not in output, output)
         require(RESULT not in output, f"an interrupted run has a result: {output}")
         # The system ends them with their parent, and init has to take note of it.
         wait_until(f"rid of clients {clients}", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in clients))

@@ -13,11 +13,14 @@ import functools
 import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
 import threading
 import time
+import traceback
+import unittest.mock
 
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
@@ -39,6 +42,10 @@ WAIT_TIMEOUT_S = 60.0   # for anything a cluster has to do
 
 # What a sanitizer or an assertion writes into a log before it ends a process.
 BAD_WORDS = re.compile(r"Sanitizer|runtime error:|Assertion .* failed|: bug:|did not end in")
+# What a node says of others that do not belong to it: true only where a test lets some connect.
+STRANGER_WORDS = re.compile(r"it is no peer of this replica")
+# How a program ends that has a bug, whatever the test is about.
+CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
 # AddressSanitizer keeps so much freed memory back; 256 MB unless told, and every process would seem to grow.
 QUARANTINE = "quarantine_size_mb=8"
 SANITIZER_ENV = {"ASAN_OPTIONS": ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), QUARANTINE])),
@@ -115,7 +122,55 @@ def wait_until(what, condition, timeout_s=WAIT_TIMEOUT_S):
     return value
 
 
-# -- programs that end by themselves
+# -- how programs end
+
+class Watch:
+    """Notes how every program ended that the test started itself, in whatever way."""
+
+    def __init__(self):
+        self.crashes = []
+        self.last_bad = ""   # of those that did not end with exit status 0
+
+    def note(self, command, status):
+        """Takes an end down; the same one may be told several times."""
+        if not status:
+            return
+        words = command if isinstance(command, str) else " ".join(map(str, command))
+        self.last_bad = f"{words[:300]} ended with {local.describe_status(status)}"
+        if status in CRASHES and self.last_bad not in self.crashes:
+            self.crashes.append(self.last_bad)
+
+    def explain(self, error):
+        """What an error says and what crashed; if it says nothing, what was required, and what ended badly last."""
+        told = str(error)
+        if not told.strip():
+            where = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name != "require"][-1]
+            told = f"{os.path.basename(where.filename)}:{where.lineno}: {where.line}\n    {self.last_bad}"
+        return "\n    ".join([told, *(crash for crash in self.crashes if crash not in told)])
+
+
+@contextlib.contextmanager
+def watched():
+    """Gives a Watch over the programs that are started meanwhile. One that crashed is a failure, whatever the test
+    made of it."""
+    watch = Watch()
+
+    class Watched(subprocess.Popen):
+        """One of them."""
+
+        def poll(self):
+            status = super().poll()
+            watch.note(self.args, status)
+            return status
+
+        def wait(self, timeout=None):
+            status = super().wait(timeout)
+            watch.note(self.args, status)
+            return status
+
+    with unittest.mock.patch.object(subprocess, "Popen", Watched):
+        yield watch
+
 
 class Ended:
     """How a program ended and what it said."""
@@ -183,20 +238,20 @@ class Place:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     @contextlib.contextmanager
-    def cluster(self, managers=3, partitions=1, rf=3, **options):
+    def cluster(self, managers=3, partitions=1, rf=3, *, strangers=False, **options):
         """A running cluster. It has to end well: no node ended by itself, every log is clean, and
-        SIGTERM ends each node that still runs with exit status 0."""
+        SIGTERM ends each node that still runs with exit status 0. Unless `strangers` connect to it, no log tells of any."""
         self._count += 1
         env = {**SANITIZER_ENV, **options.pop("env", {})}
         cluster = local.Cluster(managers, partitions, rf, env=env,
                                 directory=self.path(f"cluster{self._count}"), **options)
         cluster.start()
-        with judged(cluster):
+        with judged(cluster, strangers):
             yield cluster
 
 
 @contextlib.contextmanager
-def judged(cluster):
+def judged(cluster, strangers=False):
     """Nodes at work, which have to end well, as Place.cluster says."""
     logs = os.path.join(cluster.directory, "logs")
     try:
@@ -209,14 +264,16 @@ def judged(cluster):
     bad = {name: status for name, status in statuses.items() if status != EXIT_OK}
     require(not bad, f"SIGTERM ended nodes with statuses {bad}")
     check_logs(logs)
+    if not strangers:
+        check_logs(logs, STRANGER_WORDS)
 
 
-def check_logs(directory):
-    """Requires that no log tells of a bug."""
+def check_logs(directory, bad_words=BAD_WORDS):
+    """Requires that no log tells of a bug, or of something else that is not so."""
     for name in sorted(os.listdir(directory)):
         with open(os.path.join(directory, name), encoding="utf-8", errors="replace") as log:
             for line in log:
-                require(not BAD_WORDS.search(line), f"{name}: {line.strip()}")
+                require(not bad_words.search(line), f"{name}: {line.strip()}")
 
 
 def replicas(status, group):

@@ -66,7 +66,7 @@ def under_attack(place):
 
     counted(name of a figure, nodes): waits until it rose at each of the nodes.
     """
-    with place.cluster() as cluster:
+    with place.cluster(strangers=True) as cluster:
         with Load(cluster, place.path("history"), clients=4) as load:
             load.wait(CALLS)
             leaders = {group: cluster.leader(group) for group in ("m", "s0")}

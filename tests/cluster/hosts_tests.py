@@ -48,7 +48,10 @@ BAD = [
     ("Here m.0\nhere s0.0:3666/4000\n", ":2: port 3666 of here is doubled"),
     ("a\n", "host a has no nodes"),
     ("tree = x y\na m.0 s0.0\n", "tree has 2 values"),
-    ("color = red\na m.0 s0.0\n", "setting is 'color'; expected tree or data"),
+    ("color = red\na m.0 s0.0\n", "setting is 'color'; expected tree or data or far_ms"),
+    ("far_ms = 301\na m.0 s0.0\n", ":1: far_ms is '301'; expected a number from 0 to 300"),
+    ("far_ms = 80\nfar_ms = 90\na m.0 s0.0\n", ":2: far_ms is 90, and 80 in a line before; expected one"),
+    ("far_ms = 80ms\na m.0 s0.0\n", ":1: far_ms is '80ms'; expected a number from 0 to 300"),
 ]
 
 
@@ -71,25 +74,50 @@ def test_bad_files_of_hosts_are_told(place):
         recipes.run("cluster::" + command).refused(EXIT_USAGE, "file is missing", EXAMPLE)
         recipes.run("cluster::" + command, "a", "b", "c").refused(EXIT_USAGE, "too many", EXAMPLE)
     recipes.run("cluster::plan", place.path("none")).refused(EXIT_USAGE, "No such file")
-    recipes.run("cluster::plan", "a", "csv").refused(EXIT_USAGE, "'csv'", "just or systemd", EXAMPLE)
+    recipes.run("cluster::plan", "a", "csv").refused(EXIT_USAGE, "'csv'", "just, systemd or firewall", EXAMPLE)
+    recipes.run("cluster::plan", "a", MADKV_PROTOCOL="chains").refused(
+        EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos, chain or raft", EXAMPLE)
 
 
 @test
 def test_plan_prints_lines_that_start_every_node(place):
     """Each line is one that p3::service takes: it refuses nothing but the flag we add."""
-    path = hosts_file(place, f"data = {place.path('data')}\n" + GOOD)
+    path = hosts_file(place, f"data = {place.path('data')}\nfar_ms = 80\n" + GOOD)
     done = recipes.run("cluster::plan", path)
     require(done.status == EXIT_OK, done.stderr)
     lines = [line.split() for line in done.stdout.splitlines() if line.startswith("just ")]
     require([line[2] for line in lines] == ["m.0", "s0.0", "m.1", "s0.1", "m.2", "s0.2"],
             f"planned {lines}")
+    require(all(line[-2:] == ["--far_ms", "80"] for line in lines), f"no --far_ms in {lines}")
     for line in lines:
         recipes.run(line[1], *line[2:], "--no_such_flag").refused(EXIT_USAGE, "--no_such_flag")
     units = recipes.run("cluster::plan", path, "systemd")
-    for words in ("MANAGER_ADDRS=10.0.0.1:3666,10.0.0.2:3667,10.0.0.3:3668", "PARTITION_ID=0",
+    for words in ("MANAGER_ADDRS=10.0.0.1:3666,10.0.0.2:3667,10.0.0.3:3668", "PARTITION_ID=0", "MORE_FLAGS=--far_ms 80",
                   "PEER_ADDRS=10.0.0.1:3606,10.0.0.3:3608", "API_LISTEN=0.0.0.0:3779",
                   "systemctl enable --now --no-block madkv-manager@m.2 madkv-server@s0.2"):
         require(words + "\n" in units.stdout, f"no {words} in {units.stdout}")
+
+
+@test
+def test_rules_that_cannot_be_right_are_not_planned(place):
+    """Clients that are no network, and hosts whose address others cannot use."""
+    path = hosts_file(place, GOOD)
+    for clients in ("office", "10.0.0.5/8", "10.0.0.0/8,", ""):
+        recipes.run("cluster::plan", path, "firewall", clients).refused(EXIT_USAGE, f"clients are '{clients}'", EXAMPLE)
+    for words in (("firewall", "10.0.0.0/8", "more"), ("systemd", "10.0.0.0/8")):
+        recipes.run("cluster::plan", path, *words).refused(EXIT_USAGE, f"too many: '{words[-1]}'", EXAMPLE)
+    for host, said in (("localhost", "here, where other hosts cannot reach it"), ("no_such.invalid", "has no address here")):
+        path = hosts_file(place, GOOD.replace("10.0.0.2", host))
+        recipes.run("cluster::plan", path, "firewall").refused(EXIT_USAGE, f"{path}:2: host {host} ", said)
+
+
+@test
+def test_rules_of_a_host_with_two_logins_close_all_its_ports(place):
+    """It has one file of rules, whichever of the two is written last."""
+    planned = recipes.run("cluster::plan", hosts_file(place, "a@[fd00::1] m.0\nb@[fd00::1] s0.0\n"), "firewall", "fd00::/8")
+    for rule in ("ip6 saddr { fd00::1 } accept", "tcp dport { 3606, 3707 } counter drop", "ip6 saddr { fd00::/8 } accept",
+                 "tcp dport { 3666, 3777 } counter drop"):
+        require(planned.stdout.count(f" {rule}\n") == 2, f"not twice {rule!r} in {planned.stdout}{planned.stderr}")
 
 
 @test

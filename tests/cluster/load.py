@@ -213,7 +213,8 @@ class Load:
         for caller in self.callers:
             caller.join(max(deadline - time.monotonic(), 0.01))
         for caller in self.callers:
-            if caller.is_alive() or caller.error:
+            # After a join() that a signal's exception ended, Python 3.11 says of a running thread that it has ended.
+            if caller.open or caller.is_alive() or caller.error:
                 caller.client.kill()
                 caller.join()
             else:

@@ -1,5 +1,5 @@
-"""Processes of the released version and of this one in one cluster: one serves snapshots to the other, and one goes on
-where the other was killed. The released programs are built from the repository's history (releases.py).
+"""Processes of a released version and of this one in one cluster: one takes the other's place, serves snapshots to it,
+and goes on where it was killed. The released programs are built from the repository's history (releases.py).
 """
 
 import os
@@ -10,11 +10,29 @@ from bytes_tests import once
 from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume
 from harness import figure, followers, kill, local, replicas, require, say, test, wait_until
 from load import Load
-from rolling_tests import upgrade
+from rolling_tests import upgrade, upgrade_all
 
 CALLS = 600
 LIMIT_S = 120.0   # for a snapshot, on a slow machine
 RECORDS = 3000    # of 4 KB each, behind that snapshot
+
+
+@test
+def test_released_cluster_of_format_4_is_upgraded_under_load(place):
+    """Servers first."""
+    upgrade_all(place, releases.FORMAT_4, local.MULTIPAXOS, False, is_small=True)
+
+
+@test
+def test_released_raft_replicas_are_upgraded_under_load(place):
+    """Managers first."""
+    upgrade_all(place, releases.FORMAT_4, local.RAFT, True, is_small=True)
+
+
+@test
+def test_released_chain_of_format_3_is_upgraded_under_load(place):
+    """Managers first."""
+    upgrade_all(place, releases.FORMAT_3, local.CHAIN, True, is_small=True)
 
 
 def upgrade_after_a_kill(place, protocol):

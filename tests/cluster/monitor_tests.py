@@ -204,6 +204,11 @@ def test_json_follows_its_schema_whatever_is_down(place):
             cluster.kill(name)
         status, value = picture()
         require(status == UNHEALTHY and value["groups"][0]["majority_lost"], "healthy")
+        known = run("madkv-monitor", local.monitor_command(cluster.manager_addrs, "--once", "--server_addrs",
+                                                           cluster.topology.server_addrs, "--log_dir", "LOGS")[1:])
+        require(known.status == UNHEALTHY and re.search(r"^s0\.2 +up", known.stdout, re.M) and
+                "\ns0.1 does not answer\n  start it; if it runs, read its log\n  its log: LOGS/s0.1.log\n" in known.stdout,
+                f"without managers it says {known.stdout}")
 
 
 @test

@@ -10,11 +10,12 @@ import signal
 import subprocess
 import sys
 
-from harness import EXIT_OK, END_TIMEOUT_S, Skip, local, require, test
+from harness import EXIT_OK, END_TIMEOUT_S, Skip, local, require, test, wait_until
 from resp import Speaker
 
 PACKAGES_TIMEOUT_S = 1800.0  # the whole tree is compiled, and others may be busy
 EXAMPLES = os.path.join(local.ROOT, "client", "examples")
+UNHEALTHY = 5  # of madkv-monitor
 
 
 class Installed:
@@ -39,11 +40,11 @@ class Installed:
         return {name: os.path.join(folder, name) for name in os.listdir(folder)}
 
     @staticmethod
-    def run(*command, timeout_s=2 * END_TIMEOUT_S, **environment):
-        """Runs a command that has to end well; returns what it printed."""
+    def run(*command, timeout_s=2 * END_TIMEOUT_S, status=EXIT_OK, **environment):
+        """Runs a command that has to end well, or with that status; returns what it printed."""
         done = subprocess.run(command, env={**os.environ, **environment}, stdin=subprocess.DEVNULL, check=False,
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout_s)
-        require(done.returncode == EXIT_OK, f"{shlex.join(command)} ended with {done.returncode}: {done.stdout}")
+        require(done.returncode == status, f"{shlex.join(command)} ended with {done.returncode}: {done.stdout}")
         return done.stdout
 
     def python(self):
@@ -69,7 +70,9 @@ def test_shared_library_shows_its_own_names_only(place):
     with open(os.path.join(local.ROOT, "client", "madkv.h"), encoding="utf-8") as header:
         declared = set(re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header.read(), re.M))
     require(names == declared, f"shown, or declared in madkv.h, but not both: {sorted(names ^ declared)}")
-    require("[libmadkv.so.0]" in Installed.run("readelf", "-d", library), "the soname is not libmadkv.so.0")
+    section = Installed.run("readelf", "-d", library)
+    require("[libmadkv.so.0]" in section, "the soname is not libmadkv.so.0")
+    require("NODELETE" in section, "it can be unloaded while one of its threads looks up a host")
 
 
 @test
@@ -106,6 +109,7 @@ for wrong in (lambda: one.put("#n", 5), lambda: check.add("#n", 2**63), lambda: 
 checked = one.check(madkv.Check().get("#n"))
 print(bool(checked), checked.items[0].life, checked.items[0].value)
 """
+CHECKED = "NOT_HELD 0 b'1'\nTrue b'43'\nTrue None b'43'\n"
 
 
 # After a fork parent and child both write. Each answered write has to be there.
@@ -228,7 +232,7 @@ def test_every_installed_program_is_described(place):
         said = installed.run(path, "--help")
         require(installed.run(path, "-h") == said, f"{name} -h says something else than --help")
         version = installed.run(path, "--version")
-        require(re.fullmatch(rf"{name} \d+\.\d+\.\d+\n", version) and installed.run(path, "-V") == version,
+        require(re.fullmatch(rf"{name} \d+\.\d+\.\d+\+\S+\n", version) and installed.run(path, "-V") == version,
                 f"the version of {name} is {version!r}")
         flags = re.findall(r"^  (?:-\w, )?--([\w-]+)", said, re.M)
         with open(installed.find(name + ".1"), encoding="utf-8") as page:
@@ -272,6 +276,23 @@ def run_a_cluster(place, programs, root=""):
         require(re.match(r"2\d{3}-\d\d-\d\dT[\d:.]{12}Z (info|warning) madkv-manager m\.0: ", line),
                 f"its log has no times: {line}")
         require("just" not in said, f"there is no just: {said!r}")
+        Installed.run(programs["madkv-cluster"], "crash", "m.0", **home)
+        state = Installed.run(programs["madkv-cluster"], "status", status=UNHEALTHY, **home)
+        for told in ("m.0 is not running: `madkv-cluster up` starts it again; its log: ", "logs/m.0.log",
+                     "\ns1.0   up "):
+            require(told in state, f"without its manager the cluster's state lacks {told!r}: {state}")
+        Installed.run(programs["madkv-cluster"], "crash", "s1.0", **home)
+        data = root + place.path("state/madkv/cluster/data/s1.0")
+        os.rename(data, data + ".away")
+        with open(data, "x", encoding="ascii"):
+            pass
+        Installed.run(programs["madkv-cluster"], "up", status=1, **home)
+        wait_until("served by the others", lambda: re.search(r"^m\.0 +up .*^s0\.0 +up ", Installed.run(
+            programs["madkv-cluster"], "status", status=UNHEALTHY, **home), re.M | re.S))
+        os.remove(data)
+        os.rename(data + ".away", data)
+        said = Installed.run(programs["madkv-cluster"], "up", **home)
+        require(said.startswith("up again, after a start of s1.0: "), f"up said {said!r}")
     finally:
         said = Installed.run(programs["madkv-cluster"], "down", "--wipe", **home)
     require(said == "down, data removed\n", f"down said {said!r}")
@@ -350,7 +371,8 @@ def programs_in(place, root):
 
 @test
 def test_debian_packages_have_no_errors_and_run_a_cluster(place):
-    """lintian finds no error; they work where there is nothing but what they say they need."""
+    """lintian finds no error; they work where there is nothing but what they say they need. Programs say the version of
+    their package, which is that of the tree."""
     missing = [name for name in ("dpkg-buildpackage", "dh_python3", "lintian") if shutil.which(name) is None]
     if missing:
         raise Skip(f"{', '.join(missing)} is not installed: no packages are built")
@@ -358,6 +380,9 @@ def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     packages = [line for line in packages.splitlines() if line.endswith(".deb")]
     names = {os.path.basename(path).split("_")[0] for path in packages}
     require({"madkv", "libmadkv0", "libmadkv-dev", "python3-madkv"} <= names, f"built were {sorted(names)}")
+    version = Installed.run("dpkg-deb", "-f", packages[0], "Version").strip()
+    tree = Installed.run(os.path.join(local.ROOT, "tools", "version")).strip()
+    require(version.startswith(tree), f"the packages have version {version}, the tree has {tree}")
     Installed.run("lintian", "--allow-root", "--fail-on", "error", *packages, timeout_s=PACKAGES_TIMEOUT_S)
     if os.geteuid() != 0:
         raise Skip("only root may run programs in a root of their own")
@@ -367,7 +392,92 @@ def test_debian_packages_have_no_errors_and_run_a_cluster(place):
         with open(unit, encoding="utf-8") as file:
             page = re.search(r"^Documentation=file:(\S+)$", file.read(), re.M)
         require(page and os.path.isfile(root + page[1]), f"{unit} names a page that is not there")
-    run_a_cluster(place, programs_in(place, root), root)
+    programs = programs_in(place, root)
+    said = Installed.run(programs["madkv-server"], "--version")
+    require(said == f"madkv-server {version}\n", f"of version {version} it said {said!r}")
+    run_a_cluster(place, programs, root)
+
+
+# Notes what it is told. One node runs.
+SYSTEMCTL = """#!/bin/sh
+echo "$@" >>/told
+[ "$1" != list-units ] || echo "madkv-server@s0.1.service loaded active running MadKV server s0.1"
+"""
+
+
+class Host:
+    """A root directory with a dpkg database of its own, a fake systemctl, and units that an operator enabled."""
+
+    def __init__(self, place):
+        self.root = bare_root(place, [])
+        for folder in ("var/lib/dpkg/info", "var/lib/dpkg/updates", "var/lib/dpkg/triggers", "run/systemd/system"):
+            os.makedirs(os.path.join(self.root, folder), exist_ok=True)
+        for name, text in (("var/lib/dpkg/status", ""), ("told", ""), ("usr/bin/systemctl", SYSTEMCTL)):
+            with open(os.path.join(self.root, name), "w", encoding="utf-8") as file:
+                file.write(text)
+        os.chmod(os.path.join(self.root, "usr/bin/systemctl"), 0o755)
+
+    def enable(self, target, unit, name):
+        """As systemctl does."""
+        wants = os.path.join(self.root, "etc/systemd/system", target + ".target.wants")
+        os.makedirs(wants, exist_ok=True)
+        os.symlink("/lib/systemd/system/" + unit, os.path.join(wants, name))
+
+    def enabled(self):
+        """The names of enabled units."""
+        return sorted(name for _, _, names in os.walk(os.path.join(self.root, "etc/systemd/system")) for name in names)
+
+    def dpkg(self, *words):
+        """Has dpkg do it, which has to end well. Returns what it printed, and what systemctl was told."""
+        said = Installed.run("dpkg", "--root=" + self.root, "--force-unsafe-io", *words)
+        with open(os.path.join(self.root, "told"), "r+", encoding="utf-8") as file:
+            told = file.read().splitlines()
+            file.truncate(0)
+        return said, told
+
+
+def package_of_scripts(place, version):
+    """The real package's scripts and units, without the programs."""
+    top = place.path(f"scripts-{version}")
+    units = os.path.join(local.ROOT, ".build", os.environ["MADKV_BUILD"], "tools/systemd")
+    shutil.copytree(units, os.path.join(top, "usr/lib/systemd/system"))
+    os.mkdir(os.path.join(top, "DEBIAN"))
+    for name in ("postinst", "prerm", "postrm"):
+        shutil.copy(os.path.join(local.ROOT, "tools/package/debian/madkv." + name), os.path.join(top, "DEBIAN", name))
+        os.chmod(os.path.join(top, "DEBIAN", name), 0o755)
+    with open(os.path.join(top, "DEBIAN/control"), "w", encoding="utf-8") as control:
+        control.write(f"Package: madkv\nVersion: {version}\nArchitecture: all\nMaintainer: test\nDescription: test\n")
+    Installed.run("dpkg-deb", "-Znone", "--root-owner-group", "--build", top, top + ".deb")
+    return top + ".deb"
+
+
+@test
+def test_package_stops_and_disables_what_it_removes_and_restarts_nothing(place):
+    """Its scripts, run by dpkg: first installation, upgrade, removal and purge; then where systemd does not run."""
+    if os.geteuid() != 0 or shutil.which("dpkg-deb") is None:
+        raise Skip("only root may run dpkg, where there is one")
+    host, packages = Host(place), [package_of_scripts(place, version) for version in ("1", "2")]
+    host.enable("multi-user", "ssh.service", "ssh.service")
+    _, told = host.dpkg("--install", packages[0])
+    require(told[0] == "daemon-reload" and not re.search("start|stop|enable", str(told)), f"new: systemctl {told}")
+    for _ in range(2):
+        host.enable("multi-user", "madkv-server@.service", "madkv-server@s0.1.service")
+        host.enable("timers", "madkv-backup.timer", "madkv-backup.timer")
+        said, told = host.dpkg("--install", packages[1])
+        require("until you restart them" in said and "madkv-server@s0.1.service" in said, f"it said {said!r}")
+        require(told[0] == "daemon-reload" and not re.search("start|stop|able", str(told)), f"upgrade: {told}")
+        require(len(host.enabled()) == 3, f"after an upgrade {host.enabled()} are enabled")
+        _, told = host.dpkg("--remove", "madkv")
+        stopped = " ".join(line for line in told if line.startswith("stop "))
+        for unit in ("server@*", "manager@*", "monitor.service", "redis.service", "backup.service", "backup.timer"):
+            require(f" madkv-{unit}" in stopped, f"removal: systemctl {told}")
+        require(told[-1] == "daemon-reload" and host.enabled() == ["ssh.service"], f"{told}; left: {host.enabled()}")
+        host.dpkg("--purge", "madkv")
+        host.dpkg("--install", packages[0])
+    os.rmdir(os.path.join(host.root, "run/systemd/system"))
+    host.enable("multi-user", "madkv-manager@.service", "madkv-manager@m.0.service")
+    require(host.dpkg("--purge", "madkv")[1] == [], "systemctl was called where systemd does not run")
+    require(host.enabled() == ["ssh.service"], f"without systemd {host.enabled()} are left")
 
 
 @test
@@ -377,7 +487,7 @@ def test_installed_module_serves_programs_in_python(place):
     environment = installed.python()
     with place.cluster(1, 2, 1) as cluster:
         said = installed.run(sys.executable, "-c", CHECKS, cluster.manager_addrs, **environment)
-        require(said == "NOT_HELD 0 b'1'\nTrue b'43'\nTrue None b'43'\n", f"checks said {said!r}")
+        require(said == CHECKED, f"checks said {said!r}")
         for name, expected in (("calls", "fruit was b'apple'\nfruit is b'pear'\nb'fruit': b'pear'\nfruit is gone\n"
                                          "64 calls done\n"), ("loop", "32 values read\n")):
             said = installed.run(sys.executable, os.path.join(EXAMPLES, name + ".py"), cluster.manager_addrs,

@@ -322,6 +322,7 @@ def test_directory_that_was_replaced_is_refused(place):
                        cluster.topology.flags(victim, cluster.data_path(victim)))
             require(done.status == EXIT_IDENTITY and "out of date" in done.stderr,
                     f"ended with {done.status}: {done.stderr!r}")
+            require(group == "m" or "madkv-admin salvage" in done.stderr, f"no way on is named: {done.stderr!r}")
             shutil.rmtree(cluster.data_path(victim))
             shutil.move(place.path("new"), cluster.data_path(victim))
             cluster.restart(victim)

@@ -1,10 +1,12 @@
-"""tools/recovery measures what it says (how fast is not a test's business); tools/torment's parameters."""
+"""tools/recovery and tools/failover measure what they say (how fast is not a test's business); tools/torment's parameters."""
 
 import json
 import os
 import subprocess
 
-from harness import local, require, test
+from harness import Skip, local, require, test
+
+import network    # tools/, which harness puts on the path
 
 RECORDS = 2000
 
@@ -39,3 +41,23 @@ def test_recovery_measures_every_number(place):
         done = subprocess.run([tool, *given], check=False, capture_output=True, text=True, timeout=60)
         require(done.returncode == 2 and done.stderr.count("\n") == 1,
                 f"{given}: {done.returncode}, {done.stderr!r}")
+
+
+@test
+def test_failover_measures_how_long_clients_wait(place):
+    """For a leader that is cut off: no follower asks for votes before a second of silence, less a heartbeat. And it
+    refuses what it cannot take."""
+    tool = os.path.join(local.ROOT, "tools", "failover")
+    for given, named in (("0", "lives is '0'"), ("1 fall", "case is 'fall'"), ("1 cut paxos", "protocol is 'paxos'"),
+                         ("1 cut raft 4", "rf is '4'"), ("1 cut raft 3 4", "too many: '4'")):
+        done = subprocess.run([tool, *given.split()], check=False, capture_output=True, text=True, timeout=60)
+        require(done.returncode == 2 and done.stderr.count("\n") == 1 and named in done.stderr,
+                f"{given}: {done.returncode}, {done.stderr!r}")
+    if reason := network.why_not():
+        raise Skip(reason)
+    done = subprocess.run([tool, "2", "cut", "multipaxos", "3"], check=False, capture_output=True, text=True,
+                          timeout=300, cwd=place.directory)
+    require(done.returncode == 0, f"it ended with {done.returncode}: {done.stderr}")
+    found = json.loads(done.stdout.splitlines()[-1])["results"][0]["cases"]["cut"]
+    require(len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 800, f"{found}")
+    require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")

@@ -69,7 +69,8 @@ def check_more(link):
     assert sorted(link.scan_iter("many:*")) == sorted(f"many:{i}".encode() for i in range(100))
     assert link.mget([f"many:{i}" for i in range(100)]) == [str(i).encode() for i in range(100)]
     assert link.delete(*(f"many:{i}" for i in range(100))) == 100
-    assert link.info()["loading"] == 0
+    assert link.info()["loading"] == 0 and link.info("keyspace")["db0"]["keys"] > 0
+    assert link.client_info()["name"] == link.client_list()[0]["name"] == "calls"
 
 
 def main():

@@ -43,11 +43,15 @@ class Lines:
         if word == "SCAN":
             return self._scan(key, *rest)
         command = {"GET": ["GET", key], "DELETE": ["GETDEL", key]}.get(word, ["SET", key, *rest, "GET"])
-        old = self.speaker.call(*command)
+        old = self.ask(*command)
         require(old is None or isinstance(old, bytes), f"{line} was answered {old!r}")
         if word in ("PUT", "DELETE"):
             return [f"{word} {key} {'not_found' if old is None else 'found'}"]
         return [f"{word} {key} {'null' if old is None else old.decode()}"]
+
+    def ask(self, *command):
+        """The answer to a command on a key."""
+        return self.speaker.call(*command)
 
     def _scan(self, first, last):
         """The keys, and then their values: one that went in between is gone."""
@@ -69,23 +73,43 @@ class Lines:
     kill = close
 
 
+class Scripts(Lines):
+    """Makes each call in a script, which reads the key before."""
+
+    def ask(self, *command):
+        return self.speaker.call("EVAL", "redis.call('get', KEYS[1]) return redis.call(unpack(ARGV))", 1, command[1],
+                                 *command)
+
+
 class Door:
     """What a Load wants of a cluster."""
 
-    def __init__(self, port):
+    def __init__(self, port, kind):
         self.port = port
+        self.kind = kind
 
     def client(self, **_):
         """One more client."""
-        return Lines(self.port)
+        return self.kind(self.port)
 
 
 @test
 def test_redis_calls_are_linearizable_while_leaders_die_and_stop(place):
     """The history that the clients saw passes the checker."""
+    judge_calls(place, Lines)
+
+
+@test
+def test_redis_scripts_are_linearizable_while_leaders_die_and_stop(place):
+    """Likewise; many run together."""
+    judge_calls(place, Scripts)
+
+
+def judge_calls(place, kind):
+    """Of clients of that kind."""
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port:
-        with Load(Door(port), place.path("history"), fresh=0.1) as load:
+        with Load(Door(port, kind), place.path("history"), fresh=0.1) as load:
             load.wait(CALLS)
             dead = cluster.leader("s0")
             killed_ns = kill(cluster, dead)
@@ -102,12 +126,12 @@ def test_redis_calls_are_linearizable_while_leaders_die_and_stop(place):
         load.require_after(killed_ns, CALLS)
 
 
-def install_node_clients(place):
-    """ioredis and node-redis, as npm has them today, for scripts below the test's directory."""
+def install_node_clients(place, *more):
+    """ioredis and node-redis, as npm has them today, for scripts below the test's directory; and other packages."""
     if shutil.which("node") is None or shutil.which("npm") is None:
         raise Skip("there is no node or no npm")
     installed = subprocess.run(["npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix",
-                                place.directory, "ioredis@5", "redis@5"], check=False, stdin=subprocess.DEVNULL,
+                                place.directory, "ioredis@5", "redis@5", *more], check=False, stdin=subprocess.DEVNULL,
                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=NPM_LIMIT_S)
     if installed.returncode != EXIT_OK:
         raise Skip(f"npm cannot install them: {installed.stdout.strip()[-200:]}")

@@ -12,9 +12,10 @@ import threading
 from client_tests import nobody, service
 from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, Skip
 from harness import kill, local, require, run, test, wait_until
-from resp import Said, Speaker, madkv_redis, real_redis
+from resp import Said, Speaker, madkv_redis, real_redis, started
 
 KEYS = ("a", "b", "c", "d")
+LIVES = ("TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME")
 CALLS = """
 PING|PING hello|PING a b|ECHO x|ECHO|GET|GET a b|NOTHING|NOTHING x y|SELECT 0|SELECT 1|SELECT x
 SET a 1|GET a|SET a 2 NX|SET a 2 XX|SET b 2 XX|SET b 2 NX|SET a 3 GET|SET c 3 GET|SET d 1 XX GET|GET d
@@ -36,9 +37,53 @@ MULTI|SET a 1|INCR a|INCR a|GET a|EXPIRE a 100|TTL a|GET nothing|INCR a|APPEND a
 MULTI|EXEC|EXEC|DISCARD|MULTI|MULTI|SET a 5|DISCARD|GET a|MULTI|NOTHING|SET a 5|EXEC|GET a|MULTI|GET|EXEC
 SET a x|MULTI|INCR a|SET a 1 FOO|SET a 7|EXEC|GET a|WATCH a|SET a 2|MULTI|SET a 3|EXEC|GET a|WATCH a b|MULTI|SET a 4|EXEC
 GET a|WATCH a|SET a 5|UNWATCH|MULTI|SET a 6|EXEC|GET a|WATCH b|SET b 1|MULTI|GET a|EXEC|WATCH a|DISCARD|UNWATCH
+EXEC x|MULTI|SET a 8|EXEC x|EXEC|GET a
 MULTI|WATCH a|SET a 9|EXEC|GET a|WATCH|CLIENT GETNAME|CLIENT SETNAME me|CLIENT GETNAME|CLIENT SETNAME|CLIENT NONE
 CONFIG GET save|CONFIG GET nothing|CONFIG GET|CONFIG GET appendonl?x|HELLO 4|HELLO x|HELLO 2 FOO|AUTH x|AUTH|AUTH a b c
 COMMAND INFO nothing|COMMAND NONE|RESET|GET a|DEL a b c d
+TYPE a|TYPE|RANDOMKEY|RANDOMKEY x|KEYS *|KEYS|SET a 12.5|TYPE a|TOUCH a b a|TOUCH|TIME|TIME x|RANDOMKEY|KEYS *|KEYS b*|KEYS [a-c]
+INCRBYFLOAT a 0.1|INCRBYFLOAT a x|INCRBYFLOAT a nan|INCRBYFLOAT a inf|INCRBYFLOAT a -12.6|INCRBYFLOAT a 5.0e3|INCRBYFLOAT a 1e20
+INCRBYFLOAT e 3.0|INCRBYFLOAT e 1e4900|INCRBYFLOAT e 1e5000|INCRBYFLOAT e|SET e 0x10|INCRBYFLOAT e 0.3|EXPIRE e 100|INCRBYFLOAT e 1
+TTL e|SET e x|INCRBYFLOAT e 1|INCRBYFLOAT e x|SET e -0.5|INCRBYFLOAT e 0.5|INCRBYFLOAT e -1e-20|DEL e
+SET a hello|GETRANGE a 0 x|GETRANGE a 0 -1|GETRANGE a -3 -1|GETRANGE a 3 1|GETRANGE a -1 -3|GETRANGE a 2 99|GETRANGE a 9 10
+GETRANGE a -99 -98|GETRANGE nothing 0 -1|GETRANGE a 1|SUBSTR a 1 2|SUBSTR a 1|SETRANGE a 1 EL|SETRANGE a 7 x|GET a
+SETRANGE a -1 x|SETRANGE a x y|SETRANGE a 1|SETRANGE e 2 abc|GET e|DEL e|EXPIRE a 100|SETRANGE a 0 J|TTL a
+SET a 1|GETEX a|GETEX a EX 100|TTL a|GETEX a PERSIST|TTL a|GETEX a EX 100 PERSIST|GETEX a PERSIST EX 100|GETEX a EX 10 EX 20|TTL a
+GETEX a EX 10 PX 20|GETEX a EX x|GETEX a EX 0|GETEX a EX|GETEX nothing EX 0|GETEX nothing FOO|GETEX a NX|GETEX a PX 90000|TTL a
+GETEX a EXAT 2000000000|EXPIRETIME a|GETEX a EXAT 1|GET a|GETEX|GETEX a PERSIST|SET a 1 EX 10 EX 20|TTL a|SET a 1 EX x FOO
+EXPIREAT a 1|EXISTS a|SET a 1|EXPIREAT a 2000000000|EXPIRETIME a|PEXPIRETIME a|EXPIRETIME nothing|PEXPIRETIME nothing|EXPIRETIME
+EXPIREAT a 99999999999999999|EXPIREAT a -99999999999999999|EXPIREAT a x|EXPIREAT a|PEXPIREAT a 2100000000000 GT|EXPIRETIME a
+EXPIREAT a 2000000000 GT|EXPIREAT a 1900000000 LT|EXPIREAT a 1900000000 NX|EXPIREAT a -1 GT|EXPIRETIME a|PERSIST a|EXPIRETIME a
+EXPIREAT a 2000000000 GT|PEXPIREAT a 2000000000000 LT|PEXPIREAT a -5|EXISTS a
+RENAME nothing b|RENAME nothing nothing|SET a 1 EX 100|RENAME a a|RENAME a b|TTL b|EXISTS a|RENAMENX b b|RENAMENX b c|SET b 2
+RENAMENX c b|RENAMENX nothing b|RENAMENX nothing c|TTL c|GET c|RENAME b c|TTL c|RENAME a|COPY c c|COPY nothing nothing|COPY c c FOO
+COPY c b|COPY c b|EXPIRE c 100|COPY c b REPLACE|TTL b|COPY c d DB 0|COPY c d DB 1|COPY c d DB x|COPY c d DB|COPY c d FOO
+COPY nothing d REPLACE|COPY c d REPLACE DB 0|COPY c|MGET a b c d|MULTI|RENAME c a|SET c 5|COPY a d|RENAMENX c b|RENAME e d|EXEC
+MGET a b c d|DEL a b c d
+SET a 1|MULTI|TYPE a|TOUCH a|GETEX a EX 100|EXPIRETIME nothing|GETRANGE a 0 0|SETRANGE a 1 2|INCRBYFLOAT a 0.5|TTL a|EXEC|GET a
+MULTI|SELECT 0|SELECT 5|SELECT|EXEC|MULTI|SELECT 5|CLIENT GETNAME|CONFIG GET save|COMMAND GETKEYS GET a|AUTH x|EXEC|DEL a
+SELECT 0|FLUSHALL|SET a 0|SELECT 15|GET a|SET a 15|SET b 15|KEYS *|DBSIZE|SELECT 16|SELECT -1|DBSIZE|SELECT 0|KEYS *|DBSIZE
+SELECT 1|SET x 1|WATCH x|SELECT 15|SET x 2|MULTI|SELECT 1|SET x 3|SELECT 77|GET x|SELECT 0|GET a|EXEC|GET a|SELECT 1|GET x
+WATCH x|MULTI|SELECT 3|SET x 4|DISCARD|GET x|WATCH x|SET x 5|MULTI|SELECT 3|GET x|EXEC|GET x|COPY x y DB 2|COPY x x DB 2
+COPY x x|COPY x x DB 1|COPY x x DB 2 REPLACE|COPY x x DB 16|RENAME x z|KEYS *|SELECT 2|KEYS *|MGET x y|DBSIZE|SCAN 0 MATCH x
+FLUSHDB|KEYS *|SCAN 0|RANDOMKEY|SELECT 1|KEYS *|SELECT 0|KEYS *|FLUSHDB|SELECT 15|KEYS *|KEYS b*|RESET|KEYS *|SELECT 15|FLUSHALL
+KEYS *|DBSIZE|SELECT 0|CONFIG GET databases
+MULTI|SET a 1|KEYS *|DBSIZE|SCAN 0|RANDOMKEY|SCAN 0 TYPE list|SCAN x|SCAN 0 COUNT 0|SET b 2|DEL a|KEYS *|KEYS a*|DBSIZE|SCAN 0
+RANDOMKEY|FLUSHDB FOO|FLUSHDB|DBSIZE|RANDOMKEY|SCAN 0|SET c 3|KEYS *|EXEC|KEYS *|SET d 4|SELECT 4|SET d 5|SELECT 0
+MULTI|KEYS *|FLUSHALL|KEYS *|SELECT 4|KEYS *|SET d 6|DBSIZE|KEYS *|EXEC|GET d|DBSIZE|SELECT 0|DBSIZE|WATCH d|SET d 1|MULTI|FLUSHALL
+EXEC|GET d|MULTI|DBSIZE x|KEYS|SCAN|EXEC|MULTI|WATCH d|EXEC|FLUSHALL
+FLUSHDB x|FLUSHALL ASYNC SYNC|MSET a 1 b 2|FLUSHALL SYNC|EXISTS a b|SET a 1|WATCH a|FLUSHDB|MULTI|SET a 2|EXEC|KEYS *
+COMMAND GETKEYS|COMMAND GETKEYS SET|COMMAND GETKEYS SET a 1|COMMAND GETKEYS MSET a 1 b 2|COMMAND GETKEYS PING a
+COMMAND GETKEYS NOTHING x|COMMAND GETKEYS SET a|COMMAND GETKEYS COPY a b REPLACE|COMMAND LIST x|COMMAND LIST FILTERBY FOO x
+COMMAND LIST FILTERBY PATTERN incr*|COMMAND LIST FILTERBY MODULE x|COMMAND LIST FILTERBY|COMMAND COUNT x|COMMAND HELP x
+CLIENT LIST TYPE foo|CLIENT LIST TYPE pubsub|CLIENT LIST ID x|CLIENT LIST ID|CLIENT LIST FOO|CLIENT LIST FOO a|CLIENT INFO x
+CLIENT ID x|CONFIG SET|CONFIG SET save|CONFIG SET nothing 1|CONFIG SET hash-max-listpack-entries 100|CONFIG SET a 1 b
+CONFIG SET MAXMEMORY-POLICY allkeys-lru maxmemory 0|CONFIG SET notify-keyspace-events|CONFIG GET notify-keyspace-events
+"""
+# What a person types: words in quotes, and what a quote must not do.
+LINES = r"""
+SET a "two words\x21\n"|GET 'a'|"GET" a''|ECHO 'it\'s \n'|ECHO a"b c"|ECHO ""|ECHO "\xzz\q\a\""|""|ECHO "a|ECHO "a"b|ECHO 'a\'|ECHO "a\"
+DEL a
 """
 
 
@@ -58,9 +103,21 @@ def plain(answer):
 
 
 def is_same(words, ours, redis):
-    """Whether two answers are one; lives may differ by what passed between the two questions."""
-    if words[0] in ("TTL", "PTTL") and isinstance(ours, int) and isinstance(redis, int) and min(ours, redis) >= 0:
-        return abs(ours - redis) <= (2000 if words[0] == "PTTL" else 2)
+    """Whether two answers are one; lives may differ by what passed between the two questions, and so may times of day.
+    Keys come in any order, and RANDOMKEY takes any."""
+    if words[0] in LIVES and isinstance(ours, int) and isinstance(redis, int) and min(ours, redis) >= 0:
+        return abs(ours - redis) <= (2000 if words[0].startswith("P") else 2)
+    if words[0] in ("EXEC", "EVAL") and isinstance(ours, list) and isinstance(redis, list) and len(ours) == len(redis):
+        return all(one == other or isinstance(one, list) and isinstance(other, list) and sorted(one) == sorted(other)
+                   or isinstance(one, int) and isinstance(other, int) and min(one, other) > 100
+                   and is_same(["PTTL"], one, other) for one, other in zip(plain(ours), redis))
+    if isinstance(ours, list) and isinstance(redis, list) and len(ours) == len(redis) > 0:
+        if words[0] == "TIME":
+            return abs(int(ours[0]) - int(redis[0])) <= 2 and 0 <= int(ours[1]) < 1_000_000
+        if words[0] == "KEYS" or words[:2] == ["COMMAND", "LIST"]:
+            return sorted(ours) == sorted(redis)
+    if words[0] == "RANDOMKEY" and isinstance(ours, bytes):
+        return isinstance(redis, bytes)
     return plain(ours) == redis
 
 
@@ -86,6 +143,13 @@ def compare(ours, redis, calls, depth=1):
     return found
 
 
+def typed(speaker, line):
+    """What a connection of its own to the same server is answered to a line."""
+    with Speaker(speaker.link.getpeername()[1]) as other:
+        other.link.sendall(line.encode() + b"\r\n")
+        return other.read()
+
+
 @test
 def test_redis_commands_answer_as_a_real_redis_does(place):
     """Word by word, also what is wrong, in both versions of the protocol."""
@@ -96,6 +160,9 @@ def test_redis_commands_answer_as_a_real_redis_does(place):
             require(type(hello[0]) is type(hello[1]), f"HELLO {version} answered {hello}")
             found = compare(ours, redis, calls)
             require(not found, "\n".join(found))
+        for line in LINES.strip().replace("\n", "|").split("|"):
+            answers = [typed(speaker, line) for speaker in (ours, redis)]
+            require(answers[0] == answers[1], f"{line} was answered {answers}")
 
 
 def any_call(chance):
@@ -117,14 +184,28 @@ def any_call(chance):
         # Hardly ever a life that the key has already: GT and LT would tell what passed between two commands.
         lambda: ["EXPIRE", key(), chance.choice((chance.randrange(105, 1000000, 10), 0)),
                  *chance.choice(([], ["NX"], ["XX"], ["GT"], ["LT"]))],
+        lambda: ["GETEX", key(), *chance.choice((
+            [], ["PERSIST"], ["EX", chance.randrange(105, 1000000, 10)], ["PXAT", 1]))],
+        lambda: ["GETRANGE", key(), chance.randrange(-4, 4), chance.randrange(-4, 4)],
+        lambda: ["SETRANGE", key(), chance.randrange(4), chance.choice(("ab", ""))],
+        lambda: ["INCRBYFLOAT", key(), chance.choice((value(), "0.1", "-2.50", "1e3"))],
+        lambda: ["EXPIREAT", key(), chance.choice((chance.randrange(2000000000, 3000000000), 1)),
+                 *chance.choice(([], ["NX"], ["XX"], ["GT"], ["LT"]))],
+        lambda: [chance.choice(("RENAME", "RENAMENX", "COPY")), key(), key()],
+        lambda: ["COPY", key(), key(), "REPLACE"],
+        lambda: [chance.choice(("EXPIRETIME", "PTTL", "TYPE")), key()], lambda: ["TOUCH", key(), key()],
         lambda: ["TTL", key()], lambda: ["PERSIST", key()], lambda: ["WATCH", key()], lambda: ["MULTI"],
         lambda: ["EXEC"], lambda: ["EXEC"], lambda: ["DISCARD"], lambda: ["UNWATCH"]))()
 
 
 def calls_by_chance(chance, count):
-    """So many, or one more for each WATCH: Redis also notices a key that came and went."""
+    """So many, or one more for each WATCH: Redis also notices a key that came and went. And now and then one on all
+    keys, or another database. Redis counts keys whose life is over until somebody asks for them."""
     for _ in range(count):
         words = any_call(chance)
+        if chance.randrange(50) == 0:
+            yield ["EXISTS", *KEYS]
+            yield chance.choice((["FLUSHDB"], ["KEYS", "*"], ["DBSIZE"], ["SELECT", chance.randrange(3)]))
         if words[0] == "WATCH":
             yield ["SETNX", words[1], "1"]
         yield words
@@ -188,8 +269,42 @@ def test_redis_tools_of_the_distribution_work(place):
 
 
 @test
-def test_redis_commands_reach_every_partition_and_say_where_they_cannot(place):
-    """Keys of one command may lie apart, unless all is to happen at once."""
+def test_redis_monitors_find_what_they_read(place):
+    """redis-cli --stat, lists of clients and figures; what would mislead is refused, and what is missing is logged."""
+    if shutil.which("redis-cli") is None:
+        raise Skip("redis-tools is missing: run tools/deps test")
+    with alone(place) as port, Speaker(port) as speaker:
+        call = speaker.call
+        require(call("MSET", "a", 1, "b", 2) == call("CLIENT", "SETNAME", "me") == "OK", "MSET or SETNAME failed")
+        with Speaker(port) as other:
+            other.call("GET", "a")
+            clients = [dict(field.split("=") for field in line.split()) for line in
+                       call("CLIENT", "LIST").decode().splitlines()]
+            require([client["name"] for client in clients] == ["me", ""] and clients[1]["cmd"] == "get"
+                    and clients[1]["addr"].endswith(f":{other.link.getsockname()[1]}"), f"clients: {clients}")
+            require(call("CLIENT", "LIST", "ID", clients[1]["id"]).count(b"\n") == 1, "CLIENT LIST ID shows others")
+        require(b"db0:keys=2,expires=0" in call("INFO", "keyspace"), "INFO counts wrongly")
+        with subprocess.Popen(["redis-cli", "-p", str(port), "-i", "0.01", "--stat"], stdin=subprocess.DEVNULL,
+                              stdout=subprocess.PIPE, text=True) as stat:
+            lines = [stat.stdout.readline() for _ in range(3)]
+            stat.kill()
+        require(lines[2].split()[0] == "2" and lines[2].split()[2] == "2", f"--stat shows {lines}")
+        for words in (["notify-keyspace-events", "Ex"], ["maxmemory", "1gb"], ["requirepass", "x"],
+                      ["save", "", "maxmemory", 1]):
+            require(str(call("CONFIG", "SET", *words)).startswith("ERR CONFIG SET failed"), f"{words} was taken")
+        for command in ("CLIENT", "CONFIG", "COMMAND"):
+            require(call(command, "HELP")[-2:] == ["HELP", "    Prints this help."], f"{command} HELP failed")
+        for words in (["lpush", "a", 1], ["LPUSH", "b", 1], ["CLIENT", "KILL", 1], ["bad\nname"]):
+            require(isinstance(call(*words), Said), f"{words} was taken")
+        with open(place.path(f"madkv-redis.{port}"), encoding="ascii") as log:
+            missing = [line.split("clients call ")[1] for line in log if "clients call" in line]
+        require(missing == ["LPUSH, which is missing here\n", "CLIENT KILL, which is missing here\n"],
+                f"the log says {missing}")
+
+
+@test
+def test_redis_commands_reach_every_partition(place):
+    """Keys of one command may lie apart, also where all is to happen at once."""
     keys = [f"k{i}" for i in range(200)]
     with place.cluster(managers=1, partitions=3, rf=1) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "1") as port, \
@@ -203,13 +318,23 @@ def test_redis_commands_reach_every_partition_and_say_where_they_cannot(place):
             cursor, some = call("SCAN", cursor, "MATCH", "k*", "COUNT", "7")
             found += some
         require(sorted(found) == sorted(key.encode() for key in keys), f"SCAN found {len(found)}")
-        for words in (["MSETNX", *"k1 x k2 x k3 x k4 x".split()], ["WATCH", "k1", "k2", "k3", "k4"]):
-            require(str(call(*words)).startswith("CROSSSLOT "), f"{words[0]} over partitions was taken")
-        call("MULTI")
-        call("MSET", *(word for key in keys[:20] for word in (key, "x")))
-        require(str(call("EXEC")).startswith("CROSSSLOT "), "EXEC over partitions was taken")
-        require(call("GET", "k1") == b"k1", "EXEC over partitions did something")
+        require(call("MSETNX", *"new x k2 x k3 x k4 x".split()) == 0, "MSETNX wrote over keys")
+        require(call("MSETNX", *"n1 x n2 x n3 x n4 x".split()) == 1, "MSETNX over partitions failed")
+        require(call("MGET", "new", "n1", "n4") == [None, b"x", b"x"], "MSETNX wrote half")
+        require([call("COPY", "k1", key, "REPLACE") for key in keys[2:20]] == [1] * 18, "COPY over partitions failed")
+        for watched, answer in (("k1", None), ("n1", ["OK", b"x"])):
+            require(call("WATCH", "k2", "k3", "k4", watched) == "OK", "WATCH over partitions failed")
+            call("SET", "k1", "changed")
+            call("MULTI")
+            call("MSET", *(word for key in keys[:20] for word in (key, "x")))
+            call("GET", "k7")
+            require(call("EXEC") == answer, "EXEC over partitions goes by something else than what was watched")
+            require(call("GET", "k1") == (b"changed" if answer is None else b"x"), "EXEC over partitions did half")
         require(call("DEL", *keys) == len(keys) and call("DEL", *keys) == 0, "DEL counts wrongly")
+        for count in (200, 2000):
+            call("MSET", *(word for number in range(count) for word in (f"many:{number}", number)))
+        require(len(call("KEYS", "many:*")) == 2000, "KEYS lost some")
+        require(call("FLUSHALL") == "OK" and call("KEYS", "*") == [], "FLUSHALL left some")
         kill(cluster, "s0.0", "s1.0", "s2.0")
         for words, start in ((["GET", "k1"], "TRYAGAIN "), (["SET", "k1", "v"], ("TRYAGAIN ", "INDOUBT "))):
             require(str(call(*words)).startswith(start), f"{words[0]} without servers was not refused")
@@ -257,6 +382,38 @@ def test_redis_pipelines_of_any_depth_are_answered(place):
 
 
 @test
+def test_redis_exec_refuses_more_keys_than_can_change_at_once(place):
+    """Programs send such pipelines unasked, as redis-py does: they have to hear what helps."""
+    with alone(place) as port, Speaker(port) as speaker:
+        for count in (64, 65):
+            speaker.call("MULTI")
+            for number in range(count):
+                speaker.call("SET", f"k{number}", count)
+            answer = speaker.call("EXEC")
+            is_right = answer == ["OK"] * 64 if count == 64 else "a pipeline without MULTI takes any" in str(answer)
+            require(is_right, f"EXEC of {count} keys was answered {answer}")
+        require(speaker.call("MGET", "k0", "k64") == [b"64", None], "the EXEC that was refused changed something")
+
+
+@test
+def test_redis_commands_take_as_many_keys_as_they_have_words(place):
+    """Programs clear a cache that way. Those that come while a server sleeps are more than all connections may take."""
+    keys = [f"{i:0200}" for i in range(65_535)]
+    command = b"*65536\r\n$6\r\nEXISTS\r\n" + b"".join(b"$200\r\n%s\r\n" % key.encode() for key in keys)
+    address = nobody()
+    with service(address) as server, madkv_redis(place, "--server_addrs", address) as port, Speaker(port) as speaker:
+        speaker.call("MSET", keys[0], "first", keys[-1], "last")
+        server.send_signal(signal.SIGSTOP)
+        sender = threading.Thread(target=speaker.link.sendall, args=(command * 12,))
+        sender.start()
+        sender.join(2)  # as much as it can send
+        server.send_signal(signal.SIGCONT)
+        require([speaker.read() for _ in range(12)] == [2] * 12, "EXISTS counts wrongly")
+        sender.join()
+        require(speaker.call("DEL", *keys) == 2 and speaker.call("DBSIZE") == 0, "DEL left some")
+
+
+@test
 def test_redis_client_is_not_read_from_while_a_command_waits(place):
     """DBSIZE waits for the commands before it, and they for a server that sleeps. What follows is more than all
     connections may take."""
@@ -282,13 +439,16 @@ def test_redis_password_comes_before_everything(place):
     path = place.path("password")
     with open(path, "w", encoding="ascii") as file:
         file.write("open sesame\n")
-    for flags, environment in ((["--password_file", path], {}), ([], {"MADKV_REDIS_PASSWORD": "open sesame"})):
+    for flags, environment in ((["--password_file", path, "--no_flush"], {}),
+                               ([], {"MADKV_REDIS_PASSWORD": "open sesame"})):
         with alone(place, *flags, **environment) as port, Speaker(port) as speaker:
             for words, start in ((["GET", "a"], "NOAUTH"), (["AUTH", "open"], "WRONGPASS"), (["HELLO", 3], "NOAUTH"),
                                  (["HELLO", 3, "AUTH", "root", "open sesame"], "WRONGPASS")):
                 require(str(speaker.call(*words)).startswith(start), f"{words} was taken")
             require(speaker.call("HELLO", 3, "AUTH", "default", "open sesame")[b"proto"] == 3, "HELLO failed")
             require(speaker.call("GET", "a") is None, "GET failed after AUTH")
+            refused = str(speaker.call("FLUSHALL")).startswith("NOPERM ")
+            require(refused == ("--no_flush" in flags), "FLUSHALL does not go by --no_flush")
 
 
 @test
@@ -306,6 +466,18 @@ def test_redis_door_ends_well_while_commands_wait(place):
     """For a service that is not there."""
     with madkv_redis(place, "--server_addrs", nobody(), "--timeout", "0") as port, Speaker(port) as speaker:
         speaker.send("GET", "a")
+
+
+@test
+def test_redis_door_listens_on_both_loopback_addresses(place):
+    """Clients that look up localhost may try one only. And on all that are listed."""
+    ports = local.free_ports(2)
+    listens = ["--listen", f"{local.HOST}:{ports[0]}, 127.0.0.2:{ports[1]}"]
+    with madkv_redis(place, "--server_addrs", nobody()) as port, Speaker(port, "::1") as speaker:
+        require(speaker.call("PING") == "PONG", "no answer")
+    with started([local.program_path("madkv-redis"), "--server_addrs", nobody(), *listens], ports[0],
+                 stderr=subprocess.DEVNULL), Speaker(ports[1], "127.0.0.2") as speaker:
+        require(speaker.call("PING") == "PONG", "no answer")
 
 
 @test

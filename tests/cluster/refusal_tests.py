@@ -87,6 +87,7 @@ def test_wrong_flags_are_told_with_what_was_given(place):
         (SERVER, server, "reads", "never"), (SERVER, server, "threads", "many"),
         (SERVER, server, "log_format", "xml"),
         (SERVER, server, "spin_us", "10001"), (MANAGER, manager, "spin_us", "-1"),
+        (SERVER, server, "far_ms", "301"), (MANAGER, manager, "far_ms", "80ms"),
     ]
     for program, flags, name, given in cases:
         run(program, changed(flags, **{name: given})).refused(EXIT_USAGE, "--" + name, given)

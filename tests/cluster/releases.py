@@ -1,7 +1,7 @@
-"""The released version: its programs, built out of this repository's history, and directories that it made.
+"""Released versions: their programs, built out of this repository's history, and directories that they made.
 
-    cluster = place.cluster(build=releases.programs())      # runs the released programs
-    made = releases.Directories("chain-3")                  # tests/cluster/directories/README.md
+    cluster = place.cluster(build=releases.programs(releases.FORMAT_4))   # runs released programs
+    made = releases.Directories("chain-3", releases.FORMAT_4)             # tests/cluster/directories/README.md
     with made.cluster(place.path("cluster")) as cluster:    # runs this tree's programs on them
         made.require_pairs(cluster.client())
 """
@@ -16,42 +16,60 @@ import tarfile
 
 from harness import SANITIZER_ENV, Failure, Skip, judged, local, require
 
-RELEASE = "d6bf024"
+FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
             "tools/monitor/madkv-monitor")
+MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis",
+                                              "tools/admin/madkv-admin")}
 
 
 # -- its programs
 
-def programs():
-    """The build of the released programs, as tools/cluster.py names builds. The first caller builds them, which takes
+def programs(release=FORMAT_3):
+    """The build of a release's programs, as tools/cluster.py names builds. The first caller builds them, which takes
     some twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
-    directory = os.path.join(local.ROOT, ".build", RELEASE)
+    directory = os.path.join(local.ROOT, ".build", release)
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "a", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
-        if not os.path.exists(os.path.join(directory, "complete")):
-            _build(directory)
-    return RELEASE
+        if not _is_complete(release, directory):
+            _build(release, directory)
+    return release
 
 
-def _build(directory):
+def python(build):
+    """What Python needs in its environment for the module and the library of a build."""
+    top = os.path.join(local.ROOT, ".build", build)
+    return {"PYTHONPATH": os.path.join(top + ".source" if build in MORE_PROGRAMS else local.ROOT, "client"),
+            "LD_LIBRARY_PATH": os.path.join(top, "client"), "PYTHONDONTWRITEBYTECODE": "1"}
+
+
+def _is_complete(release, directory):
+    """Whether all programs were built that tests use by now."""
+    try:
+        with open(os.path.join(directory, "complete"), encoding="ascii") as file:
+            return file.read().split() == [*PROGRAMS, *MORE_PROGRAMS[release]]
+    except FileNotFoundError:
+        return False
+
+
+def _build(release, directory):
     source = directory + ".source"
     for path in (directory, source):   # what an earlier attempt left
         shutil.rmtree(path, ignore_errors=True)
     os.makedirs(source)
     archive = source + ".tar"
-    _run(["git", "-C", local.ROOT, "archive", "-o", archive, RELEASE],
-         Skip(f"git has no commit {RELEASE} here (no clone, or a shallow one), so its programs cannot be built"))
+    _run(["git", "-C", local.ROOT, "archive", "-o", archive, release],
+         Skip(f"git has no commit {release} here (no clone, or a shallow one), so its programs cannot be built"))
     with tarfile.open(archive) as packed:
         packed.extractall(source)
     os.remove(archive)
-    failure = Failure(f"the programs of {RELEASE} cannot be built")
+    failure = Failure(f"the programs of {release} cannot be built")
     _run(["meson", "setup", "--buildtype=release", directory, source], failure)
-    _run(["ninja", "-C", directory, *PROGRAMS], failure)
-    with open(os.path.join(directory, "complete"), "w", encoding="ascii"):
-        pass
+    _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
+    with open(os.path.join(directory, "complete"), "w", encoding="ascii") as file:
+        file.write("\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
 
 
 def _run(command, problem):
@@ -77,16 +95,17 @@ def value_of(told):
 
 
 class Directories:
-    """All directories of one cluster, as the released version left them, and what its clients know."""
+    """All directories of one cluster, as a released version left them, and what its clients know."""
 
-    def __init__(self, name):
+    def __init__(self, name, release=FORMAT_3):
         self.name = name
-        with open(os.path.join(DIRECTORIES, name + ".json"), encoding="utf-8") as manifest:
+        self.path = os.path.join(DIRECTORIES, release, name)   # without an ending
+        with open(self.path + ".json", encoding="utf-8") as manifest:
             self.manifest = json.load(manifest)
 
     def unpack(self, directory):
         """Lays them out as tools/cluster.py does: data/<node> in `directory`."""
-        with tarfile.open(os.path.join(DIRECTORIES, self.name + ".tar.xz")) as packed:
+        with tarfile.open(self.path + ".tar.xz") as packed:
             packed.extractall(directory)
 
     @contextlib.contextmanager

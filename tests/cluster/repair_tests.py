@@ -180,7 +180,7 @@ def test_damaged_state_of_a_replica_alone_ends_it_with_one_line(place):
 
 
 PAGE = 4096
-META_ROOTS, META_TRANSACTION = (80, 128), 144   # of a meta page of LMDB's: as LMDB 0.9 writes it
+META_ROOTS, META_LAST_PAGE, META_TRANSACTION = (80, 128), 136, 144   # of a meta page of LMDB's: as LMDB 0.9 writes it
 
 
 def cut_behind_roots(path):
@@ -241,3 +241,34 @@ def test_replica_whose_log_is_cut_short_begins_anew(place):
         cluster.wait_healthy()
         require("starts over as disk 2" in cluster.log(victim), f"{victim} said {cluster.log(victim)}")
         require(figure(cluster, victim, "acceptor.generation") == 2, "it is the disk that it was")
+
+
+def lose_page(path):
+    """LMDB counts one page more, which is neither in use nor free."""
+    with open(path, "r+b") as file:
+        for meta in (0, PAGE):
+            file.seek(meta + META_LAST_PAGE)
+            last = int.from_bytes(file.read(8), "little")
+            file.seek(meta + META_LAST_PAGE)
+            file.write((last + 1).to_bytes(8, "little"))
+        file.truncate(os.path.getsize(path) + 2 * PAGE)
+
+
+@test
+def test_files_with_a_lost_page_are_written_anew_at_the_start(place):
+    """Alone in its group a replica goes on with both of its files, and soon compares its state with its totals."""
+    with place.cluster(managers=1, rf=1, server_args=["--allow_admin"]) as cluster:
+        client = cluster.client()
+        require(client.call(f"PUT {KEY} {VALUE}") == [f"PUT {KEY} not_found"], "a wrong answer")
+        order_checkpoint(cluster, "s0.0")
+        kill(cluster, "s0.0")
+        directory = cluster.data_path("s0.0")
+        lose_page(os.path.join(directory, "data.mdb"))
+        lose_page(state_file(cluster, "s0.0"))
+        with open(os.path.join(directory, "LOCK"), "w", encoding="ascii") as lock:
+            lock.write("99999\n3\n")   # as after three ends in quick succession
+        cluster.restart("s0.0")
+        require(client.call(f"GET {KEY}") == [f"GET {KEY} {VALUE}"], "a wrong answer")
+        said = cluster.log("s0.0")
+        require(said.count("data.mdb' was written anew") == 2, f"it said {said}")
+        wait_until("compared", lambda: figure(cluster, "s0.0", "streamer.scrubs") > 0)

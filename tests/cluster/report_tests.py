@@ -107,6 +107,32 @@ def test_report_of_all_logs_is_complete(place):
     require("| 3, b | 4,000 | 2,000 | 2.00 | 1.5 | 120 |" in text, text)
 
 
+def in_columns(text):
+    """A bench log as the course's own bencher writes it: bold, and padded."""
+    text = text.partition("\n")[2].replace("Benchmarking results:", "\033[1m\033[33mBenchmarking results:\033[0m")
+    text = re.sub(r"\[(Load|Run)\]  (\d+) ms", lambda found: f"\033[36m[{found[1]}]\033[39m  {found[2]:>6} ms", text)
+    text = re.sub(r"Throughput:  (\S+)", lambda found: f"Throughput:  {found[1]:>9}", text)
+    text = re.sub(r"([A-Z]+)  ops", lambda found: f"{found[1]:6}  ops", text)
+    text = re.sub(r"avg (\d+)", lambda found: f"avg {float(found[1]):9.2f}", text)
+    return re.sub(r"(ops|min|max|p99) (\d+)", lambda found: f"{found[1]} {found[2]:>6}", text.replace(OUTSIDE, ""))
+
+
+@test
+def test_report_reads_logs_of_the_course_s_own_tools(place):
+    """Each figure is the one of a log that recipes write."""
+    can(place)
+    _, expected = report(place, "--no-plots")
+    text = in_columns(bench_text(10, "b", 3))
+    require("READ    ops  25000  avg   2700.00  min     90  " in text, text)
+    for wload in TYPES:
+        write(place, f"bench/bench-10-{wload}-3.log", in_columns(bench_text(10, wload, 3)))
+    write(place, "fuzz/fuzz-5-no.log", "\033[1m\033[33mFuzz testing result:\033[39m\033[22m \033[32mPASSED\033[39m\n"
+          "  Remaining checks queued:  7  reasonable\n")
+    _, text = report(place, "--no-plots")
+    rows = re.compile(r"^\| (?:\d+|[a-f]) \|.*", re.M)
+    require(rows.findall(text) == rows.findall(expected) and "| b | 10,024 |" in text, f"{rows.findall(text)}")
+
+
 @test
 def test_report_names_the_bonus_parts_in_few_words(place):
     """Each with what this store does; and no paragraph, point or cell of any report rambles."""
@@ -191,7 +217,7 @@ def test_archive_for_handing_in_holds_no_data(place):
         os.makedirs(os.path.dirname(path), exist_ok=True)
         with open(path, "w", encoding="ascii"):
             pass
-    with tarfile.open(os.path.join(local.ROOT, "tests/cluster/directories/alone.tar.xz")) as archive:
+    with tarfile.open(os.path.join(local.ROOT, "tests/cluster/directories/d6bf024/alone.tar.xz")) as archive:
         archive.extractall(place.path("tree/backer.s0.0"))      # what a server wrote
     done = subprocess.run(["sh", "-c", command], cwd=place.path("tree"), check=False, stdin=subprocess.DEVNULL,
                           stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)

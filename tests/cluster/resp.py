@@ -51,8 +51,8 @@ class Speaker:
             return text.decode() if kind == b"+" else Said(text.decode())
         if kind == b"_" or text == b"-1" and kind in b"$*":
             return None
-        if kind == b":":
-            return int(text)
+        if kind in b":#":
+            return int(text) if kind == b":" else text == b"t"
         if kind == b"$":
             return self.answers.read(int(text) + 2)[:-2]
         if kind == b"*":
@@ -87,16 +87,17 @@ def started(command, port, host=local.HOST, **options):
 
 
 @contextlib.contextmanager
-def madkv_redis(place, *flags, node=None, **environment):
+def madkv_redis(place, *flags, node=None, build=None, **environment):
     """madkv-redis with these flags; yields its port. Its log has to be clean.
 
     `node`: a network.Network and the name of its node that the program runs on, and listens at the address of.
+    `build`: of another build than the one that is tested.
     """
     net, name = node or (None, None)
     host = net.hosts[name] if net else local.HOST
     port = local.free_ports(1)[0]
     path = place.path(f"madkv-redis.{name or port}")
-    command = [local.program_path("madkv-redis"), "--listen", f"{host}:{port}", *flags]
+    command = [local.program_path("madkv-redis", build), "--listen", f"{host}:{port}", *flags]
     with open(path, "wb") as log, \
             started(net.inside(name, command) if net else command, port, host, stdout=log, stderr=log,
                     env={**SANITIZER_ENV, **environment}):
@@ -110,6 +111,6 @@ def real_redis(place):
         raise Skip("there is no Redis to compare with: run tools/deps test")
     port = local.free_ports(1)[0]
     command = ["bash", "-c", 'exec -a redis-server redis-check-rdb "$@"', "redis", "--port", str(port), "--bind",
-               local.HOST, "--dir", place.directory, "--save", "", "--databases", "1"]
+               local.HOST, "--dir", place.directory, "--save", ""]
     with started(command, port, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         yield port

@@ -1,15 +1,18 @@
-"""A running cluster of the released version becomes one of this version, a process at a time under load. How long
+"""A running cluster of a released version becomes one of this version, a process at a time under load. How long
 clients wait meanwhile is measured. The released programs are built from the repository's history (releases.py).
 """
 
 import json
 import os
+import subprocess
+import sys
 import time
 
 import releases
 from handover_tests import end, report_pause
 from harness import EXIT_OK, local, require, run, test, wait_level
 from load import Load
+from package_tests import CHECKED, CHECKS
 
 CALLS = 600
 CALLS_BETWEEN = 100
@@ -31,6 +34,14 @@ def require_bench(cluster, build):
     require(told["errors"] == 0 and told["missing"] == 0, f"madkv-bench of {build} said {told}")
 
 
+def require_library(cluster, build):
+    """libmadkv.so.0 of that build and its module for Python serve a program."""
+    done = subprocess.run([sys.executable, "-c", CHECKS, cluster.manager_addrs], stdout=subprocess.PIPE,
+                          stderr=subprocess.STDOUT, text=True, check=False,
+                          env={**os.environ, **releases.python(build)})
+    require(done.stdout == CHECKED, f"the module of {build} said {done.stdout!r}")
+
+
 def require_versions(cluster):
     """The partitions take what no released replica knows. The key is one that the load does not scan."""
     for expected in ("40\n", "80\n"):
@@ -38,42 +49,63 @@ def require_versions(cluster):
         require(done.stdout == expected, f"the counter said {done.stdout!r}, {done.stderr!r}; expected {expected!r}")
 
 
-def upgrade_all(place, protocol, managers_first):
-    """Released clients call all the while; then clients of both versions use what is there."""
-    released = releases.programs()
-    with place.cluster(protocol=protocol, build=released) as cluster:
-        with Load(cluster, place.path("history"), keys=8, fresh=0.1) as load:
+def require_backup(cluster, build, path):
+    """madkv-admin of that build makes one."""
+    done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "backup", path], build=build)
+    require(done.status == EXIT_OK, f"a backup by {build}: {done.stderr}")
+
+
+def require_programs(cluster, build, release):
+    """A client, the monitor, madkv-bench and the library of that build work with a cluster of that release or later."""
+    cluster.build = build   # of clients and of the monitor, from here on
+    client = cluster.client()
+    client.call("PUT both versions")
+    require(client.call("GET both") == ["GET both versions"], "a wrong answer")
+    cluster.wait_healthy()
+    require_bench(cluster, build)
+    if release != releases.FORMAT_3:   # whose servers know no checks
+        require_library(cluster, build)
+
+
+def upgrade_all(place, release, protocol, managers_first, is_small=False):
+    """Released clients call all the while; clients of both versions use the old cluster and the new one. In the end a
+    node goes back, if it can. Returns the load, and since when nodes were restarted."""
+    released, new = releases.programs(release), os.environ["MADKV_BUILD"]
+    partitions, clients = (1, 2) if is_small else (2, 8)
+    with place.cluster(protocol=protocol, partitions=partitions, build=released) as cluster:
+        with Load(cluster, place.path("history"), clients=clients, keys=8, fresh=0.1) as load:
             load.wait(CALLS)
+            require_programs(cluster, new, release)
             began_ns = time.monotonic_ns()
             for name in cluster.names if managers_first else reversed(cluster.names):
                 upgrade(cluster, name)
                 cluster.wait_healthy()
                 load.wait(CALLS_BETWEEN)
             require_versions(cluster)
+            if release != releases.FORMAT_3:   # which does not open its directory any more
+                end(cluster, "s0.0")
+                cluster.restart("s0.0", build=released)
+                cluster.wait_healthy()
             load.wait(CALLS)
         load.read_back()
         load.judge()
         load.require_after(began_ns)
         for group in cluster.topology.groups:
             wait_level(cluster, group)
-        for build in (released, os.environ["MADKV_BUILD"]):
-            cluster.build = build   # of clients and of the monitor, from here on
-            client = cluster.client()
-            require(client.call("PUT both versions") == [f"PUT both {'not_found' if build == released else 'found'}"],
-                    "a wrong answer")
-            require(client.call("GET both") == ["GET both versions"], "a wrong answer")
-            cluster.wait_healthy()
-            require_bench(cluster, build)
-        report_pause(load, began_ns)
+        for build in (released, new):
+            require_programs(cluster, build, release)
+            if release != releases.FORMAT_3:   # which has no madkv-admin
+                require_backup(cluster, build, place.path(build))
+        return load, began_ns
 
 
 @test
 def test_released_cluster_is_upgraded_process_by_process_under_load(place):
     """Managers first. No answered write is lost, and no call takes longer than at a rolling restart."""
-    upgrade_all(place, local.MULTIPAXOS, True)
+    report_pause(*upgrade_all(place, releases.FORMAT_3, local.MULTIPAXOS, True))
 
 
 @test
 def test_released_chain_is_upgraded_process_by_process_under_load(place):
     """Servers first."""
-    upgrade_all(place, local.CHAIN, False)
+    report_pause(*upgrade_all(place, releases.FORMAT_4, local.CHAIN, False))

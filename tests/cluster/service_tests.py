@@ -103,6 +103,27 @@ def test_units_start_nodes_that_tell_when_they_serve(place):
 
 
 @test
+def test_server_is_process_1_of_a_container(place):
+    """The kernel gives such a process only the signals that it asks for. Its directory is kept from other containers,
+    though they have a process 1 as well."""
+    if os.geteuid() != 0:
+        raise Skip("a process list of its own needs root")
+    container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "--"]
+    command = [*container, local.program_path("madkv-server"), "--manager_addrs", "none", "--backer_path",
+               place.path("data"), "--api_listen"]
+    addresses = [f"{local.HOST}:{port}" for port in local.free_ports(2)]
+    notify = place.path("notify")
+    with listener(notify) as handle, started([*command, addresses[0]], place, notify) as process:
+        require(handle.recv(100) == b"READY=1", "it does not serve")
+        other = subprocess.run([*command, addresses[1]], check=False, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                               timeout=END_TIMEOUT_S, env={**os.environ, **SANITIZER_ENV})
+        require(other.returncode == EXIT_IDENTITY and b"is in use by process" in other.stderr, f"{other}")
+        with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as file:
+            os.kill(int(file.read()), signal.SIGTERM)
+        require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM ended it with {process.returncode}")
+
+
+@test
 def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
     """What its lines forbid, the kernel refuses here as under systemd."""
     if (os.environ.get("MADKV_BUILD") or "rel") != "rel":

@@ -88,6 +88,8 @@ def test_shell_edits_completes_remembers_and_shows_values_safely(place):
         shell.ask("get fruit", "p\u00e4r")
         shell.ask("get evil", r"\\x1b\[2J\\x7f\\x08end")
         shell.ask("scan a z", r"  evil .*  fruit .*2 pairs")
+        wait_until("where the key is", lambda: re.search(
+            rb"s0 s0\.\d 127", shell.ask("where 'any key'", "s0 [^\r]*")[0]))
         shell.ask("get nothing", "null")
         shell.ask("del\tfruit", r"\nfound  \(")  # Tab makes it delete
         shell.ask("help", "scan from to")
@@ -118,6 +120,20 @@ def test_shell_edits_completes_remembers_and_shows_values_safely(place):
         dumb.ask("get evil", r"\\x1b")
         dumb.ask("quit", "")
         require(dumb.end() == EXIT_OK, "quit does not end it well")
+
+
+@test
+def test_lines_on_a_terminal_are_answered_as_in_a_pipe(place):
+    """Where they are asked for, without a prompt; no value controls the terminal."""
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        for form, status, calls in (
+                ("escaped", EXIT_OK, ((r"put k a\x07b", "PUT k not_found"), ("where k", r"WHERE k s0 s0\.0 \S+"))),
+                ("plain", FAILED, (("GET k", r"GET k a\\x07b"), ("SCAN a z", r"SCAN a z BEGIN\r\n  k a\\x07b\r\nSCAN END"),
+                                   ("where k", "ERROR no such call: [^\r]*")))):
+            shell = Shell(cluster, place.path("state"), args=("-w", form))
+            for call, answer in (*calls, ("STOP", "STOP")):
+                shell.ask(call, rf"\r\n{answer}\r\n")
+            require(shell.end() == status, f"-w {form} ended otherwise")
 
 
 @test
@@ -236,6 +252,22 @@ def test_one_call_from_a_command_line(place):
         require(one("get", status=USAGE) == "" and one("fly", "k", status=USAGE) == "", "usage")
         require("plain or json" in run("madkv-client", [*flags, "-w", "xml", "get", "k"]).stderr,
                 "no word about -w")
+        address = cluster.topology.server_addrs.split(",")
+        text = one("--timeout", "60", "where", "h").rstrip("\n")
+        require(text == f"s1 s1.0 {address[1]}", f"where: {text}")
+        require(one("--timeout", "60", "where", "g") == f"s0 s0.0 {address[0]}\n", "where another key is")
+        place = dict(zip(("partition", "leader", "address"), text.split()))
+        require(json.loads(one("-w", "json", "--timeout", "60", "where", "h")) ==
+                {"call": "WHERE", "key": "h", "outcome": "ok", **place}, "json of where")
+        done = run("madkv-client", [*flags, "-w", "escaped", "--timeout", "60"], stdin="where h\nWHERE\n")
+        require(done.stdout == f"WHERE h {text}\nERROR WHERE takes a key\n", done.stdout)
+        done = run("madkv-client", ["--server_addrs", address[0], "--timeout", "60", "where", "h"])
+        require(done.status == FAILED and "do not hold that key" in done.stderr, f"{done.stdout}{done.stderr}")
+        one("where", status=USAGE)
+        cluster.kill(place["leader"])
+        require(one("where", "h", status=ABSENT) == f"{place['partition']} null\n", "where without a leader")
+        cluster.restart(place["leader"])
+        cluster.wait_healthy()
         for name in cluster.topology.group("s0") + cluster.topology.group("s1"):
             cluster.pause(name)
         one("--timeout", "1", "get", "k", status=FAILED)

@@ -14,8 +14,8 @@ from orders import MOVE_LEADER, order, order_checkpoint
 AWAY = "s0.2"             # who is away
 OTHERS = ("s0.0", "s0.1")
 AWAY_BYTES = 40e6         # through the log of the others meanwhile: several tails
-GIGABYTE = 1e9
-GIGABYTE_LIMIT_S = 300.0  # for writing that much
+MUCH_BYTES = 400e6        # likewise, of the tail that a log has by default, which is 96 MB
+MUCH_LIMIT_S = 300.0      # for writing that much
 LOG_BYTES_MAX = 60e6      # of a log: its tail, what is in no checkpoint yet, what fragments around it
 LIMIT_S = 120.0           # for anything here, on a slow machine
 
@@ -92,13 +92,13 @@ def test_replica_of_raft_comes_back_by_a_snapshot_under_load(place):
 
 
 @test
-def test_replica_that_was_down_while_a_gigabyte_was_written_comes_back(place):
+def test_replica_that_was_down_for_many_checkpoints_comes_back(place):
     """With checkpoints and a tail as large as they are by default; then its vote is needed."""
     with place.cluster(managers=1) as cluster:
         with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
             with volume(cluster):
                 killed_ns = kill(cluster, AWAY)
-                write_much(cluster, GIGABYTE, GIGABYTE_LIMIT_S)
+                write_much(cluster, MUCH_BYTES, MUCH_LIMIT_S)
                 began = time.monotonic()
                 cluster.restart(AWAY)
                 wait_back(cluster)

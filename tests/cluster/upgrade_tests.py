@@ -1,11 +1,12 @@
-"""Directories that the released version made (tests/cluster/directories): this version serves what is in them.
+"""Directories that released versions made (tests/cluster/directories): this version serves what is in them.
 
-Its first start on one converts the log: a fresh data.mdb is written beside the old one and takes its name in the end.
-Until then no byte of the old file or of the state changes, whenever the process dies.
+Its first start on one of format 3 converts the log: a fresh data.mdb is written beside the old one and takes its name
+in the end. Until then no byte of the old file or of the state changes, whenever the process dies.
 """
 
 import fcntl
 import os
+import re
 import shutil
 import subprocess
 
@@ -21,14 +22,23 @@ SPARE_BYTES = 9 << 20   # enough to start with, too little for a second log
 PLACES = ("convert.before", "convert.copied", "convert.after")
 
 
-def serve(place, name):
-    """Two lives of the whole cluster: all answered writes are there, and calls go on. Returns the nodes' logs."""
-    made = releases.Directories(name)
+def require_life(cluster):
+    """The key that was to expire later still is."""
+    dumped = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "dump", "--lives"]).stdout
+    left = re.search(r"^\S+ lives long (\d+)$", dumped, re.M)
+    require(left and 0 < int(left[1]) <= 1_000_000_000, f"how long it lives: {dumped[:300]}")
+
+
+def serve(place, name, release=releases.FORMAT_3, lives=2):
+    """So many lives of the whole cluster: all answered writes are there, and calls go on. Returns the nodes' logs."""
+    made = releases.Directories(name, release)
     made.unpack(place.path("cluster"))
     logs = ""
-    for life in range(2):
+    for life in range(lives):
         with made.cluster(place.path("cluster")) as cluster:
             made.require_pairs(cluster.client())
+            if release != releases.FORMAT_3:
+                require_life(cluster)
             with Load(cluster, place.path(f"history{life}"), clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
             load.read_back()
@@ -107,6 +117,48 @@ def test_released_service_without_managers_is_served(place):
             made.require_pairs(client)
             expected = "not_found" if life == 0 else "found"
             require(client.call("PUT new value") == [f"PUT new {expected}"], "a wrong answer")
+
+
+# -- of format 4, in which nothing is converted
+
+@test
+@in_own_network
+def test_released_chain_of_format_4_that_was_killed_under_load_is_served(place):
+    """Three replicas."""
+    serve(place, "chain-3", releases.FORMAT_4, lives=1)
+
+
+@test
+@in_own_network
+def test_released_raft_replicas_of_format_4_that_were_killed_under_load_are_served(place):
+    """Likewise."""
+    serve(place, "raft-3", releases.FORMAT_4, lives=1)
+
+
+@test
+@in_own_network
+def test_released_log_of_format_4_with_several_segments_is_served(place):
+    """With slots cut, and a checkpoint."""
+    serve(place, "segments", releases.FORMAT_4, lives=1)
+
+
+@test
+@in_own_network
+def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continued(place):
+    """By this version, from where the other one left it."""
+    logs = serve(place, "snapshot", releases.FORMAT_4, lives=1)
+    require("from where it was left" in logs, "the part that was there was fetched again")
+
+
+@test
+def test_backup_of_a_released_version_is_restored(place):
+    """Of two partitions into one."""
+    made = releases.Directories("backup", releases.FORMAT_4)
+    made.unpack(place.directory)
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")])
+        require(done.status == EXIT_OK, f"restore: {done.stderr}")
+        made.require_pairs(cluster.client())
 
 
 # -- deaths in the middle

@@ -28,7 +28,7 @@ static void check_call(const struct line_call *call)
                                           [VERB_SCAN] = WIRE_KV_SCAN};
     assert(wire_kv_key_ok(call->key) && wire_kv_value_ok(call->value) && wire_kv_value_ok(call->old));
     if (call->verb >= VERB_CAS)
-        return; /* a CHECK */
+        return; /* a CHECK, or WHERE, which is no call on the service */
     struct wire_writer bytes = {0};
     struct wire_kv_call body = {.op = ops[call->verb], .key = call->key, .value = call->value}, again;
     wire_kv_call_encode(&body, &bytes);

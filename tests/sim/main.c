@@ -36,9 +36,11 @@ struct missing {
 static bool may_be_zero(const char *name)
 {
     static const char *const names[] = {
+        "snapshots_dropped", /* the log was quicker than a whole snapshot */
         "fills", /* two slots of a deposed leader at one replica, all quiet since, and another reborn */
         "chain_records_damaged", /* of a member that is down and can be spared: runs of chains alone see it */
-        "withheld_passes", /* megabytes on their way to one successor */
+        "withheld_accepts", /* megabytes on their way to one acceptor ... */
+        "withheld_passes",  /* ... or successor */
         "reads_overtaken", /* a later leader's slots come before a read that was on its way: in few lives */
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {

@@ -1,5 +1,6 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
+#include "tests/sim/sim_guarded.h"
 
 const char *sim_replay_command = "madkv-sim";
 enum wire_protocol sim_protocol = WIRE_PROTOCOLS;
@@ -174,6 +175,7 @@ void sim_clock_set(struct sim *sim, struct sim_clock *clock)
 void sim_clock_jump(struct sim *sim, struct sim_clock *clock, wire_time ahead)
 {
     assert(ahead >= 0);
+    sim->clocks_leap = true;
     clock->base = sim_clock_now(clock, sim->now) + ahead;
     clock->since = sim->now;
 }
@@ -191,6 +193,9 @@ static void happen(struct sim *sim, struct sim_event *event)
         break;
     case SIM_FAULT:
         sim_fault_event(sim, event);
+        break;
+    case SIM_LINE:
+        sim_lines_event(sim, event);
         break;
     default:
         sim_node_event(sim, event);
@@ -265,7 +270,7 @@ static void live(struct sim *sim, wire_time until, bool stop_when_done)
     }
 }
 
-static void check_progress(const struct sim *sim)
+static void check_chains(const struct sim *sim)
 {
     for (int i = 0; i < sim->group_count; i++) {
         const struct sim_cluster_group *group = &sim->groups[i];
@@ -277,16 +282,32 @@ static void check_progress(const struct sim *sim)
                      (int)((sim->deadline - sim->faults_end) / WIRE_SECOND));
         sim->happenings->chains_whole_again++;
     }
+}
+
+/* A life may have more work than fits into its time. So each call is judged by its own wait. */
+static void check_waits(const struct sim *sim)
+{
     for (int i = 0; i < sim->client_count; i++) {
-        if (sim->clients[i].open > 0 || sim->clients[i].calls_left > 0)
-            sim_fail(sim, "client %d: %d calls are not answered %d s after healing", i,
-                     sim->clients[i].open + sim->clients[i].calls_left,
-                     (int)((sim->deadline - sim->faults_end) / WIRE_SECOND));
+        wire_time wait = sim_client_longest_wait(sim, &sim->clients[i], sim->faults_end);
+        if (wait > SIM_ANSWER_WITHIN)
+            sim_fail(sim, "client %d: a call has waited for %d s since healing", i, (int)(wait / WIRE_SECOND));
     }
+}
+
+/* Clients begin no more calls, and those under way end. */
+static void finish_calls(struct sim *sim)
+{
+    check_waits(sim);
+    sim_clients_stop(sim);
+    if (!sim_clients_done(sim))
+        live(sim, sim->now + SIM_ANSWER_WITHIN + WIRE_SECOND, true);
+    check_waits(sim);
 }
 
 static bool has_converged(const struct sim *sim)
 {
+    if (!sim_guarded_is_settled(sim))
+        return false;
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
         const struct sim_node *first = &sim->nodes[sim->groups[node->group_index].first_node];
@@ -353,10 +374,13 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
             sim_node_start(sim, &sim->nodes[i]);
     }
     sim_clients_begin(sim);
+    sim_lines_lie(sim);
     live(sim, sim->deadline, true);
     check_doomed(sim);
     if (!is_doomed(sim)) {
-        check_progress(sim);
+        check_chains(sim);
+        finish_calls(sim);
+        sim_rest_end(sim);
         converge(sim);
         check_convergence(sim);
         sim_values_check(sim);

@@ -2,12 +2,21 @@
  * (smr/pause.h). A point that counts must be consistent: no call that is in it may have begun after
  * one that is not in it was answered.
  *
- * Where a write is in the log is told by its value, which no other call writes. */
+ * Where a write is in the log is told by its value, which no other call writes. Of a CHECK over
+ * several partitions all parts must be in the point, or none (wire/deal.h). */
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
 #include "wire/batch.h"
+#include "wire/deal.h"
+
+/* Where a deal was decided, and where a partition did its part. */
+struct sim_placed_deal {
+    struct wire_deal deal; /* which */
+    int group_index;       /* of that partition, in sim.groups */
+    wire_slot slot; /* of the first DECIDE, at the deal's home, or of the first END with yes */
+};
 
 #define AGAIN (200 * WIRE_MS)      /* what was not answered is asked again */
 #define PATIENCE (3 * WIRE_SECOND) /* for all of a point */
@@ -138,12 +147,61 @@ void sim_backup_note(struct sim *sim, uint32_t value, const struct history_recor
     write->return_ns = record->return_ns;
 }
 
+static struct sim_placed_deal *find_deal(const struct sim_backup *self,
+                                         const struct wire_deal *deal, int group_index)
+{
+    for (size_t i = 0; i < self->deal_count; i++)
+        if (self->deals[i].group_index == group_index &&
+            wire_deal_equal(&self->deals[i].deal, deal))
+            return &self->deals[i];
+    return NULL;
+}
+
+static void place_deal(struct sim_backup *self, const struct wire_deal *deal, int group_index,
+                       wire_slot slot)
+{
+    struct sim_placed_deal *placed = find_deal(self, deal, group_index);
+    if (placed == NULL) {
+        if (self->deal_count == self->deal_capacity) {
+            self->deal_capacity = 2 * self->deal_capacity + 16;
+            self->deals = wire_realloc(self->deals, self->deal_capacity * sizeof *self->deals);
+        }
+        placed = &self->deals[self->deal_count++];
+        *placed = (struct sim_placed_deal){.deal = *deal, .group_index = group_index, .slot = slot};
+    }
+    placed->slot = slot < placed->slot ? slot : placed->slot;
+}
+
+/* A part of a patient deal may be at its home. It is not looked at, as the slot of DECIDE is known
+ * there. */
+static void note_deal(struct sim *sim, int group_index, wire_slot slot, struct span body)
+{
+    struct wire_kv_call call;
+    struct wire_check part;
+    struct wire_decide decide;
+    struct wire_deal deal = {.home = sim->groups[group_index].group};
+    bool yes = true;
+    if (wire_kv_call_decode_with(body, &call, &part) != WIRE_OK)
+        return;
+    if (call.op == WIRE_KV_DECIDE && wire_decide_decode(call.value, &decide, &part) == WIRE_OK) {
+        deal.reign = decide.reign;
+        deal.number = decide.number;
+        place_deal(&sim->backup, &deal, group_index, slot);
+    } else if (call.op == WIRE_KV_END && wire_end_decode(call.value, &deal, &yes) == WIRE_OK &&
+               yes && deal.home != sim->groups[group_index].group) {
+        place_deal(&sim->backup, &deal, group_index, slot);
+    }
+}
+
 void sim_backup_chosen(struct sim *sim, int group_index, wire_slot slot, struct span bytes)
 {
     struct wire_batch batch = wire_batch_open(bytes);
     struct wire_command command;
     struct wire_kv_call call;
     while (wire_batch_next(&batch, &command)) {
+        if (wire_kv_is_of_deals(wire_kv_op_of(command.body)) &&
+            sim->groups[group_index].group != WIRE_GROUP_MANAGERS)
+            note_deal(sim, group_index, slot, command.body);
         if (command.kind != WIRE_CALL_WRITE ||
             wire_kv_call_decode(command.body, &call) != WIRE_OK ||
             (call.op != WIRE_KV_PUT && call.op != WIRE_KV_SWAP))
@@ -155,10 +213,26 @@ void sim_backup_chosen(struct sim *sim, int group_index, wire_slot slot, struct 
     }
 }
 
+static void check_deals(const struct sim *sim, const wire_slot *point)
+{
+    const struct sim_backup *self = &sim->backup;
+    for (size_t i = 0; i < self->deal_count; i++) {
+        const struct sim_placed_deal *part = &self->deals[i], *home = NULL;
+        for (int g = 0; g < sim->group_count && home == NULL; g++)
+            if (sim->groups[g].group == part->deal.home && g != part->group_index)
+                home = find_deal(self, &part->deal, g);
+        if (home != NULL &&
+            (home->slot <= point[home->group_index]) != (part->slot <= point[part->group_index]))
+            sim_fail(sim, "a backup has one half of deal %" PRIu64 " of s%u", part->deal.number,
+                     part->deal.home);
+    }
+}
+
 void sim_backup_check(const struct sim *sim)
 {
     const struct sim_backup *self = &sim->backup;
     for (int p = 0; p < self->point_count; p++) {
+        check_deals(sim, self->points[p]);
         uint64_t missing_ns = UINT64_MAX, present_ns = 0;
         for (size_t i = 0; i < self->write_capacity; i++) {
             const struct sim_placed_write *write = &self->writes[i];
@@ -178,4 +252,5 @@ void sim_backup_check(const struct sim *sim)
 void sim_backup_free(struct sim *sim)
 {
     free(sim->backup.writes);
+    free(sim->backup.deals);
 }

@@ -147,6 +147,7 @@ void sim_chain_collect(struct sim_happenings *happenings, const struct oracle_co
     happenings->oracle_formed += counters->chains_formed;
     happenings->oracle_cut += counters->members_cut;
     happenings->oracle_left += counters->members_left;
+    happenings->oracle_ended += counters->members_ended;
     happenings->oracle_avoided += counters->members_avoided;
     happenings->oracle_joined += counters->members_joined;
     happenings->oracle_whole += counters->members_whole;

@@ -18,7 +18,7 @@
  *     failed commit (fsync error)    sync_error; sim_node fail_commit    cluster disk: EIO from fdatasync
  *     checkpoint of many seconds     weather.long_saves                  -
  *     full disk                      full_disk; sim_node wait_for_room   cluster disk: ENOSPC from the shim,
- *                                                                          small file systems
+ *                                      fill_disks: sim_fill              small file systems
  *     slow disk                      slow_disk; weather.stall            cluster disk: delays by the shim
  *     stalled disk of a leader       stall_leader; lives of nothing      cluster disk: the same
  *                                      else: sim_weather draw_stalls
@@ -37,6 +37,7 @@
  *                                                                          chaos pause; torment
  *     slow replica                   slow_replica; sim_node steps        -
  *     late start                     workload.absent                     restarts: cluster failover
+ *     some that never return         workload.bare_majority; sim_rest    cluster outage
  *     clock drift                    weather.drift                       -
  *     clock leaps ahead              clock_jump: see there               -
  *     clock goes back                none: CLOCK_BOOTTIME does not       -
@@ -55,7 +56,8 @@
  *     client leaves in good order    client_leave                        STOP: cluster client
  *     configuration changes          - (there are none yet)              -
  */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_fill.h"
+#include "tests/sim/sim_prefer.h"
 
 #include <inttypes.h>
 
@@ -66,6 +68,7 @@ enum {
     FAULT_RESTART, /* a crashed replica is started again: event.node */
     FAULT_CALM,    /* no link is cut any more */
     FAULT_ROOM,    /* a full disk has room again: event.node */
+    FAULT_FILLED,  /* has what frees room gone on while all disks were nearly full */
     FAULT_PAUSE,   /* a replica is paused: event.node */
     FAULT_BACKUP,  /* a backup that is in the making goes on */
     FAULT_CUT_OFF, /* a replica is cut off from all others: event.node */
@@ -228,7 +231,7 @@ static void lose_disk_of(struct sim *sim, struct sim_node *node)
 
 static void restart(struct sim *sim, struct sim_node *node)
 {
-    if (node->alive)
+    if (node->alive || node->rests)
         return;
     if (node->disk_full) { /* a start commits before anything else, so it would end at once */
         sim->happenings->restarts_put_off++;
@@ -325,6 +328,12 @@ static void full_disk(struct sim *sim)
     sim->happenings->low_disks += only_low;
     sim_node_set_full(sim, node, !only_low, true);
     schedule_fault(sim, up_to(sim, 5 * WIRE_SECOND), FAULT_ROOM, node->index);
+}
+
+static void fill_disks(struct sim *sim)
+{
+    if (sim_fill_begin(sim))
+        schedule_fault(sim, SIM_FILL_JUDGED, FAULT_FILLED, -1);
 }
 
 static void damage_record(struct sim *sim)
@@ -481,14 +490,16 @@ static void strike_amid(struct sim *sim, const struct sim_node *node)
     }
 }
 
-/* An operator's tool says so, to a leader for the most part, or orders a checkpoint. */
+/* An operator's tool says so, to a leader for the most part, or orders something else. */
 static void order(struct sim *sim)
 {
     struct sim_node *node = sim_chance(sim, 900) ? some_leader(sim) : any_node(sim);
+    if (sim_chance(sim, 400) && sim_prefer(sim, node))
+        return;
     uint64_t replicas = (uint64_t)sim->groups[node->group_index].replica_count;
     struct wire_message order = {.type = WIRE_MESSAGE_ADMIN,
                                  .sender = {.cluster = 7, .group = node->group}};
-    order.admin.action = (uint8_t)sim_below(sim, WIRE_ADMIN_ACTIONS);
+    order.admin.action = (uint8_t)sim_below(sim, WIRE_ADMIN_PREFER);
     order.admin.replica = (wire_replica)sim_below(sim, replicas);
     order.admin.tag = sim_check_order_tag(node, &order.admin);
     sim_note(sim, "%-4s ******** is ordered %u, replica %u", node->name, order.admin.action,
@@ -588,6 +599,7 @@ static void client_leave(struct sim *sim)
     X(end_anybody, 100)                                                                            \
     X(client_crash, 200)                                                                           \
     X(client_leave, 150)                                                                           \
+    X(fill_disks, 0) /* by draw_fills alone */                                                     \
     X(lose_disk, 0) /* these by --fault alone */                                                   \
     X(figure_8, 0)
 
@@ -635,6 +647,7 @@ uint64_t sim_kinds_draw(struct sim *sim)
 
 const uint64_t sim_kinds_cuts = UINT64_C(1) << KIND_split | UINT64_C(1) << KIND_one_way | UINT64_C(1) << KIND_isolate;
 const uint64_t sim_kinds_deaths = UINT64_C(1) << KIND_crash_leader;
+const uint64_t sim_kinds_fills = UINT64_C(1) << KIND_fill_disks;
 const uint64_t sim_kinds_stalls = UINT64_C(1) << KIND_stall_leader;
 
 static void strike(struct sim *sim)
@@ -699,6 +712,7 @@ static void heal(struct sim *sim)
     w->replay = w->straggle = w->stall = 0;
     w->delay_max = 300;
     w->commit_max = 1000;
+    sim_rest_begin(sim);
     for (int i = 0; i < sim->node_count; i++)
         heal_node(sim, &sim->nodes[i]);
     schedule_fault(sim, 0, FAULT_WATCH, -1);
@@ -740,6 +754,10 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         break;
     case FAULT_ROOM:
         sim_node_set_full(sim, &sim->nodes[event->node], false, false);
+        break;
+    case FAULT_FILLED:
+        sim_fill_judge(sim);
+        sim_fill_end(sim);
         break;
     case FAULT_RESUMED:
         sim_check_resumed(sim, &sim->nodes[event->node]);

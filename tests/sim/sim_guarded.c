@@ -5,32 +5,42 @@
  * value that it names, as a SWAP does; one that did not hold changed nothing, and is a GET of what
  * it found there instead. What the history does not have is checked here: versions of a key never
  * fall, a counter has as many additions as were answered, and of two accounts the sum is always 0,
- * or half of a transfer happened.
+ * or half of a transfer happened. The second account is also read alone: a replica that knows a
+ * transfer by its first key only would answer with an old balance. A lease is never taken while
+ * another client has it.
  *
  * Pairs that expire are taken again and again, so that replicas whose logs or clocks differ would
  * part.
  *
  * All these keys are below the others, where no SCAN goes. */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_guarded.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include "wire/check.h"
+#include "wire/deal.h"
 #include "wire/hash.h"
 
-static const char COUNTER[] = "0counter", LEASE[] = "0lease", FIRST_ACCOUNT[] = "0first";
+static const char COUNTER[] = "0counter", FIRST_ACCOUNT[] = "0first";
 
-/* In the partition of the first one, however many there are. */
-static struct span second_account(char text[16])
+/* Whether the accounts are in different partitions, however many there are; if there is one only
+ * they are not. */
+static bool is_apart(const struct sim *sim)
+{
+    return sim->seed / 6 % 4 != 0;
+}
+
+/* In the partition of the first one, or in another one. */
+static struct span second_account(const struct sim *sim, char text[16])
 {
     struct span first = span_text(FIRST_ACCOUNT), second;
-    bool together = false;
-    for (int i = 0; !together; i++) {
+    bool fits = false;
+    for (int i = 0; !fits; i++) {
         second = span_of(text, (size_t)snprintf(text, 16, "0second%d", i));
-        together = true;
+        fits = true;
         for (uint32_t partitions = 2; partitions <= SIM_GROUPS_MAX; partitions++)
-            together &= wire_map_partition(wire_hash_slot(first), partitions) ==
-                        wire_map_partition(wire_hash_slot(second), partitions);
+            fits &= is_apart(sim) == (wire_map_partition(wire_hash_slot(first), partitions) !=
+                                      wire_map_partition(wire_hash_slot(second), partitions));
     }
     return second;
 }
@@ -42,6 +52,8 @@ bool sim_guarded_is_shared(enum sim_guarded guarded)
 
 enum sim_guarded sim_guarded_draw(struct sim *sim, int key)
 {
+    if (sim->workload.peeks_only)
+        return sim_chance(sim, 200) ? SIM_LEASE : SIM_PEEK;
     if (!sim_chance(sim, sim->workload.guarded))
         return SIM_PLAIN;
     enum sim_guarded guarded = (enum sim_guarded)(1 + sim_below(sim, SIM_GUARDED_KINDS - 1));
@@ -65,6 +77,13 @@ static void fill_accounts(struct wire_check *check, enum wire_effect_kind kind, 
     check->effects[1] = effect_of(kind, second, amount);
 }
 
+static void swap_effects(struct wire_check *check)
+{
+    struct wire_effect first = check->effects[0];
+    check->effects[0] = check->effects[1];
+    check->effects[1] = first;
+}
+
 static struct wire_guard guard_of(enum sim_guarded guarded, struct span key,
                                   const struct sim_seen *seen, const struct buf *value)
 {
@@ -78,26 +97,41 @@ static struct wire_guard guard_of(enum sim_guarded guarded, struct span key,
 void sim_guarded_begin(struct sim *sim, struct sim_client *client, int place,
                        struct client_call *call, struct wire_writer *body)
 {
-    char text[16];
+    static char text[16]; /* the call's key may point to it */
+    uint8_t number[8];
     int key = client->calls[place].key;
     enum sim_guarded guarded = client->calls[place].guarded;
+    if (guarded == SIM_PEEK) {
+        sim_peek_begin(sim, call, body);
+        return;
+    }
     struct sim_seen seen = sim_guarded_is_shared(guarded) ? sim->seen[key] : (struct sim_seen){0};
     struct buf *value = seen.value == 0 ? NULL : sim_value_bytes(sim, seen.value);
     struct wire_check check = {.effect_count = 1};
     client->calls[place].expected = seen.value;
-    client->calls[place].least = guarded == SIM_COUNT ? sim->highest_count : seen.highest;
+    client->calls[place].least = guarded == SIM_COUNT      ? sim->highest_count
+                                 : guarded >= SIM_TRANSFER ? sim->second_version
+                                                           : seen.highest;
     check.effects[0] = effect_of(WIRE_EFFECT_GET, call->key, 0);
     if (guarded == SIM_COUNT)
         check.effects[0] = effect_of(WIRE_EFFECT_ADD, span_text(COUNTER), 1);
     else if (guarded == SIM_TRANSFER)
-        fill_accounts(&check, WIRE_EFFECT_ADD, (int64_t)sim_below(sim, 100), second_account(text));
+        fill_accounts(&check, WIRE_EFFECT_ADD, (int64_t)sim_below(sim, 100),
+                      second_account(sim, text));
     else if (guarded == SIM_AUDIT)
-        fill_accounts(&check, WIRE_EFFECT_GET, 0, second_account(text));
+        fill_accounts(&check, WIRE_EFFECT_GET, 0, second_account(sim, text));
+    else if (guarded == SIM_SECOND)
+        check.effects[0] = effect_of(WIRE_EFFECT_GET, second_account(sim, text), 0);
+    client->calls[place].swapped = guarded == SIM_AUDIT && sim->value_count % 2 == 1;
+    if (client->calls[place].swapped)
+        swap_effects(&check);
     if (guarded == SIM_LEASE) {
         check.guard_count = 1;
-        check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_ABSENT, .key = span_text(LEASE)};
-        check.effects[0] = effect_of(WIRE_EFFECT_PUT, span_text(LEASE), 0);
-        check.effects[0].life = 1 + sim_below(sim, 3000);
+        check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_ABSENT, .key = sim_peek_key()};
+        check.effects[0] = effect_of(WIRE_EFFECT_PUT, sim_peek_key(), 0);
+        check.effects[0].life = client->calls[place].life_ms = 1 + sim_below(sim, 3000);
+        wire_put_u64(number, client->calls[place].number = ++sim->lease_count);
+        check.effects[0].value = span_of(number, sizeof number);
     }
     if (guarded == SIM_IF_VALUE || guarded == SIM_IF_VERSION) {
         check.guard_count = 1;
@@ -151,6 +185,48 @@ static void count(struct sim *sim, const struct sim_client *client, int place,
     sim->happenings->counts++;
 }
 
+/* Versions of the second account never fall. */
+static void see_second(struct sim *sim, const struct sim_client *client, int place,
+                       uint64_t version)
+{
+    if (version < client->calls[place].least)
+        sim_fail(sim,
+                 "client %d: the second account has version %" PRIu64 ", after %" PRIu64
+                 " was told",
+                 client->index, version, client->calls[place].least);
+    if (version > sim->second_version)
+        sim->second_version = version;
+}
+
+/* Whether `later` may have been taken at the end of `earlier`: clocks may be fast. */
+static bool may_follow(const struct sim *sim, const struct sim_lease *earlier,
+                       const struct sim_lease *later)
+{
+    wire_time life =
+        (wire_time)earlier->life_ms * WIRE_MS * 1000 / (1000 + (wire_time)sim->weather.drift);
+    return later->answered >= earlier->invoked + life;
+}
+
+static void take_lease(struct sim *sim, const struct sim_client *client, int place,
+                       const struct wire_item *item)
+{
+    struct sim_lease taken = {.version = item->version,
+                              .number = client->calls[place].number,
+                              .life_ms = client->calls[place].life_ms,
+                              .invoked = client->calls[place].since,
+                              .answered = sim->now};
+    bool is_last = taken.version > sim->lease.version;
+    const struct sim_lease *earlier = is_last ? &sim->lease : &taken,
+                           *later = is_last ? &taken : &sim->lease;
+    if (!sim->clocks_leap && earlier->version != 0 && !may_follow(sim, earlier, later))
+        sim_fail(sim, "client %d: the lease is taken %d ms after another one of %d ms",
+                 client->index, (int)((later->answered - earlier->invoked) / WIRE_MS),
+                 (int)earlier->life_ms);
+    if (is_last)
+        sim->lease = taken;
+    sim->happenings->leases++;
+}
+
 /* Of a guarded PUT: it replaced what it expected, and nothing else. */
 static void note_held(struct sim *sim, const struct sim_client *client, int place,
                       const struct wire_item *item)
@@ -175,19 +251,31 @@ uint32_t sim_guarded_end(struct sim *sim, const struct sim_client *client, int p
     sim->maybe_counted -= guarded == SIM_COUNT && done->outcome == CLIENT_FAILED;
     if (!*held)
         return 0;
+    if (guarded == SIM_PEEK) {
+        sim_peek_end(sim, client->index, client->calls[place].since, done);
+        return 0;
+    }
     struct wire_reader items = wire_checked_open(done->value, &outcome, &which);
     bool one = wire_checked_next(&items, &item), two = wire_checked_next(&items, &second);
-    if (!one || two != (guarded >= SIM_TRANSFER) || outcome > WIRE_CHECK_NOT_HELD)
+    bool has_two = guarded == SIM_TRANSFER || guarded == SIM_AUDIT;
+    if (!one || two != has_two || outcome > WIRE_CHECK_NOT_HELD)
         sim_fail(sim, "client %d: the answer to a CHECK makes no sense", client->index);
     *held = outcome == WIRE_CHECK_HELD;
     if (guarded == SIM_COUNT)
         count(sim, client, place, &item);
-    if (guarded >= SIM_TRANSFER && number_of(sim, &item) + number_of(sim, &second) != 0)
+    if (has_two && number_of(sim, &item) + number_of(sim, &second) != 0)
         sim_fail(sim, "client %d: half of a transfer happened", client->index);
-    sim->happenings->leases += guarded == SIM_LEASE && *held;
+    bool is_first = guarded == SIM_SECOND || client->calls[place].swapped;
+    if (guarded >= SIM_TRANSFER)
+        see_second(sim, client, place, is_first ? item.version : second.version);
+    if (guarded == SIM_LEASE && *held)
+        take_lease(sim, client, place, &item);
     sim->happenings->leases_refused += guarded == SIM_LEASE && !*held;
     sim->happenings->transfers += guarded == SIM_TRANSFER;
     sim->happenings->audits += guarded == SIM_AUDIT;
+    sim->happenings->transfers_apart +=
+        guarded == SIM_TRANSFER && sim->group_count > 2 && is_apart(sim);
+    sim->happenings->audits_apart += guarded == SIM_AUDIT && sim->group_count > 2 && is_apart(sim);
     sim->happenings->looks += guarded == SIM_LOOK;
     if (!sim_guarded_is_shared(guarded))
         return 0;
@@ -201,36 +289,95 @@ uint32_t sim_guarded_end(struct sim *sim, const struct sim_client *client, int p
     return value;
 }
 
-/* --- once all is well
- * ------------------------------------------------------------------------------ */
+/* --- what replicas have --------------------------------------------------------------------------
+ */
+
+/* False: it does not answer for this key, for it is of another partition. The item points into the
+ * answer. */
+static bool ask_node(const struct sim_node *node, struct span key, struct wire_writer *answer,
+                     struct wire_item *item)
+{
+    struct wire_check check = {.effect_count = 1};
+    struct wire_writer inner = {0}, body = {0};
+    enum wire_check_outcome outcome;
+    size_t which;
+    check.effects[0] = effect_of(WIRE_EFFECT_GET, key, 0);
+    wire_check_encode(&check, &inner);
+    wire_kv_call_encode(
+        &(struct wire_kv_call){.op = WIRE_KV_LOOK, .value = wire_writer_span(&inner)}, &body);
+    wire_writer_clear(answer);
+    bool told = node->group != WIRE_GROUP_MANAGERS && node->alive && !node->old &&
+                node->machine.ops->query(node->machine.self, 0, wire_writer_span(&body), answer) ==
+                    WIRE_STATUS_OK;
+    if (told) {
+        struct wire_reader items = wire_checked_open(wire_writer_span(answer), &outcome, &which);
+        told = wire_checked_next(&items, item);
+    }
+    wire_writer_free(&inner);
+    wire_writer_free(&body);
+    return told;
+}
+
+bool sim_guarded_is_leased(const struct sim_node *node)
+{
+    struct wire_writer answer = {0};
+    struct wire_item item = {0};
+    bool leased = ask_node(node, sim_peek_key(), &answer, &item) && item.found;
+    wire_writer_free(&answer);
+    return leased;
+}
+
+/* How many deals a node knows that are not ended everywhere; *began: there ever was one whose home
+ * it is. */
+static size_t deals_of(const struct sim_node *node, bool *began)
+{
+    struct wire_writer body = {0}, answer = {0};
+    uint64_t reign = 0;
+    size_t open = 0, kept = 0;
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_DEALS}, &body);
+    if (node->group != WIRE_GROUP_MANAGERS && node->alive && !node->old &&
+        node->machine.ops->query(node->machine.self, 0, wire_writer_span(&body), &answer) ==
+            WIRE_STATUS_OK)
+        wire_deals_open(wire_writer_span(&answer), &reign, &open, &kept);
+    *began = reign != 0;
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return open + kept;
+}
+
+bool sim_guarded_is_settled(const struct sim *sim)
+{
+    size_t count = 0;
+    bool began;
+    for (int i = 0; i < sim->node_count; i++)
+        count += deals_of(&sim->nodes[i], &began);
+    return count == 0;
+}
+
+static void check_deals(const struct sim *sim, const struct sim_node *node)
+{
+    bool began;
+    size_t count = deals_of(node, &began);
+    if (count > 0)
+        sim_fail(sim, "%s: %zu deals are not ended, long after healing", node->name, count);
+    sim->happenings->deals_settled += began;
+}
 
 void sim_guarded_check(struct sim *sim)
 {
-    struct wire_check check = {.effect_count = 1};
-    struct wire_writer inner = {0}, body = {0}, answer = {0};
-    enum wire_check_outcome outcome;
+    for (int i = 0; i < sim->node_count; i++)
+        check_deals(sim, &sim->nodes[i]);
+    struct wire_writer answer = {0};
     struct wire_item item = {0};
-    size_t which;
-    check.effects[0] = effect_of(WIRE_EFFECT_GET, span_text(COUNTER), 0);
-    wire_check_encode(&check, &inner);
-    struct wire_kv_call call = {.op = WIRE_KV_LOOK, .value = wire_writer_span(&inner)};
-    wire_kv_call_encode(&call, &body);
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
-        wire_writer_clear(&answer);
-        if (node->group == WIRE_GROUP_MANAGERS || !node->alive || node->old ||
-            node->machine.ops->query(node->machine.self, wire_writer_span(&body), &answer) !=
-                WIRE_STATUS_OK)
-            continue; /* or another partition has it */
-        struct wire_reader items = wire_checked_open(wire_writer_span(&answer), &outcome, &which);
-        wire_checked_next(&items, &item);
+        if (!ask_node(node, span_text(COUNTER), &answer, &item))
+            continue;
         uint64_t sum = (uint64_t)number_of(sim, &item);
         if (sum < sim->counted || sum > sim->maybe_counted)
             sim_fail(sim,
                      "%s: the counter is %" PRIu64 " after %" PRIu64 " to %" PRIu64 " additions",
                      node->name, sum, sim->counted, sim->maybe_counted);
     }
-    wire_writer_free(&inner);
-    wire_writer_free(&body);
     wire_writer_free(&answer);
 }

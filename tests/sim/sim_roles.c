@@ -1,9 +1,32 @@
 /* What the roles of a node are made with beside their configuration. */
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
+#include "server/conductor.h"
 #include "server/courier.h"
 #include "server/kv_machine.h"
 #include "tests/sim/sim.h"
+
+struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
+{
+    switch (role) {
+    case WIRE_ROLE_API:
+        return node->roles.api;
+    case WIRE_ROLE_PROPOSER:
+        return node->roles.proposer;
+    case WIRE_ROLE_APPLIER:
+        return node->roles.applier;
+    case WIRE_ROLE_CHECKPOINTER:
+        return node->roles.checkpointer;
+    case WIRE_ROLE_STREAMER:
+        return node->roles.streamer;
+    case WIRE_ROLE_COURIER:
+        return node->courier;
+    case WIRE_ROLE_CONDUCTOR:
+        return node->conductor;
+    default:
+        return node->roles.acceptor;
+    }
+}
 
 static uint32_t partitions_of(const struct sim *sim)
 {
@@ -23,18 +46,32 @@ struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *nod
     return machine;
 }
 
+static const char *const managers[] = {"m:1", "m:2", "m:3"};
+
+void sim_roles_add_conductor(struct sim *sim, struct sim_node *node, struct smr_config *config)
+{
+    node->conductor = (struct smr_role){0};
+    if (node->group == WIRE_GROUP_MANAGERS || node->old || partitions_of(sim) <= 1)
+        return;
+    config->conducts = partitions_of(sim);
+    node->conductor = conductor_new(config, managers, (size_t)sim->groups[0].replica_count);
+}
+
 /* Of chains: managers have an oracle, servers somebody who speaks with it. */
 void sim_roles_add_oracle(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
-    static const char *const managers[] = {"m:1", "m:2", "m:3"};
     node->courier = (struct smr_role){0};
     node->overseer = (struct smr_overseer){0};
     if (!sim->chain)
         return;
+    if (node->old)
+        config->timing.chain_lease = SMR_CHAIN_LEASE_MAX;
     if (node->group == WIRE_GROUP_MANAGERS)
         node->overseer =
             oracle_new(partitions_of(sim), (uint8_t)sim->groups[1].replica_count, config->seed);
     else
         node->courier = courier_new(config, managers, (size_t)sim->groups[0].replica_count);
     config->overseer = node->overseer;
+    if (node->group == WIRE_GROUP_MANAGERS && sim_chance(sim, sim->weather.old))
+        sim_version_downgrade_overseer(&config->overseer);
 }

@@ -162,6 +162,7 @@ static void cut_off_new_leader(struct sim *sim, const struct sim_node *node)
 
 void sim_stage_elected(struct sim *sim, const struct sim_node *node)
 {
+    sim_far_elected(sim, node);
     if (sim->now >= sim->faults_end)
         return;
     if (sim->weather.short_reigns)

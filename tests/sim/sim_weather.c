@@ -7,15 +7,23 @@ static unsigned up_to(struct sim *sim, unsigned bound)
     return (unsigned)sim_below(sim, bound);
 }
 
+wire_time sim_lease_draw(struct sim *sim)
+{
+    return (50 + (wire_time)sim_below(sim, SMR_LEASE_MAX / WIRE_MS - 49)) * WIRE_MS;
+}
+
 static void draw_timing(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
     w->timing = smr_timing_default();
     w->timing.scrub_first = w->timing.scrub = (1 + (wire_time)sim_below(sim, 30)) * 100 * WIRE_MS;
+    w->timing.prefer_ready = WIRE_SECOND;
+    w->timing.prefer_rest = 2 * WIRE_SECOND;
     w->timing.piece = (50 + (wire_time)sim_below(sim, 200)) * WIRE_MS;
     w->timing.silence = (1 + (wire_time)sim_below(sim, 10)) * w->timing.piece * 2;
     if (sim_chance(sim, 500))
-        w->timing.lease = 50 * WIRE_MS + (wire_time)sim_below(sim, SMR_LEASE_MAX - 50 * WIRE_MS + 1);
+        w->timing.lease = sim_lease_draw(sim);
+    w->own_leases = sim_chance(sim, 300) ? 1 + up_to(sim, 900) : 0;
     if (sim_chance(sim, 300)) { /* deposed leaders that do not notice for long */
         w->timing.step_down = (1 + (wire_time)sim_below(sim, 10)) * WIRE_SECOND;
         w->timing.silence_min = (1 + (wire_time)sim_below(sim, 9)) * 100 * WIRE_MS;
@@ -34,6 +42,7 @@ static void draw_timing(struct sim *sim)
         w->timing.company = (1 + (wire_time)sim_below(sim, 20)) * WIRE_MS;
     w->lazy = sim_chance(sim, 500) ? 0 : (1 + (wire_time)sim_below(sim, 100)) * WIRE_MS;
     w->fault_gap = (1 + (wire_time)sim_below(sim, 25)) * 100 * WIRE_MS;
+    w->lie_gap = sim_chance(sim, 250) ? (1 + (wire_time)sim_below(sim, 300)) * WIRE_MS : 0;
     if (sim_chance(sim, 150)) { /* leaders that lose office and win it back at once, amid old votes */
         w->timing.step_down = 150 * WIRE_MS;
         w->timing.silence_min = 100 * WIRE_MS;
@@ -44,6 +53,9 @@ static void draw_timing(struct sim *sim)
         w->replay_gap = 5 * WIRE_MS;
         w->fault_gap = 300 * WIRE_MS;
     }
+    if (sim->chain && sim_chance(sim, 500))
+        w->timing.chain_lease =
+            SMR_CHAIN_PULSE + (50 + (wire_time)sim_below(sim, WIRE_CHAIN_LEASE_MS_MAX - 149)) * WIRE_MS;
 }
 
 void sim_clocks_draw(struct sim *sim)
@@ -207,6 +219,37 @@ static void draw_stalls(struct sim *sim)
     work->think_max = 120 * WIRE_MS;
 }
 
+/* Nothing goes wrong but that the disks of all servers are nearly full now and then. */
+static void draw_fills(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    w->fills_only = true;
+    w->kinds = sim_kinds_fills;
+    w->fault_gap = 3 * WIRE_SECOND;
+    w->wipes = w->old = w->session_count_max = w->api_calls_max = 0;
+    draw_quiet(sim);
+    sim->workload.swaps = false;
+    sim->workload.calls_min = 100;
+}
+
+/* Nothing goes wrong, and clients read pairs that end while little else is ordered. */
+static void draw_calm(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    struct sim_workload *work = &sim->workload;
+    sim->happenings->calm_lives++;
+    draw_quiet(sim);
+    w->kinds = 0;
+    w->wipes = w->old = w->own_leases = w->session_count_max = w->api_calls_max = 0;
+    w->lie_gap = 0;
+    w->delay_max = 300;
+    w->commit_max = 1000;
+    sim->client_count_max = 3;
+    work->swaps = false;
+    work->peeks_only = true;
+    work->calls_min = 100;
+}
+
 /* Nothing goes wrong but that leaders die, one after the other. */
 static void draw_deaths(struct sim *sim)
 {
@@ -217,6 +260,8 @@ static void draw_deaths(struct sim *sim)
     w->fault_gap = 5 * WIRE_SECOND;
     w->wipes = 0;
     draw_quiet(sim);
+    if (sim_chance(sim, 400))
+        sim_far_draw(sim);
 }
 
 /* Every disk is slow all the time, and leaders die. */
@@ -263,7 +308,7 @@ static void draw_short_reigns(struct sim *sim)
     w->timing.silence_min = 100 * WIRE_MS;
     w->timing.silence_max = 300 * WIRE_MS;
     w->timing.ask = 50 * WIRE_MS;
-    w->timing.heartbeat = 20 * WIRE_MS;
+    w->timing.heartbeat = w->timing.turn = 20 * WIRE_MS;
     sim->workload.calls_min = 100;
 }
 
@@ -274,6 +319,8 @@ static void draw_lesson(struct sim *sim)
     draw_quiet(sim);
     w->kinds = sim_kind_of(sim_only_fault);
     w->wipes = w->old = w->drift = 0;
+    w->lie_gap = 0;
+    w->own_leases = 0;
     w->delay_max = 1000;
     w->commit_max = 1000;
     w->reads = SMR_READS_LEASE;
@@ -324,10 +371,19 @@ void sim_workload_draw(struct sim *sim)
         draw_deaths(sim);
     else if (shape < 400 && sim->raft)
         draw_short_reigns(sim);
+    else if (shape >= 600 && shape < 640)
+        draw_fills(sim);
+    else if (shape >= 640 && shape < 680)
+        sim_far_move(sim);
+    else if (shape >= 680 && shape < 700)
+        draw_calm(sim);
+    work->bare_majority = !work->absent && sim_chance(sim, 200);
     sim->happenings->swap_chains += work->swaps;
     work->bare = sim_chance(sim, 500) ? 300 : 0;
     /* Two large values are more than a CHECK may have; and in a life of SWAPs alone there is nothing else. */
-    work->guarded = !work->swaps && work->large == 0 && sim_chance(sim, 500) ? 400 : 0;
+    work->guarded = !work->swaps && work->large == 0 && (sim_chance(sim, 500) || sim->weather.fills_only) ? 400 : 0;
+    if (work->peeks_only)
+        work->guarded = 1000;
     if (sim->weather.old > 0)
         work->guarded /= 8; /* each may take a second there to be refused */
 }
@@ -354,6 +410,9 @@ void sim_weather_note(const struct sim *sim)
              : w->reads == SMR_READS_SPREAD ? "spread"
                                             : "lease",
              (int)(w->timing.lease / WIRE_MS));
+    if (w->own_leases > 0)
+        sim_note(sim, "---- or of each replica's own; in 1000 starts %u are of a version that knows only one",
+                 w->own_leases);
     sim_note(sim, "---- leaders give up after %d ms, are missed after %d to %d ms",
              (int)(w->timing.step_down / WIRE_MS), (int)(w->timing.silence_min / WIRE_MS),
              (int)(w->timing.silence_max / WIRE_MS));

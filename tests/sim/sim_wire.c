@@ -65,7 +65,8 @@ static bool head_is_refused(struct span head, const struct wire_message *sent)
 
 static bool call_is_refused(struct span body, const struct wire_message *sent)
 {
-    if (sent->request.kind == WIRE_CALL_OPEN || sent->request.kind == WIRE_CALL_CLOSE)
+    if (sent->request.kind == WIRE_CALL_OPEN || sent->request.kind == WIRE_CALL_CLOSE ||
+        sent->request.kind == WIRE_CALL_LEADER)
         return body.size > 0;
     struct wire_kv_call kv;
     if (sent->sender.group != WIRE_GROUP_MANAGERS)

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdlib.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -14,13 +15,15 @@
 #include "wire/hash.h"
 #include "wire/say.h"
 
-static const char MANIFEST[] = "manifest", UNFINISHED[] = "manifest.new";
+static const char MANIFEST[] = "manifest", UNFINISHED[] = "manifest.new",
+                  MARK[] = "partition-unfinished";
 
 enum {
     NAME_BYTES = 32,
     HEAD_BYTES = 12, /* of a block: size and checksum */
     BLOCK_BYTES_MAX = WIRE_FRAME_BYTES_MAX,
     MANIFEST_BYTES_MAX = 64 * 1024,
+    MARK_BYTES = 256, /* a sign and the name of a host */
 };
 
 static_assert(WIRE_PARTITION_COUNT_MAX * 90 + 256 < MANIFEST_BYTES_MAX,
@@ -41,6 +44,13 @@ static int fail(const char *path, const char *what)
 
 /* --- directories ------------------------------------------------------------------------------ */
 
+static void unlock(struct archive_place *place)
+{
+    if (place->directory >= 0)
+        close(place->directory);
+    place->directory = -1;
+}
+
 static int lock(const char *path, int how, struct archive_place *place)
 {
     *place = (struct archive_place){.path = path,
@@ -50,19 +60,12 @@ static int lock(const char *path, int how, struct archive_place *place)
     if (flock(place->directory, how | LOCK_NB) == 0)
         return WIRE_EXIT_OK;
     int error = errno;
-    archive_close(place);
+    unlock(place);
     errno = error;
     if (error != EWOULDBLOCK)
         return fail(path, "cannot be locked");
     wire_say("'%s' is in use by another madkv-admin: wait until that has ended", path);
     return WIRE_EXIT_IDENTITY;
-}
-
-void archive_close(struct archive_place *place)
-{
-    if (place->directory >= 0)
-        close(place->directory);
-    place->directory = -1;
 }
 
 static bool is_ours(const char *name)
@@ -71,42 +74,154 @@ static bool is_ours(const char *name)
            strncmp(name, "partition-", 10) == 0;
 }
 
-/* Removes what an interrupted backup left, if there is nothing else. */
-static int empty(const struct archive_place *place)
+/* The first name in the directory that is none of an unfinished backup, nor `beside`; false: there
+ * is none. Where the directory cannot be read there may be anything, and the name is empty. */
+static bool find_other(const struct archive_place *place, const char *beside,
+                       char name[NAME_MAX + 1])
+{
+    DIR *directory = opendir(place->path);
+    const struct dirent *entry = NULL;
+    name[0] = '\0';
+    if (directory == NULL)
+        return true;
+    do {
+        errno = 0;
+        entry = readdir(directory);
+    } while (entry != NULL && (is_ours(entry->d_name) || strcmp(entry->d_name, beside) == 0));
+    int error = errno;
+    if (entry != NULL)
+        snprintf(name, NAME_MAX + 1, "%s", entry->d_name);
+    closedir(directory);
+    errno = error;
+    return entry != NULL || error != 0;
+}
+
+/* First the manifest and last the mark: whoever is killed meanwhile leaves a leftover. */
+static void remove_files(const struct archive_place *place)
 {
     DIR *directory = opendir(place->path);
     const struct dirent *entry;
-    if (directory == NULL)
-        return fail(place->path, "cannot be read");
-    while ((entry = readdir(directory)) != NULL && is_ours(entry->d_name))
-        continue;
-    if (entry != NULL) {
-        if (strcmp(entry->d_name, MANIFEST) == 0)
-            wire_say("'%s' holds a backup already: give another directory", place->path);
-        else
-            wire_say("'%s' holds other files, such as '%s': give an empty directory", place->path,
-                     entry->d_name);
-        closedir(directory);
-        return WIRE_EXIT_IDENTITY;
-    }
-    rewinddir(directory);
-    while ((entry = readdir(directory)) != NULL) {
-        if (entry->d_name[0] != '.')
+    unlinkat(place->directory, MANIFEST, 0);
+    while (directory != NULL && (entry = readdir(directory)) != NULL)
+        if (entry->d_name[0] != '.' && strcmp(entry->d_name, MARK) != 0)
             unlinkat(place->directory, entry->d_name, 0);
+    if (directory != NULL)
+        closedir(directory);
+    unlinkat(place->directory, MARK, 0);
+}
+
+/* The sign says whether the directory goes, too. */
+static void mark_text(bool is_made, char text[MARK_BYTES])
+{
+    char host[MARK_BYTES - 2] = "";
+    gethostname(host, sizeof host - 1);
+    snprintf(text, MARK_BYTES, "%c%s", is_made ? '-' : '+', host);
+}
+
+static bool has_mark(const struct archive_place *place, bool is_made)
+{
+    char found[MARK_BYTES] = "", expected[MARK_BYTES];
+    int file = openat(place->directory, MARK, O_RDONLY | O_CLOEXEC);
+    ssize_t size = file < 0 ? -1 : read(file, found, sizeof found - 1);
+    if (file >= 0)
+        close(file);
+    mark_text(is_made, expected);
+    return size > 0 && strcmp(found, expected) == 0;
+}
+
+static int put_mark(const struct archive_place *place)
+{
+    char text[MARK_BYTES];
+    mark_text(place->is_made, text);
+    int file = openat(place->directory, MARK, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+    bool written = file >= 0 && write(file, text, strlen(text)) == (ssize_t)strlen(text);
+    if (file >= 0)
+        written = close(file) == 0 && written;
+    return written ? WIRE_EXIT_OK : fail(place->path, "cannot be written");
+}
+
+/* For a new backup: what an interrupted one left goes, if there is nothing else. */
+static int empty(const struct archive_place *place)
+{
+    char other[NAME_MAX + 1];
+    if (!find_other(place, "", other)) {
+        remove_files(place);
+        return WIRE_EXIT_OK;
     }
-    closedir(directory);
-    return WIRE_EXIT_OK;
+    if (other[0] == '\0')
+        return fail(place->path, "cannot be read");
+    if (strcmp(other, MANIFEST) == 0)
+        wire_say("'%s' holds a backup already: give another directory", place->path);
+    else
+        wire_say("'%s' holds other files, such as '%s': give an empty directory", place->path,
+                 other);
+    return WIRE_EXIT_IDENTITY;
 }
 
 int archive_create(const char *path, struct archive_place *place)
 {
-    if (mkdir(path, 0700) != 0 && errno != EEXIST)
+    bool is_made = mkdir(path, 0700) == 0;
+    if (!is_made && errno != EEXIST)
         return fail(path, "cannot be made");
     int status = lock(path, LOCK_EX, place);
+    if (status != WIRE_EXIT_OK && is_made)
+        rmdir(path);
+    if (status != WIRE_EXIT_OK)
+        return status;
+    place->is_made = is_made || has_mark(place, true);
+    status = empty(place);
+    place->is_written = status == WIRE_EXIT_OK;
     if (status == WIRE_EXIT_OK)
-        status = empty(place);
+        status = put_mark(place);
     if (status != WIRE_EXIT_OK)
         archive_close(place);
+    return status;
+}
+
+void archive_close(struct archive_place *place)
+{
+    if (place->is_written)
+        remove_files(place);
+    if (place->is_written && place->is_made)
+        rmdir(place->path);
+    place->is_written = false;
+    unlock(place);
+}
+
+static bool is_unfinished(const struct archive_place *place)
+{
+    return has_mark(place, true) || has_mark(place, false);
+}
+
+bool archive_is_leftover(const char *path)
+{
+    struct archive_place place = {
+        .path = path, .directory = open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)};
+    char other[NAME_MAX + 1];
+    /* Only what has the mark is locked: others may lock directories of their own. */
+    bool found = place.directory >= 0 && is_unfinished(&place) &&
+                 flock(place.directory, LOCK_EX | LOCK_NB) == 0 && is_unfinished(&place) &&
+                 !find_other(&place, "", other);
+    unlock(&place);
+    return found;
+}
+
+int archive_remove(const char *path)
+{
+    struct archive_place place;
+    char other[NAME_MAX + 1];
+    int status = lock(path, LOCK_EX, &place);
+    if (status != WIRE_EXIT_OK)
+        return status;
+    if (find_other(&place, MANIFEST, other)) {
+        wire_say("'%s' holds other files, such as '%s', and stays", path, other);
+        status = WIRE_EXIT_IDENTITY;
+    } else {
+        place.is_made = !has_mark(&place, false);
+        status = put_mark(&place);
+    }
+    place.is_written = status == WIRE_EXIT_OK;
+    archive_close(&place);
     return status;
 }
 
@@ -142,7 +257,7 @@ int archive_open(const char *path, struct archive_place *place, struct archive *
     return status;
 }
 
-int archive_complete(const struct archive_place *place, const struct archive *archive)
+int archive_complete(struct archive_place *place, const struct archive *archive)
 {
     struct wire_writer out = {0};
     archive_encode(archive, &out);
@@ -157,6 +272,8 @@ int archive_complete(const struct archive_place *place, const struct archive *ar
         renameat(place->directory, UNFINISHED, place->directory, MANIFEST) != 0 ||
         fsync(place->directory) != 0)
         return fail(place->path, "the manifest cannot be written");
+    place->is_written = false;
+    unlinkat(place->directory, MARK, 0);
     return WIRE_EXIT_OK;
 }
 
@@ -308,6 +425,20 @@ static int check_part(const struct archive_place *place, const struct archive *a
     } while (status == WIRE_EXIT_OK && pairs.size > 0);
     archive_file_close(&file);
     return status;
+}
+
+bool archive_has_files(const struct archive_place *place, const struct archive *archive)
+{
+    for (uint32_t i = 0; i < archive->partition_count; i++) {
+        char name[NAME_BYTES];
+        struct stat about;
+        if (fstatat(place->directory, part_name(i, name), &about, 0) == 0 &&
+            (uint64_t)about.st_size == archive->parts[i].bytes)
+            continue;
+        wire_say("'%s/%s' is missing or cut short", place->path, name);
+        return false;
+    }
+    return true;
 }
 
 int archive_check(const struct archive_place *place, const struct archive *archive)

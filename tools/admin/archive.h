@@ -1,8 +1,9 @@
 /* The files of a backup, which `backup` and `salvage` write and `check` and `restore` read, without
  * a cluster.
  *
- *     DIR/manifest         written last, by rename: without it the backup is not whole
- *     DIR/partition-0000   one for each partition
+ *     DIR/manifest               written last, by rename: without it the backup is not whole
+ *     DIR/partition-0000         one for each partition
+ *     DIR/partition-unfinished   the mark: here until the manifest is, and says which host writes
  *
  *     manifest    the line "madkv backup", checksum of the rest (8 bytes), then
  *                 [format, cluster, id, time, partitions [part]...]
@@ -45,6 +46,8 @@ struct archive {
 struct archive_place {
     const char *path; /* as it was given */
     int directory;    /* descriptor, which has the lock */
+    bool is_made;     /* archive_create made it, so that it goes with what it holds */
+    bool is_written;  /* and archive_complete has not ended well yet */
 };
 
 /* For a new backup: makes the directory, or empties it of one that was interrupted. Returns an exit
@@ -52,10 +55,20 @@ struct archive_place {
 int archive_create(const char *path, struct archive_place *place);
 /* An existing one: reads the manifest. Likewise. */
 int archive_open(const char *path, struct archive_place *place, struct archive *archive);
+/* Removes what was written since archive_create, unless archive_complete has ended well. */
 void archive_close(struct archive_place *place);
 /* Reads all of it, and compares every checksum. Returns an exit status; a line for each bad file.
  */
 int archive_check(const struct archive_place *place, const struct archive *archive);
+/* Whether all files are there and as long as the manifest says. Says what is wrong. */
+bool archive_has_files(const struct archive_place *place, const struct archive *archive);
+
+/* Removes the directory of a backup, whole or not, which nobody may read meanwhile. Returns an exit
+ * status; anything but 0: a line was said, and of a whole backup all is there, or its mark. */
+int archive_remove(const char *path);
+/* Whether a killed madkv-admin of this host has left it: it has the mark and no manifest, and
+ * nobody uses it. Says nothing. */
+bool archive_is_leftover(const char *path);
 
 /* A partition's file while it is written, or read. */
 struct archive_file {
@@ -82,7 +95,7 @@ int archive_file_read(struct archive_file *file, const struct archive_part *expe
 void archive_file_close(struct archive_file *file);
 
 /* All files are written: the backup is whole from here on. */
-int archive_complete(const struct archive_place *place, const struct archive *archive);
+int archive_complete(struct archive_place *place, const struct archive *archive);
 
 /* For fuzzers and tests. WIRE_OK or WIRE_MALFORMED or WIRE_DAMAGED. */
 void archive_encode(const struct archive *archive, struct wire_writer *out);

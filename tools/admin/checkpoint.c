@@ -27,7 +27,10 @@ static bool look(const char *address, struct progress *progress)
 {
     struct wire_writer figures = {0};
     struct wire_figure applied, saved;
-    bool known = client_status(address, ANSWER_MS, &figures) == WIRE_OK &&
+    bool answers = false;
+    for (int i = 0; i < 2 && !answers; i++) /* one answer may be late */
+        answers = client_status(address, ANSWER_MS, &figures) == WIRE_OK;
+    bool known = answers &&
                  wire_figure_find(wire_writer_span(&figures), "applier.applied_slot", &applied) &&
                  wire_figure_find(wire_writer_span(&figures), "applier.saved_slot", &saved);
     if (known)
@@ -52,7 +55,7 @@ static const char *save(const struct client_order *order, wire_slot *slot)
         if (client_clock() - ordered > ORDER_AGAIN_MS * WIRE_MS) {
             ordered = client_clock();
             if (client_give_order(order, ANSWER_MS, &outcome) != WIRE_OK)
-                return "does not answer";
+                outcome = WIRE_ADMIN_BUSY; /* or late: whether it is there is looked at next */
             if (outcome != WIRE_ADMIN_DONE && outcome != WIRE_ADMIN_BUSY)
                 return outcome == WIRE_ADMIN_FAILED ? "keeps its state in memory only"
                                                     : wire_admin_outcome_text(outcome);

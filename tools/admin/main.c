@@ -14,8 +14,8 @@ enum {
 };
 
 static const struct admin_command *const commands[] = {
-    &admin_status, &admin_replace,    &admin_transfer, &admin_backup,
-    &admin_check,  &admin_checkpoint, &admin_restore,  &admin_salvage,
+    &admin_status, &admin_replace, &admin_transfer,   &admin_prefer,  &admin_backup,
+    &admin_check,  &admin_prune,   &admin_checkpoint, &admin_restore, &admin_salvage,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -91,15 +91,34 @@ static const struct wire_program *describe(const struct admin_command *command)
 
 /* --- the command line ------------------------------------------------------------------------- */
 
-/* The place of the command in argv: the first argument that is no flag of all commands, nor the
- * value of one. */
+/* Flags are also taken with dashes for underscores. */
+static bool is_flag(const char *word, const char *name)
+{
+    if (word[0] != '-' || word[1] != '-')
+        return false;
+    for (word += 2; *word != '\0' && (*word == '-' ? '_' : *word) == *name; word++)
+        name++;
+    return *word == '\0' && *name == '\0';
+}
+
+static bool takes_value(const struct wire_flag *some, size_t count, const char *word)
+{
+    for (size_t i = 0; i < count; i++)
+        if (is_flag(word, some[i].name))
+            return some[i].argument != NULL;
+    return false;
+}
+
+/* The place of the command in argv: the first argument that is neither a flag nor the value of
+ * one. */
 static int find_command(int argc, char **argv)
 {
     int i = 1;
     while (i < argc && argv[i][0] == '-') {
-        bool takes_value =
-            strcmp(argv[i], "--manager_addrs") == 0 || strcmp(argv[i], "--manager-addrs") == 0;
-        i += takes_value ? 2 : 1;
+        bool skips = takes_value(common_flags, sizeof common_flags / sizeof *common_flags, argv[i]);
+        for (size_t k = 0; k < COMMAND_COUNT; k++)
+            skips |= takes_value(commands[k]->flags, commands[k]->flag_count, argv[i]);
+        i += skips ? 2 : 1;
     }
     return i < argc ? i : 0;
 }

@@ -111,6 +111,21 @@ static enum wire_error state_commit(void *state, struct span image)
     return WIRE_OK;
 }
 
+/* Nothing here is ever written to the disk that the state is on. */
+static uint64_t state_need(void *state, size_t bytes, uint64_t *spare)
+{
+    (void)state;
+    (void)bytes;
+    *spare = 0;
+    return 0;
+}
+
+static uint64_t state_room(void *state)
+{
+    (void)state;
+    return UINT64_MAX;
+}
+
 /* --- the file --------------------------------------------------------------------------------- */
 
 static int open_tables(struct old_state *self)
@@ -133,7 +148,9 @@ struct old_state *old_state_open(const char *backer_path)
                                             .image = state_image,
                                             .begin = state_begin,
                                             .put = state_put,
-                                            .commit = state_commit};
+                                            .commit = state_commit,
+                                            .need = state_need,
+                                            .room = state_room};
     struct old_state *self = wire_calloc(1, sizeof *self);
     char path[PATH_BYTES], problem[DATABASE_PROBLEM_BYTES] = "";
     self->base = (struct smr_base){.ops = &ops, .self = self};
@@ -164,10 +181,7 @@ void old_state_close(struct old_state **state)
         buf_unref(&self->changes[i].value);
     }
     free(self->changes);
-    if (self->txn != NULL)
-        mdb_txn_abort(self->txn);
-    if (self->env != NULL)
-        mdb_env_close(self->env);
+    database_close(self->env, self->txn);
     free(self);
 }
 

@@ -89,7 +89,7 @@ int remains_add(struct remains *self, const char *path)
         report.identity.partitions == 0)
         return fail(path, report.has_identity && report.identity.group == WIRE_GROUP_MANAGERS
                               ? "is a manager's: give directories of servers"
-                              : "does not tell which partition it belongs to");
+                              : "does not tell which partition it belongs to: see madkv-inspect");
     struct remains_directory *directory = &self->directories[self->directory_count++];
     *directory =
         (struct remains_directory){.path = path,

@@ -185,7 +185,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     else if (!admin->json)
         printf(
             "%s is at %s from now on. Start it there, on an empty directory, or on its old one if "
-            "that is not out of date.\nAdd other flags that it had, such as --allow_admin:\n%.*s\n",
+            "that is not out of date.\nAdd other flags that it had, such as --far_ms:\n%.*s\n",
             node, seat.api, (int)command.size, (const char *)command.data);
     if (admin->json)
         tell(node, problem, wire_writer_span(&command));

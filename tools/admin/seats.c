@@ -101,3 +101,26 @@ const char *cluster_address(const struct cluster *cluster, const struct wire_sea
         return cluster->managers[seat->replica];
     return cluster->map.servers[seat->group * cluster->map.server_rf + seat->replica].address;
 }
+
+/* --- who leads -------------------------------------------------------------------------------- */
+
+static bool leads(const char *address)
+{
+    struct wire_writer figures = {0};
+    bool found = address[0] != '\0' && client_status(address, ANSWER_MS, &figures) == WIRE_OK &&
+                 wire_figure_says(wire_writer_span(&figures), "proposer.state", "leading");
+    wire_writer_free(&figures);
+    return found;
+}
+
+/* All are asked twice: the answer may be late, or a leader about to be elected. */
+wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group)
+{
+    uint8_t count = cluster_group_size(cluster, group);
+    for (unsigned i = 0; i < 2u * count; i++) {
+        const struct wire_seat seat = {.group = group, .replica = (wire_replica)(i % count)};
+        if (leads(cluster_address(cluster, &seat)))
+            return seat.replica;
+    }
+    return WIRE_NO_REPLICA;
+}

@@ -25,5 +25,7 @@ void cluster_take_seat(const struct admin *admin, const struct cluster *cluster,
 const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat);
 /* Replicas in its group. */
 uint8_t cluster_group_size(const struct cluster *cluster, uint32_t group);
+/* Which replica says that it leads the group; WIRE_NO_REPLICA: none does. */
+wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group);
 
 #endif

@@ -17,7 +17,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (admin->json)
         render_json(picture, &out);
     else
-        render_text(picture, false, &out);
+        render_text(picture, false, NULL, &out);
     if (!wire_print(wire_writer_span(&out)))
         status = WIRE_EXIT_FAILED;
     picture_free(&picture);
@@ -30,8 +30,7 @@ const struct admin_command admin_status = {
     .name = "status",
     .arguments = "",
     .purpose = "show every node: who leads, who is down or behind",
-    .more = "The exit status is 5 if a replica is down or a group has no leader. `madkv-monitor` "
-            "shows the\n"
-            "same all the time.",
+    .more =
+        "The exit status is 5 if anything is wrong. `madkv-monitor` shows the same all the time.",
     .run = run,
 };

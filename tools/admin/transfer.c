@@ -11,23 +11,6 @@ enum {
     PROBLEM_BYTES = 160,
 };
 
-/* Who says that it leads the group; WIRE_NO_REPLICA: nobody does. */
-static wire_replica find_leader(const struct cluster *cluster, uint32_t group)
-{
-    wire_replica leader = WIRE_NO_REPLICA;
-    for (wire_replica r = 0; r < cluster_group_size(cluster, group) && leader == WIRE_NO_REPLICA;
-         r++) {
-        const struct wire_seat seat = {.group = group, .replica = r};
-        struct wire_writer figures = {0};
-        const char *address = cluster_address(cluster, &seat);
-        if (address[0] != '\0' && client_status(address, ANSWER_MS / 5, &figures) == WIRE_OK &&
-            wire_figure_says(wire_writer_span(&figures), "proposer.state", "leading"))
-            leader = r;
-        wire_writer_free(&figures);
-    }
-    return leader;
-}
-
 /* The order was refused: by whom, and why. */
 static const char *refusal(const struct cluster *cluster, const struct wire_seat *leader,
                            enum wire_admin_outcome outcome)
@@ -45,18 +28,20 @@ static const char *refusal(const struct cluster *cluster, const struct wire_seat
 /* NULL: it leads. Else why not. */
 static const char *hand_over(const struct cluster *cluster, const struct wire_seat *to)
 {
-    struct wire_seat from = {.group = to->group, .replica = find_leader(cluster, to->group)};
+    struct wire_seat from = {.group = to->group,
+                             .replica = cluster_find_leader(cluster, to->group)};
     enum wire_admin_outcome outcome;
     if (from.replica == to->replica)
         return NULL;
     if (from.replica == WIRE_NO_REPLICA)
-        return "its group has no leader now";
+        return "no replica of its group says that it leads";
     const struct client_order order = {.address = cluster_address(cluster, &from),
                                        .group = to->group,
                                        .action = WIRE_ADMIN_MOVE_LEADER,
                                        .replica = to->replica};
     if (client_give_order(&order, ANSWER_MS, &outcome) != WIRE_OK)
-        return "the leader did not answer";
+        return cluster_find_leader(cluster, to->group) == to->replica ? NULL
+                                                                      : "the leader did not answer";
     return outcome == WIRE_ADMIN_DONE ? NULL : refusal(cluster, &from, outcome);
 }
 

@@ -3,6 +3,7 @@
     # three machines, two partitions of three replicas
     tree = madkv                        # the tree on every host; default: where it is on this one
     data = /srv/madkv/backer            # each node's data are in <data>.<node>; default ./backer
+    far_ms = 80                         # the largest round trip between hosts, if they are in different regions
     10.0.0.1   m.0  s0.0  s1.0          # a host as the others reach it, and its nodes
     10.0.0.2   m.1  s0.1  s1.1
     me@10.0.0.3   m.2  s0.2  s1.2:4777/4707
@@ -21,7 +22,8 @@ import cluster
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
-DEFAULTS = {"tree": None, "data": "./backer"}
+DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None}
+FAR_MS_MAX = 300   # as the programs take it
 
 NODE = re.compile(r"(m\.[0-8]|s(?:0|[1-9][0-9]{0,2})\.[0-8])(?::(\d{1,5})/(\d{1,5}))?")
 LOGIN = re.compile(r"(?:\w[\w.-]*@)?(.+)")   # what a host may be is for the programs to say
@@ -91,6 +93,10 @@ class Hosts:
             self._fail(line, f"setting is '{words[0]}'; expected {' or '.join(DEFAULTS)}")
         if len(words) != 3:
             self._fail(line, f"{words[0]} has {len(words) - 2} values; expected one, without spaces")
+        if words[0] == "far_ms" and not (re.fullmatch(r"[0-9]{1,3}", words[2]) and int(words[2]) <= FAR_MS_MAX):
+            self._fail(line, f"far_ms is {words[2]!a}; expected a number from 0 to {FAR_MS_MAX}")
+        if words[0] == "far_ms" and self.settings["far_ms"] not in (None, words[2]):
+            self._fail(line, f"far_ms is {words[2]}, and {self.settings['far_ms']} in a line before; expected one")
         self.settings[words[0]] = words[2]
 
     def _read_host(self, line, words):
@@ -199,10 +205,15 @@ class Hosts:
         """What clients are given."""
         return self.addresses("m", 0)
 
+    @property
+    def flags(self):
+        """What every node is given beside its parameters."""
+        return ["--far_ms", self.settings["far_ms"]] if self.settings["far_ms"] else []
+
     def parameters(self, node):
         """The parameters of p3::service for one node."""
         return [node.name, self.manager_addrs, self.addresses("m", 1), str(self.rf),
-                self.addresses("s", 0), self.addresses("s", 1), self.settings["data"]]
+                self.addresses("s", 0), self.addresses("s", 1), self.settings["data"], *self.flags]
 
     def peers(self, node):
         """Peer addresses of a node's group without itself, or none."""

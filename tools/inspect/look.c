@@ -276,14 +276,6 @@ static enum wire_error open_file(struct inspect_report *report, struct inspect_t
     return WIRE_OK;
 }
 
-static void close_file(struct inspect_tables *tables)
-{
-    if (tables->txn != NULL)
-        mdb_txn_abort(tables->txn);
-    if (tables->env != NULL)
-        mdb_env_close(tables->env);
-}
-
 /* --- the directory ---------------------------------------------------------------------------- */
 
 /* The lock's descriptor; -1: it is held by somebody else, or (*error WIRE_OK) there is none. */
@@ -302,8 +294,7 @@ static int lock_directory(const char *path, enum wire_error *error, char *proble
     ssize_t size = pread(lock, owner, sizeof owner - 1, 0);
     owner[size < 0 ? 0 : size] = '\0';
     snprintf(problem, INSPECT_TEXT_BYTES,
-             "is in use by process %ld; madkv-inspect looks at what no process uses; ask a running "
-             "one with madkv-monitor",
+             "is in use by process %ld: stop it first, or ask it with madkv-monitor",
              strtol(owner, NULL, 10));
     close(lock);
     return -1;
@@ -378,7 +369,7 @@ static enum wire_error look_at_state(struct inspect_report *report, struct wire_
         inspect_state(report, &state);
     if (error == WIRE_OK)
         inspect_compare(report);
-    close_file(&state);
+    database_close(state.env, state.txn);
     return error;
 }
 
@@ -400,7 +391,7 @@ static enum wire_error look_at_files(struct inspect_report *report, char *proble
         inspect_log(report, &log);
         error = look_at_state(report, &value, problem);
     }
-    close_file(&log);
+    database_close(log.env, log.txn);
     wire_writer_free(&value);
     return error;
 }

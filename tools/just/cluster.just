@@ -10,7 +10,7 @@ root := quote(justfile_directory())
 default:
     @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list cluster
 
-# print what to run on each host, or with `form` systemd the files of the units; needs no ssh
+# print what to run on each host; with `form` systemd, the files of its units; with `form` firewall, rules for nftables
 [no-exit-message]
 plan file='' form='just' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote plan "$@"

@@ -1,5 +1,7 @@
 # utils: what the other modules share.
 
+set positional-arguments
+
 # Recipes of a module start in the module's folder; relative paths here mean the root.
 root := quote(justfile_directory())
 
@@ -7,10 +9,10 @@ root := quote(justfile_directory())
 default:
     @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list utils
 
-# build the programs, in .build/rel
+# build the programs: rel (release), in .build/rel, which all recipes run; or dev (debug), in .build/debug
 [no-exit-message]
-build:
-    @cd {{ root }} && exec tools/build rel
+build mode='rel' *rest:
+    @cd {{ root }} && exec tools/build "$@"
 
 # remove the build directories (never data)
 [no-exit-message]

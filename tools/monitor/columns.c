@@ -127,8 +127,8 @@ enum grid_mood columns_state(const struct watch *watch, const struct picture_rep
                  snapshot.known ? snapshot.value : catch_up.value);
         return GRID_WARN;
     }
-    snprintf(text, TABLE_FIELD_BYTES, "%s", replica->votes ? "up" : "NO VOTE");
-    return replica->votes ? GRID_GOOD : GRID_BAD;
+    snprintf(text, TABLE_FIELD_BYTES, "%s", picture_up_text(replica));
+    return picture_is_fit(replica) ? GRID_GOOD : GRID_BAD;
 }
 
 static void fill_node(const struct watch *watch, const struct table_row *row,
@@ -369,11 +369,15 @@ static void fill_uptime(const struct watch *watch, const struct table_row *row,
     put_age_ms(field, figure(row, "process.uptime_ms"));
 }
 
+/* Of 0.1.0+20261222.062544.c9a539e the commit, which tells two builds apart in a narrow column. */
 static void fill_version(const struct watch *watch, const struct table_row *row,
                          struct table_field *field)
 {
     (void)watch;
     find_text(row->replica, "replica.version", field->text);
+    const char *last = strrchr(field->text, '.');
+    if (last != NULL && strchr(field->text, '+') != NULL)
+        memmove(field->text, last + 1, strlen(last));
 }
 
 static void fill_applied_rate(const struct watch *watch, const struct table_row *row,

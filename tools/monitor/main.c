@@ -1,6 +1,7 @@
 /* madkv-monitor: a cluster on a full screen, or one picture of it as text (--once) or JSON
  * (--json), or line by line (--stat, --events), or as metrics (--prometheus). */
 #include <errno.h>
+#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -8,8 +9,14 @@
 #include "tools/monitor/live.h"
 #include "tools/monitor/render.h"
 #include "tools/monitor/terminal.h"
+#include "tools/monitor/trouble.h"
 #include "wire/flags.h"
 #include "wire/say.h"
+
+enum {
+    AGAIN_MS = 500,     /* from a look at a cluster that is not healthy to the next one */
+    ELECTION_LOOKS = 6, /* at a group without a leader: elections take up to two seconds */
+};
 
 /* What the command line said. */
 struct settings {
@@ -22,6 +29,7 @@ struct settings {
     bool stat;                 /* --stat */
     bool events;               /* --events */
     bool allow_admin;          /* --allow-admin */
+    const char *log_dir;       /* --log_dir */
 };
 
 static struct settings settings = {.interval_ms = 1000};
@@ -48,6 +56,10 @@ static const struct wire_flag flags[] = {
      .argument = "HOST:PORT",
      .help = "serve metrics at http://HOST:PORT/metrics",
      .text = &settings.prometheus},
+    {.name = "log_dir",
+     .argument = "DIR",
+     .help = "nodes write their logs to DIR/NODE.log: --once names that of a node in trouble",
+     .text = &settings.log_dir},
     {.name = "interval_ms",
      .argument = "N",
      .help = "time between two looks at the cluster",
@@ -109,16 +121,36 @@ static bool may_colour(void)
     return terminal_is_fit() && (no_color == NULL || no_color[0] == '\0');
 }
 
+/* Whether to look again, after so many looks. What is wrong for a moment only is nothing for people; programs look as
+ * often as they like. */
+static bool may_pass(const struct picture *picture, int looks)
+{
+    if (picture->healthy || settings.json || picture->troubles[0].kind <= TROUBLE_STOPPED)
+        return false;
+    return looks < (picture->troubles[0].kind == TROUBLE_NO_LEADER ? ELECTION_LOOKS : 2);
+}
+
+static struct picture *take_picture(struct gather *gather)
+{
+    struct picture *picture = gather_picture(gather);
+    for (int looks = 1; may_pass(picture, looks); looks++) {
+        picture_free(&picture);
+        poll(NULL, 0, AGAIN_MS);
+        picture = gather_picture(gather);
+    }
+    return picture;
+}
+
 static int print_one(const struct gather_targets *targets)
 {
     struct wire_writer out = {0};
     struct gather *gather = gather_new(targets);
-    struct picture *picture = gather_picture(gather);
+    struct picture *picture = take_picture(gather);
     int status = picture->healthy ? WIRE_EXIT_OK : WIRE_EXIT_UNHEALTHY;
     if (settings.json)
         render_json(picture, &out);
     else
-        render_text(picture, may_colour(), &out);
+        render_text(picture, may_colour(), settings.log_dir, &out);
     if (!wire_print(wire_writer_span(&out))) {
         wire_say("cannot write to stdout: %s", strerror(errno));
         status = WIRE_EXIT_FAILED;

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tools/monitor/words.h"
+#include "tools/monitor/trouble.h"
 
 /* --- words --------------------------------------------------------------------------------- */
 
@@ -27,6 +27,18 @@ const char *picture_role_text(enum picture_role role)
 #undef X
     };
     return texts[role];
+}
+
+bool picture_is_fit(const struct picture_replica *replica)
+{
+    return replica->votes && !replica->is_low;
+}
+
+const char *picture_up_text(const struct picture_replica *replica)
+{
+    if (replica->is_full || replica->is_low)
+        return "FULL";
+    return replica->votes ? "up" : "NO VOTE";
 }
 
 char *picture_group_name(uint32_t group, char text[PICTURE_NAME_BYTES])
@@ -117,6 +129,7 @@ static void take_figures(struct picture_replica *replica, struct span figures)
     wire_write_raw(&replica->figures, figures);
     replica->role = role_of(figures);
     replica->is_full = find_number(figures, "log.full").value != 0;
+    replica->is_low = find_number(figures, "log.low").value != 0;
     replica->votes = (!admitted.known || admitted.value != 0) && !replica->is_full;
     replica->in_chain = find_number(figures, "chain.epoch").known;
     replica->whole = find_number(figures, "chain.whole").value != 0;
@@ -235,13 +248,13 @@ static void fill_group(struct picture_group *group, const char **addresses,
 
 /* --- the whole ----------------------------------------------------------------------------- */
 
-/* r as the first of them says that makes sense; 0: none does. */
-static uint8_t said_replica_count(const struct client_status *answers, size_t count)
+/* r as the first of them says by that figure that makes sense; 0: none does. */
+static uint8_t said_replica_count(const struct client_status *answers, size_t count, const char *figure)
 {
     for (size_t i = 0; i < count; i++) {
         struct picture_number said = {0};
         if (answers[i].error == WIRE_OK)
-            said = find_number(wire_writer_span(&answers[i].figures), "proposer.replica_count");
+            said = find_number(wire_writer_span(&answers[i].figures), figure);
         if (said.value >= 1 && said.value <= WIRE_REPLICA_COUNT_MAX)
             return (uint8_t)said.value;
     }
@@ -252,7 +265,7 @@ static void add_managers(struct picture *self, const struct picture_plan *plan,
                          const struct client_status *answers)
 {
     struct picture_group *group = &self->groups[self->group_count++];
-    uint8_t said = said_replica_count(answers, plan->manager_count);
+    uint8_t said = said_replica_count(answers, plan->manager_count, "proposer.replica_count");
     group->id = WIRE_GROUP_MANAGERS;
     group->replica_count = said > plan->manager_count ? said : (uint8_t)plan->manager_count;
     fill_group(group, plan->addresses, answers, plan->manager_count, 0);
@@ -297,125 +310,18 @@ const struct picture_replica *picture_best(const struct picture_group *group)
     return best;
 }
 
-/* --- health -------------------------------------------------------------------------------- */
-
-/* In its own words, if it has any. */
-static void say_why_no_vote(const struct picture_replica *replica, const char *name,
-                            char reason[PICTURE_REASON_BYTES])
-{
-    struct wire_figure standing;
-    char text[PICTURE_REASON_BYTES / 2]; /* no byte that a terminal must not get */
-    if (replica->is_full)
-        snprintf(reason, PICTURE_REASON_BYTES, "%s has no room left on its disk", name);
-    else if (wire_figure_find(wire_writer_span(&replica->figures), "acceptor.standing", &standing) &&
-        standing.is_text)
-        snprintf(reason, PICTURE_REASON_BYTES, "%s may not vote yet: %s", name,
-                 words_safe(text, sizeof text, standing.text));
-    else
-        snprintf(reason, PICTURE_REASON_BYTES, "%s may not vote yet", name);
-}
-
-static bool replica_trouble(const struct picture_replica *replica,
-                            char reason[PICTURE_REASON_BYTES])
-{
-    char name[PICTURE_NAME_BYTES], other[PICTURE_NAME_BYTES];
-    picture_node_name(replica->group, replica->id, name);
-    switch (replica->state) {
-    case PICTURE_UNKNOWN:
-        snprintf(reason, PICTURE_REASON_BYTES, "%s: its address was not given", name);
-        return true;
-    case PICTURE_SILENT:
-        snprintf(reason, PICTURE_REASON_BYTES, "%s does not answer", name);
-        return true;
-    case PICTURE_STRANGER:
-        picture_node_name(replica->sender.group, replica->sender.replica, other);
-        snprintf(reason, PICTURE_REASON_BYTES, "%s: %s%s answers at its address", name,
-                 strcmp(name, other) == 0 ? "another cluster's " : "", other);
-        return true;
-    case PICTURE_GARBLED:
-        snprintf(reason, PICTURE_REASON_BYTES, "%s: its answer makes no sense", name);
-        return true;
-    case PICTURE_UP:
-        if (replica->votes && replica->in_chain && !replica->whole)
-            snprintf(reason, PICTURE_REASON_BYTES, "%s is catching up to rejoin its chain", name);
-        else
-            say_why_no_vote(replica, name, reason);
-        return !replica->votes || (replica->in_chain && !replica->whole);
-    }
-    return false;
-}
-
-/* Whether the group as a whole does not work; then why. Not known to work is not working, but what
- * ails a group whose leader may be where nobody was asked is found among its replicas. */
-static bool group_trouble(const struct picture_group *group, char reason[PICTURE_REASON_BYTES])
-{
-    char name[PICTURE_NAME_BYTES] = "managers";
-    if (group->has_leader && !group->majority_lost)
-        return false;
-    for (wire_replica r = 0; r < group->replica_count && !group->majority_lost; r++) {
-        if (group->replicas[r].state == PICTURE_UNKNOWN)
-            return replica_trouble(&group->replicas[r], reason);
-    }
-    if (group->id != WIRE_GROUP_MANAGERS)
-        picture_group_name(group->id, name);
-    snprintf(reason, PICTURE_REASON_BYTES, "%s: %s", name,
-             group->majority_lost ? "majority lost" : "no leader");
-    return true;
-}
-
-/* Whether a replica that is up hears nothing from another one that is. */
-static bool link_trouble(const struct picture_group *group, char reason[PICTURE_REASON_BYTES])
-{
-    char name[PICTURE_NAME_BYTES], other[PICTURE_NAME_BYTES], figure[WIRE_FIGURE_NAME_MAX];
-    for (wire_replica r = 0; r < group->replica_count; r++) {
-        for (wire_replica peer = 0; peer < group->replica_count; peer++) {
-            snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);
-            if (picture_figure(&group->replicas[r], figure).value < PICTURE_SILENCE_MS)
-                continue;
-            snprintf(reason, PICTURE_REASON_BYTES, "%s hears nothing from %s: see its log",
-                     picture_node_name(group->id, r, name), picture_node_name(group->id, peer, other));
-            return true;
-        }
-    }
-    return false;
-}
-
-/* Groups that do not work come before replicas that are missing from those that do, and these before connections. */
-static bool find_trouble(const struct picture *self, const char *map_problem,
-                         char reason[PICTURE_REASON_BYTES])
-{
-    for (size_t g = 0; g < self->group_count; g++) {
-        if (group_trouble(&self->groups[g], reason))
-            return true;
-    }
-    if (map_problem != NULL) {
-        snprintf(reason, PICTURE_REASON_BYTES, "managers: %s", map_problem);
-        return true;
-    }
-    for (size_t g = 0; g < self->group_count; g++) {
-        for (wire_replica r = 0; r < self->groups[g].replica_count; r++) {
-            if (replica_trouble(&self->groups[g].replicas[r], reason))
-                return true;
-        }
-    }
-    for (size_t g = 0; g < self->group_count; g++) {
-        if (link_trouble(&self->groups[g], reason))
-            return true;
-    }
-    return false;
-}
-
 /* --- lifetime ------------------------------------------------------------------------------ */
 
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers)
 {
-    char reason[PICTURE_REASON_BYTES];
     assert(plan->manager_count <= WIRE_REPLICA_COUNT_MAX);
     assert(plan->server_rf <= WIRE_REPLICA_COUNT_MAX);
     const struct client_status *servers = answers + plan->manager_count;
     uint8_t rf = plan->server_rf;
     if (rf == 0)
-        rf = said_replica_count(servers, plan->server_count);
+        rf = said_replica_count(answers, plan->manager_count, "map.server_rf");
+    if (rf == 0)
+        rf = said_replica_count(servers, plan->server_count, "proposer.replica_count");
     if (rf == 0)
         rf = 1; /* nobody answers: any division will do */
     struct picture *self = wire_calloc(1, sizeof *self);
@@ -425,11 +331,10 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
         add_managers(self, plan, answers);
     self->cluster = plan->cluster != 0 ? plan->cluster : said_cluster(self, plan, servers);
     self->servers_known = plan->map_problem == NULL;
+    self->map_problem = plan->map_problem;
     add_servers(self, plan, servers, rf);
     assert(self->group_count <= groups);
-    self->healthy = !find_trouble(self, plan->map_problem, reason);
-    if (!self->healthy)
-        memcpy(self->reason, reason, sizeof reason);
+    trouble_find(self);
     return self;
 }
 
@@ -444,5 +349,6 @@ void picture_free(struct picture **picture)
             wire_writer_free(&self->groups[g].replicas[r].figures);
     }
     free(self->groups);
+    free(self->troubles);
     free(self);
 }

@@ -59,6 +59,7 @@ struct picture_replica {
     enum picture_role role;              /* as it says itself */
     bool votes;                          /* its disk may vote, and can */
     bool is_full;                        /* it cannot, for want of room */
+    bool is_low;                         /* it may vote, but refuses writes for want of room */
     bool in_chain;                       /* it runs chain replication */
     bool whole;                          /* of a chain: it is a member that has all it must have */
     struct wire_ballot ballot;           /* newest leader it knows; of a leader: its own */
@@ -86,10 +87,13 @@ struct picture_group {
 };
 
 struct picture {
-    bool healthy;                      /* every group has a leader and every replica is up */
-    char reason[PICTURE_REASON_BYTES]; /* what is wrong, the worst first; healthy: empty */
+    bool healthy;                      /* there is no trouble */
+    char reason[PICTURE_REASON_BYTES]; /* text of the worst trouble; healthy: empty */
+    struct picture_trouble *troubles;  /* all that is wrong, the worst first (trouble.h); owned */
+    size_t trouble_count;              /* how many */
     uint64_t cluster;                  /* 0: nobody knows */
-    bool servers_known;                /* else the managers gave no map, and servers are missing */
+    bool servers_known;                /* else the managers gave no map, and servers may be missing */
+    const char *map_problem;           /* why they gave none; NULL: they did, or there are none */
     size_t group_count;                /* how many */
     struct picture_group *groups;      /* the managers if there are any, then by partition; owned */
 };
@@ -117,6 +121,10 @@ struct picture_number picture_figure(const struct picture_replica *replica, cons
 char *picture_node_name(uint32_t group, wire_replica id, char text[PICTURE_NAME_BYTES]);
 /* "m", "s3". Returns text. */
 char *picture_group_name(uint32_t group, char text[PICTURE_NAME_BYTES]);
+
+/* Of a replica that is up: whether it votes and takes writes, and a short word for that. */
+bool picture_is_fit(const struct picture_replica *replica);
+const char *picture_up_text(const struct picture_replica *replica);
 
 /* The words above; NULL for PICTURE_ROLE_NONE. */
 const char *picture_state_text(enum picture_state state);

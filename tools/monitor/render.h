@@ -18,7 +18,10 @@
  *            "votes":bool, "pid":n,
  *            "role":"leader|follower|candidate",             as it says itself; see "leader"
  *            "chosen_slot":n, "applied_slot":n, "lag_slots":n,
- *            "figures":{"name":number or "text", ...}}]}]}   all it says of itself */
+ *            "figures":{"name":number or "text", ...}}]}],   all it says of itself
+ *      "problems":[                                          all that is wrong, the worst first
+ *        {"problem":"silent", "group":"s0", "node":"s0.1",   node: null if it is the group's
+ *         "text":"...", "remedy":"..."}]}                    for people; "problem": trouble.h */
 #ifndef MADKV_MONITOR_RENDER_H
 #define MADKV_MONITOR_RENDER_H
 
@@ -27,8 +30,10 @@
 
 #define RENDER_COLUMNS 80 /* no line of the text is longer */
 
-/* colour: mark good and bad with terminal colours, too; the words say it in any case. */
-void render_text(const struct picture *picture, bool colour, struct wire_writer *out);
+/* colour: mark good and bad with terminal colours, too; the words say it in any case. log_dir: each
+ * node has its log there, as NODE.log; NULL: not known. Only a line with such a path may be longer. */
+void render_text(const struct picture *picture, bool colour, const char *log_dir,
+                 struct wire_writer *out);
 void render_json(const struct picture *picture, struct wire_writer *out);
 /* A line of what changes, and the heading for it. */
 void render_stat_heading(struct wire_writer *out);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/trouble.h"
 #include "wire/json.h"
 
 static void name(struct json *json, const char *text)
@@ -83,6 +84,18 @@ static void write_group(struct json *json, const struct picture_group *group)
     json_close(json, '}');
 }
 
+static void write_trouble(struct json *json, const struct picture_trouble *trouble)
+{
+    char group[PICTURE_NAME_BYTES], node[PICTURE_NAME_BYTES];
+    json_open(json, '{');
+    json_text_member(json, "problem", trouble_word(trouble->kind));
+    json_text_member(json, "group", picture_group_name(trouble->group, group));
+    json_text_member(json, "node", trouble->of_replica ? trouble_name(trouble, node) : NULL);
+    json_text_member(json, "text", trouble->text);
+    json_text_member(json, "remedy", trouble_remedy(trouble->kind));
+    json_close(json, '}');
+}
+
 void render_json(const struct picture *picture, struct wire_writer *out)
 {
     char cluster[24];
@@ -101,6 +114,11 @@ void render_json(const struct picture *picture, struct wire_writer *out)
     json_open(&json, '[');
     for (size_t g = 0; g < picture->group_count; g++)
         write_group(&json, &picture->groups[g]);
+    json_close(&json, ']');
+    name(&json, "problems");
+    json_open(&json, '[');
+    for (size_t i = 0; i < picture->trouble_count; i++)
+        write_trouble(&json, &picture->troubles[i]);
     json_close(&json, ']');
     json_close(&json, '}');
     wire_write_raw(out, span_text("\n"));

@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
 
 static void add(struct wire_writer *out, const char *text)
@@ -126,6 +127,12 @@ static struct picture_number replica_votes(const struct picture_replica *replica
     return (struct picture_number){.known = replica->state == PICTURE_UP, .value = replica->votes};
 }
 
+static struct picture_number replica_disk_full(const struct picture_replica *replica)
+{
+    return (struct picture_number){.known = picture_figure(replica, "log.full").known,
+                                   .value = replica->is_full || replica->is_low};
+}
+
 static struct picture_number replica_chosen(const struct picture_replica *replica)
 {
     return replica->chosen;
@@ -172,6 +179,8 @@ static const struct replica_metric {
     {"madkv_clients", "gauge", "Clients connected.", NULL, "clients.connected", 0},
     {"madkv_clients_unread_bytes", "gauge", "Answers that clients have not read.", NULL,
      "clients.unread_bytes", 0},
+    {"madkv_clients_refused_total", "counter", "Clients that waited for want of open files.", NULL,
+     "clients.refused_for_files", 0},
     {"madkv_requests_total", "counter", "Calls taken.", NULL, "api.requests", 0},
     {"madkv_requests_refused_total", "counter", "Calls refused.", NULL, "api.requests_refused", 0},
     {"madkv_calls_in_doubt_total", "counter", "Calls open when leadership was lost.", NULL,
@@ -184,7 +193,8 @@ static const struct replica_metric {
     {"madkv_disk_free_bytes", "gauge", "Bytes free on its file system.", NULL, "disk.free_bytes",
      0},
     {"madkv_disk_size_bytes", "gauge", "Bytes of its file system.", NULL, "disk.size_bytes", 0},
-    {"madkv_disk_full", "gauge", "1: nothing is stored for want of room.", NULL, "log.full", 0},
+    {"madkv_disk_full", "gauge", "1: writes are refused for want of room.", replica_disk_full, NULL,
+     0},
     {"madkv_log_bytes_written_total", "counter", "Bytes of records made durable.", NULL,
      "log.bytes_written", 0},
     {"madkv_damaged_records_total", "counter", "Reads that found a damaged record.", NULL,
@@ -315,10 +325,25 @@ static void add_latencies(const struct picture *picture, struct wire_writer *out
     }
 }
 
+/* A sample for each thing that is wrong; none where all is well. */
+static void add_troubles(const struct picture *picture, struct wire_writer *out)
+{
+    add_head(out, "madkv_problem", "gauge", "1: this is wrong, as madkv-monitor --once explains.");
+    for (size_t i = 0; i < picture->trouble_count; i++) {
+        const struct picture_trouble *trouble = &picture->troubles[i];
+        char labels[96], group[PICTURE_NAME_BYTES], name[PICTURE_NAME_BYTES];
+        snprintf(labels, sizeof labels, "group=\"%s\",node=\"%s\",problem=\"%s\"",
+                 picture_group_name(trouble->group, group),
+                 trouble->of_replica ? trouble_name(trouble, name) : "", trouble_word(trouble->kind));
+        add_sample(out, "madkv_problem", labels, 1);
+    }
+}
+
 void render_metrics(const struct picture *picture, struct wire_writer *out)
 {
-    add_head(out, "madkv_healthy", "gauge", "1: every group has a leader, every replica is up.");
+    add_head(out, "madkv_healthy", "gauge", "1: there is no madkv_problem.");
     add_sample(out, "madkv_healthy", "", picture->healthy);
+    add_troubles(picture, out);
     add_groups(picture, out);
     add_replicas(picture, out);
     add_latencies(picture, out);

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
 
 enum {
@@ -18,6 +19,7 @@ enum {
     LOSE_WIDTH = 8,
     COUNT_WIDTH = 8,
     BYTES_WIDTH = 6, /* "999 kB" */
+    TROUBLES_SHOWN = 10,
     NODE_WIDTH = 6,  /* columns of the table of replicas */
     STATE_WIDTH = 7,
     ROLE_WIDTH = 9,
@@ -182,10 +184,8 @@ static void state_cell(struct page *page, const struct picture_replica *replica)
                                         [PICTURE_GARBLED] = "GARBLED"};
     if (replica->state != PICTURE_UP)
         cell(page, BAD, -STATE_WIDTH, words[replica->state]);
-    else if (!replica->votes)
-        cell(page, BAD, -STATE_WIDTH, "NO VOTE");
     else
-        cell(page, GOOD, -STATE_WIDTH, "up");
+        cell(page, picture_is_fit(replica) ? GOOD : BAD, -STATE_WIDTH, picture_up_text(replica));
 }
 
 static void role_cell(struct page *page, const struct picture_group *group,
@@ -258,7 +258,7 @@ static void add_size(struct page *page, const struct picture *picture)
     if (managers)
         add(page, "%u manager%s, ", picture->groups[0].replica_count,
             picture->groups[0].replica_count == 1 ? "" : "s");
-    if (picture->servers_known)
+    if (picture->servers_known || partitions > 0)
         add(page, "%zu partition%s; ", partitions, partitions == 1 ? "" : "s");
     else
         add(page, "servers not known; ");
@@ -267,7 +267,28 @@ static void add_size(struct page *page, const struct picture *picture)
     add(page, "\n");
 }
 
-void render_text(const struct picture *picture, bool colour, struct wire_writer *out)
+/* What is wrong, with what to do about it and where the node's log is. */
+static void add_troubles(struct page *page, const struct picture *picture, const char *log_dir)
+{
+    size_t count = picture->trouble_count;
+    if (count > 0)
+        add(page, "\nWHAT TO DO\n");
+    for (size_t i = 0; i < count && i < TROUBLES_SHOWN; i++) {
+        const struct picture_trouble *trouble = &picture->troubles[i];
+        char name[PICTURE_NAME_BYTES];
+        add(page, "%s\n  %s\n", trouble->text, trouble_remedy(trouble->kind));
+        if (!trouble->of_replica || log_dir == NULL)
+            continue;
+        add(page, "  its log: ");
+        wire_write_raw(page->out, span_text(log_dir));
+        add(page, "/%s.log\n", trouble_name(trouble, name));
+    }
+    if (count > TROUBLES_SHOWN)
+        add(page, "and %zu more: madkv-monitor --json lists them\n", count - TROUBLES_SHOWN);
+}
+
+void render_text(const struct picture *picture, bool colour, const char *log_dir,
+                 struct wire_writer *out)
 {
     struct page page = {.out = out, .colour = colour};
     add_verdict(&page, picture);
@@ -284,4 +305,5 @@ void render_text(const struct picture *picture, bool colour, struct wire_writer 
             add_replica(&page, group, &group->replicas[r]);
     }
     add(&page, "* 99 of 100 commits to the log took at most that long\n");
+    add_troubles(&page, picture, log_dir);
 }

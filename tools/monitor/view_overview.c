@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tools/monitor/columns.h"
+#include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
 
 char *view_clock(time_t at, char text[16])
@@ -47,6 +48,17 @@ static int draw_groups(const struct view *view, int top, int bottom)
     return end < bottom ? end : bottom;
 }
 
+/* What is wrong though every replica is simply up. Of what is wrong with groups the headline and their table tell. */
+static int draw_hidden_trouble(const struct view *view, int row, int bottom)
+{
+    const struct picture *picture = watch_picture(view->watch);
+    for (size_t i = 0; i < picture->trouble_count && row < bottom; i++) {
+        if (picture->troubles[i].of_replica)
+            grid_put(view->grid, row++, 0, GRID_WARN, picture->troubles[i].text);
+    }
+    return row;
+}
+
 /* A line for each replica that is not simply up, with what that means for its group. */
 static int draw_trouble(const struct view *view, int row, int bottom)
 {
@@ -65,7 +77,9 @@ static int draw_trouble(const struct view *view, int row, int bottom)
             grid_put(view->grid, row++, column, GRID_PLAIN, means);
         }
     }
-    if (row == first && row < bottom)
+    if (row == first)
+        row = draw_hidden_trouble(view, row, bottom);
+    if (row == first && row < bottom && picture->healthy)
         grid_put(view->grid, row++, 0, GRID_GOOD, "nothing is wrong: every replica is up");
     return row;
 }

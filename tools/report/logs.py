@@ -1,13 +1,15 @@
 """The logs that recipes leave behind, as figures. Each parser returns what a whole log says, or raises
 LogError with the reason why it is none: a run that was interrupted, failed or is too short counts as
-missing, never as a figure."""
+missing, never as a figure.
+
+The course's own fuzzer and bencher write the same lines, with colours and with figures in columns."""
 
 import re
 
 TYPES = ("INSERT", "UPDATE", "READ", "SCAN")
 NUMBER = r"(\d+(?:\.\d+)?)"
-TYPE_LINE = re.compile(rf"({'|'.join(TYPES)})  ops {NUMBER}  avg {NUMBER}  min {NUMBER}  max {NUMBER}"
-                       rf"  p99 {NUMBER}  us$")
+TYPE_LINE = re.compile(rf"({'|'.join(TYPES)})\s+ops\s+{NUMBER}\s+avg\s+{NUMBER}\s+min\s+{NUMBER}\s+max\s+{NUMBER}"
+                       rf"\s+p99\s+{NUMBER}\s+us$")
 THROUGHPUT = re.compile(rf"Throughput:\s+{NUMBER} ops/sec")
 CALLS_EACH = re.compile(r", (\d+) calls each")
 OUTSIDE = re.compile(rf"Outside: flushes (\d+), commits (\d+), server CPU {NUMBER} s, "

@@ -12,6 +12,7 @@
 #include "actors/aside.h"
 #include "actors/database.h"
 #include "actors/lock.h"
+#include "actors/renew.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
@@ -252,7 +253,8 @@ static void start_carefully(void *context)
     struct base *base = NULL;
     snprintf(path, sizeof path, "%s/state", base_directory);
     base_on_damage(start_again);
-    if (database_check(path, *died_before, problem, sizeof problem) != WIRE_OK)
+    struct renewal file = {.directory = path, .in_doubt = *died_before, .note = LOCK_STATE_FAILED, .is_sound = base_is_sound};
+    if (renew_file(&file, problem, sizeof problem) != WIRE_OK)
         _exit(OPEN_DAMAGED);
     if (base_open(base_directory, &base, base_problem) == WIRE_DAMAGED)
         _exit(OPEN_DAMAGED);

@@ -427,7 +427,7 @@ static void fill_small(void *context)
     ck_assert_int_eq(save_bytes(base, 10, 1000, "first"), WIRE_OK);
     /* Many changes of a small state: what counts is the state. */
     ck_assert_int_eq(save_bytes(base, 2000, 10, "second"), WIRE_OK);
-    ck_assert_int_eq(save_bytes(base, 10, 700 * 1024, "no room for it"), WIRE_FULL);
+    ck_assert_int_eq(save_bytes(base, 14, 700 * 1024, "no room for it"), WIRE_FULL);
     ck_assert_int_eq(save_bytes(base, 40, 700 * 1024, "nor in the file"), WIRE_FULL);
     base_assert_image(base, "second");
     base_assert_value(base, "k1", "vvvvvvvvvv");
@@ -476,7 +476,7 @@ static void leave_bytes(uint64_t left)
     char path[128];
     snprintf(path, sizeof path, "%s/filler", base_directory);
     int filler = open(path, O_WRONLY | O_CREAT, 0600);
-    ck_assert_int_eq(posix_fallocate(filler, 0, (off_t)(room_on_disk() - left)), 0);
+    ck_assert_int_eq(posix_fallocate(filler, lseek(filler, 0, SEEK_END), (off_t)(room_on_disk() - left)), 0);
     close(filler);
 }
 
@@ -517,6 +517,34 @@ START_TEST(test_base_on_a_nearly_full_disk_goes_on_in_the_room_of_what_was_delet
 }
 END_TEST
 
+/* What was deleted is known to be free at once, and then a small checkpoint needs next to nothing of the disk. */
+static void save_in_what_was_deleted(void *context)
+{
+    enum { RECORDS = 6000, LEFT = 100 };
+    uint64_t spare;
+    (void)context;
+    small_disk_mount(base_directory, 256 << 20);
+    struct base *lmdb = base_open_good();
+    const struct smr_base *base = base_interface(lmdb);
+    put_every(base, 0, 1, RECORDS, 1000);
+    ck_assert_int_eq(base->ops->commit(base->self, span_text("all")), WIRE_OK);
+    leave_bytes(2 * STORE_LOW_BYTES - LEFT_BYTES);
+    put_every(base, 0, 1, RECORDS - LEFT, 0);
+    ck_assert_int_eq(base->ops->commit(base->self, span_text("few")), WIRE_OK);
+    base->ops->need(base->self, 0, &spare);
+    ck_assert_uint_ge(spare, RECORDS * 1000 / 2);
+    leave_bytes(1 << 20);
+    put_every(base, RECORDS - LEFT, 1, LEFT, 1000);
+    ck_assert_int_eq(base->ops->commit(base->self, span_text("changed")), WIRE_OK);
+    base_close(&lmdb);
+}
+
+START_TEST(test_base_saves_in_what_was_deleted_though_the_disk_is_full)
+{
+    small_disk_run(save_in_what_was_deleted, NULL);
+}
+END_TEST
+
 /* A checkpoint fits in as many free bytes as `need` says: with many small records, and with few large ones. */
 static void save_with_what_is_needed(void *context)
 {
@@ -529,7 +557,7 @@ static void save_with_what_is_needed(void *context)
     put_every(base, 0, 1, records, size);
     ck_assert_int_eq(base->ops->commit(base->self, span_text("first")), WIRE_OK);
     size_t change = size + 8 < 1536 ? 1536 : size + 8; /* with the key; as machines count them */
-    uint64_t need = base->ops->need(base->self, records / 2 * change);
+    uint64_t spare, need = base->ops->need(base->self, records / 2 * change, &spare);
     ck_assert_uint_le(need, 8 * change * records / 2 + LEFT_BYTES);
     leave_bytes(need);
     ck_assert_uint_le(base->ops->room(base->self), need + LEFT_BYTES);
@@ -549,14 +577,15 @@ START_TEST(test_base_needs_no_more_room_than_it_says)
 }
 END_TEST
 
-/* Piece by piece, as a snapshot comes, until there is no room for more. */
+/* Piece by piece, as a snapshot comes, until there is no room for more: less is left where the log has some of its own. */
 static void stage_until_full(void *context)
 {
     static const uint8_t value[1 << 20] = {1};
+    const _Atomic uint64_t spare = *(const int *)context == 0 ? 0 : 3 * STORE_LOW_BYTES;
     enum wire_error error = WIRE_OK;
-    (void)context;
     small_disk_mount(base_directory, 128 << 20);
     struct base *lmdb = base_open_good();
+    base_set_log_spare(lmdb, &spare);
     const struct smr_base *base = base_interface(lmdb);
     for (char key = 'A'; error == WIRE_OK; key++) {
         base->ops->stage(base->self, key == 'A');
@@ -565,7 +594,8 @@ static void stage_until_full(void *context)
         error = base->ops->stage_commit(base->self, span_text("mark"));
     }
     ck_assert_int_eq(error, WIRE_FULL);
-    ck_assert_uint_ge(room_on_disk(), STORE_LOW_BYTES * 3 / 2);
+    ck_assert_uint_ge(room_on_disk(), spare == 0 ? STORE_LOW_BYTES * 3 / 2 : STORE_LOW_BYTES * 3 / 4);
+    ck_assert_uint_le(room_on_disk(), spare == 0 ? STORE_LOW_BYTES * 5 / 2 : STORE_LOW_BYTES * 3 / 2);
     leave_little_room();
     ck_assert_int_eq(base->ops->install(base->self, span_text("image")), WIRE_OK); /* which makes room */
     base_close(&lmdb);
@@ -574,7 +604,7 @@ static void stage_until_full(void *context)
 /* The logs on the same disk, of this replica and others, take nothing where little room is left. */
 START_TEST(test_base_does_not_take_the_room_of_the_logs_for_a_snapshot)
 {
-    small_disk_run(stage_until_full, NULL);
+    small_disk_run(stage_until_full, &_i);
 }
 END_TEST
 
@@ -678,8 +708,9 @@ Suite *base_suite(void)
     tcase_add_test(tests, test_base_is_read_while_a_checkpoint_is_written);
     tcase_add_test(tests, test_base_on_a_full_disk_keeps_the_checkpoint_before);
     tcase_add_loop_test(tests, test_base_on_a_nearly_full_disk_goes_on_in_the_room_of_what_was_deleted, 0, 2);
+    tcase_add_test(tests, test_base_saves_in_what_was_deleted_though_the_disk_is_full);
     tcase_add_loop_test(tests, test_base_needs_no_more_room_than_it_says, 0, 5);
-    tcase_add_test(tests, test_base_does_not_take_the_room_of_the_logs_for_a_snapshot);
+    tcase_add_loop_test(tests, test_base_does_not_take_the_room_of_the_logs_for_a_snapshot, 0, 2);
     tcase_add_test(tests, test_base_on_a_full_disk_refuses_more_changes_than_lmdb_keeps_in_memory);
     tcase_add_test(tests, test_database_tells_a_full_disk_from_a_broken_one);
     tcase_add_test(tests, test_base_that_is_wiped_is_empty);

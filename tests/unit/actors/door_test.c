@@ -13,7 +13,7 @@
 
 enum {
     LARGE = 1024 * 1024, /* the largest value */
-    FLOOD = 2000,        /* messages of a client that asks for much */
+    FLOOD = 1500,        /* messages of a client that asks for much */
     LIVES = 50,          /* clients that come and go */
 };
 

@@ -5,11 +5,11 @@
 
 typedef Suite *(*suite_fn)(void);
 
-static const suite_fn on_disk[] = {histogram_suite, store_suite, store_cut_suite, store_journal_suite,
-                                   store_damage_suite, base_suite, base_damage_suite, page_suite};
+static const suite_fn on_disk[] = {histogram_suite, store_suite, store_cut_suite, store_journal_suite, convert_suite,
+                                   store_damage_suite, base_suite, base_damage_suite, page_suite, renew_suite};
 static const suite_fn on_wire[] = {frames_suite, socket_suite, door_suite, door_hostile_suite, door_twin_suite, notify_suite,
                                    places_suite,
-                                   actor_suite, runtime_suite, replica_suite};
+                                   gauge_suite, line_suite, actor_suite, speaker_suite, runtime_suite, replica_suite};
 
 /* actors_test [disk|wire]: one half, so that both may run at a time, or all. */
 int main(int argc, char **argv)

@@ -55,7 +55,7 @@ static struct replica_config config_of(wire_replica r, uint8_t count)
     for (int i = 0; i < REPLICA_ACTORS; i++) {
         trio.toys[r][i].sender = toy_sender(roles[i], r);
         trio.toys[r][i].tally = &tally;
-        if (i != REPLICA_COURIER)
+        if (i != REPLICA_COURIER && i != REPLICA_CONDUCTOR)
             config.roles[i] = toy_role(&trio.toys[r][i]);
     }
     return config;
@@ -393,7 +393,8 @@ static void relay_figure(struct toy *self, wire_time now, const struct wire_mess
     (void)now;
     (void)out;
     uint64_t dropped = toy_figure(buf_span(message->payload), "toy.dropped_sender_messages");
-    if (dropped != UINT64_MAX && dropped >= 6)
+    uint64_t stale = toy_figure(buf_span(message->payload), "toy.dropped_stale_messages");
+    if (dropped != UINT64_MAX && dropped >= 5 && stale >= 1)
         tally_add(self->context, 1);
 }
 
@@ -407,11 +408,11 @@ static void ask_acceptor(struct toy *self, wire_time now, struct smr_out *out)
 START_TEST(test_replica_drops_peers_under_a_false_name)
 {
     static struct tally dropped = TALLY_INIT;
-    struct wire_client own = actor_peer_identity(WIRE_ROLE_PROPOSER, 0);
-    struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1);
-    struct wire_client learner = actor_peer_identity(WIRE_ROLE_LEARNER, 1);
-    struct wire_client other = actor_peer_identity(WIRE_ROLE_LEARNER, 2);
-    struct wire_client beyond = actor_peer_identity(WIRE_ROLE_PROPOSER, 3);
+    struct wire_client own = actor_peer_identity(WIRE_ROLE_PROPOSER, 0, 7);
+    struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1, 7);
+    struct wire_client learner = actor_peer_identity(WIRE_ROLE_LEARNER, 1, 7);
+    struct wire_client other = actor_peer_identity(WIRE_ROLE_LEARNER, 2, 7);
+    struct wire_client beyond = actor_peer_identity(WIRE_ROLE_PROPOSER, 3, 7);
     struct wire_client none = {.size = 0};
     trio.toys[0][REPLICA_ACCEPTOR].receive = count_learns;
     trio.toys[0][REPLICA_API].wake = ask_acceptor;
@@ -436,6 +437,38 @@ START_TEST(test_replica_drops_peers_under_a_false_name)
     for (size_t i = 0; i < sizeof dealers / sizeof dealers[0]; i++)
         zmq_close(dealers[i]);
     zmq_close(good);
+}
+END_TEST
+
+static void tell_streamer(struct toy *self, wire_time now, const struct wire_message *message,
+                          struct smr_out *out)
+{
+    (void)now;
+    toy_send(self, out, SMR_SEND, WIRE_MESSAGE_LEARN, WIRE_ROLE_STREAMER, message->sender.replica);
+}
+
+/* It is asked for a snapshot before it has sent anything, so it is known by its replica's other connections. */
+START_TEST(test_replica_reaches_a_streamer_that_has_not_spoken)
+{
+    struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1, 7);
+    struct wire_client streamer = actor_peer_identity(WIRE_ROLE_STREAMER, 1, 7);
+    char address[SOCKET_ENDPOINT_BYTES], endpoint[SOCKET_ENDPOINT_BYTES + 8];
+    trio.toys[0][REPLICA_ACCEPTOR].receive = tell_streamer;
+    make(0, 3, NULL);
+    replica_p2p_address(trio.replicas[0], address);
+    ck_assert(replica_start(trio.replicas[0]));
+    void *silent = zmq_socket(context, ZMQ_DEALER);
+    zmq_setsockopt(silent, ZMQ_ROUTING_ID, streamer.bytes, streamer.size);
+    snprintf(endpoint, sizeof endpoint, "tcp://%s", address);
+    ck_assert_int_eq(zmq_connect(silent, endpoint), 0);
+    zmq_pollitem_t item = {.socket = silent, .events = ZMQ_POLLIN};
+    for (int i = 0; i < TOY_PATIENCE_SECONDS * 1000 / RESEND_MS && item.revents == 0; i++) {
+        void *dealer = speak(address, &proposer, WIRE_ROLE_PROPOSER, 1, 1);
+        zmq_poll(&item, 1, RESEND_MS);
+        zmq_close(dealer);
+    }
+    ck_assert_int_eq(item.revents, ZMQ_POLLIN);
+    zmq_close(silent);
 }
 END_TEST
 
@@ -491,7 +524,7 @@ START_TEST(test_courier_speaks_with_managers_through_their_clients_port)
         ck_assert(replica_start(trio.replicas[r]));
     }
     struct replica_config config = config_of(0, 1);
-    for (int i = 0; i < REPLICA_ACTORS; i++)
+    for (int i = 0; i < REPLICA_CONDUCTOR; i++)
         config.roles[i] = toy_role(&others[i]);
     config.roles[REPLICA_COURIER] = toy_role(&courier);
     config.manager_count = 3;
@@ -545,6 +578,7 @@ Suite *replica_suite(void)
     tcase_add_test(tests, test_replica_survives_garbage_and_counts_it);
     tcase_add_test(tests, test_replica_cuts_who_sends_too_large_a_frame);
     tcase_add_test(tests, test_replica_drops_peers_under_a_false_name);
+    tcase_add_test(tests, test_replica_reaches_a_streamer_that_has_not_spoken);
     tcase_add_loop_test(tests, test_courier_speaks_with_managers_through_their_clients_port, 0, 2);
     tcase_add_test(tests, test_replica_names_the_flag_of_an_address_in_use);
     suite_add_tcase(suite, tests);

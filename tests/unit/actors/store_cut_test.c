@@ -245,12 +245,12 @@ static void leave_room_for_the_state(void *context)
     small->store = NULL; /* the parent's */
     store_stand_reopen(small);
     ck_assert_uint_gt(small->log.ops->room(small->log.self), NEED);
-    small->log.ops->leave(small->log.self, NEED);
+    small->log.ops->leave(small->log.self, NEED, 0);
     put_until_low(small, &slot);
     ck_assert_uint_gt(slot, 50);
     ck_assert_uint_ge(store_room(small->store), 2 * NEED - NEED / 4); /* its files grow in steps */
     ck_assert_uint_eq(small->log.ops->room(small->log.self), 0); /* beside a log as large as that */
-    small->log.ops->leave(small->log.self, 0);
+    small->log.ops->leave(small->log.self, 0, 0);
     put_until_low(small, &slot);
     ck_assert_uint_lt(store_room(small->store), NEED);
     store_close(&small->store);
@@ -259,6 +259,44 @@ static void leave_room_for_the_state(void *context)
 START_TEST(test_store_leaves_room_on_the_disk_for_the_state)
 {
     small_disk_run(leave_room_for_the_state, &stand);
+}
+END_TEST
+
+/* Somebody else takes the rest of the disk but for that. */
+static void leave_room(const struct store_stand *small, uint64_t left)
+{
+    char filler[100];
+    snprintf(filler, sizeof filler, "%s/filler", small->directory);
+    int file = open(filler, O_CREAT | O_WRONLY, 0600);
+    off_t taken = lseek(file, 0, SEEK_END);
+    ck_assert_int_eq(posix_fallocate(file, taken, (off_t)(store_room(small->store) - left)), 0);
+    close(file);
+}
+
+/* The state's file never shrinks either. What was deleted in it is room for new pairs, and the log needs little of its
+ * own; without that little there is none. */
+static void count_what_the_state_has(void *context)
+{
+    enum { FREED = 50 << 20 };
+    struct store_stand *small = context;
+    small_disk_mount(small->directory, 60 << 20);
+    small->store = NULL; /* the parent's */
+    store_stand_reopen(small);
+    leave_room(small, STORE_LOW_BYTES - (4 << 20));
+    ck_assert(small->log.ops->is_low(small->log.self));
+    small->log.ops->leave(small->log.self, 0, FREED);
+    ck_assert(!small->log.ops->is_low(small->log.self));
+    small->log.ops->leave(small->log.self, 0, 0);
+    ck_assert(small->log.ops->is_low(small->log.self));
+    small->log.ops->leave(small->log.self, 0, FREED);
+    leave_room(small, STORE_RESERVE_BYTES + WIRE_SPARED_BYTES / 4);
+    ck_assert(small->log.ops->is_low(small->log.self));
+    store_close(&small->store);
+}
+
+START_TEST(test_store_counts_what_is_free_in_the_file_of_the_state)
+{
+    small_disk_run(count_what_the_state_has, &stand);
 }
 END_TEST
 
@@ -301,16 +339,6 @@ START_TEST(test_store_that_would_outgrow_its_disk_is_full_not_broken)
     small_disk_run(outgrow, &stand);
 }
 END_TEST
-
-/* Somebody else takes the rest of the disk but for that. */
-static void leave_room(const struct store_stand *small, uint64_t left)
-{
-    char filler[100];
-    snprintf(filler, sizeof filler, "%s/filler", small->directory);
-    int file = open(filler, O_CREAT | O_WRONLY, 0600);
-    ck_assert_int_eq(posix_fallocate(file, 0, (off_t)(store_room(small->store) - left)), 0);
-    close(file);
-}
 
 /* What is in the journal stays there, so a start needs next to no room, though somebody else has taken it. */
 static void start_without_room(void *context)
@@ -390,6 +418,7 @@ Suite *store_cut_suite(void)
     tcase_add_test(tests, test_store_file_stays_bounded_while_it_is_cut);
     tcase_add_test(tests, test_store_on_a_small_disk_has_room_again_once_it_is_cut);
     tcase_add_test(tests, test_store_leaves_room_on_the_disk_for_the_state);
+    tcase_add_test(tests, test_store_counts_what_is_free_in_the_file_of_the_state);
     tcase_add_test(tests, test_store_that_would_outgrow_its_disk_is_full_not_broken);
     tcase_add_test(tests, test_store_starts_where_there_is_no_room_for_its_journal_again);
     tcase_add_test(tests, test_store_is_cut_though_there_is_no_room_for_all_that_is_put);

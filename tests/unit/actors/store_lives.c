@@ -17,6 +17,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -184,6 +185,14 @@ static void bear(void)
 
 /* --- lives ------------------------------------------------------------------------------------------ */
 
+/* What the store mends it also says (actors/renew.h). But no life may leave a page that is in use and listed as free. */
+static void check_what_was_said(void)
+{
+    char said[4096] = "";
+    if (pread(STDERR_FILENO, said, sizeof said - 1, 0) > 0 && strstr(said, "list of its free pages is wrong") != NULL)
+        past_refute("data.mdb had a wrong list of free pages");
+}
+
 static void open_store(void)
 {
     char problem[STORE_PROBLEM_BYTES];
@@ -198,6 +207,7 @@ static void open_store(void)
         _exit(LIFE_FAILED);
     if (error != WIRE_OK)
         past_refute("does not open: %s", problem);
+    check_what_was_said();
     past->opening = false;
     store_slots = store_log(store);
     past_check_start(past, store);

@@ -71,11 +71,20 @@ static void toy_durable(void *self, wire_time now, struct smr_out *out)
         toy->durable(toy, now, out);
 }
 
-static void toy_room(void *self, wire_time now, bool enough, struct smr_out *out)
+static void toy_room(void *self, wire_time now, enum smr_room room, struct smr_out *out)
 {
     struct toy *toy = self;
     if (toy->room != NULL)
-        toy->room(toy, now, enough, out);
+        toy->room(toy, now, room, out);
+}
+
+static void toy_line(void *self, wire_time now, wire_replica replica, bool up, struct smr_out *out)
+{
+    struct toy *toy = self;
+    (void)now;
+    (void)out;
+    if (toy->line != NULL)
+        toy->line(toy, replica, up);
 }
 
 static void toy_leave(void *self, wire_time now, struct smr_out *out)
@@ -118,6 +127,7 @@ struct smr_role toy_role(struct toy *toy)
         .wake = toy_wake,
         .durable = toy_durable,
         .room = toy_room,
+        .line = toy_line,
         .leave = toy_leave,
         .left = toy_left,
         .deadline = toy_deadline,

@@ -35,7 +35,8 @@ struct toy {
     void (*settle)(struct toy *self, wire_time now, struct smr_out *out);
     void (*wake)(struct toy *self, wire_time now, struct smr_out *out);
     void (*durable)(struct toy *self, wire_time now, struct smr_out *out);
-    void (*room)(struct toy *self, wire_time now, bool enough, struct smr_out *out);
+    void (*room)(struct toy *self, wire_time now, enum smr_room room, struct smr_out *out);
+    void (*line)(struct toy *self, wire_replica replica, bool up);
     void (*leave)(struct toy *self, wire_time now, struct smr_out *out);
     _Atomic bool stays; /* it has not handed over what it can */
 };

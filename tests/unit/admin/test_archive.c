@@ -1,5 +1,4 @@
 /* The files of a backup: whatever was cut off or altered is noticed. */
-#include <check.h>
 #include <dirent.h>
 #include <fcntl.h>
 #include <stdlib.h>
@@ -7,6 +6,7 @@
 #include <unistd.h>
 
 #include "smr/snapshot.h"
+#include "tests/unit/admin/suites.h"
 #include "tools/admin/archive.h"
 #include "wire/error.h"
 #include "wire/hash.h"
@@ -169,7 +169,7 @@ START_TEST(test_manifest_of_any_bytes_is_read_in_bounds)
 }
 END_TEST
 
-int main(void)
+Suite *archive_suite(void)
 {
     Suite *suite = suite_create("archive");
     TCase *tests = tcase_create("archive");
@@ -181,9 +181,5 @@ int main(void)
     tcase_add_test(tests, test_interrupted_backup_is_begun_anew_and_a_whole_one_is_kept);
     tcase_add_test(tests, test_manifest_of_any_bytes_is_read_in_bounds);
     suite_add_tcase(suite, tests);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
+    return suite;
 }

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "wire/hash.h"
+
 enum {
     PARTITIONS = 3,
     KEYS = 100, /* k000 to k099, key i in partition (i * 7 % 11) % 3 */
@@ -176,6 +178,61 @@ static struct client_done answer_scan(struct world *world, uint64_t call, int pa
     return world_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
 }
 
+/* A key of `size` bytes: the first one, the last one, and all between them. */
+struct made_key {
+    size_t size;
+    const char *bytes;
+};
+
+static const struct {
+    struct made_key from, to;
+    bool after; /* from itself is left out */
+    bool many;  /* two keys or more fit in */
+} RANGES[] = {
+    {{1, "k"}, {1, "k"}, false, false},
+    {{1, "k"}, {1, "k"}, true, false},
+    {{1, "l"}, {1, "k"}, false, false},
+    {{1, "k"}, {2, "k\0"}, false, true},
+    {{1, "k"}, {2, "k\0"}, true, false},
+    {{1, "k"}, {2, "k\1"}, true, true},
+    {{WIRE_KEY_BYTES_MAX, "kkk"}, {WIRE_KEY_BYTES_MAX, "klk"}, true, false},
+    {{WIRE_KEY_BYTES_MAX, "kkk"}, {WIRE_KEY_BYTES_MAX, "kmk"}, true, true},
+    {{WIRE_KEY_BYTES_MAX, "k\xff\xff"}, {1, "l"}, true, false},
+    {{WIRE_KEY_BYTES_MAX, "k\xff\xff"}, {2, "l\0"}, true, true},
+    {{WIRE_KEY_BYTES_MAX, "\xff\xff\xff"}, {1, "\xff"}, true, false},
+};
+
+static struct span make_key(const struct made_key *key, char bytes[WIRE_KEY_BYTES_MAX])
+{
+    if (key->size > 2)
+        memset(bytes, key->bytes[2], key->size);
+    if (key->size > 1)
+        bytes[key->size - 1] = key->bytes[1];
+    bytes[0] = key->bytes[0];
+    return span_of(bytes, key->size);
+}
+
+/* So it is answered while other partitions are down. */
+START_TEST(test_core_asks_only_the_owner_where_a_scan_can_find_one_key)
+{
+    struct world *world = world_new(PARTITIONS, 1);
+    char from[WIRE_KEY_BYTES_MAX], to[WIRE_KEY_BYTES_MAX];
+    struct client_call call = {.op = WIRE_KV_SCAN, .after = RANGES[_i].after};
+    call.key = make_key(&RANGES[_i].from, from);
+    call.value = make_key(&RANGES[_i].to, to);
+    uint64_t id = world_submit(world, &call);
+    world_give_map(world);
+    ck_assert_uint_eq(world->send_count, RANGES[_i].many ? PARTITIONS : 1);
+    if (!RANGES[_i].many)
+        ck_assert_uint_eq(world->sends[0].to.group,
+                          wire_map_partition(wire_hash_slot(call.value), PARTITIONS));
+    struct client_done done = answer_scan(world, id, 1, false);
+    ck_assert(!done.found);
+    check_result(&done, 0, -1);
+    world_free(world);
+}
+END_TEST
+
 /* An odd loop index: the servers are of an older version. */
 START_TEST(test_core_ends_a_scan_at_its_limit)
 {
@@ -287,6 +344,8 @@ TCase *core_scan_case(void)
     tcase_add_test(tcase, test_core_resumes_a_scan_behind_the_last_page);
     tcase_add_loop_test(tcase, test_core_scans_one_page_at_a_time, 1, 40);
     tcase_add_test(tcase, test_core_scans_nothing);
+    tcase_add_loop_test(tcase, test_core_asks_only_the_owner_where_a_scan_can_find_one_key, 0,
+                        (int)(sizeof RANGES / sizeof RANGES[0]));
     tcase_add_loop_test(tcase, test_core_ends_a_scan_at_its_limit, 0, 12);
     tcase_add_loop_test(tcase, test_core_leaves_values_out_of_a_scan, 0, 2);
     tcase_add_loop_test(tcase, test_core_scans_a_page_at_a_time, 1, 40);

@@ -48,6 +48,8 @@ static const struct {
     {"INCR k 1.5", LINE_ERROR, 0, NULL, NULL},
     {"INCR k 9223372036854775808", LINE_ERROR, 0, NULL, NULL},
     {"ERROR", LINE_ERROR, 0, NULL, NULL},
+    {"WHERE k", LINE_ERROR, 0, NULL, NULL},
+    {"where k", LINE_ERROR, 0, NULL, NULL},
 };
 
 START_TEST(test_line_is_what_the_contract_says)
@@ -70,6 +72,20 @@ START_TEST(test_line_says_what_a_change_depends_on)
     ck_assert(span_equal(line_parse(span_text("CAS k old new")).call.old, span_text("old")));
     ck_assert_int_eq(line_parse(span_text("INCR k")).call.amount, 1);
     ck_assert_int_eq(line_parse(span_text("INCR k -9223372036854775808")).call.amount, INT64_MIN);
+}
+END_TEST
+
+/* The plain protocol answers as it did before there was such a call. */
+START_TEST(test_line_is_where_only_with_escapes_or_quotes)
+{
+    uint8_t text[] = "WHERE a", again[] = "WHERE a";
+    const struct line lines[] = {line_parse_escaped(text, sizeof text - 1), line_parse_quoted(again, sizeof again - 1)};
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(lines[i].kind, LINE_CALL);
+        ck_assert_int_eq(lines[i].call.verb, VERB_WHERE);
+    }
+    ck_assert_str_eq(line_parse(span_text("where k")).problem, line_parse(span_text("fly k")).problem);
+    ck_assert_ptr_null(strstr(line_parse(span_text("WHERE k")).problem, "WHERE"));
 }
 END_TEST
 
@@ -286,6 +302,7 @@ TCase *line_case(void)
     tcase_add_loop_test(tcase, test_line_is_what_the_contract_says, 0,
                         (int)(sizeof LINES / sizeof LINES[0]));
     tcase_add_test(tcase, test_line_says_what_a_change_depends_on);
+    tcase_add_test(tcase, test_line_is_where_only_with_escapes_or_quotes);
     tcase_add_test(tcase, test_line_with_a_nul_is_an_error);
     tcase_add_loop_test(tcase, test_line_with_escapes_holds_any_bytes, 0,
                         (int)(sizeof ESCAPED / sizeof ESCAPED[0]));

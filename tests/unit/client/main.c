@@ -9,6 +9,8 @@ int main(void)
     Suite *suite = suite_create("client");
     suite_add_tcase(suite, core_calls_case());
     suite_add_tcase(suite, core_retry_case());
+    suite_add_tcase(suite, core_leader_case());
+    suite_add_tcase(suite, core_turns_case());
     suite_add_tcase(suite, core_route_case());
     suite_add_tcase(suite, core_seats_case());
     suite_add_tcase(suite, core_scan_case());
@@ -17,6 +19,7 @@ int main(void)
     suite_add_tcase(suite, show_case());
     suite_add_tcase(suite, state_case());
     suite_add_tcase(suite, library_case());
+    suite_add_tcase(suite, fork_case());
     suite_add_tcase(suite, program_case());
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_ENV);

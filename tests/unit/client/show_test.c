@@ -97,6 +97,21 @@ START_TEST(test_show_json_says_what_a_check_came_to)
 }
 END_TEST
 
+START_TEST(test_show_json_says_where_a_key_is)
+{
+    const struct line_call call = {.verb = VERB_WHERE, .key = span_text("k")};
+    struct call_answer answer = {
+        .place = {.partition = "s1", .leader = "s1.2", .address = "127.0.0.1:3782"}};
+    assert_json(call, answer,
+                "{\"call\":\"WHERE\",\"key\":\"k\",\"outcome\":\"ok\",\"partition\":\"s1\","
+                "\"leader\":\"s1.2\",\"address\":\"127.0.0.1:3782\"}\n");
+    answer.place = (struct where_place){.partition = "s1"};
+    assert_json(call, answer,
+                "{\"call\":\"WHERE\",\"key\":\"k\",\"outcome\":\"ok\",\"partition\":\"s1\","
+                "\"leader\":null,\"address\":null}\n");
+}
+END_TEST
+
 TCase *show_case(void)
 {
     TCase *tcase = tcase_create("show");
@@ -104,5 +119,6 @@ TCase *show_case(void)
     tcase_add_test(tcase, test_show_escaped_is_one_word_that_can_be_read_back);
     tcase_add_test(tcase, test_show_json_loses_no_byte);
     tcase_add_test(tcase, test_show_json_says_what_a_check_came_to);
+    tcase_add_test(tcase, test_show_json_says_where_a_key_is);
     return tcase;
 }

@@ -48,10 +48,24 @@ START_TEST(test_state_looks_for_servers_that_went_elsewhere)
 }
 END_TEST
 
+START_TEST(test_state_tells_that_writes_are_refused)
+{
+    struct fake *manager = fake_start(FAKE_FULL);
+    struct state *state = state_new(fake_address(manager), NULL);
+    char text[STATE_TEXT_BYTES] = "";
+    for (int i = 0; i < TRIES && strstr(text, "full") == NULL; i++)
+        state_ask(state, text);
+    ck_assert_str_eq(text, "disks of managers full");
+    state_free(&state);
+    fake_stop(&manager);
+}
+END_TEST
+
 TCase *state_case(void)
 {
     TCase *tcase = tcase_create("state");
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, test_state_looks_for_servers_that_went_elsewhere);
+    tcase_add_test(tcase, test_state_tells_that_writes_are_refused);
     return tcase;
 }

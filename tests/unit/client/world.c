@@ -40,6 +40,11 @@ void world_carry_out(struct world *world)
         if (effect->kind == CLIENT_SEND && effect->message.type == WIRE_MESSAGE_STATUS_ASK) {
             ck_assert_uint_eq(effect->to.group, WIRE_GROUP_MANAGERS);
             world->status_asks++;
+        } else if (effect->kind == CLIENT_SEND && effect->message.request.kind == WIRE_CALL_LEADER) {
+            ck_assert_uint_eq(effect->message.payload->size, 0);
+            world->questions++;
+            world->question = (struct sent){effect->to, effect->message};
+            world->question.message.payload = NULL;
         } else if (effect->kind == CLIENT_SEND) {
             ck_assert_int_eq(effect->message.type, WIRE_MESSAGE_REQUEST);
             ck_assert_ptr_nonnull(effect->message.payload);
@@ -180,6 +185,11 @@ void world_hint(struct world *world, const struct sent *sent, wire_replica leade
     reply.reply.leader = leader;
     reply.reply.ballot = (struct wire_ballot){round, leader};
     deliver(world, sent, &reply);
+}
+
+void world_name_leader(struct world *world, wire_replica leader, uint64_t round)
+{
+    world_hint(world, &world->question, leader, round);
 }
 
 void world_reply_bytes(struct world *world, const struct sent *sent, struct span bytes)

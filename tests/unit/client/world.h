@@ -22,6 +22,8 @@ struct world {
     uint32_t partitions;       /* of the map the managers give; 0: a fixed server list */
     uint8_t rf;                /* replicas of each group, the managers too */
     uint32_t status_asks;      /* questions to managers for who was moved, so far */
+    uint32_t questions;        /* who leads, so far */
+    struct sent question;      /* the last of them; its payload is not kept */
     struct sent *sends;        /* not looked at yet, oldest first */
     size_t send_count;         /* how many */
     struct client_done *dones; /* likewise */
@@ -46,7 +48,7 @@ void world_until_send(struct world *world);
 /* Carries out what the core appended to world->out; every function here does. */
 void world_carry_out(struct world *world);
 
-/* The oldest send, now the caller's. Fails the test if there is none. */
+/* The oldest send but for questions who leads, now the caller's. Fails the test if there is none. */
 struct sent world_sent(struct world *world);
 /* The oldest send, which must be a call of that kind to that group. */
 struct sent world_sent_kind(struct world *world, enum wire_call_kind kind, uint32_t group);
@@ -57,6 +59,8 @@ void sent_free(struct sent *sent);
 /* Answers a send; the send stays the caller's. */
 void world_reply(struct world *world, const struct sent *sent, enum wire_status status);
 void world_hint(struct world *world, const struct sent *sent, wire_replica leader, uint64_t round);
+/* Answers the last question who leads. */
+void world_name_leader(struct world *world, wire_replica leader, uint64_t round);
 void world_reply_bytes(struct world *world, const struct sent *sent, struct span bytes);
 /* OK with an answer to that operation; value NULL: not found. */
 void world_reply_value(struct world *world, const struct sent *sent, enum wire_kv_op op,
@@ -80,6 +84,8 @@ void world_expect_nothing(const struct world *world);
 
 TCase *core_calls_case(void);
 TCase *core_retry_case(void);
+TCase *core_leader_case(void);
+TCase *core_turns_case(void);
 TCase *core_route_case(void);
 TCase *core_seats_case(void);
 TCase *core_scan_case(void);
@@ -88,6 +94,7 @@ TCase *line_case(void);
 TCase *show_case(void);
 TCase *state_case(void);
 TCase *library_case(void);
+TCase *fork_case(void);
 TCase *program_case(void);
 
 #endif

@@ -1,5 +1,4 @@
-/* A guard for what is on disks: whoever changes the bytes of a durable record has to give them a
- * new format number.
+/* A guard for what is on disks: a change of a durable record's bytes needs a new format number.
  *
  * Each record is written with fixed content, and the hash of its bytes compared with the one noted
  * below for the format number that the bytes carry. So neither can change without the other, and a
@@ -13,25 +12,33 @@
 
 #include "actors/base.h"
 #include "server/kv_store.h"
+#include "server/kv_value.h"
 #include "smr/image.h"
 #include "smr/session.h"
 #include "smr/snapshot.h"
 #include "wire/batch.h"
+#include "wire/check.h"
+#include "wire/feature.h"
+#include "wire/fill.h"
 #include "wire/hash.h"
 #include "wire/journal.h"
 #include "wire/kv.h"
 
-enum { LOG, IMAGE, SNAPSHOT }; /* whose format number a record has */
+enum { LOG, IMAGE, FEATURES, SNAPSHOT }; /* whose format number a record has */
 
 /* What a developer changes to give records a new format number. */
 static const char *const numbers[] = {
     [LOG] = "WIRE_RECORD_FORMAT in wire/record.h",
     [IMAGE] = "IMAGE_FORMAT in smr/image.c",
+    [FEATURES] = "IMAGE_FORMAT_FEATURES in smr/image.c",
     [SNAPSHOT] = "MARK_FORMAT in smr/snapshot.c",
 };
 
-/* The hash of each record's bytes in each format. Lines of a format that was released stay as they
- * are. */
+/* The last format numbers that were released, with commit c9a539e. Disks have them, so their lines
+ * below stay as they are. */
+static const unsigned released[] = {[LOG] = 4, [IMAGE] = 1, [FEATURES] = 2, [SNAPSHOT] = 1};
+
+/* The hash of each record's bytes in each format. */
 static const struct {
     const char *record; /* as in `records` */
     unsigned format;    /* its number */
@@ -46,13 +53,18 @@ static const struct {
     {"image of a checkpoint", 1, 0x55cfc7d1dda57b90},
     {"state of a server", 1, 0x79c497e47e2cb0d3},
     {"mark of a snapshot", 1, 0x629ac89ff83aef0c},
-    /* not released yet */
+    /* released with c9a539e */
     {"slot record", 4, 0x591e2097e84a06ad},
     {"hard state", 4, 0x927b7cd546832dd2},
     {"identity", 4, 0x9c870db9c0749284},
     {"mark of the journal", 4, 0x91a26f472568c9b8},
     {"head of the journal", 4, 0xb494fb92f1f5709e},
     {"commit of the journal", 4, 0x8d027224b1930712},
+    {"image of a group with features", 2, 0x25809d569c5ee1e9},
+    {"image of a paused group", 2, 0xfb3a415995b79349},
+    {"value with a version", 2, 0x73cfd27a7a101ab5},
+    {"check in the log", 2, 0x658a0343abfa64ef},
+    {"fill in the log", 2, 0x28d7fd3dea768ba3},
 };
 
 /* --- the records, with fixed content ------------------------------------------------------ */
@@ -145,6 +157,52 @@ static void write_image(struct wire_writer *out)
     smr_sessions_free(table);
 }
 
+static void write_image_with(struct smr_pause pause, struct wire_writer *out)
+{
+    struct smr_image image = {.cluster = 1, .group = 2, .applied = 300, .log_time_ms = 12};
+    image.features = WIRE_FEATURE_ANY_BYTES | WIRE_FEATURE_VERSIONS;
+    image.pause = pause;
+    smr_image_encode(&image, out);
+}
+
+static void write_image_with_features(struct wire_writer *out)
+{
+    write_image_with((struct smr_pause){0}, out);
+}
+
+static void write_paused_image(struct wire_writer *out)
+{
+    write_image_with((struct smr_pause){.id = 7, .slot = 299, .since_ms = 11, .giver = 2}, out);
+}
+
+static void write_value_with_version(struct wire_writer *out)
+{
+    struct wire_writer room = {0};
+    struct kv_head head = {.version = 77, .expiry = 88};
+    wire_write_raw(out, kv_value_store(&head, span_text("v"), &room));
+    wire_writer_free(&room);
+}
+
+static void write_check(struct wire_writer *out)
+{
+    struct wire_check check = {.guard_count = 1, .effect_count = 1};
+    check.guards[0] = (struct wire_guard){WIRE_GUARD_VERSION, span_text("k"), 5, span_text("")};
+    check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_PUT, .key = span_text("k")};
+    check.effects[0].value = span_text("v");
+    check.effects[0].life = 9000;
+    wire_check_encode(&check, out);
+}
+
+static void write_fill(struct wire_writer *out)
+{
+    struct wire_writer pairs = {0};
+    struct wire_fill_pair pair = {span_text("k"), span_text("v"), 6, 7000};
+    wire_fill_add(&pair, &pairs);
+    struct wire_fill fill = {.id = 3, .era = 2, .last = true, .pairs = wire_writer_span(&pairs)};
+    wire_fill_encode(&fill, out);
+    wire_writer_free(&pairs);
+}
+
 static void write_snapshot_mark(struct wire_writer *out)
 {
     struct smr_mark mark = {.cluster = 1, .group = 2, .snapshot = 300, .key = "k", .key_size = 1};
@@ -231,16 +289,26 @@ static const struct {
     {"commit of the journal", write_commit, LOG},
     {"image of a checkpoint", write_image, IMAGE},
     {"state of a server", write_state, IMAGE},
+    {"image of a group with features", write_image_with_features, FEATURES},
+    {"image of a paused group", write_paused_image, FEATURES},
+    {"value with a version", write_value_with_version, FEATURES},
+    {"check in the log", write_check, FEATURES},
+    {"fill in the log", write_fill, FEATURES},
     {"mark of a snapshot", write_snapshot_mark, SNAPSHOT},
 };
 
 /* The format number that this program writes. */
 static unsigned format_of(int number)
 {
+    static void (*const writes[])(struct wire_writer * out) = {
+        [IMAGE] = write_image,
+        [FEATURES] = write_image_with_features,
+        [SNAPSHOT] = write_snapshot_mark,
+    };
     struct wire_writer out = {0};
     if (number == LOG)
         return WIRE_RECORD_FORMAT;
-    (number == IMAGE ? write_image : write_snapshot_mark)(&out);
+    writes[number](&out);
     unsigned format = out.data[1]; /* behind the byte that begins the array */
     wire_writer_free(&out);
     return format;
@@ -262,13 +330,16 @@ START_TEST(test_bytes_of_a_record_change_only_with_its_format_number)
                   "converted or refused. Then add this line to `noted`:\n"
                   "    {\"%s\", %u, 0x%016" PRIx64 "},",
                   name, format, number, name, format, hash);
+    bool was_released = format <= released[records[_i].number];
+    ck_assert_msg(noted[i].hash == hash || !was_released,
+                  "%s: its bytes changed, and it still has format %u, which was released. Programs "
+                  "of both versions would misread each other's directories: raise %s and run this "
+                  "test again.",
+                  name, format, number);
     ck_assert_msg(noted[i].hash == hash,
-                  "%s: its bytes changed, and it still has format %u.\n"
-                  "If a version with that format was released, programs of both versions would "
-                  "misread each other's directories: raise %s and run this test again.\n"
-                  "If none was released, correct the line in `noted`:\n"
-                  "    {\"%s\", %u, 0x%016" PRIx64 "},",
-                  name, format, number, name, format, hash);
+                  "%s: its bytes changed. Format %u was not released yet, so correct the line in "
+                  "`noted`:\n    {\"%s\", %u, 0x%016" PRIx64 "},",
+                  name, format, name, format, hash);
 }
 END_TEST
 

@@ -12,6 +12,7 @@
 
 #include "actors/base.h"
 #include "actors/database.h"
+#include "actors/renew.h"
 #include "server/kv_value.h"
 #include "smr/image.h"
 #include "smr/session.h"
@@ -107,6 +108,7 @@ static void make_directory(void)
     ck_assert_int_eq(store_open(&config, &store, why), WIRE_OK);
     struct wire_identity identity = *store_identity(store);
     identity.birth = (struct wire_birth){1, 99};
+    identity.noted = true; /* as the log will hold notes of all features */
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
     fill_log(store_log(store), &random);
     ck_assert_int_eq(base_open(path, &base, why), WIRE_OK);
@@ -217,7 +219,7 @@ static void raise_format(MDB_txn *txn, MDB_dbi table, MDB_val *key)
 {
     MDB_val value;
     uint8_t *copy = copy_of(txn, table, key, &value);
-    copy[0] = WIRE_RECORD_FORMAT + 1;
+    copy[0] = WIRE_RECORD_FORMAT_NOTED + 1;
     ck_assert_int_eq(mdb_put(txn, table, key, &value, 0), 0);
     free(copy);
 }
@@ -446,7 +448,7 @@ static void refuse_format(const char *expected)
 START_TEST(test_directory_of_another_format_is_refused_by_name)
 {
     char expected[32];
-    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT + 1);
+    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_NOTED + 1);
     change_log("meta", name_of("identity"), raise_format);
     refuse_format(expected);
 }
@@ -459,7 +461,7 @@ START_TEST(test_inspect_refuses_a_directory_in_use)
     char why[STORE_PROBLEM_BYTES], pid[32];
     ck_assert_int_eq(store_open(&config, &store, why), WIRE_OK);
     ck_assert_int_eq(look(), WIRE_IN_USE);
-    snprintf(pid, sizeof pid, "process %ld;", (long)getpid());
+    snprintf(pid, sizeof pid, "process %ld:", (long)getpid());
     ck_assert_msg(strstr(problem, pid) != NULL, "%s", problem);
     store_close(&store);
 }
@@ -561,7 +563,8 @@ static void start_on_it(void)
     wire_slot highest;
     struct smr_log_entry entry;
     snprintf(state_path, sizeof state_path, "%s/state", path);
-    if (freopen("/dev/null", "w", stderr) == NULL || database_check(state_path, true, why, sizeof why) != WIRE_OK ||
+    struct renewal file = {.directory = state_path, .in_doubt = true, .note = LOCK_STATE_FAILED, .is_sound = base_is_sound};
+    if (freopen("/dev/null", "w", stderr) == NULL || renew_file(&file, why, sizeof why) != WIRE_OK ||
         store_open(&config, &store, why) != WIRE_OK ||
         base_open(path, &base, why) != WIRE_OK)
         _exit(WIRE_EXIT_STORAGE);

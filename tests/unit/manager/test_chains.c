@@ -1,14 +1,12 @@
-/* The chains in the managers' state, and the oracle that changes them. */
+/* The chains in the managers' state. */
 #include <check.h>
-#include "manager/chains.h"
-#include "manager/oracle.h"
 #include "tests/unit/manager/suites.h"
+#include "tests/unit/manager/three.h"
 
-static struct wire_map map;
-static struct chains chains;
+struct wire_map map;
+struct chains chains;
 
-/* One partition of three replicas whose first disks are registered, and term 5 is taken. */
-static void begin(void)
+void begin_three(void)
 {
     map = (struct wire_map){.cluster = 7, .server_rf = 3, .protocol = WIRE_PROTOCOL_CHAIN};
     map.server_count = 3;
@@ -20,7 +18,7 @@ static void begin(void)
     ck_assert_int_eq(chains_run(&chains, &map, &take).verdict, WIRE_CHAIN_OK);
 }
 
-static void end(void)
+void end_three(void)
 {
     chains_free(&chains);
     wire_map_free(&map);
@@ -35,31 +33,31 @@ static enum wire_chain_verdict change(uint64_t term, uint64_t epoch, uint64_t dr
 
 START_TEST(test_chains_first_epoch_holds_everything)
 {
-    begin();
+    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
     const struct wire_chain *chain = &chains.chains[0];
     ck_assert_uint_eq(chain->epoch, 1);
     ck_assert_uint_eq(chain->count, 3);
     ck_assert(chain->members[0].whole && chain->members[2].whole);
-    end();
+    end_three();
 }
 END_TEST
 
 START_TEST(test_chains_refuse_another_term_or_epoch)
 {
-    begin();
+    begin_three();
     ck_assert_int_eq(change(4, 0, 0, 7), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 0, 7), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 0, 1, 0), WIRE_CHAIN_REFUSED);
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    end();
+    end_three();
 }
 END_TEST
 
 START_TEST(test_chains_keep_one_that_holds_everything)
 {
-    begin();
+    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 3, 0), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 2, 4), WIRE_CHAIN_OK); /* 0, then 2 as the new tail */
@@ -69,25 +67,24 @@ START_TEST(test_chains_keep_one_that_holds_everything)
     ck_assert_int_eq(chains_run(&chains, &map, &whole).verdict, WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 2, 1, 0), WIRE_CHAIN_OK);
     ck_assert_uint_eq(chains.chains[0].members[0].replica, 2);
-    end();
+    end_three();
 }
 END_TEST
 
 START_TEST(test_chains_know_registered_disks_only)
 {
-    begin();
+    begin_three();
     map.servers[2].birth.generation = 0;
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_REFUSED);
     struct wire_chain_call pulse = {.op = WIRE_CHAIN_PULSE, .replica = 1, .birth = {1, 11}};
     ck_assert_int_eq(chains_run(&chains, &map, &pulse).verdict, WIRE_CHAIN_OK);
     pulse.birth.nonce = 12;
     ck_assert_int_eq(chains_run(&chains, &map, &pulse).verdict, WIRE_CHAIN_UNKNOWN);
-    end();
+    end_three();
 }
 END_TEST
 
-/* Registers the next disk of a replica. */
-static void register_next(wire_replica replica)
+void register_next(wire_replica replica)
 {
     struct wire_birth *birth = &map.servers[replica].birth;
     *birth = (struct wire_birth){.generation = birth->generation + 1, .nonce = birth->nonce + 100};
@@ -95,7 +92,7 @@ static void register_next(wire_replica replica)
 
 START_TEST(test_chains_count_those_whose_holders_lost_their_disks)
 {
-    begin();
+    begin_three();
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 2, 4), WIRE_CHAIN_OK); /* 0, and 2 that does not hold everything */
@@ -107,36 +104,36 @@ START_TEST(test_chains_count_those_whose_holders_lost_their_disks)
     ck_assert_int_eq(change(5, 2, 1, 2), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 2, 1, 1), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 2, 5, 5), WIRE_CHAIN_REFUSED);
-    end();
+    end_three();
 }
 END_TEST
 
 /* It had all, and its replica was registered with an empty disk since. */
 START_TEST(test_chains_are_left_to_no_disk_that_another_one_took_the_place_of)
 {
-    begin();
+    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     register_next(1);
     ck_assert_int_eq(change(5, 1, 1, 0), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 2, 0), WIRE_CHAIN_OK);
-    end();
+    end_three();
 }
 END_TEST
 
 START_TEST(test_chains_never_begin_anew_where_others_might_bring_a_replica_back)
 {
-    begin();
+    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 1), WIRE_CHAIN_OK);
     register_next(0);
     ck_assert_int_eq(change(5, 1, 1, 1), WIRE_CHAIN_REFUSED);
     ck_assert_uint_eq(chains_lost(&chains, &map), 1);
-    end();
+    end_three();
 }
 END_TEST
 
 START_TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
 {
-    begin();
+    begin_three();
     map.server_rf = 1;
     ck_assert_int_eq(change(5, 0, 0, 1), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 1, 1), WIRE_CHAIN_REFUSED); /* it has its disk still */
@@ -145,569 +142,7 @@ START_TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
     ck_assert(chains.chains[0].members[0].whole);
     ck_assert(birth_equal(chains.chains[0].members[0].birth, map.servers[0].birth));
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
-    end();
-}
-END_TEST
-
-/* --- the oracle ------------------------------------------------------------------------------------ */
-
-/* Has its wish carried out, if it has one; returns which, or WIRE_CHAIN_OPS. */
-static enum wire_chain_op grant(struct smr_overseer oracle, wire_time now)
-{
-    struct wire_writer body = {0}, answer = {0};
-    struct wire_chain_call call = {.op = WIRE_CHAIN_OPS};
-    oracle.ops->wish(oracle.self, now, &body);
-    if (body.size > 0) {
-        ck_assert_int_eq(wire_chain_call_decode(wire_writer_span(&body), &call), WIRE_OK);
-        struct wire_chain_answer answered = chains_run(&chains, &map, &call);
-        wire_chain_answer_encode(&answered, &answer);
-        oracle.ops->done(oracle.self, now, WIRE_STATUS_OK, wire_writer_span(&answer));
-    }
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
-    return call.op;
-}
-
-/* Whom each replica reaches, and how often it was started. */
-static uint64_t reached[3] = {7, 7, 7};
-static uint64_t starts[3] = {1, 1, 1};
-
-static bool pulse_from(struct smr_overseer oracle, wire_time now, wire_replica replica,
-                       struct wire_birth birth, uint64_t flags)
-{
-    struct wire_writer body = {0}, answer = {0};
-    struct wire_chain_call call = {.op = WIRE_CHAIN_PULSE,
-                                   .cluster = 7,
-                                   .replica = replica,
-                                   .birth = birth,
-                                   .start = starts[replica],
-                                   .epoch = chains.chains[0].epoch,
-                                   .flags = flags,
-                                   .reached = reached[replica]};
-    wire_chain_call_encode(&call, &body);
-    oracle.ops->asked(oracle.self, now, wire_writer_span(&body));
-    struct wire_chain_answer answered = chains_run(&chains, &map, &call);
-    wire_chain_answer_encode(&answered, &answer);
-    bool said = oracle.ops->answered(oracle.self, now, wire_writer_span(&answer));
-    wire_writer_free(&body);
-    wire_writer_free(&answer);
-    return said;
-}
-
-static bool pulse(struct smr_overseer oracle, wire_time now, wire_replica replica, uint64_t flags)
-{
-    return pulse_from(oracle, now, replica, map.servers[replica].birth, flags);
-}
-
-/* Lets time pass, in which those replicas (bit each) ask, with these flags; stops at the first change. */
-static wire_time pass_saying(struct smr_overseer oracle, wire_time from, wire_time until,
-                             unsigned alive, uint64_t flags)
-{
-    uint64_t epoch = chains.chains[0].epoch;
-    wire_time now = from;
-    for (; now < until && chains.chains[0].epoch == epoch; now += SMR_CHAIN_PULSE) {
-        for (wire_replica i = 0; i < 3; i++) {
-            if ((alive >> i & 1) != 0)
-                pulse(oracle, now, i, flags);
-        }
-        grant(oracle, now);
-    }
-    return now;
-}
-
-static wire_time pass(struct smr_overseer oracle, wire_time from, wire_time until, unsigned alive)
-{
-    return pass_saying(oracle, from, until, alive, WIRE_PULSE_WHOLE);
-}
-
-START_TEST(test_oracle_cuts_a_silent_member_out_after_its_lease)
-{
-    begin();
-    struct smr_overseer oracle = oracle_new(1, 3, 1);
-    oracle.ops->lead(oracle.self, 0, true);
-    ck_assert(!pulse(oracle, 0, 0, 0)); /* no term is taken yet */
-    ck_assert_int_eq(grant(oracle, 0), WIRE_CHAIN_TAKE);
-    wire_time formed = pass(oracle, 100 * WIRE_MS, WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    wire_time cut = pass(oracle, formed, formed + 10 * WIRE_SECOND, 3);
-    ck_assert_uint_eq(chains.chains[0].count, 2);
-    ck_assert_int_ge(cut - formed, SMR_CHAIN_LEASE);
-    ck_assert_int_lt(cut - formed, 3 * WIRE_SECOND);
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-END_TEST
-
-START_TEST(test_oracle_changes_nothing_when_all_are_silent)
-{
-    begin();
-    struct smr_overseer oracle = oracle_new(1, 3, 1);
-    oracle.ops->lead(oracle.self, 0, true);
-    ck_assert_int_eq(grant(oracle, 0), WIRE_CHAIN_TAKE);
-    wire_time formed = pass(oracle, 100 * WIRE_MS, WIRE_SECOND, 7);
-    pass(oracle, formed, formed + 60 * WIRE_SECOND, 0);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    ck_assert_uint_eq(oracle_counters(oracle)->all_silent, 1);
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-END_TEST
-
-START_TEST(test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything)
-{
-    begin();
-    struct smr_overseer oracle = oracle_new(1, 3, 1);
-    oracle.ops->lead(oracle.self, 0, true);
-    ck_assert_int_eq(grant(oracle, 0), WIRE_CHAIN_TAKE);
-    wire_time now = pass(oracle, 100 * WIRE_MS, WIRE_SECOND, 7);
-    now = pass_saying(oracle, now, now + 60 * WIRE_SECOND, 1, 0); /* it has started again */
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    pass(oracle, now, now + 10 * WIRE_SECOND, 1);
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    ck_assert_uint_eq(chains.chains[0].count, 1);
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-END_TEST
-
-/* An oracle that leads, and a chain of all three, which hold everything, at *now. */
-static struct smr_overseer begin_formed(wire_time *now)
-{
-    begin();
-    struct smr_overseer oracle = oracle_new(1, 3, 1);
-    oracle.ops->lead(oracle.self, 0, true);
-    ck_assert_int_eq(grant(oracle, 0), WIRE_CHAIN_TAKE);
-    *now = pass(oracle, 100 * WIRE_MS, WIRE_SECOND, 7);
-    return oracle;
-}
-
-static void dissolve(struct smr_overseer oracle)
-{
-    for (int i = 0; i < 3; i++) {
-        reached[i] = 7;
-        starts[i] = 1;
-    }
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-
-/* One that was wiped is cut out as who it was, and comes back as one that holds nothing. */
-START_TEST(test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    struct wire_birth old = map.servers[0].birth;
-    register_next(0);
-    wire_time cut = pass(oracle, now, now + 10 * WIRE_SECOND, 7);
-    const struct wire_chain *chain = &chains.chains[0];
-    ck_assert_uint_eq(chain->epoch, 2);
-    ck_assert_int_eq(wire_chain_place(chain, 0), -1);
-    ck_assert_int_ge(cut - now, SMR_CHAIN_LEASE);
-    ck_assert_int_lt(cut - now, 3 * WIRE_SECOND);
-    pass_saying(oracle, cut, cut + 10 * WIRE_SECOND, 7, WIRE_PULSE_WHOLE | WIRE_PULSE_READY);
-    ck_assert_uint_eq(chain->epoch, 3);
-    ck_assert_int_eq(wire_chain_place(chain, 0), 2);
-    ck_assert(!birth_equal(chain->members[2].birth, old));
-    ck_assert(!chain->members[2].whole);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    register_next(0);
-    register_next(1);
-    register_next(2);
-    pass(oracle, now, now + 60 * WIRE_SECOND, 7); /* they say that they hold everything */
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    ck_assert_uint_eq(chains_lost(&chains, &map), 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* Another process was started on an empty disk, was registered, and ended; the first one knows nothing of it. */
-START_TEST(test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_taken)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    struct wire_birth old = map.servers[0].birth;
-    register_next(0);
-    wire_time from = now;
-    for (; chains.chains[0].epoch == 1 && now < from + 10 * WIRE_SECOND; now += SMR_CHAIN_PULSE) {
-        pulse_from(oracle, now, 0, old, WIRE_PULSE_WHOLE);
-        pulse(oracle, now, 1, WIRE_PULSE_WHOLE);
-        pulse(oracle, now, 2, WIRE_PULSE_WHOLE);
-        grant(oracle, now);
-    }
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 0), -1);
-    ck_assert_int_ge(now - from, SMR_CHAIN_LEASE);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_hears_no_disk_that_another_one_took_the_place_of)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    struct wire_birth old = map.servers[0].birth;
-    register_next(0);
-    struct wire_birth next = map.servers[0].birth;
-    for (wire_time until = now + 3 * WIRE_SECOND; now < until; now += SMR_CHAIN_PULSE) {
-        map.servers[0].birth = old; /* a process on it that has not ended yet */
-        pulse(oracle, now, 0, WIRE_PULSE_WHOLE);
-        map.servers[0].birth = next;
-        for (wire_replica i = 0; i < 3; i++)
-            pulse(oracle, now, i, WIRE_PULSE_WHOLE);
-        grant(oracle, now);
-    }
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 0), -1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* Replica 2 is silent, cut out, and back as the tail. */
-static wire_time rejoin_last(struct smr_overseer oracle, wire_time now)
-{
-    now = pass(oracle, now, now + 10 * WIRE_SECOND, 3);
-    return pass_saying(oracle, now, now + WIRE_SECOND, 4, WIRE_PULSE_READY);
-}
-
-START_TEST(test_oracle_calls_a_joiner_whole_once_it_says_so)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    now = rejoin_last(oracle, now);
-    const struct wire_chain *chain = &chains.chains[0];
-    ck_assert_uint_eq(chain->epoch, 3);
-    pass_saying(oracle, now, now + WIRE_SECOND, 7, 0);
-    ck_assert(!chain->members[2].whole);
-    pass(oracle, now + WIRE_SECOND, now + 2 * WIRE_SECOND, 7);
-    ck_assert(chain->members[2].whole);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    now = rejoin_last(oracle, now);
-    register_next(2);
-    pass(oracle, now, now + WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].count, 3);
-    ck_assert(!chains.chains[0].members[2].whole);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk)
-{
-    begin();
-    map.server_rf = 1;
-    struct smr_overseer oracle = oracle_new(1, 1, 1);
-    oracle.ops->lead(oracle.self, 0, true);
-    ck_assert_int_eq(grant(oracle, 0), WIRE_CHAIN_TAKE);
-    wire_time now = pass(oracle, 100 * WIRE_MS, WIRE_SECOND, 1);
-    register_next(0);
-    wire_time renewed = pass(oracle, now, now + 10 * WIRE_SECOND, 1);
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    ck_assert_int_ge(renewed - now, SMR_CHAIN_LEASE);
-    ck_assert(birth_equal(chains.chains[0].members[0].birth, map.servers[0].birth));
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-END_TEST
-
-/* A chain of three that has gone on for longer than a lease of an earlier manager. */
-static struct smr_overseer formed(wire_time *now)
-{
-    struct smr_overseer oracle = begin_formed(now);
-    *now = pass(oracle, *now, *now + 3 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    return oracle;
-}
-
-START_TEST(test_oracle_cuts_out_at_once_who_leaves)
-{
-    wire_time now, left;
-    struct smr_overseer oracle = formed(&now);
-    pulse(oracle, now, 1, WIRE_PULSE_LEAVING);
-    left = pass(oracle, now, now + WIRE_SECOND, 5);
-    ck_assert_int_lt(left - now, WIRE_SECOND);
-    ck_assert_uint_eq(chains.chains[0].count, 2);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), -1);
-    ck_assert_uint_eq(oracle_counters(oracle)->members_left, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_keeps_those_that_leave_together)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    for (wire_replica i = 0; i < 2; i++)
-        pulse(oracle, now, i, WIRE_PULSE_LEAVING);
-    now = pass(oracle, now, now + 2 * WIRE_SECOND, 4);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    pulse(oracle, now, 2, WIRE_PULSE_LEAVING);
-    pass(oracle, now, now + 60 * WIRE_SECOND, 0);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* A later life holds leases, whatever comes late from an earlier one. */
-START_TEST(test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    pulse(oracle, now, 1, WIRE_PULSE_LEAVING);
-    starts[1] = 2;
-    now = pass(oracle, now, now + WIRE_SECOND, 7);
-    starts[1] = 1;
-    pulse(oracle, now, 1, WIRE_PULSE_LEAVING);
-    starts[1] = 2;
-    now = pass(oracle, now, now + WIRE_SECOND, 5);
-    pass(oracle, now, now + 2 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The directory was put back from a copy, and its lives count from there; 0: the same number again. */
-START_TEST(test_oracle_hears_the_lives_of_a_directory_that_was_put_back)
-{
-    for (uint64_t earlier = 0; earlier < 2; earlier++) {
-        wire_time now;
-        starts[1] = 3;
-        struct smr_overseer oracle = formed(&now);
-        for (wire_replica i = 0; i < 2; i++) /* together, so it stays a member */
-            pulse(oracle, now, i, WIRE_PULSE_LEAVING | WIRE_PULSE_WHOLE);
-        starts[1] = 3 - earlier;
-        now = pass(oracle, now, now + 10 * WIRE_SECOND, 7);
-        ck_assert_uint_eq(chains.chains[0].epoch, 1); /* it lives, and has leases */
-        now = pass(oracle, now, now + 10 * WIRE_SECOND, 2);
-        ck_assert_uint_eq(chains.chains[0].epoch, 2); /* and is believed */
-        ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), 0);
-        dissolve(oracle);
-    }
-}
-END_TEST
-
-/* Whoever gets an answer has a lease, believed or not. */
-START_TEST(test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe)
-{
-    wire_time now;
-    starts[1] = 3;
-    struct smr_overseer oracle = formed(&now);
-    pulse(oracle, now, 1, WIRE_PULSE_WHOLE);
-    starts[1] = 2;
-    wire_time over = now + smr_lease_granted(SMR_CHAIN_LEASE);
-    pass(oracle, now, over - 1, 5);
-    pulse(oracle, over - 1, 1, WIRE_PULSE_WHOLE);
-    pass(oracle, over, over + WIRE_SECOND, 5);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    pass(oracle, over + WIRE_SECOND, over + 3 * WIRE_SECOND, 5);
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    oracle.ops->lead(oracle.self, now, false);
-    oracle.ops->lead(oracle.self, now, true);
-    ck_assert_int_eq(grant(oracle, now), WIRE_CHAIN_TAKE);
-    pulse(oracle, now, 1, WIRE_PULSE_LEAVING);
-    now = pass(oracle, now, now + 2 * WIRE_SECOND, 5);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    pass(oracle, now, now + WIRE_SECOND, 5);
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The head speaks with the managers and with nobody else. */
-START_TEST(test_oracle_cuts_out_who_reaches_nobody)
-{
-    wire_time now, cut;
-    struct smr_overseer oracle = formed(&now);
-    reached[0] = 1;
-    ck_assert(pulse(oracle, now, 0, WIRE_PULSE_WHOLE));
-    grant(oracle, now);
-    ck_assert(!pulse(oracle, now, 0, WIRE_PULSE_WHOLE)); /* that would be a lease */
-    cut = pass(oracle, now, now + 5 * WIRE_SECOND, 7);
-    ck_assert_int_ge(cut - now, SMR_CHAIN_LEASE);
-    ck_assert_uint_eq(chains.chains[0].count, 2);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 0), -1);
-    now = pass_saying(oracle, cut, cut + 2 * WIRE_SECOND, 7, WIRE_PULSE_READY | WIRE_PULSE_WHOLE);
-    ck_assert_uint_eq(chains.chains[0].epoch, 2); /* not back before it reaches everybody */
-    reached[0] = 7;
-    pass_saying(oracle, now, now + 2 * WIRE_SECOND, 7, WIRE_PULSE_READY | WIRE_PULSE_WHOLE);
-    ck_assert_uint_eq(chains.chains[0].count, 3);
-    dissolve(oracle);
-}
-END_TEST
-
-/* One link is cut, and in one direction only. */
-START_TEST(test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    reached[0] = 5;
-    pass(oracle, now, now + 5 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].count, 2);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), -1);
-    dissolve(oracle);
-}
-END_TEST
-
-START_TEST(test_oracle_forgets_what_was_mended_in_time)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    reached[0] = 1;
-    now = pass(oracle, now, now + WIRE_SECOND, 7);
-    reached[0] = 7;
-    pass(oracle, now, now + 5 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    ck_assert(pulse(oracle, now, 0, WIRE_PULSE_WHOLE));
-    dissolve(oracle);
-}
-END_TEST
-
-/* What it ordered may be applied later still, so that an answer might grant a lease to one it drops. */
-START_TEST(test_oracle_takes_a_new_term_after_a_command_in_doubt)
-{
-    begin();
-    struct smr_overseer oracle = oracle_new(1, 3, 1);
-    struct wire_writer body = {0};
-    oracle.ops->lead(oracle.self, 0, true);
-    oracle.ops->wish(oracle.self, 0, &body);
-    ck_assert_uint_gt(body.size, 0);
-    oracle.ops->done(oracle.self, 0, WIRE_STATUS_IN_DOUBT, span_of(NULL, 0));
-    ck_assert_int_eq(grant(oracle, WIRE_SECOND), WIRE_CHAIN_TAKE);
-    for (wire_replica i = 0; i < 3; i++)
-        ck_assert(pulse(oracle, WIRE_SECOND, i, 0));
-    wire_writer_clear(&body);
-    oracle.ops->wish(oracle.self, WIRE_SECOND + 500 * WIRE_MS, &body); /* to form the chain */
-    ck_assert_uint_gt(body.size, 0);
-    oracle.ops->done(oracle.self, 2 * WIRE_SECOND, WIRE_STATUS_IN_DOUBT, span_of(NULL, 0));
-    ck_assert(!pulse(oracle, 2 * WIRE_SECOND, 0, 0));
-    ck_assert_int_eq(grant(oracle, 3 * WIRE_SECOND), WIRE_CHAIN_TAKE);
-    pass(oracle, 3 * WIRE_SECOND, 4 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].count, 3);
-    wire_writer_free(&body);
-    oracle.ops->destroy(oracle.self);
-    end();
-}
-END_TEST
-
-/* The head can speak and hears nobody, not even that it was cut out or who was: it has no lease, and says so. */
-START_TEST(test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_lease)
-{
-    wire_time now;
-    struct smr_overseer oracle = formed(&now);
-    now = pass(oracle, now, now + 10 * WIRE_SECOND, 3);
-    ck_assert_uint_eq(chains.chains[0].count, 2);
-    reached[0] = 1;
-    reached[1] = 2;
-    for (wire_time until = now + 10 * WIRE_SECOND; now < until && chains.chains[0].count == 2; now += SMR_CHAIN_PULSE) {
-        pulse(oracle, now, 0, 0);
-        pulse(oracle, now, 1, WIRE_PULSE_WHOLE);
-        grant(oracle, now);
-    }
-    ck_assert_uint_eq(chains.chains[0].count, 1);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), 0);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The way between the managers and all members was cut, and is open to one of them a little sooner. */
-START_TEST(test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_other)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    now = pass(oracle, now, now + 10 * WIRE_SECOND, 0);
-    now = pass(oracle, now, now + SMR_CHAIN_PULSE, 1);
-    pass(oracle, now, now + 10 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The manager's process stood still. What was said meanwhile it hears one by one. */
-START_TEST(test_oracle_cuts_out_nobody_because_it_did_not_listen)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    now = pass(oracle, now + 10 * WIRE_SECOND, now + 10 * WIRE_SECOND + SMR_CHAIN_PULSE, 1);
-    pass(oracle, now, now + 10 * WIRE_SECOND, 7);
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The first disk's process was not to be seen when another one was registered, and lives on. */
-START_TEST(test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_its_next_disk)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    struct wire_birth old = map.servers[0].birth;
-    register_next(0);
-    wire_time from = now;
-    for (; chains.chains[0].epoch == 1 && now < from + 60 * WIRE_SECOND; now += SMR_CHAIN_PULSE) {
-        pulse(oracle, now, 0, 0);
-        pulse_from(oracle, now, 0, old, WIRE_PULSE_WHOLE);
-        pulse(oracle, now, 1, WIRE_PULSE_WHOLE);
-        pulse(oracle, now, 2, WIRE_PULSE_WHOLE);
-        grant(oracle, now);
-    }
-    ck_assert_uint_eq(chains.chains[0].epoch, 2);
-    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 0), -1);
-    ck_assert_int_ge(now - from, SMR_CHAIN_LEASE);
-    dissolve(oracle);
-}
-END_TEST
-
-/* A process of another cluster, with a directory that was founded there, asks these managers once. */
-START_TEST(test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    pulse_from(oracle, now, 0, (struct wire_birth){.generation = 2, .nonce = 99}, 0);
-    pass(oracle, now, now + 60 * WIRE_SECOND, 7); /* all live, and each gets its leases */
-    ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    dissolve(oracle);
-}
-END_TEST
-
-/* The manager hands over while what it ordered is on its way to its applier, and a question of the member that it
- * cuts out was answered there before. That answer would be a lease. */
-START_TEST(test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more)
-{
-    wire_time now;
-    struct smr_overseer oracle = begin_formed(&now);
-    struct wire_writer body = {0};
-    struct wire_chain_call call;
-    for (wire_time until = now + 10 * WIRE_SECOND; body.size == 0 && now < until; now += SMR_CHAIN_PULSE) {
-        pulse(oracle, now, 0, WIRE_PULSE_WHOLE);
-        pulse(oracle, now, 1, WIRE_PULSE_WHOLE);
-        oracle.ops->wish(oracle.self, now, &body);
-    }
-    ck_assert_int_eq(wire_chain_call_decode(wire_writer_span(&body), &call), WIRE_OK);
-    ck_assert_int_eq(call.op, WIRE_CHAIN_CHANGE);
-    ck_assert_uint_eq(call.drop, 4);
-    ck_assert(!pulse(oracle, now, 2, WIRE_PULSE_WHOLE)); /* it is there again, and gets no lease */
-    oracle.ops->lead(oracle.self, now, false);
-    ck_assert(!pulse(oracle, now, 2, WIRE_PULSE_WHOLE));
-    wire_writer_free(&body);
-    dissolve(oracle);
+    end_three();
 }
 END_TEST
 
@@ -723,32 +158,6 @@ Suite *chains_suite(void)
     tcase_add_test(tests, test_chains_are_left_to_no_disk_that_another_one_took_the_place_of);
     tcase_add_test(tests, test_chains_never_begin_anew_where_others_might_bring_a_replica_back);
     tcase_add_test(tests, test_chains_with_one_replica_for_each_begin_anew_on_another_disk);
-    tcase_add_test(tests, test_oracle_cuts_a_silent_member_out_after_its_lease);
-    tcase_add_test(tests, test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner);
-    tcase_add_test(tests, test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another);
-    tcase_add_test(tests, test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_taken);
-    tcase_add_test(tests, test_oracle_hears_no_disk_that_another_one_took_the_place_of);
-    tcase_add_test(tests, test_oracle_calls_a_joiner_whole_once_it_says_so);
-    tcase_add_test(tests, test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk);
-    tcase_add_test(tests, test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk);
-    tcase_add_test(tests, test_oracle_changes_nothing_when_all_are_silent);
-    tcase_add_test(tests, test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything);
-    tcase_add_test(tests, test_oracle_cuts_out_at_once_who_leaves);
-    tcase_add_test(tests, test_oracle_keeps_those_that_leave_together);
-    tcase_add_test(tests, test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of);
-    tcase_add_test(tests, test_oracle_hears_the_lives_of_a_directory_that_was_put_back);
-    tcase_add_test(tests, test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe);
-    tcase_add_test(tests, test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves);
-    tcase_add_test(tests, test_oracle_cuts_out_who_reaches_nobody);
-    tcase_add_test(tests, test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other);
-    tcase_add_test(tests, test_oracle_forgets_what_was_mended_in_time);
-    tcase_add_test(tests, test_oracle_takes_a_new_term_after_a_command_in_doubt);
-    tcase_add_test(tests, test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_lease);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_other);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_because_it_did_not_listen);
-    tcase_add_test(tests, test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_its_next_disk);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name);
-    tcase_add_test(tests, test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more);
     suite_add_tcase(suite, tests);
     return suite;
 }

@@ -28,7 +28,7 @@ static enum wire_map_verdict call_machine(struct smr_machine machine,
     wire_map_call_encode(call, &body);
     enum wire_status status =
         call->op == WIRE_MAP_GET || call->op == WIRE_MAP_SHOW
-            ? machine.ops->query(machine.self, wire_writer_span(&body), &answer)
+            ? machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer)
             : machine.ops->apply(machine.self, &moment, wire_writer_span(&body), &answer);
     ck_assert_int_eq(status, WIRE_STATUS_OK);
     ck_assert_int_eq(wire_map_answer_decode(wire_writer_span(&answer), &verdict, &read), WIRE_OK);
@@ -245,7 +245,7 @@ START_TEST(test_map_machine_refuses_malformed_bodies)
     ck_assert_int_eq(machine.ops->apply(machine.self, &moment, span_text("what"), &answer),
                      WIRE_STATUS_MALFORMED);
     wire_map_call_encode(&call, &body);
-    ck_assert_int_eq(machine.ops->query(machine.self, wire_writer_span(&body), &answer),
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer),
                      WIRE_STATUS_MALFORMED);
     ck_assert_uint_eq(answer.size, 0);
     wire_writer_free(&body);
@@ -446,6 +446,7 @@ int main(void)
 {
     SRunner *runner = srunner_create(map_machine_suite());
     srunner_add_suite(runner, chains_suite());
+    srunner_add_suite(runner, oracle_suite());
     srunner_add_suite(runner, seats_suite());
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);

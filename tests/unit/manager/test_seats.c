@@ -100,7 +100,7 @@ static struct wire_seats list(void)
     struct wire_seats seats;
     enum wire_seat_verdict verdict;
     wire_seat_call_encode(&call, &body);
-    ck_assert_int_eq(machine.ops->query(machine.self, wire_writer_span(&body), &answer),
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer),
                      WIRE_STATUS_OK);
     ck_assert_int_eq(wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats), WIRE_OK);
     wire_writer_free(&body);

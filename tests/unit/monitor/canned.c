@@ -71,7 +71,8 @@ static void say_work(struct client_status *answer, int node, unsigned age)
     wire_figure_number(&answer->figures, "applier.sessions", 4);
     wire_figure_number(&answer->figures,
                        leads ? "proposer.lease_left_us" : "acceptor.lease_granted_left_us", 350000);
-    wire_figure_text(&answer->figures, "replica.version", "0.1.0");
+    wire_figure_text(&answer->figures, "replica.version",
+                     node == S11 ? "0.1.0+20261222.062544.c9a539e+" : "0.1.0");
 }
 
 void canned_event(struct canned *self, int node, const char *name, const char *text)

@@ -14,6 +14,7 @@
     X(poller)                                                                                      \
     X(screen)                                                                                      \
     X(text)                                                                                        \
+    X(trouble)                                                                                     \
     X(watch)
 
 #define X(name) Suite *name##_suite(void);

@@ -71,7 +71,8 @@ START_TEST(test_json_of_a_small_cluster)
         "{\"node\":\"m.2\",\"addr\":\"127.0.0.1:3668\",\"up\":true,\"state\":\"up\",\"votes\":true,"
         "\"pid\":77,\"role\":null,\"chosen_slot\":null,\"applied_slot\":null,\"lag_slots\":null,"
         "\"figures\":"
-        "{\"process.pid\":77}}]}]}\n");
+        "{\"process.pid\":77}}]}],\"problems\":[{\"problem\":\"silent\",\"group\":\"m\",\"node\":\"m.1\","
+        "\"text\":\"m.1 does not answer\",\"remedy\":\"start it; if it runs, read its log\"}]}\n");
 }
 END_TEST
 

@@ -87,6 +87,7 @@ Suite *metrics_suite(void)
 {
     Suite *suite = suite_create("monitor metrics");
     TCase *tests = tcase_create("metrics");
+    tcase_set_timeout(tests, 60); /* one starts a Python */
     tcase_add_checked_fixture(tests, begin, end);
     tcase_add_test(tests, test_metrics_tell_of_groups_and_replicas);
     tcase_add_test(tests, test_metrics_histograms_are_cumulative_and_end_in_infinity);

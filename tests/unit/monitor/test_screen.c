@@ -238,6 +238,16 @@ START_TEST(test_screen_of_replicas)
 }
 END_TEST
 
+START_TEST(test_screen_tells_two_builds_apart)
+{
+    work();
+    type("2");
+    const char *wide = draw_sized(24, 140, false);
+    assert_has(wide, " 0.1.0 ");    /* released with no commit in its version */
+    assert_has(wide, " c9a539e+ "); /* of a later one, with edited sources */
+}
+END_TEST
+
 START_TEST(test_screen_of_latencies)
 {
     work();
@@ -478,6 +488,7 @@ Suite *screen_suite(void)
     tcase_add_test(tests, test_screen_of_a_healthy_cluster);
     tcase_add_test(tests, test_screen_says_who_failed_and_whether_another_failure_would_be_the_end);
     tcase_add_test(tests, test_screen_of_replicas);
+    tcase_add_test(tests, test_screen_tells_two_builds_apart);
     tcase_add_test(tests, test_screen_of_latencies);
     tcase_add_test(tests, test_screen_of_storage_warns_of_a_full_disk);
     tcase_add_test(tests, test_screen_of_clients_shows_calls_and_sessions);

@@ -24,7 +24,7 @@ static const char *draw(bool colour)
 {
     struct picture *picture = canned_picture(&canned);
     wire_writer_clear(&out);
-    render_text(picture, colour, &out);
+    render_text(picture, colour, NULL, &out);
     wire_write_raw(&out, span_of("", 1));
     picture_free(&picture);
     return (const char *)out.data;
@@ -71,7 +71,19 @@ static const char TROUBLE[] =
     "s1.0   OTHER   -         node-with-a-..org:3780          -      -       -      -\n"
     "s1.1   up      follower  [2001:db8::15]:3781           118      2  850 us  12 MB\n"
     "s1.2   GARBLED -         10.0.0.1:65535                  -      -       -      -\n"
-    "* 99 of 100 commits to the log took at most that long\n";
+    "* 99 of 100 commits to the log took at most that long\n"
+    "\n"
+    "WHAT TO DO\n"
+    "s1: majority lost\n"
+    "  start its replicas\n"
+    "m.1 does not answer\n"
+    "  start it; if it runs, read its log\n"
+    "s0.0 does not answer\n"
+    "  start it; if it runs, read its log\n"
+    "s1.0: s1.1 answers at its address\n"
+    "  correct the address, or stop the other node and start it\n"
+    "s1.2: its answer makes no sense\n"
+    "  correct the address: no MadKV of a known version answers there\n";
 /* clang-format on */
 
 /* The figures that a picture may have to show at their largest. */

@@ -3,6 +3,7 @@
 int main(void)
 {
     Suite *suite = suite_create("redis");
+    suite_add_tcase(suite, collide_case());
     suite_add_tcase(suite, gather_case());
     suite_add_tcase(suite, glob_case());
     suite_add_tcase(suite, resp_case());

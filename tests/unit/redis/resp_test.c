@@ -43,6 +43,18 @@ START_TEST(test_resp_reads_commands_in_any_pieces)
 }
 END_TEST
 
+START_TEST(test_resp_takes_quotes_off_a_line)
+{
+    static const char text[] =
+        "say 'it\\'s \\n' \"\\x41\\x4g\\n\\q\\\"\" a\"b c\" '' \"\"\r\nPING\r\n";
+    struct wire_writer words = {0};
+    ck_assert_int_eq(read_all(text, (size_t)_i, false, &words), RESP_NOTHING);
+    ck_assert(
+        span_equal(wire_writer_span(&words), span_text("say|it's \\n|Ax4g\nq\"|ab c||| PING| ")));
+    wire_writer_free(&words);
+}
+END_TEST
+
 static const char *const BAD[] = {
     "*x\r\n",
     "*1\r\nGET\r\n",
@@ -52,7 +64,11 @@ static const char *const BAD[] = {
     "*1\r\n$99999999\r\n",
     "*1\r\n$16777217\r\n",
     "*99999999999999999999\r\n",
-    "say \"hello\"\r\n",
+    "say \"hello\r\n",
+    "say \"hello\"you\r\n",
+    "say 'hello\\'\r\n",
+    "say \"hello\\\r\n",
+    "say \"hello\\\"\r\n",
     "*\r\n",
     "*11111111111111111111111111111111111111",
 };
@@ -109,6 +125,7 @@ TCase *resp_case(void)
 {
     TCase *tcase = tcase_create("resp");
     tcase_add_loop_test(tcase, test_resp_reads_commands_in_any_pieces, 1, (int)sizeof GOOD);
+    tcase_add_loop_test(tcase, test_resp_takes_quotes_off_a_line, 1, 64);
     tcase_add_loop_test(tcase, test_resp_refuses_what_is_no_command, 0,
                         (int)(sizeof BAD / sizeof BAD[0]));
     tcase_add_test(tcase, test_resp_takes_less_from_strangers);

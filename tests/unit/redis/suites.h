@@ -3,6 +3,7 @@
 
 #include <check.h>
 
+TCase *collide_case(void);
 TCase *gather_case(void);
 TCase *glob_case(void);
 TCase *resp_case(void);

@@ -10,9 +10,12 @@ Suite *kv_store_suite(void);
 Suite *kv_machine_suite(void);
 Suite *kv_check_suite(void);
 Suite *kv_checkpoint_suite(void);
+Suite *kv_deals_suite(void);
 Suite *kv_expiry_suite(void);
 Suite *kv_fill_suite(void);
+Suite *kv_frees_suite(void);
 Suite *kv_threads_suite(void);
+Suite *conductor_suite(void);
 Suite *courier_suite(void);
 
 #endif

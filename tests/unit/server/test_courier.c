@@ -9,12 +9,18 @@ static struct smr_role courier;
 static struct smr_out out;
 static wire_time now;
 
-static void begin(void)
+static void begin_far(wire_time far)
 {
     static const char *const managers[] = {"m:1", "m:2", "m:3"};
-    struct smr_config config = {.self = {.cluster = 7, .replica = 1}, .replica_count = 3, .seed = 1};
+    struct smr_config config = {
+        .self = {.cluster = 7, .replica = 1}, .replica_count = 3, .seed = 1, .timing = smr_timing_far(far)};
     courier = courier_new(&config, managers, 3);
     now = WIRE_SECOND;
+}
+
+static void begin(void)
+{
+    begin_far(0);
 }
 
 static void end(void)
@@ -70,6 +76,20 @@ START_TEST(test_courier_asks_another_manager_when_one_is_silent)
 }
 END_TEST
 
+/* Its answer takes two round trips if it asks the other managers first. */
+START_TEST(test_courier_gives_a_far_manager_the_time_to_answer)
+{
+    begin_far(SMR_FAR_MAX);
+    ask(1);
+    pass(2 * SMR_FAR_MAX);
+    unsigned sends = 0;
+    for (size_t i = 0; i < out.count; i++)
+        sends += out.effects[i].message.request.kind == WIRE_CALL_READ;
+    ck_assert_uint_eq(sends, 1);
+    end();
+}
+END_TEST
+
 START_TEST(test_courier_brings_the_answer_to_the_forwarder)
 {
     begin();
@@ -99,6 +119,7 @@ Suite *courier_suite(void)
     Suite *suite = suite_create("courier");
     TCase *tests = tcase_create("courier");
     tcase_add_test(tests, test_courier_asks_another_manager_when_one_is_silent);
+    tcase_add_test(tests, test_courier_gives_a_far_manager_the_time_to_answer);
     tcase_add_test(tests, test_courier_brings_the_answer_to_the_forwarder);
     suite_add_tcase(suite, tests);
     return suite;

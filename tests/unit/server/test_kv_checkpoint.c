@@ -33,7 +33,7 @@ static void call(enum wire_kv_op op, const char *key, const char *value, const c
     wire_kv_call_encode(&asked, &body);
     struct span bytes = wire_writer_span(&body);
     enum wire_status status = wire_kv_is_read(op)
-                                  ? machine.ops->query(machine.self, bytes, &answer)
+                                  ? machine.ops->query(machine.self, 0, bytes, &answer)
                                   : machine.ops->apply(machine.self, &moment, bytes, &answer);
     ck_assert_int_eq(status, WIRE_STATUS_OK);
     ck_assert_int_eq(wire_kv_answer_decode(op, wire_writer_span(&answer), &read), WIRE_OK);
@@ -114,7 +114,7 @@ START_TEST(test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one)
     call(WIRE_KV_PUT, "d", "1", NULL);
     scan.value = span_text("c");
     wire_kv_call_encode(&scan, &body);
-    ck_assert_int_eq(machine.ops->query(machine.self, wire_writer_span(&body), &answer),
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer),
                      WIRE_STATUS_OK);
     struct wire_reader page = wire_kv_page_open(wire_writer_span(&answer), &more);
     for (const char *expected = "abc"; *expected != '\0'; expected++) {
@@ -174,7 +174,7 @@ START_TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_
     }
     wire_kv_call_encode(&scan, &body);
     gone_over = 0;
-    ck_assert_int_eq(machine.ops->query(machine.self, wire_writer_span(&body), &answer), WIRE_STATUS_OK);
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer), WIRE_STATUS_OK);
     ck_assert_uint_le(gone_over, 2);
     wire_writer_free(&body);
     wire_writer_free(&answer);

@@ -26,7 +26,7 @@ static enum wire_status call_machine(struct smr_machine machine, const struct wi
     wire_kv_call_encode(call, &body);
     enum wire_status status;
     if (wire_kv_is_read(call->op))
-        status = machine.ops->query(machine.self, wire_writer_span(&body), answer);
+        status = machine.ops->query(machine.self, 0, wire_writer_span(&body), answer);
     else
         status = machine.ops->apply(machine.self, &moment, wire_writer_span(&body), answer);
     wire_writer_free(&body);
@@ -114,10 +114,10 @@ START_TEST(test_kv_machine_refuses_malformed_bodies_unchanged)
     uint64_t before = machine.ops->digest(machine.self);
     ck_assert_int_eq(machine.ops->apply(machine.self, &moment, span_text("what"), &answer),
                      WIRE_STATUS_MALFORMED);
-    ck_assert_int_eq(machine.ops->query(machine.self, span_of(NULL, 0), &answer),
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, span_of(NULL, 0), &answer),
                      WIRE_STATUS_MALFORMED);
     wire_kv_call_encode(&call, &body);
-    ck_assert_int_eq(machine.ops->query(machine.self, wire_writer_span(&body), &answer),
+    ck_assert_int_eq(machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer),
                      WIRE_STATUS_MALFORMED);
     ck_assert_uint_eq(answer.size, 0);
     ck_assert_uint_eq(machine.ops->digest(machine.self), before);

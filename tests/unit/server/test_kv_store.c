@@ -220,6 +220,17 @@ static void save(void)
     world.is_saved = true;
 }
 
+/* What did not fit is as it was before the freeze, if less has to be saved then. */
+static void unfreeze(void)
+{
+    if (!world.store.is_frozen || world.is_saved)
+        return;
+    uint64_t digest = kv_store_digest(&world.store);
+    bool is_back = kv_store_unfreeze(&world.store);
+    require(is_back != world.store.is_frozen);
+    require(kv_store_digest(&world.store) == digest);
+}
+
 static void thaw(void)
 {
     if (!world.is_saved)
@@ -275,6 +286,8 @@ static void step(void)
         freeze();
     else if (dice < 950)
         save();
+    else if (dice < 960)
+        unfreeze();
     else if (dice < 990)
         thaw();
     else if (dice < 996)
@@ -330,6 +343,32 @@ static void checkpoint(struct kv_store *store)
     kv_store_thaw(store);
     wire_writer_free(&part);
 }
+
+/* A checkpoint found no room. Only if pairs of it are gone by now is there less to save. */
+START_TEST(test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct wire_writer part = {0};
+    struct kv_store store;
+    kv_store_init(&store, &base);
+    set(&store, "a", "a long value");
+    set(&store, "b", "1");
+    kv_store_freeze(&store, &part);
+    ck_assert(!kv_store_unfreeze(&store)); /* nothing has changed since */
+    set(&store, "c", "a long value, too");
+    ck_assert(!kv_store_unfreeze(&store));
+    set(&store, "c", "");
+    set(&store, "a", "");
+    ck_assert(kv_store_unfreeze(&store));
+    ck_assert(!store.is_frozen);
+    assert_pairs(&store, "b=1 ");
+    checkpoint(&store);
+    assert_pairs(&store, "b=1 ");
+    wire_writer_free(&part);
+    kv_store_clear(&store);
+    smr_memory_base_free(&base);
+}
+END_TEST
 
 START_TEST(test_kv_store_removes_across_all_levels)
 {
@@ -412,6 +451,7 @@ Suite *kv_store_suite(void)
     TCase *tests = tcase_create("kv_store");
     tcase_set_timeout(tests, 60);
     tcase_add_loop_test(tests, test_kv_store_agrees_with_a_naive_twin, 0, RUNS);
+    tcase_add_test(tests, test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less);
     tcase_add_test(tests, test_kv_store_removes_across_all_levels);
     tcase_add_test(tests, test_kv_store_removing_nothing_changes_nothing);
     tcase_add_test(tests, test_kv_store_refuses_a_part_of_something_else);

@@ -28,8 +28,9 @@ static bool second_is(struct span body, char letter)
     return body.size > 1 && body.data[1] == letter;
 }
 
-static enum wire_status counting_query(void *self, struct span body, struct wire_writer *answer)
+static enum wire_status counting_query(void *self, uint64_t time_ms, struct span body, struct wire_writer *answer)
 {
+    (void)time_ms;
     const struct counting *machine = self;
     static const uint8_t large[COUNTING_LARGE_BYTES];
     char text[24];
@@ -51,12 +52,11 @@ static enum wire_status counting_apply(void *self, const struct smr_moment *mome
                                        struct span body, struct wire_writer *answer)
 {
     struct counting *machine = self;
-    (void)moment;
     bool counts = counting_machine_classify(body) != SMR_BODY_MALFORMED && body.data[0] != 'q' &&
                   !second_is(body, '!');
     machine->count += counts;
     machine->unsaved += counts;
-    return counting_query(self, body, answer);
+    return counting_query(self, moment->log_time_ms, body, answer);
 }
 
 static uint64_t counting_digest(const void *self)

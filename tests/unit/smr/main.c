@@ -10,6 +10,7 @@ int main(void)
     srunner_add_suite(runner, crowd_suite());
     srunner_add_suite(runner, pace_suite());
     srunner_add_suite(runner, pause_suite());
+    srunner_add_suite(runner, prefer_suite());
     srunner_add_suite(runner, out_suite());
     srunner_add_suite(runner, memory_log_suite());
     srunner_add_suite(runner, memory_base_suite());
@@ -17,6 +18,8 @@ int main(void)
     srunner_add_suite(runner, applier_suite());
     srunner_add_suite(runner, checkpoint_suite());
     srunner_add_suite(runner, chores_suite());
+    srunner_add_suite(runner, held_suite());
+    srunner_add_suite(runner, put_off_suite());
     srunner_add_suite(runner, memory_cut_suite());
     srunner_add_suite(runner, image_suite());
     srunner_add_suite(runner, snapshot_suite());
@@ -27,7 +30,9 @@ int main(void)
     srunner_add_suite(runner, api_lease_suite());
     srunner_add_suite(runner, api_backup_suite());
     srunner_add_suite(runner, api_limits_suite());
+    srunner_add_suite(runner, api_repeat_suite());
     srunner_add_suite(runner, events_suite());
+    srunner_add_suite(runner, evidence_suite());
     srunner_add_suite(runner, features_suite());
     srunner_add_suite(runner, acceptor_suite());
     srunner_add_suite(runner, forwarder_suite());
@@ -43,6 +48,7 @@ int main(void)
     srunner_add_suite(runner, gather_suite());
     srunner_add_suite(runner, proposer_births_suite());
     srunner_add_suite(runner, handover_suite());
+    srunner_add_suite(runner, distance_suite());
     srunner_add_suite(runner, release_suite());
     srunner_add_suite(runner, void_answers_suite());
     srunner_add_suite(runner, spread_suite());

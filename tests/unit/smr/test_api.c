@@ -7,7 +7,12 @@
 
 static struct stand *stand;
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static bool frees_room(struct span body)
+{
+    return body.size > 1 && body.data[1] == 'd';
+}
+
+static const struct smr_machine_ops machine = {.classify = counting_machine_classify, .frees_room = frees_room};
 
 static struct stand *api_new(uint32_t group, bool reads_through_log)
 {
@@ -127,6 +132,25 @@ START_TEST(test_api_hands_every_kind_of_call_on_where_it_belongs)
     read_handed_on();
     stand_nothing(stand);
     ck_assert_uint_eq(smr_api_open_calls(stand->role), 4);
+}
+END_TEST
+
+/* Who deletes needs a session, which may have to be opened. */
+START_TEST(test_api_says_which_calls_go_on_while_disks_are_full)
+{
+    static const struct {
+        enum wire_call_kind kind; /* of a call ... */
+        const char *body;         /* ... with this body */
+        bool frees;               /* it goes on */
+    } calls[] = {
+        {WIRE_CALL_WRITE, "wd", true}, {WIRE_CALL_WRITE, "w", false}, {WIRE_CALL_PLAIN, "pd", true},
+        {WIRE_CALL_PLAIN, "p", false}, {WIRE_CALL_OPEN, "", true},    {WIRE_CALL_CLOSE, "", true},
+    };
+    for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
+        ask(calls[i].kind, i, calls[i].body);
+        const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
+        ck_assert_int_eq(m->submit.frees, calls[i].frees);
+    }
 }
 END_TEST
 
@@ -576,6 +600,9 @@ START_TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = true}));
     ask(WIRE_CALL_WRITE, 1, "w");
     assert_reply(1, WIRE_STATUS_BUSY);
+    stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = true, .full = true}));
+    ask(WIRE_CALL_WRITE, 1, "wd");
+    assert_reply(1, WIRE_STATUS_FULL);
     ask(WIRE_CALL_READ, 2, "q");
     stand_sent(stand, WIRE_MESSAGE_READ, WIRE_ROLE_PROPOSER, 0);
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = false}));
@@ -712,6 +739,7 @@ Suite *api_suite(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_api_hands_a_write_on_as_an_entry_of_a_batch);
     tcase_add_test(tests, test_api_hands_every_kind_of_call_on_where_it_belongs);
+    tcase_add_test(tests, test_api_says_which_calls_go_on_while_disks_are_full);
     tcase_add_test(tests, test_api_gives_nobody_the_answer_to_an_opening);
     tcase_add_test(tests, test_api_orders_reads_like_writes_if_told_to);
     tcase_add_test(tests, test_api_gives_the_answer_to_whoever_asked_once);

@@ -512,7 +512,6 @@ Suite *applier_suite(void)
     tcase_add_test(tests, test_applier_takes_no_session_of_an_earlier_log_for_its_own);
     tcase_add_test(tests, test_applier_closes_a_session_once);
     tcase_add_test(tests, test_applier_takes_at_most_a_second_of_log_time_from_a_batch);
-    tcase_add_test(tests, test_applier_ends_a_session_after_a_day_of_log_time);
     tcase_add_test(tests, test_applier_state_is_a_function_of_the_log_alone);
     tcase_add_test(tests, test_applier_digest_shows_log_time_and_sessions);
     tcase_add_test(tests, test_applier_answers_a_read_at_once_if_its_index_is_applied);
@@ -521,5 +520,11 @@ Suite *applier_suite(void)
     tcase_add_test(tests, test_applier_turns_down_a_read_that_a_later_leader_has_overtaken);
     tcase_add_test(tests, test_applier_of_a_chain_reads_whoever_ordered_what_it_applied);
     suite_add_tcase(suite, tests);
+    TCase *day = tcase_create("applier day");
+    tcase_add_checked_fixture(day, setup, teardown);
+    tcase_set_timeout(day, 60);
+    tcase_set_tags(day, "last"); /* as long as all others together: tests/mutants/run begins with those */
+    tcase_add_test(day, test_applier_ends_a_session_after_a_day_of_log_time);
+    suite_add_tcase(suite, day);
     return suite;
 }

@@ -24,6 +24,8 @@ struct saving {
 };
 
 static bool disk_is_full; /* the machine finds no room while set */
+static bool undone;        /* later changes have undone those that are frozen */
+static enum smr_urge urge; /* with which it wants a chore */
 
 static enum wire_status saving_apply(void *self, const struct smr_moment *moment, struct span body,
                                      struct wire_writer *answer)
@@ -77,6 +79,14 @@ static void saving_thaw(void *self)
     machine->is_frozen = false;
 }
 
+static bool saving_unfreeze(void *self)
+{
+    struct saving *machine = self;
+    ck_assert(machine->is_frozen);
+    machine->is_frozen = !undone;
+    return undone;
+}
+
 static bool saving_restore(void *self, struct span part)
 {
     struct wire_reader in = wire_reader_of(part);
@@ -85,6 +95,18 @@ static bool saving_restore(void *self, struct span part)
         return false;
     ((struct saving *)self)->count = count;
     return true;
+}
+
+static enum smr_urge saving_urge(const void *self)
+{
+    (void)self;
+    return urge;
+}
+
+static void saving_chore(void *self, bool for_reads, struct wire_writer *command)
+{
+    (void)self, (void)for_reads;
+    wire_write_raw(command, span_text("p"));
 }
 
 static struct smr_machine saving_machine_new(const struct smr_base *base)
@@ -99,7 +121,10 @@ static struct smr_machine saving_machine_new(const struct smr_base *base)
         .freeze = saving_freeze,
         .save = saving_save,
         .thaw = saving_thaw,
+        .unfreeze = saving_unfreeze,
         .restore = saving_restore,
+        .urge = saving_urge,
+        .chore = saving_chore,
     };
     struct saving *self = wire_calloc(1, sizeof *self);
     self->base = base;
@@ -142,6 +167,7 @@ static void setup(void)
 {
     base = smr_memory_base_new();
     disk_is_full = false;
+    urge = SMR_URGE_NONE;
     session = 0;
 }
 
@@ -196,16 +222,32 @@ static void assert_applied(wire_slot slot, wire_slot saved)
     ck_assert_uint_eq(m->applied.saved, saved);
 }
 
-/* The applier wants the state of that slot written; returns the image, with a reference. */
-static struct buf *assert_checkpoint(wire_slot slot)
+static uint64_t attempt; /* of the last checkpoint that the applier wanted */
+
+/* The image in it, which is of that slot, with a reference. */
+static struct buf *image_in(const struct wire_message *m, wire_slot slot)
 {
-    const struct wire_message *m =
-        stand_sent(stand, WIRE_MESSAGE_CHECKPOINT, WIRE_ROLE_CHECKPOINTER, 0);
     struct smr_image image;
     ck_assert_uint_eq(m->checkpoint.slot, slot);
     ck_assert_int_eq(smr_image_decode(buf_span(m->payload), &image), WIRE_OK);
     ck_assert_uint_eq(image.applied, slot);
+    attempt = m->checkpoint.attempt;
     return buf_ref(m->payload);
+}
+
+/* The applier wants the state of that slot written; returns the image, with a reference. */
+static struct buf *assert_checkpoint(wire_slot slot)
+{
+    return image_in(stand_sent(stand, WIRE_MESSAGE_CHECKPOINT, WIRE_ROLE_CHECKPOINTER, 0), slot);
+}
+
+/* Likewise, within that time, whatever else it says. */
+static struct buf *pass_to_checkpoint(wire_time time, wire_slot slot)
+{
+    stand_forget(stand);
+    stand_pass(stand, time);
+    const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_CHECKPOINT);
+    return image_in(m, slot);
 }
 
 /* The checkpointer writes it, or cannot, and its answer goes to the applier. */
@@ -213,15 +255,15 @@ static void write_down(wire_slot slot, struct buf **image, enum wire_error outco
 {
     disk_is_full = outcome == WIRE_FULL;
     stand_feed(writer,
-               FROM(APPLIER, 0, CHECKPOINT, .checkpoint = {.slot = slot}, .payload = *image));
+               FROM(APPLIER, 0, CHECKPOINT, .checkpoint = {.slot = slot, .attempt = attempt}, .payload = *image));
     *image = NULL;
     const struct wire_message *m =
         stand_sent(writer, WIRE_MESSAGE_CHECKPOINTED, WIRE_ROLE_APPLIER, 0);
     ck_assert_uint_eq(m->checkpointed.slot, slot);
     ck_assert_int_eq(m->checkpointed.outcome, outcome);
     stand_nothing(writer);
-    stand_feed(stand, FROM(CHECKPOINTER, 0, CHECKPOINTED,
-                           .checkpointed = {.slot = slot, .outcome = (uint8_t)outcome}));
+    struct wire_message answer = *m;
+    stand_feed(stand, answer);
 }
 
 static const struct smr_counters *counters(void)
@@ -372,6 +414,75 @@ START_TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_it)
     feed_slots(7, 7); /* it would not help much to make one after the other */
     assert_applied(7, 6);
     stand_nothing(stand);
+}
+END_TEST
+
+static void pass_a_second(void)
+{
+    stand_forget(stand);
+    stand_pass(stand, WIRE_SECOND + WIRE_MS);
+    stand_settle(stand);
+}
+
+/* What frees room does so with a checkpoint: with more changes than fit into one nothing would ever be freed. Log time
+ * goes on. */
+START_TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
+{
+    begin_life(never);
+    urge = SMR_URGE_SOON;
+    smr_memory_base_set_full(base, true);
+    feed_slots(1, 64 * 1024 / COMMAND_BYTES); /* the first one opens a session */
+    pass_a_second();
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PRESSURE), 0);
+    ck_assert(span_equal(buf_span(stand_find(stand, WIRE_MESSAGE_CHORE)->payload), span_text("p")));
+    feed_slots(64 * 1024 / COMMAND_BYTES + 1, 64 * 1024 / COMMAND_BYTES + 2);
+    pass_a_second();
+    const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_PRESSURE);
+    ck_assert(m->pressure.on && m->pressure.full);
+    pass_a_second();
+    ck_assert_uint_eq(buf_span(stand_find(stand, WIRE_MESSAGE_CHORE)->payload).size, 0);
+    smr_memory_base_set_full(base, false);
+    pass_a_second();
+    ck_assert(!stand_find(stand, WIRE_MESSAGE_PRESSURE)->pressure.on);
+}
+END_TEST
+
+/* A follower that applies more than its checkpoints keep up with could never make one again. Where one finds no room all
+ * the same it goes on, since reads wait for what is applied. */
+START_TEST(test_replica_applies_no_more_than_a_checkpoint_has_room_for)
+{
+    const wire_slot most = 64 * 1024 / COMMAND_BYTES + 2; /* the first one opens a session */
+    begin_life(never);
+    smr_memory_base_set_full(base, true);
+    feed_slots(1, most + 5);
+    ck_assert_uint_eq(smr_applier_applied(stand->role), most);
+    struct buf *image = assert_checkpoint(most);
+    write_down(most, &image, WIRE_FULL);
+    feed_slots(most + 1, most + 5);
+    ck_assert_uint_eq(smr_applier_applied(stand->role), most + 5);
+}
+END_TEST
+
+/* On a full disk pairs are deleted after a checkpoint with their values found no room. The same checkpoint would never
+ * find any; but one that another thread may be writing stays as it is. */
+START_TEST(test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save)
+{
+    begin_life(never);
+    feed_slots(1, 4);
+    stand_forget(stand);
+    stand_feed(stand, FROM(API, 0, ADMIN, .admin = {.action = WIRE_ADMIN_CHECKPOINT}));
+    struct buf *image = assert_checkpoint(4);
+    write_down(4, &image, WIRE_FULL);
+    feed_slots(5, 6);
+    image = pass_to_checkpoint(WIRE_SECOND, 4); /* nothing was undone */
+    buf_unref(&image);
+    undone = true;
+    image = pass_to_checkpoint(5 * WIRE_SECOND, 4); /* the last question is still open */
+    write_down(4, &image, WIRE_FULL);
+    image = pass_to_checkpoint(WIRE_SECOND, 6);
+    write_down(6, &image, WIRE_OK);
+    ck_assert_uint_eq(counters()->checkpoints, 1);
+    undone = false;
 }
 END_TEST
 
@@ -645,6 +756,9 @@ Suite *checkpoint_suite(void)
     tcase_add_test(tests, test_checkpoint_begins_when_enough_log_was_applied);
     tcase_add_test(tests, test_checkpoint_begins_before_the_disk_has_no_room_for_it);
     tcase_add_test(tests, test_checkpoint_begins_before_the_disk_has_no_room_for_the_log);
+    tcase_add_test(tests, test_no_more_is_changed_than_a_checkpoint_has_room_for);
+    tcase_add_test(tests, test_replica_applies_no_more_than_a_checkpoint_has_room_for);
+    tcase_add_test(tests, test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save);
     tcase_add_test(tests, test_checkpoint_of_an_idle_replica_is_not_made_again);
     tcase_add_test(tests, test_checkpoint_is_fetched_from_nobody_once_it_is_here);
     tcase_add_test(tests, test_checkpoint_needs_a_base);

@@ -14,10 +14,10 @@ static enum smr_urge urge_of(const void *self)
     return urge;
 }
 
-static void chore_of(void *self, struct wire_writer *command)
+static void chore_of(void *self, bool for_reads, struct wire_writer *command)
 {
     (void)self;
-    wire_write_raw(command, span_text("p"));
+    wire_write_raw(command, span_text(for_reads ? "p!" : "p"));
 }
 
 static struct smr_machine_ops ops; /* of a counting machine that has chores */
@@ -80,6 +80,26 @@ START_TEST(test_applier_does_an_urgent_chore_at_once)
     stand_settle(stand);
     const struct wire_message *chore = stand_sent(stand, WIRE_MESSAGE_CHORE, WIRE_ROLE_API, 0);
     ck_assert(span_equal(buf_span(chore->payload), span_text("p")));
+}
+END_TEST
+
+/* And the chore of each half second goes on as if there were none. */
+START_TEST(test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot)
+{
+    urge = SMR_URGE_SOON;
+    chores();
+    for (wire_slot slot = 1; slot <= 3; slot++) {
+        struct buf *batch = wire_batch_build(&(struct wire_batch){0}, NULL, 0);
+        stand_feed(stand, FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = slot}, .payload = batch));
+        urge = SMR_URGE_READ;
+        stand_settle(stand);
+        ck_assert(
+            span_equal(buf_span(stand_find(stand, WIRE_MESSAGE_CHORE)->payload), span_text("p!")));
+        ck_assert_uint_eq(chores_within(100 * WIRE_MS), 0);
+    }
+    urge = SMR_URGE_SOON;
+    ck_assert_uint_eq(chores_within(190 * WIRE_MS), 0);
+    ck_assert_uint_eq(chores_within(20 * WIRE_MS), 1);
 }
 END_TEST
 
@@ -152,6 +172,7 @@ Suite *chores_suite(void)
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_applier_asks_for_a_chore_each_half_second_while_there_are_any);
     tcase_add_test(tests, test_applier_does_an_urgent_chore_at_once);
+    tcase_add_test(tests, test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot);
     tcase_add_test(tests, test_applier_has_no_chores_while_a_snapshot_is_installed);
     tcase_add_test(tests, test_api_has_chores_ordered_one_at_a_time_while_it_leads);
     suite_add_tcase(suite, tests);

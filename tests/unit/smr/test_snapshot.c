@@ -14,16 +14,17 @@ enum { CARRIED_MAX = 1000 }; /* messages; more: something goes round in circles 
 /* --- who has which state -------------------------------------------------------------------------------- */
 
 static struct smr_base own;                     /* of replica 0, which fetches */
+static uint8_t replica_count;                   /* 5: replicas 3 and 4 are down */
 static struct smr_base theirs[3];               /* of the others */
 static struct stand *fetcher;                   /* the checkpointer of replica 0 */
-static struct stand *servers[3];                /* the streamers of the others; NULL: down */
+static struct stand *servers[5];                /* the streamers of the others; NULL: down */
 static wire_slot wanted;                        /* asked for by the acceptor */
-static uint64_t asked[3];                       /* pieces, of each of them */
+static uint64_t asked[5];                       /* pieces, of each of them */
 static size_t pace_bytes;                       /* of the fetcher; 0: as it comes */
 
 static struct smr_config config_of(wire_replica replica)
 {
-    struct smr_config config = stand_config(3);
+    struct smr_config config = stand_config(replica_count);
     config.self = stand_sender(WIRE_ROLE_CLIENT, replica);
     config.checkpointing.piece_bytes = config.checkpointing.stage_bytes = PIECE_BYTES;
     config.checkpointing.pace_bytes = pace_bytes;
@@ -56,6 +57,7 @@ static void setup(void)
     own = smr_memory_base_new();
     wanted = WANTED;
     pace_bytes = 0;
+    replica_count = 3;
     begin_fetcher();
     struct snapshot_state state = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT};
     for (wire_replica i = 1; i < 3; i++) {
@@ -309,6 +311,23 @@ START_TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
 }
 END_TEST
 
+/* While one of them is asked the other one is due again. */
+START_TEST(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead)
+{
+    end_server(2);
+    replica_count = 5;
+    stand_free(fetcher);
+    begin_fetcher();
+    for (int s = 0; s < 60 && asked[1] == 0; s++) {
+        want(1);
+        carry_on(CARRIED_MAX);
+        stand_pass(fetcher, WIRE_SECOND);
+    }
+    ck_assert_uint_gt(asked[1], 0);
+    ck_assert_uint_eq(counters()->fetches_restarted, 0);
+}
+END_TEST
+
 START_TEST(test_snapshot_goes_on_where_a_crash_left_it)
 {
     want(WIRE_NO_REPLICA);
@@ -345,6 +364,29 @@ START_TEST(test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more)
     assert_installed(SLOT + 5, WIRE_OK);
     assert_same();
     ck_assert_uint_eq(counters()->fetches_restarted, 1);
+}
+END_TEST
+
+/* Its giver is gone, and when the last peer has said that it has another one, a dead peer is next in turn. */
+START_TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
+{
+    const struct wire_message *m = NULL;
+    replica_count = 5;
+    want(2);
+    carry_on(6);
+    stand_free(fetcher);
+    begin_fetcher();
+    for (wire_replica i = 1; i < 3; i++)
+        give(i, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    for (int s = 0; s < 60 && m == NULL; s++) {
+        want(2);
+        m = carry_on(CARRIED_MAX);
+        stand_pass(fetcher, WIRE_SECOND);
+    }
+    ck_assert_ptr_nonnull(m);
+    ck_assert_uint_eq(m->staged.slot, SLOT + 5);
+    ck_assert_uint_eq(counters()->fetches_resumed, 1);
+    ck_assert_uint_eq(counters()->servers_given_up, 2); /* each dead one once */
 }
 END_TEST
 
@@ -638,6 +680,20 @@ START_TEST(test_snapshot_is_not_given_up_for_a_late_denial)
 }
 END_TEST
 
+/* To look for the same one among peers that may be dead takes longer than to fetch that little again. */
+START_TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
+{
+    stand_feed(fetcher, first_piece());
+    const struct wire_snapshot_ask_body ask = await_ask()->snapshot_ask;
+    ck_assert_uint_eq(ask.snapshot, SLOT);
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = ask.peer, .snapshot = SLOT, .newest = SLOT + 5}));
+    const struct wire_message *next = snapshot_next_message(fetcher);
+    ck_assert_uint_eq(next->snapshot_ask.peer, ask.peer);
+    ck_assert_uint_eq(next->snapshot_ask.snapshot, 0);
+}
+END_TEST
+
 Suite *snapshot_suite(void)
 {
     Suite *suite = suite_create("snapshot");
@@ -648,8 +704,10 @@ Suite *snapshot_suite(void)
     tcase_add_test(tests, test_snapshot_is_asked_for_again_soon_if_nothing_has_come);
     tcase_add_test(tests, test_snapshot_that_came_too_late_is_dropped);
     tcase_add_test(tests, test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it);
+    tcase_add_test(tests, test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead);
     tcase_add_test(tests, test_snapshot_goes_on_where_a_crash_left_it);
     tcase_add_test(tests, test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more);
+    tcase_add_test(tests, test_snapshot_is_begun_anew_with_a_peer_that_lives);
     tcase_add_test(tests, test_snapshot_is_got_from_slow_peers_that_have_not_the_same);
     tcase_add_test(tests, test_people_are_told_now_and_then_that_no_peer_has_a_snapshot);
     tcase_add_test(tests, test_snapshot_is_not_wanted_for_ever);
@@ -664,6 +722,7 @@ Suite *snapshot_suite(void)
     tcase_add_test(tests, test_snapshot_is_not_asked_for_again_while_an_older_question_is_answered);
     tcase_add_test(tests, test_snapshot_takes_no_piece_that_is_late_or_doubled_or_of_another_one);
     tcase_add_test(tests, test_snapshot_is_not_given_up_for_a_late_denial);
+    tcase_add_test(tests, test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here);
     suite_add_tcase(suite, tests);
     return suite;
 }

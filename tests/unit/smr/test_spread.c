@@ -15,20 +15,31 @@ static void teardown(void)
     stand_free(stand);
 }
 
+static uint64_t start; /* of the process under test; 0: its first */
+
 static void begin(enum smr_reads reads)
 {
     struct smr_config config = stand_config(5);
     config.reads = reads;
+    config.self.start += start;
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     stand_forget(stand);
 }
 
 /* --- a follower ------------------------------------------------------------------------------- */
 
+/* From the own acceptor, which is in the same process. */
+static void feed_own(struct wire_message message)
+{
+    message.sender.start += start;
+    stand_feed(stand, message);
+}
+
 static void follow(void)
 {
     begin(SMR_READS_SPREAD);
-    campaign_heard(stand, BALLOT(3, 1), 3);
+    feed_own(FROM(ACCEPTOR, 0, HEARD,
+                  .heard = {.leader = BALLOT(3, 1), .promised = BALLOT(3, 1), .fit = true}));
     ck_assert(stand_find(stand, WIRE_MESSAGE_LEADERSHIP)->leadership.reads);
     stand_nothing(stand);
 }
@@ -45,11 +56,10 @@ static uint64_t ask(void)
 
 static void tell(uint64_t round, wire_slot chosen, wire_time lent)
 {
-    stand_feed(stand, FROM(ACCEPTOR, 0, INDEX_TELL,
-                           .index_tell = {.ballot = BALLOT(3, 1),
-                                          .round = round,
-                                          .chosen = chosen,
-                                          .lent = (uint64_t)lent}));
+    feed_own(FROM(
+        ACCEPTOR, 0, INDEX_TELL,
+        .index_tell = {
+            .ballot = BALLOT(3, 1), .round = round, .chosen = chosen, .lent = (uint64_t)lent}));
     stand_settle(stand);
 }
 
@@ -86,6 +96,23 @@ START_TEST(test_follower_asks_once_for_all_reads_that_wait)
     assert_read_at(2, 8, asked + 1000);
     stand_nothing(stand);
     ck_assert_uint_gt(ask(), round);
+}
+END_TEST
+
+/* The leader may have been slow to answer, and a later write is not in what it said. */
+START_TEST(test_follower_takes_no_answer_to_its_last_process)
+{
+    follow();
+    campaign_read(stand, 1);
+    uint64_t round = ask();
+    stand_free(stand);
+    start++;
+    follow();
+    campaign_read(stand, 1);
+    ask();
+    tell(round, 8, 1000);
+    stand_nothing(stand);
+    start = 0;
 }
 END_TEST
 
@@ -222,6 +249,7 @@ Suite *spread_suite(void)
     TCase *tests = tcase_create("spread");
     tcase_add_checked_fixture(tests, NULL, teardown);
     tcase_add_test(tests, test_follower_asks_once_for_all_reads_that_wait);
+    tcase_add_test(tests, test_follower_takes_no_answer_to_its_last_process);
     tcase_add_test(tests, test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing);
     tcase_add_test(tests,
                    test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_another_one);

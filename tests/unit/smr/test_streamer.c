@@ -93,6 +93,22 @@ START_TEST(test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether
 }
 END_TEST
 
+/* Soon after the first one was closed, so that want of room alone would not close the next. */
+START_TEST(test_streamer_closes_a_view_without_which_checkpoints_had_room)
+{
+    answer_to(ask_of(0, WANTED, 0));
+    smr_memory_base_set_full(base, true);
+    stand_pass(streamer, WIRE_SECOND);
+    smr_memory_base_set_full(base, false);
+    stand_pass(streamer, 5 * WIRE_SECOND);
+    ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+    smr_memory_base_set_full(base, true);
+    stand_pass(streamer, WIRE_SECOND);
+    ck_assert(is_idle());
+    ck_assert_uint_eq(smr_streamer_counters(streamer->role)->views_given_up, 2);
+}
+END_TEST
+
 START_TEST(test_streamer_denies_what_it_does_not_have)
 {
     const struct wire_message *m = answer_to(ask_of(0, SLOT + 1, 0));
@@ -226,6 +242,7 @@ Suite *streamer_suite(void)
     tcase_add_test(tests, test_streamer_serves_one_peer_at_a_time);
     tcase_add_test(tests, test_streamer_serves_a_peer_for_as_long_as_it_asks);
     tcase_add_test(tests, test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether_that_helps);
+    tcase_add_test(tests, test_streamer_closes_a_view_without_which_checkpoints_had_room);
     tcase_add_test(tests, test_streamer_denies_what_it_does_not_have);
     tcase_add_test(tests, test_streamer_has_a_newer_state_made_if_it_is_asked_for_one);
     tcase_add_test(tests, test_streamer_tells_its_acceptor_to_hold_the_log);

@@ -8,6 +8,7 @@
 #include "tests/unit/support/seeds.h"
 #include "wire/batch.h"
 #include "wire/check.h"
+#include "wire/deal.h"
 #include "wire/entry.h"
 #include "wire/figures.h"
 #include "wire/hash.h"
@@ -256,6 +257,30 @@ static enum wire_error run_checked(struct span input)
     while (wire_checked_next(&items, &item))
         touch(item.value);
     return wire_read_end(&items);
+}
+
+static enum wire_error run_tried(struct span input)
+{
+    enum wire_tried said;
+    enum wire_check_outcome outcome;
+    struct wire_item item;
+    size_t which;
+    struct wire_reader items = wire_tried_open(input, &said, &outcome, &which);
+    while (wire_checked_next(&items, &item))
+        touch(item.value);
+    return wire_read_end(&items);
+}
+
+static enum wire_error run_deals(struct span input)
+{
+    struct wire_known_deal deal;
+    uint64_t reign;
+    size_t open, kept, count = 0;
+    struct wire_reader deals = wire_deals_open(input, &reign, &open, &kept);
+    while (wire_deals_next(&deals, &deal))
+        count++;
+    assert(deals.bad || count == open + kept);
+    return wire_read_end(&deals);
 }
 
 static enum wire_error run_kv_page(struct span input)

@@ -24,6 +24,8 @@
     X(kv_page)                                                                                     \
     X(check)                                                                                       \
     X(checked)                                                                                     \
+    X(tried)                                                                                       \
+    X(deals)                                                                                       \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

@@ -7,6 +7,7 @@
 #include "smr/session.h"
 #include "wire/batch.h"
 #include "wire/check.h"
+#include "wire/deal.h"
 #include "wire/entry.h"
 #include "wire/feature.h"
 #include "wire/figures.h"
@@ -336,6 +337,84 @@ static void seed_kv_fill(struct wire_random *random, struct wire_writer *out)
     wire_writer_free(&body);
 }
 
+static struct wire_deal random_deal(struct wire_random *random)
+{
+    struct wire_deal deal = {.home = (uint32_t)wire_random_below(random, WIRE_PARTITION_COUNT_MAX)};
+    deal.reign = 1 + wire_random_below(random, UINT64_MAX);
+    deal.number = random_u64(random);
+    return deal;
+}
+
+static struct wire_partitions random_partitions(struct wire_random *random)
+{
+    struct wire_partitions partitions = {0};
+    for (int i = 0; i < 3; i++)
+        wire_partitions_add(&partitions, (uint32_t)wire_random_below(random, WIRE_PARTITION_COUNT_MAX));
+    return partitions;
+}
+
+/* Own guards and effects alone. */
+static void seed_decide(struct wire_random *random, struct span part, struct wire_writer *out)
+{
+    static const uint8_t own[WIRE_CHECK_KEYS_MAX] = {1, 1, 1, 1};
+    struct wire_check check;
+    struct wire_deal deal = random_deal(random);
+    wire_check_decode(part, &check);
+    struct wire_decide decide = {.reign = deal.reign, .number = deal.number, .part = part};
+    decide.partitions = random_partitions(random);
+    decide.outcome = (enum wire_check_outcome)wire_random_below(random, WIRE_CHECK_OUTCOMES);
+    decide.guards = span_of(own, check.guard_count);
+    decide.effects = span_of(own, check.effect_count);
+    wire_decide_encode(&decide, out);
+}
+
+static void seed_kv_deal(struct wire_random *random, enum wire_kv_op op, struct wire_writer *out)
+{
+    struct wire_writer part = {0}, body = {0};
+    struct wire_deal deal = random_deal(random);
+    seed_check(random, &part);
+    struct wire_try try = {.deal = deal, .patient = random_flag(random), .part = wire_writer_span(&part)};
+    if (op == WIRE_KV_TRY)
+        wire_try_encode(&try, &body);
+    else if (op == WIRE_KV_DECIDE)
+        seed_decide(random, try.part, &body);
+    else if (op == WIRE_KV_END)
+        wire_end_encode(&deal, try.patient, &body);
+    else if (op == WIRE_KV_BEGIN)
+        wire_begin_encode(deal.reign, &body);
+    else if (op == WIRE_KV_FORGET)
+        wire_forget_encode(&deal, 1, &body);
+    else if (op == WIRE_KV_HOW)
+        wire_how_encode(deal.reign, deal.number, &body);
+    struct wire_kv_call call = {.op = op, .value = wire_writer_span(&body)};
+    wire_kv_call_encode(&call, out);
+    wire_writer_free(&part);
+    wire_writer_free(&body);
+}
+
+void seed_tried(struct wire_random *random, struct wire_writer *out)
+{
+    enum wire_tried said = (enum wire_tried)wire_random_below(random, WIRE_TRIED_COUNT);
+    struct wire_writer checked = {0};
+    if (said != WIRE_TRIED_BUSY) {
+        wire_checked_begin(&checked, said == WIRE_TRIED_YES ? WIRE_CHECK_HELD : WIRE_CHECK_NOT_HELD, 0, 1);
+        wire_checked_add(&checked, &(struct wire_item){.found = true, .version = random_u64(random)});
+    }
+    wire_tried_encode(said, wire_writer_span(&checked), out);
+    wire_writer_free(&checked);
+}
+
+void seed_deals(struct wire_random *random, struct wire_writer *out)
+{
+    size_t open = wire_random_below(random, 3), kept = wire_random_below(random, 3);
+    wire_deals_begin(out, random_u64(random), open, kept);
+    for (size_t i = 0; i < open + kept; i++) {
+        struct wire_known_deal deal = {.deal = random_deal(random), .age_ms = random_u64(random)};
+        deal.partitions = random_partitions(random);
+        wire_deals_add(out, &deal);
+    }
+}
+
 void seed_kv_call(struct wire_random *random, struct wire_writer *out)
 {
     uint8_t key[SEED_TEXT_MAX];
@@ -343,6 +422,10 @@ void seed_kv_call(struct wire_random *random, struct wire_writer *out)
     struct wire_kv_call call = {.op = (enum wire_kv_op)wire_random_below(random, WIRE_KV_OPS)};
     if (wire_kv_is_check(call.op)) {
         seed_kv_check(random, out);
+        return;
+    }
+    if (wire_kv_is_of_deals(call.op)) {
+        seed_kv_deal(random, call.op, out);
         return;
     }
     if (call.op == WIRE_KV_SWEEP) {

@@ -6,6 +6,7 @@
 
 #define WIRE_SUITES(X)                                                                             \
     X(address)                                                                                     \
+    X(deal)                                                                                        \
     X(dial)                                                                                        \
     X(batch)                                                                                       \
     X(figures)                                                                                     \

@@ -4,6 +4,7 @@
 #include "tests/unit/wire/suites.h"
 #include "wire/error.h"
 #include "wire/flags.h"
+#include "wire/version.h"
 
 enum { ARGUMENTS_MAX = 8 };
 
@@ -261,7 +262,9 @@ START_TEST(test_flags_version_goes_to_stdout)
     struct capture seen = run((struct trial){NULL, {"--version"}});
     ck_assert_str_eq(run((struct trial){NULL, {"-V"}}).out, seen.out);
     ck_assert_int_eq(seen.status, 0);
-    ck_assert_str_eq(seen.out, "madkv-try " MADKV_VERSION "\n");
+    char expected[80];
+    snprintf(expected, sizeof expected, "madkv-try %s\n", wire_version);
+    ck_assert_str_eq(seen.out, expected);
 }
 END_TEST
 

@@ -95,10 +95,11 @@ START_TEST(test_hostile_truncated_input_is_refused)
 }
 END_TEST
 
-/* A small record's format is beside its checksum, so that any program can tell it. The one before says the same. */
-static bool is_format_before(const struct wire_writer *seed, size_t at)
+/* A small record's format is beside its checksum, so that any program can tell it. The one before says the same, and that
+ * of an identity which notes a later feature nearly so. */
+static bool is_other_format(const struct wire_writer *seed, size_t at)
 {
-    return at == 0 && seed->data[0] == WIRE_RECORD_FORMAT_BEFORE;
+    return at == 0 && (seed->data[0] == WIRE_RECORD_FORMAT_BEFORE || seed->data[0] == WIRE_RECORD_FORMAT_NOTED);
 }
 
 START_TEST(test_hostile_changed_bytes_are_refused_or_read_in_bounds)
@@ -112,7 +113,7 @@ START_TEST(test_hostile_changed_bytes_are_refused_or_read_in_bounds)
             for (unsigned change = 1; change < 256; change++) {
                 seed.data[at] = (uint8_t)(kept ^ change);
                 enum wire_error error = run_both(kind, wire_writer_span(&seed));
-                require(error != WIRE_OK || !decoder_is_sealed(kind) || is_format_before(&seed, at),
+                require(error != WIRE_OK || !decoder_is_sealed(kind) || is_other_format(&seed, at),
                         "%s seed %d byte %d ^ %u",
                         decoder_name(kind), (int)i, (int)at, change);
             }

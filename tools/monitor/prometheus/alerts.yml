@@ -61,7 +61,28 @@ groups:
         expr: madkv_disk_full == 1
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.node }} stores nothing: no room on its disk"
+          summary: "{{ $labels.node }} refuses writes: no room on its disk"
+
+      - alert: MadkvWritesRefused
+        expr: madkv_problem{problem=~"refuses_writes|chain_lost"} == 1
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: "group {{ $labels.group }} takes no writes: `madkv-monitor --once` says what to do"
+
+      # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
+      - alert: MadkvProblem
+        expr: madkv_problem{problem!~"stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost"} == 1
+        for: 1m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
+
+      - alert: MadkvClientsRefused
+        expr: increase(madkv_clients_refused_total[15m]) > 0
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }} has too few open files for its clients: raise its limit (ulimit -n)"
 
       - alert: MadkvDamagedRecords
         expr: increase(madkv_damaged_records_total[1h]) > 0

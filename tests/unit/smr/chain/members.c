@@ -16,9 +16,13 @@ struct smr_role members_forwarder(const struct smr_config *config)
 
 void members_view(struct stand *stand, const struct wire_chain *chain)
 {
+    members_answer(stand, chain, stand_find(stand, WIRE_MESSAGE_PULSE)->pulse.number);
+}
+
+void members_answer(struct stand *stand, const struct wire_chain *chain, uint64_t number)
+{
     struct wire_chain_answer answer = {.term = 1, .chain = *chain};
     struct wire_writer out = {0};
-    uint64_t number = stand_find(stand, WIRE_MESSAGE_PULSE)->pulse.number;
     wire_chain_answer_encode(&answer, &out);
     stand_feed(stand, FROM(COURIER, 0, VIEW, .view = {.number = number},
                            .payload = wire_writer_take(&out)));

@@ -8,8 +8,10 @@
 
 /* A forwarder that takes every command to touch all keys. */
 struct smr_role members_forwarder(const struct smr_config *config);
-/* The managers' answer to its last question. */
+/* The managers' answer to the next question among what it sent ... */
 void members_view(struct stand *stand, const struct wire_chain *chain);
+/* ... and to the one of that number. */
+void members_answer(struct stand *stand, const struct wire_chain *chain, uint64_t number);
 
 /* Epoch 2: replica 1, then 0, on a disk of that birth. */
 struct wire_chain members_two(struct wire_birth own, bool whole);

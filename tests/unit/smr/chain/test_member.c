@@ -29,6 +29,16 @@ START_TEST(test_keeper_tells_of_an_epoch_once_it_is_durable)
 }
 END_TEST
 
+/* Its own forwarder, that others are in `epoch`, if that is newer than 3. */
+static void own_is_told_of_a_newer(struct stand *stand, uint64_t epoch)
+{
+    if (epoch < 3)
+        return;
+    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 0);
+    assert_ballot(m->nack.ballot, 3, 0);
+    assert_ballot(m->nack.promised, epoch, 0);
+}
+
 START_TEST(test_keeper_refuses_other_epochs)
 {
     struct stand *stand = keeper();
@@ -36,8 +46,10 @@ START_TEST(test_keeper_refuses_other_epochs)
         stand_feed(stand, FROM(PROPOSER, 2, ACCEPT, .accept = {BALLOT(epoch, 0), .slot = 1},
                                .payload = batch_of("x")));
         stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 2);
+        own_is_told_of_a_newer(stand, epoch);
         stand_feed(stand, FROM(PROPOSER, 2, LINK, .link = {BALLOT(epoch, 0), .from = 2}));
         stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 2);
+        own_is_told_of_a_newer(stand, epoch);
     }
     stand_nothing(stand);
     ck_assert_uint_eq(smr_keeper_counters(stand->role)->refused_epochs, 4);

@@ -36,6 +36,8 @@ void campaign_heard(struct stand *stand, struct wire_ballot leader, uint64_t pro
 void assert_accepts(struct stand *stand, wire_slot slot, const char *text);
 /* What the API hands on: one command, one read. */
 void campaign_submit(struct stand *stand, uint64_t tag, const char *text);
+/* One that is ordered also while disks are full. */
+void campaign_submit_freeing(struct stand *stand, uint64_t tag, const char *text);
 void campaign_read(struct stand *stand, uint64_t tag);
 
 #endif

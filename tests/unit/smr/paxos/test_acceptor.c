@@ -1,5 +1,6 @@
 /* Votes: what an acceptor promises and accepts, and what it says when. */
 #include "smr/keeper/keeper.h"
+#include "smr/round.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/smr/suites.h"
 
@@ -346,7 +347,7 @@ START_TEST(test_acceptor_helps_nobody_but_its_leader_during_a_lease)
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 2);
     assert_ballot(m->nack.promised, 0, 0); /* no reason to give up: it may ask again */
     stand_nothing(stand);
-    stand_pass(stand, smr_lease_granted(stand->config.timing.lease) - 1);
+    stand_pass(stand, smr_lease_granted(SMR_LEASE_MAX) - 1);
     prepare(4, 2, 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 0);
     ck_assert_uint_eq(counters()->leases_kept, 2);
@@ -414,6 +415,19 @@ START_TEST(test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise)
 }
 END_TEST
 
+/* The lease is all that protects a leader, however young it is. */
+START_TEST(test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over)
+{
+    prepare(3, 1, 1);
+    heartbeat(3, 1, 0, 1);
+    stand_forget(stand);
+    stand_pass(stand, smr_lease_granted(SMR_LEASE_MAX) - 1);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_LEADER_LIVES);
+    stand_pass(stand, 1);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
+}
+END_TEST
+
 /* Where disks are slow the second one would beat the first as soon as that one leads, and so on. */
 START_TEST(test_acceptor_asked_says_no_while_somebody_else_campaigns)
 {
@@ -427,14 +441,51 @@ START_TEST(test_acceptor_asked_says_no_while_somebody_else_campaigns)
 }
 END_TEST
 
-START_TEST(test_acceptor_asked_says_no_while_a_leader_is_heard)
+START_TEST(test_acceptor_asked_says_no_while_a_leader_has_its_lease)
 {
     heartbeat(3, 1, 0, 1);
     stand_forget(stand);
-    stand_pass(stand, stand->config.timing.silence_min - 1);
+    stand_pass(stand, smr_lease_granted(SMR_LEASE_MAX) - 1);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_LEADER_LIVES);
     ck_assert_int_eq(ask(4, 1, 0), WIRE_VERDICT_YES); /* that very leader, in its next life */
     stand_pass(stand, 1);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
+}
+END_TEST
+
+START_TEST(test_acceptor_grants_as_long_a_lease_as_the_leader_wants)
+{
+    heartbeat(3, 1, 0, smr_round(1, 120 * WIRE_MS));
+    stand_forget(stand);
+    stand_pass(stand, smr_lease_granted(120 * WIRE_MS) - 1);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_LEADER_LIVES);
+    stand_pass(stand, 1);
+    ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
+}
+END_TEST
+
+/* After a restart it would not wait for the end. */
+START_TEST(test_acceptor_answers_no_leader_that_wants_more_than_the_longest_lease)
+{
+    heartbeat(3, 1, 0, smr_round(1, SMR_LEASE_MAX + WIRE_MS));
+    stand_nothing(stand);
+    ck_assert_uint_eq(counters()->senseless_messages, 1);
+    heartbeat(3, 1, 0, smr_round(2, SMR_LEASE_MAX));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK)->heartbeat_ack.round, smr_round(2, SMR_LEASE_MAX));
+}
+END_TEST
+
+/* They may have been on a slow line for long. */
+START_TEST(test_acceptor_takes_no_late_value_for_a_sign_of_life)
+{
+    heartbeat(3, 1, 0, 1);
+    stand_pass(stand, smr_lease_granted(SMR_LEASE_MAX));
+    accept(3, 1, 1, "a");
+    stand_forget(stand);
+    stand_feed(stand, FROM(PROPOSER, 0, ATTACH, .payload = NULL));
+    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0);
+    ck_assert_uint_eq(m->heard.heard_ago, smr_lease_granted(SMR_LEASE_MAX));
+    ck_assert_uint_eq(m->heard.leased, 0);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
 END_TEST
@@ -557,11 +608,15 @@ Suite *acceptor_suite(void)
     tcase_add_test(tests, test_acceptor_tells_its_proposer_how_things_stand);
     tcase_add_test(tests, test_acceptor_helps_nobody_but_its_leader_during_a_lease);
     tcase_add_test(tests, test_acceptor_helps_the_holder_of_the_lease_to_a_new_ballot);
+    tcase_add_test(tests, test_acceptor_grants_as_long_a_lease_as_the_leader_wants);
+    tcase_add_test(tests, test_acceptor_answers_no_leader_that_wants_more_than_the_longest_lease);
     tcase_add_test(tests, test_acceptor_helps_nobody_after_a_restart_until_every_lease_is_over);
     tcase_add_test(tests, test_acceptor_asked_says_yes_and_promises_nothing);
     tcase_add_test(tests, test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise);
     tcase_add_test(tests, test_acceptor_asked_says_no_while_somebody_else_campaigns);
-    tcase_add_test(tests, test_acceptor_asked_says_no_while_a_leader_is_heard);
+    tcase_add_test(tests, test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over);
+    tcase_add_test(tests, test_acceptor_asked_says_no_while_a_leader_has_its_lease);
+    tcase_add_test(tests, test_acceptor_takes_no_late_value_for_a_sign_of_life);
     tcase_add_test(tests, test_acceptor_asked_sends_a_candidate_that_is_far_behind_to_catch_up);
     tcase_add_test(tests, test_acceptor_drops_ballots_that_are_not_their_senders);
     tcase_add_test(tests, test_acceptor_drops_what_makes_no_sense);

@@ -532,6 +532,8 @@ START_TEST(test_manager_takes_the_next_generation_when_an_older_disk_is_known)
     feed(m);
     stand_nothing(stand);
     feed(known(3)); /* with it three have answered that vote */
+    stand_nothing(stand);
+    prepare(); /* a peer looks for this manager here */
     struct wire_birth taken = stand_put_state(stand)->births[0];
     ck_assert_uint_eq(taken.generation, 5);
     ck_assert_uint_ne(taken.nonce, stand->config.self.birth.nonce);
@@ -558,11 +560,42 @@ START_TEST(test_manager_takes_no_generation_among_others_that_do_not_vote)
         m.birth_known.votes = peer <= 2;
         feed(m);
     }
+    prepare();
     stand_pass(stand, 5 * WIRE_SECOND);
     stand_settle(stand);
     stand_commit(stand);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 1);
     ck_assert(!votes());
+}
+END_TEST
+
+static unsigned count_lines(void)
+{
+    unsigned count = 0;
+    for (size_t i = 0; i < stand->out.count; i++)
+        count += stand->out.effects[i].kind == SMR_SAY;
+    return count;
+}
+
+/* A copy of its flags on another machine: the manager that they are of may be well. */
+START_TEST(test_manager_takes_no_generation_where_no_peer_looks_for_it)
+{
+    unsigned said = 0;
+    for (wire_replica peer = 1; peer < 5; peer++) {
+        struct wire_message m = known(peer);
+        m.birth_known.recorded = false;
+        feed(m);
+    }
+    for (int i = 0; i < 20; i++) {
+        stand_forget(stand);
+        stand_pass(stand, stand->config.timing.ask);
+        said += count_lines();
+        ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_BIRTH), 0); /* they have answered */
+    }
+    ck_assert_uint_eq(said, 1);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 1);
+    prepare();
+    ck_assert_uint_eq(stand_put_state(stand)->births[0].generation, 2);
 }
 END_TEST
 
@@ -574,6 +607,7 @@ START_TEST(test_manager_keeps_the_generation_it_took_over_a_restart)
     feed(m);
     feed(known(2));
     feed(known(3));
+    prepare();
     stand_commit(stand);
     stand_restart_acceptor(stand, true);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 5);
@@ -636,6 +670,7 @@ Suite *acceptor_birth_suite(void)
     tcase_add_checked_fixture(tests, setup_manager, teardown);
     tcase_add_test(tests, test_manager_takes_the_next_generation_when_an_older_disk_is_known);
     tcase_add_test(tests, test_manager_takes_no_generation_among_others_that_do_not_vote);
+    tcase_add_test(tests, test_manager_takes_no_generation_where_no_peer_looks_for_it);
     tcase_add_test(tests, test_manager_keeps_the_generation_it_took_over_a_restart);
     tcase_add_test(tests, test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation);
     suite_add_tcase(suite, tests);

@@ -1,5 +1,7 @@
 /* What is chosen: bars, slots from peers, and the way to the applier. */
+#include "smr/group.h"
 #include "smr/keeper/keeper.h"
+#include "smr/memory_log.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/smr/suites.h"
 #include "wire/entry.h"
@@ -489,6 +491,30 @@ START_TEST(test_learner_feeds_again_what_was_lost_on_the_way)
 }
 END_TEST
 
+/* The applier says again and again how far it is. */
+START_TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
+{
+    struct smr_config config = stand_config(3);
+    struct buf *batch = batch_of("x");
+    config.timing = smr_timing_far(SMR_FAR_MAX);
+    stand_free(stand);
+    struct smr_log log = smr_memory_log_new();
+    log.ops->put_state(log.self, &(struct wire_hard_state){.admitted = true});
+    log.ops->commit(log.self);
+    stand = stand_new(&config, smr_group_keeper(&config, log), log);
+    choose(1, batch);
+    applied(0);
+    assert_feeds(1, 1);
+    for (int i = 0; i < 3; i++) {
+        stand_pass(stand, WIRE_SECOND);
+        applied(0);
+    }
+    ck_assert_uint_ge(counters()->refed_slots, 3);
+    stand_forget(stand);
+    buf_unref(&batch);
+}
+END_TEST
+
 START_TEST(test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed)
 {
     struct buf *batch = batch_of("x");
@@ -687,6 +713,7 @@ Suite *learner_suite(void)
     tcase_add_test(tests, test_learner_feeds_no_more_bytes_than_the_applier_has_room_for);
     tcase_add_test(tests, test_learner_has_caught_up_once_the_state_has);
     tcase_add_test(tests, test_learner_feeds_again_what_was_lost_on_the_way);
+    tcase_add_test(tests, test_learner_feeds_again_however_far_the_other_replicas_are);
     tcase_add_test(tests, test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed);
     tcase_add_test(tests, test_learner_does_not_feed_what_the_own_proposer_handed_over);
     tcase_add_test(tests,

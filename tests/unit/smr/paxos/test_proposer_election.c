@@ -74,7 +74,7 @@ static wire_time first_asks(uint32_t group)
 
 START_TEST(test_proposers_of_a_group_that_starts_stand_in_turn_once_acceptors_may_help)
 {
-    wire_time turn = stand->config.timing.heartbeat;
+    wire_time turn = stand->config.timing.turn;
     for (uint32_t group = 0; group < 10; group++) {
         ck_assert_int_eq(first_asks(group), smr_lease_granted(SMR_LEASE_MAX) + group % 5 * turn);
     }
@@ -434,7 +434,7 @@ START_TEST(test_proposer_is_as_impatient_as_ever_once_a_leader_was_heard)
     stand_forget(stand);
     wire_time asked = stand->now;
     stand_until(stand, WIRE_MESSAGE_ASK);
-    ck_assert_int_le(stand->now - asked, 2 * timing->ask + 2 * timing->heartbeat);
+    ck_assert_int_le(stand->now - asked, 2 * timing->ask + 2 * timing->turn);
 }
 END_TEST
 

@@ -539,7 +539,8 @@ static wire_time rest_of_beaten(struct wire_ballot ballot)
 /* The other one may be refused for the sake of the lease that this one had. */
 START_TEST(test_proposer_that_was_beaten_asks_again_soon)
 {
-    ck_assert_int_lt(rest_of_beaten(campaign_open(stand, 0, 0)), stand->config.timing.lease);
+    const struct smr_timing *timing = &stand->config.timing;
+    ck_assert_int_lt(rest_of_beaten(campaign_open(stand, 0, 0)), timing->turn + timing->ask);
 }
 END_TEST
 

@@ -94,12 +94,12 @@ END_TEST
 
 START_TEST(test_acceptor_says_when_its_disk_is_full)
 {
-    stand->role.ops->room(stand->role.self, stand->now, false, &stand->out);
+    stand->role.ops->room(stand->role.self, stand->now, SMR_ROOM_LITTLE, &stand->out);
     ck_assert(stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0)->heard.full);
     heartbeat(3, 1);
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK);
     ck_assert(m->heartbeat_ack.full && !m->heartbeat_ack.ready);
-    stand->role.ops->room(stand->role.self, stand->now, true, &stand->out);
+    stand->role.ops->room(stand->role.self, stand->now, SMR_ROOM_ENOUGH, &stand->out);
     ck_assert(!stand_find(stand, WIRE_MESSAGE_HEARD)->heard.full);
     heartbeat(3, 1);
     m = stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK);

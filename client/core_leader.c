@@ -1,0 +1,123 @@
+/* Who leads, while the one who should is silent. A leader whose machine has stopped or is cut off
+ * gives no sign of it, and whoever only waits for its answer learns nothing of the next leader. So
+ * the client asks one of the other replicas after the other who leads: a question
+ * (WIRE_CALL_LEADER), not the call again, which a slow leader would have to take twice. They hold
+ * it until there is a newer leader, so that the client hears of it at once; older programs answer
+ * straight away. See core_inside.h.
+ *
+ * Only a newer leader is news: while the others name the silent one, the client stays with it.
+ *
+ * People may give the managers in another order than that of their numbers, or only some. Then a
+ * number says nothing about which address is the leader's. */
+#include "client/core_inside.h"
+
+/* From one question to the next; each time half as long again, up to the maximum. */
+#define GAP_MIN CLIENT_ASK_AFTER
+#define GAP_MAX (2 * WIRE_SECOND)
+
+/* The newest leadership the client knows of. */
+static struct wire_ballot newest(const struct group *group)
+{
+    return ballot_less(group->ballot, group->served) ? group->served : group->ballot;
+}
+
+static void note_place(struct group *group, wire_replica from, const struct wire_message *message)
+{
+    if (message->reply.status != WIRE_STATUS_WRONG_GROUP && message->sender.replica != from)
+        group->misplaced = true;
+}
+
+void leader_heard(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *message)
+{
+    wire_replica leader = message->reply.leader;
+    struct wire_ballot ballot = message->reply.ballot;
+    note_place(group, from, message);
+    if (from == group->target) {
+        group->heard = core->now;
+        group->ask_gap = 0;
+    }
+    if (message->reply.status != WIRE_STATUS_OK || !ballot_less(newest(group), ballot))
+        return;
+    if (leader == group->target)
+        group->served = ballot;
+    else if (group->spreads && leader < group->replica_count)
+        group_move(core, group, leader, ballot); /* a follower that answers reads knows it */
+}
+
+wire_time leader_deadline(const struct group *group)
+{
+    const struct request *oldest = TAILQ_FIRST(&group->flight);
+    if (oldest == NULL || group->replica_count == 1)
+        return WIRE_NEVER;
+    wire_time silent_since = oldest->sent > group->heard ? oldest->sent : group->heard;
+    wire_time first = silent_since + CLIENT_ASK_AFTER, next = group->asked + group->ask_gap;
+    return first > next ? first : next;
+}
+
+static void ask(struct client_core *core, struct group *group)
+{
+    uint8_t *nothing;
+    do {
+        group->ask_turn = (wire_replica)((group->ask_turn + 1) % group->replica_count);
+    } while (group->ask_turn == group->target);
+    struct wire_message *message = group_message(core, group, group->ask_turn);
+    struct wire_ballot known = newest(group);
+    message->request.tag = REQUEST_LEADER_TAG;
+    message->request.kind = WIRE_CALL_LEADER;
+    if (known.replica == group->target) { /* else the one that is known will do */
+        message->request.number = known.round;
+        message->request.lowest = known.replica;
+    }
+    message->payload = buf_new(0, &nothing);
+    core->counters.questions++;
+}
+
+void leader_ask(struct client_core *core, struct group *group)
+{
+    if (core->now < leader_deadline(group))
+        return;
+    ask(core, group);
+    group->asked = core->now;
+    group->ask_gap = group->ask_gap == 0 ? GAP_MIN : group->ask_gap * 3 / 2;
+    if (group->ask_gap > GAP_MAX)
+        group->ask_gap = GAP_MAX;
+}
+
+/* Nobody else will take what waits for an answer there. */
+static void move_calls(struct client_core *core, struct group *group, wire_replica leader)
+{
+    struct request *request = TAILQ_FIRST(&group->flight);
+    while (request != NULL) {
+        struct request *next = TAILQ_NEXT(request, link);
+        if (request->to != leader) {
+            request->in_doubt |= request_changes(request);
+            request_enqueue(core, request);
+        }
+        request = next;
+    }
+}
+
+void leader_learn(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *answer)
+{
+    wire_replica leader = answer->reply.leader;
+    struct wire_ballot ballot = answer->reply.ballot;
+    note_place(group, from, answer);
+    if (answer->reply.status == WIRE_STATUS_WRONG_GROUP || group->misplaced ||
+        leader >= group->replica_count || ballot_is_none(ballot) ||
+        ballot_less(ballot, newest(group)))
+        return;
+    if (leader == group->target) {
+        group->confirmed = core->now;
+        group->served = ballot;
+    } else {
+        group_move(core, group, leader, ballot);
+    }
+    move_calls(core, group, leader);
+}
+
+bool leader_is_confirmed(const struct group *group, const struct request *request)
+{
+    return request->to == group->target && group->confirmed >= request->sent && !group->misplaced;
+}

@@ -1,0 +1,68 @@
+/* The commands for scripts. Their functions run in the process for scripts (script_child.h), but
+ * for what SCRIPT tells of the texts that are kept here. */
+#include "client/redis/kinds_inside.h"
+#include "client/redis/script.h"
+#include "client/redis/talk_inside.h"
+
+static void say_exists(struct session *session, const struct statement *said,
+                       const struct resp_answer *answer)
+{
+    resp_write_array(answer, said->count - 2);
+    for (size_t i = 2; i < said->count; i++)
+        resp_write_number(answer, script_texts_has(session->host->scripts, said->words[i]));
+}
+
+static void flush(struct session *session, const struct statement *said,
+                  const struct resp_answer *answer)
+{
+    bool is_right =
+        said->count == 2 || (said->count == 3 && (kind_word_is(said->words[2], "SYNC") ||
+                                                  kind_word_is(said->words[2], "ASYNC")));
+    if (!is_right) {
+        resp_write_error(answer, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+        return;
+    }
+    script_texts_clear(session->host->scripts);
+    resp_write_simple(answer, "OK");
+}
+
+/* One that takes too long is ended without being asked. */
+static void refuse_to_kill(struct session *session, const struct statement *said,
+                           const struct resp_answer *answer)
+{
+    (void)session;
+    (void)said;
+    resp_write_error(answer, "NOTBUSY No scripts in execution right now.");
+}
+
+/* LOAD with a script does not come here: it is work (script_texts_loads). */
+static void talk_script(struct session *session, const struct statement *said,
+                        const struct resp_answer *answer)
+{
+    static const struct branch all[] = {
+        {"exists", -3, " <sha1> [<sha1> ...]", "Returns whether EVALSHA knows the scripts.",
+         say_exists},
+        {"flush", -2, " [ASYNC|SYNC]", "Forgets all scripts.", flush},
+        {"kill", 2, "", "Does nothing: a script that takes too long is ended by itself.",
+         refuse_to_kill},
+        {"load", 3, " <script>", "Takes a script for EVALSHA, and returns its SHA-1.",
+         refuse_to_kill},
+    };
+    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+}
+
+/* Any key may be read or written, and all that happens, happens at once. */
+#define SCRIPT_CALL .first = 3, .last = 3, .step = 1, .value_from = 1, .run = script_run
+#define SCRIPT_WRITES .flags = (KIND_SCRIPT | KIND_ONCE | KIND_WRITES)
+#define SCRIPT_READS .flags = (KIND_SCRIPT | KIND_ONCE)
+
+static const struct kind ALL[] = {
+    {"eval", "scripting", "Runs a script.", -3, SCRIPT_WRITES, SCRIPT_CALL},
+    {"eval_ro", "scripting", "Runs a script that only reads.", -3, SCRIPT_READS, SCRIPT_CALL},
+    {"evalsha", "scripting", "Runs a script that was sent before.", -3, SCRIPT_WRITES, SCRIPT_CALL},
+    {"evalsha_ro", "scripting", "Runs a script that was sent before, and only reads.", -3,
+     SCRIPT_READS, SCRIPT_CALL},
+    {"script", "scripting", "Takes scripts for EVALSHA, and forgets them.", -2,
+     .flags = KIND_SCRIPT | KIND_NO_MULTI, .run = script_load, .talk = talk_script},
+};
+const struct kinds KINDS_OF_SCRIPTS = {.all = ALL, .count = sizeof ALL / sizeof ALL[0]};

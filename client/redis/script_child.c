@@ -1,0 +1,339 @@
+#include "client/redis/script_child.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/queue.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "client/redis/script_serve.h"
+#include "wire/say.h"
+
+enum {
+    CHILDREN = 2,
+    KEPT_BYTES = 64 * 1024, /* room for the next order */
+};
+#define SEVERAL_TIME (500 * WIRE_MS)
+#define PATIENCE (50 * WIRE_MS) /* then the next child takes what waits */
+
+struct errand {
+    TAILQ_ENTRY(errand) link; /* among those that wait */
+    struct work *work;        /* whose */
+};
+
+TAILQ_HEAD(errand_queue, errand);
+
+struct child {
+    pid_t pid;              /* 0: it does not run; then nothing below holds */
+    int file;               /* our end of its socket */
+    bool is_busy;           /* it has an order */
+    struct work *work;      /* of that; NULL: it was forgotten */
+    wire_time since;        /* when it got it */
+    struct wire_writer out; /* the order, with its size in front ... */
+    size_t out_begin;       /* ... of which so many bytes are written */
+    uint32_t size;          /* of the report */
+    size_t in;              /* bytes that have come, with its size in front */
+    struct buf *report;     /* NULL: its size has not come yet */
+    uint8_t *fill;          /* where its bytes go */
+};
+
+struct script_children {
+    struct child all[CHILDREN];  /* the first one that has time takes an order */
+    struct errand_queue waiting; /* for one */
+    int set;                     /* epoll */
+    struct wire_say_gate gate;   /* of lines about lost ones */
+};
+
+struct script_children *script_children_new(int set)
+{
+    struct script_children *self = wire_calloc(1, sizeof *self);
+    self->set = set;
+    TAILQ_INIT(&self->waiting);
+    return self;
+}
+
+/* --- lifetime --------------------------------------------------------------------------------- */
+
+/* It gets its end of the socket as standard input, and nothing else that is open here. */
+static int spawn(struct child *child, int theirs)
+{
+    char parent[24], name[] = SCRIPT_PROCESS_NAME;
+    char *const arguments[] = {name, parent, NULL};
+    posix_spawn_file_actions_t files;
+    posix_spawnattr_t attributes;
+    sigset_t none, all;
+    snprintf(parent, sizeof parent, "%d", (int)getpid());
+    sigemptyset(&none);
+    sigfillset(&all);
+    posix_spawn_file_actions_init(&files);
+    posix_spawnattr_init(&attributes);
+    posix_spawn_file_actions_adddup2(&files, theirs, STDIN_FILENO);
+    posix_spawn_file_actions_addclosefrom_np(&files, STDIN_FILENO + 1);
+    posix_spawnattr_setsigmask(&attributes, &none);
+    posix_spawnattr_setsigdefault(&attributes, &all);
+    posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+    int failed =
+        posix_spawn(&child->pid, "/proc/self/exe", &files, &attributes, arguments, environ);
+    posix_spawn_file_actions_destroy(&files);
+    posix_spawnattr_destroy(&attributes);
+    return failed;
+}
+
+static bool begin(struct script_children *self, struct child *child, wire_time now)
+{
+    int files[2];
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = child};
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, files) != 0) {
+        wire_say_gated(&self->gate, now, "no script can run: no socket: %s", strerror(errno));
+        return false;
+    }
+    *child = (struct child){.file = files[0], .out = child->out};
+    int failed = spawn(child, files[1]);
+    close(files[1]);
+    if (failed != 0) {
+        close(files[0]);
+        child->pid = 0;
+        wire_say_gated(&self->gate, now, "no script can run: cannot start a process: %s",
+                       strerror(failed));
+        return false;
+    }
+    failed = epoll_ctl(self->set, EPOLL_CTL_ADD, child->file, &event);
+    assert(failed == 0);
+    return true;
+}
+
+static void end(struct child *child)
+{
+    int status;
+    kill(child->pid, SIGKILL);
+    while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
+        continue;
+    close(child->file);
+    buf_unref(&child->report);
+    child->pid = 0;
+    child->is_busy = false;
+}
+
+void script_children_free(struct script_children **self_p)
+{
+    struct script_children *self = *self_p;
+    struct errand *errand;
+    *self_p = NULL;
+    for (int i = 0; i < CHILDREN; i++) {
+        if (self->all[i].pid != 0)
+            end(&self->all[i]);
+        wire_writer_free(&self->all[i].out);
+    }
+    while ((errand = TAILQ_FIRST(&self->waiting)) != NULL) {
+        TAILQ_REMOVE(&self->waiting, errand, link);
+        free(errand);
+    }
+    free(self);
+}
+
+/* --- orders out, reports in ------------------------------------------------------------------- */
+
+static void listen_for(const struct script_children *self, struct child *child, uint32_t events)
+{
+    struct epoll_event event = {.events = events, .data.ptr = child};
+    int failed = epoll_ctl(self->set, EPOLL_CTL_MOD, child->file, &event);
+    assert(failed == 0);
+}
+
+/* False: the child is gone. */
+static bool write_order(const struct script_children *self, struct child *child)
+{
+    while (child->out_begin < child->out.size) {
+        ssize_t size = send(child->file, child->out.data + child->out_begin,
+                            child->out.size - child->out_begin, MSG_DONTWAIT | MSG_NOSIGNAL);
+        if (size < 0 && errno == EAGAIN) {
+            listen_for(self, child, EPOLLIN | EPOLLOUT);
+            return true;
+        }
+        if (size < 0 && errno != EINTR)
+            return false;
+        child->out_begin += size < 0 ? 0 : (size_t)size;
+    }
+    return true;
+}
+
+/* Most are small, and the next one may have its room. */
+static void drop_order(struct child *child)
+{
+    child->out_begin = 0;
+    if (child->out.capacity > KEPT_BYTES)
+        wire_writer_free(&child->out);
+    wire_writer_clear(&child->out);
+}
+
+static void give_order(struct script_children *self, struct child *child, struct work *work,
+                       wire_time now)
+{
+    uint32_t size = 0;
+    wire_write_raw(&child->out, span_of(&size, sizeof size));
+    work_write_order(work, &child->out);
+    size = (uint32_t)(child->out.size - sizeof size);
+    memcpy(child->out.data, &size, sizeof size);
+    child->in = 0;
+    child->is_busy = true;
+    child->work = work;
+    child->since = now;
+    write_order(self, child); /* if it is gone, its socket tells */
+}
+
+/* Where the next bytes go, and how many are missing there. */
+static uint8_t *next_bytes(struct child *child, size_t *missing)
+{
+    bool has_size = child->report != NULL;
+    size_t have = has_size ? child->in - sizeof child->size : child->in;
+    *missing = (has_size ? child->size : sizeof child->size) - have;
+    return (has_size ? child->fill : (uint8_t *)&child->size) + have;
+}
+
+/* True: the report is whole. is_lost: there will be none. */
+static bool read_report(struct child *child, bool *is_lost)
+{
+    size_t missing;
+    for (;;) {
+        uint8_t *at = next_bytes(child, &missing);
+        if (missing == 0 && child->report != NULL)
+            return true;
+        if (missing == 0) {
+            if (child->size == 0 || child->size > WORK_ERRAND_BYTES_MAX)
+                break;
+            child->report = buf_new(child->size, &child->fill);
+            continue;
+        }
+        ssize_t size = recv(child->file, at, missing, MSG_DONTWAIT);
+        if (size < 0 && errno == EAGAIN)
+            return false;
+        if (size == 0 || (size < 0 && errno != EINTR) || !child->is_busy)
+            break;
+        child->in += size < 0 ? 0 : (size_t)size;
+    }
+    *is_lost = true;
+    return false;
+}
+
+/* --- works ------------------------------------------------------------------------------------ */
+
+void script_children_add(struct script_children *self, struct work *work)
+{
+    struct errand *errand = wire_alloc(sizeof *errand);
+    errand->work = work;
+    TAILQ_INSERT_TAIL(&self->waiting, errand, link);
+}
+
+void script_children_forget(struct script_children *self, struct work *work)
+{
+    struct errand *errand, *next;
+    for (errand = TAILQ_FIRST(&self->waiting); errand != NULL; errand = next) {
+        next = TAILQ_NEXT(errand, link);
+        if (errand->work == work) {
+            TAILQ_REMOVE(&self->waiting, errand, link);
+            free(errand);
+        }
+    }
+    for (int i = 0; i < CHILDREN; i++)
+        if (self->all[i].work == work)
+            self->all[i].work = NULL;
+}
+
+bool script_children_wake(const struct script_children *self, const void *who)
+{
+    for (int i = 0; i < CHILDREN; i++)
+        if (who == &self->all[i])
+            return true;
+    return false;
+}
+
+/* NULL: none has time. */
+static struct child *find_idle(struct script_children *self, wire_time now)
+{
+    for (int i = 0; i < CHILDREN; i++) {
+        struct child *child = &self->all[i];
+        if (!child->is_busy)
+            return child;
+        if (now - child->since < PATIENCE)
+            return NULL;
+    }
+    return NULL;
+}
+
+/* What became of the order that the child had; NULL: nothing yet. */
+static const char *look_after(struct script_children *self, struct child *child, wire_time now,
+                              bool *is_done)
+{
+    bool is_lost = false;
+    bool has_several = child->work != NULL && child->work->members != NULL &&
+                       child->work->said_count > 1; /* then each will run by itself */
+    bool is_late =
+        child->is_busy && now - child->since > (has_several ? SEVERAL_TIME : SCRIPT_TIME);
+    if (child->pid == 0)
+        return NULL;
+    if (child->out_begin < child->out.size) {
+        is_lost = !write_order(self, child);
+        if (child->out_begin == child->out.size)
+            listen_for(self, child, EPOLLIN);
+    }
+    *is_done = !is_lost && read_report(child, &is_lost);
+    if (*is_done || (!is_lost && !is_late))
+        return NULL;
+    end(child);
+    wire_say_gated(&self->gate, now, "the process for scripts %s",
+                   is_lost ? "ended" : "was ended: a script took too long");
+    return is_lost ? "the process that ran the script ended; nothing was changed"
+                   : "the script was ended: it took more than 5 seconds";
+}
+
+bool script_children_work(struct script_children *self, wire_time now,
+                          void (*take)(void *argument, struct work *work), void *argument)
+{
+    struct child *child;
+    bool any = false;
+    for (int i = 0; i < CHILDREN; i++) {
+        bool is_done = false;
+        child = &self->all[i];
+        const char *fault = look_after(self, child, now, &is_done);
+        if (!is_done && fault == NULL)
+            continue;
+        struct work *work = child->work;
+        struct buf *report = child->report;
+        child->work = NULL;
+        child->report = NULL;
+        child->is_busy = false;
+        drop_order(child);
+        if (work == NULL) {
+            buf_unref(&report);
+            continue;
+        }
+        if (fault != NULL || !work_take_report(work, report)) {
+            if (fault == NULL)
+                end(child);
+            work_lose_report(work, fault != NULL ? fault : "the script came to something strange");
+        }
+        take(argument, work);
+        any = true;
+    }
+    while (!TAILQ_EMPTY(&self->waiting) && (child = find_idle(self, now)) != NULL) {
+        struct errand *errand = TAILQ_FIRST(&self->waiting);
+        struct work *work = errand->work;
+        TAILQ_REMOVE(&self->waiting, errand, link);
+        free(errand);
+        if (child->pid != 0 || begin(self, child, now)) {
+            give_order(self, child, work, now);
+        } else {
+            work_lose_report(work, "no script can run: the process for them does not start");
+            take(argument, work);
+            any = true;
+        }
+    }
+    return any;
+}

@@ -1,0 +1,144 @@
+"""One command over keys of several partitions: all of it happens, or nothing, whatever dies meanwhile."""
+
+import os
+import subprocess
+import sys
+import threading
+
+from harness import EXIT_OK, Place, figure, kill, local, require, test, wait_until
+from library_tests import library_environment, python
+
+ACCOUNTS = 16
+CALLS = 100   # between two deaths
+
+# Calls again and again until its input ends, and prints how often.
+PROGRAM = """
+import random, sys, threading
+import madkv
+addresses, accounts, work = sys.argv[1], [f"account{i}" for i in range(int(sys.argv[2]))], sys.argv[3]
+ends = threading.Event()
+threading.Thread(target=lambda: (sys.stdin.read(), ends.set()), daemon=True).start()
+
+def move(kv):
+    one, other = random.sample(accounts, 2)
+    amount = random.randrange(100)
+    done = kv.check(madkv.Check().add(one, -amount).add(other, amount))
+    assert done, done
+
+def audit(kv):
+    look = madkv.Check()
+    for account in accounts:
+        look.get(account)
+    total = sum(int(item.value or b"0") for item in kv.check(look).items)
+    assert total == 0, f"the accounts add up to {total}"
+
+count = 0
+with madkv.Client(addresses) as kv:
+    while not ends.is_set():
+        {"move": move, "audit": audit}[work](kv)
+        count += 1
+        print(count, flush=True)
+"""
+
+
+class Worker:
+    """That program at work."""
+
+    def __init__(self, addresses: str, work: str) -> None:
+        # pylint: disable-next=consider-using-with
+        self.process = subprocess.Popen([sys.executable, "-c", PROGRAM, addresses, str(ACCOUNTS), work],
+                                        env=library_environment(), text=True, stdin=subprocess.PIPE,
+                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.count = 0
+        self.reader = threading.Thread(target=self._read)
+        self.reader.start()
+
+    def _read(self) -> None:
+        assert self.process.stdout is not None
+        for line in self.process.stdout:
+            self.count = int(line)
+
+    def go_on(self, count: int) -> None:
+        """Until so many more calls are answered."""
+        goal = self.count + count
+        wait_until(f"{count} more calls", lambda: self.count >= goal or self.process.poll() is not None)
+
+    def end(self) -> None:
+        """After the call under way."""
+        assert self.process.stdin is not None and self.process.stderr is not None
+        self.process.stdin.close()
+        self.reader.join()
+        status = self.process.wait()
+        require(status == EXIT_OK, f"status {status}: {self.process.stderr.read()}")
+
+
+@test
+def test_check_takes_keys_of_any_partitions(place: Place) -> None:
+    """As one over keys of a single partition: versions, sums and what guards found are in the client's order."""
+    with place.cluster(1, 3, 3) as cluster:
+        said, _ = python("""
+            import sys, madkv
+            keys = [f"key{i}" for i in range(64)]
+            with madkv.Client(sys.argv[1]) as kv:
+                write = madkv.Check()
+                for i, key in enumerate(keys):
+                    write.absent(key).put(key, str(i))
+                done = kv.check(write)
+                print(bool(done), len(done.items), len({item.version for item in done.items}) > 1)
+                again = kv.check(write)
+                print(bool(again), again.items[again.which].value == str(again.which).encode(), len(again.items))
+                look = madkv.Check()
+                for key in keys:
+                    look.has_version(key, done.items[keys.index(key)].version).get(key)
+                print([item.value for item in kv.check(look).items] == [str(i).encode() for i in range(64)])
+                swap = madkv.Check().has_value("key63", "other").put("key0", "x").delete("key1").add("key2")
+                print(bool(kv.check(swap)), kv.get("key0"), kv.get("key1"), kv.get("key2"))
+                swap = madkv.Check().has_value("key63", "63").put("key0", "x").delete("key1").add("key2", 40)
+                print(bool(kv.check(swap)), kv.get("key0"), kv.get("key1"), kv.get("key2"))
+                some = madkv.Check().get("none1").get("key0").get("none2").get("key3")
+                print([item.value for item in kv.check(some).items])
+            """, cluster.manager_addrs)
+        require(said == "True 64 True\nFalse True 64\nTrue\nFalse b'0' b'1' b'2'\nTrue b'x' None b'42'\n"
+                        "[None, b'x', None, b'3']\n", f"it said {said}")
+
+
+@test
+def test_examples_move_money_that_is_there(place: Place) -> None:
+    """In C and in Python, between accounts of different partitions, too."""
+    binaries = os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
+    programs = ([os.path.join(binaries, "example-transfer")],
+                [sys.executable, os.path.join(local.ROOT, "client", "examples", "transfer.py")])
+    with place.cluster(1, 3, 1) as cluster:
+        cluster.client().call("PUT bank 1000")
+        for i, program in enumerate(programs * 4):
+            done = subprocess.run([*program, cluster.manager_addrs, "bank", f"friend{i}", "100"], check=False,
+                                  env=library_environment(), text=True, capture_output=True)
+            require(done.stdout == f"bank {900 - 100 * i}\nfriend{i} 100\n", f"it said {done}")
+        for program in programs:
+            done = subprocess.run([*program, cluster.manager_addrs, "bank", "friend", "201"], check=False,
+                                  env=library_environment(), text=True, capture_output=True)
+            require(done.returncode == 1 and "bank has only 200" in done.stderr, f"it said {done}")
+
+
+@test
+def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
+    """At no moment is there more or less of it."""
+    with place.cluster(3, 2, 3) as cluster:
+        workers = [Worker(cluster.manager_addrs, work) for work in ("move", "move", "move", "audit")]
+        for death in range(4):
+            for worker in workers:
+                worker.go_on(CALLS if worker is not workers[-1] else CALLS // 10)
+            leader = cluster.leader(f"s{death % 2}")
+            kill(cluster, leader)
+            for worker in workers:
+                worker.go_on(10)
+            cluster.restart(leader)
+        for worker in workers:
+            worker.end()
+        cluster.wait_healthy()
+        leaders = [cluster.leader(group) for group in ("s0", "s1")]
+
+        def count(name: str) -> int:
+            return sum(figure(cluster, leader, name) for leader in leaders)
+        wait_until("deals ended", lambda: count("deals.kept") + count("deals.open") == 0)
+        require(count("deals.decided") > 0, "none was decided")

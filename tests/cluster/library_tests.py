@@ -1,0 +1,181 @@
+"""The library in other people's programs, through its module for Python: threads, forks, wrong addresses."""
+
+import os
+import subprocess
+import sys
+import textwrap
+
+from address_tests import Names
+from client_tests import nobody, service
+from harness import EXIT_OK, END_TIMEOUT_S, in_own_network, local, require, test
+
+LIMIT_S = 2 * END_TIMEOUT_S
+LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
+
+
+def library_environment():
+    """For a program in Python that uses the library of this tree."""
+    libraries = os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
+    return {**os.environ, "LD_LIBRARY_PATH": libraries, "PYTHONDONTWRITEBYTECODE": "1",
+            "PYTHONPATH": os.path.join(local.ROOT, "client")}
+
+
+def python(program, *words, **environment):
+    """Runs a program in Python, which has to end well; returns what it printed and what it said on stderr."""
+    done = subprocess.run([sys.executable, "-c", textwrap.dedent(program), *words], stdin=subprocess.DEVNULL,
+                          check=False, capture_output=True, text=True, timeout=LIMIT_S,
+                          env={**library_environment(), **environment})
+    require(done.returncode == EXIT_OK, f"it ended with {local.describe_status(done.returncode)}: {done.stderr}")
+    return done.stdout, done.stderr
+
+
+@test
+def test_threads_share_a_client(place):
+    """None waits for another one's call, though a partition is dead; closing the client ends the calls there."""
+    with place.cluster(1, 2, 1) as cluster:
+        cluster.kill("s1.0")
+        said, _ = python("""
+            import concurrent.futures, sys, madkv
+            tried = madkv.Client(sys.argv[1], timeout=2)
+            def answers(key):
+                try:
+                    return tried.put(key, "0") is False
+                except madkv.Error:
+                    return False
+            live = next(key for key in map(str, range(100)) if answers(key))
+            dead = next(key for key in map(str, range(100, 200)) if not answers(key))
+            store = madkv.Client(sys.argv[1])
+            store.start(madkv.Action.GET, dead)
+            def count(_):
+                return [store.check(madkv.Check().add(live)).items[0].value for _ in range(50)]
+            with concurrent.futures.ThreadPoolExecutor(20) as threads:
+                stuck = [threads.submit(*call) for call in (
+                    (store.wait,), (store.get, dead), (store.scan, "0", "9"), (next, store.pairs()))]
+                counted = sorted(int(value) for values in threads.map(count, range(8)) for value in values)
+                print(counted == list(range(1, 401)), store.in_flight, any(call.done() for call in stuck))
+                store.close()
+                print(*(type(call.exception()).__name__ for call in stuck))
+            """, cluster.manager_addrs)
+        require(said == "True 1 False\nValueError ValueError Error Error\n", f"it said {said!r}")
+        cluster.restart("s1.0")
+        cluster.wait_healthy()
+
+
+@test
+def test_scan_comes_page_by_page(place):
+    """The first pairs are there before the last ones are asked for; each comes once, while other threads call."""
+    del place
+    address = nobody()
+    with service(address):
+        said, _ = python("""
+            import sys, madkv
+            store = madkv.Client(server_addrs=sys.argv[1])
+            def put(key):
+                store.start(madkv.Action.PUT, key, bytes(1000))
+            keys = [b"k%04d" % number for number in range(2000)]
+            for key in keys:
+                put(key)
+                if store.in_flight == madkv.CALLS_MAX:
+                    store.wait()
+            while store.wait():
+                pass
+            pairs = store.pairs(prefix="k")
+            found = [next(pairs)[0]]
+            store.put("k9", "added behind the first page")
+            store.put("l", "not asked for")
+            found += [key for key, _ in pairs]
+            print(found == [*keys, b"k9"], len(store.scan("k0", "k1")), [key for key, _ in store.pairs("k1999", "k9")])
+            """, address)
+    require(said == "True 1000 [b'k1999', b'k9']\n", f"it said {said!r}")
+
+
+@test
+def test_child_of_a_program_with_threads_finds_the_service(place):
+    """Other threads call, begin calls and look up the host's name, whose server is silent until the fork."""
+    names = Names(place)
+    names.tell(machine0="silent")
+    address = nobody()
+    with service(address):
+        said, _ = python("""
+            import os, shutil, signal, sys, threading, madkv
+            store = madkv.Client(server_addrs=sys.argv[1])
+            named = madkv.Client(server_addrs="machine0:" + sys.argv[1].split(":")[1], timeout=0.3)
+            def work():
+                for number in range(10 ** 9):
+                    store.put("k", "v")
+                    store.start(madkv.Action.GET, "k")
+                    store.wait()
+                    list(store.pairs())
+            for _ in range(4):
+                threading.Thread(target=work, daemon=True).start()
+            try:
+                named.get("k")
+            except madkv.Error as error:
+                print(error, flush=True)
+            shutil.copy(sys.argv[2], os.environ["MADKV_NAMES"])
+            def ends_well(client, attempts):
+                child = os.fork()
+                if not child:
+                    signal.alarm(20)
+                    for attempt in range(attempts):
+                        try:
+                            os._exit(0 if client.get("k") == b"v" and client.in_flight == 0 else 1)
+                        except madkv.Error:
+                            continue
+                return os.waitpid(child, 0)[1] == 0
+            print(ends_well(named, 50), all(ends_well(store, 1) for _ in range(20)), flush=True)
+            os._exit(0)
+            """, address, later(place), **names.env)
+    require(said == "timeout: nothing was read or changed\nTrue True\n", f"it said {said!r}")
+
+
+def later(place):
+    """A file of names that finds machine0."""
+    path = place.path("names.later")
+    with open(path, "w", encoding="ascii") as file:
+        file.write(f"machine0 {local.HOST}\n")
+    return path
+
+
+@test
+def test_program_is_told_that_an_address_leads_nowhere(place):
+    """Once, however many threads and calls, unless it does not want to know."""
+    names = Names(place)
+    names.tell(nowhere="unknown")
+    address = nobody()
+    for given, why in ((address, ""), ("nowhere:1", "; nowhere:1: unknown host name")):
+        _, said = python("""
+            import concurrent.futures, sys, madkv
+            store = madkv.Client(server_addrs=sys.argv[1], timeout=1.5)
+            quiet = madkv.Client(server_addrs=sys.argv[1], timeout=1.5, notice=None)
+            def call(client):
+                try:
+                    client.get("k")
+                except madkv.Error:
+                    pass
+            with concurrent.futures.ThreadPoolExecutor(4) as threads:
+                list(threads.map(call, [store, store, quiet, store, store]))
+            """, given, **names.env)
+        require(said == f"madkv: waiting for partition 0 at {given}: no replica answers{why}\n", f"it said {said!r}")
+
+
+@test
+@in_own_network
+def test_program_is_told_that_no_local_ports_are_left(place):
+    """Not that the service is down."""
+    del place
+    address = nobody()
+    with service(address):
+        with open(LOCAL_PORTS, "w", encoding="ascii") as file:
+            file.write("50000 50000")
+        _, said = python("""
+            import sys, madkv
+            first, second = (madkv.Client(server_addrs=sys.argv[1], timeout=1.5) for _ in range(2))
+            first.put("k", "v")
+            try:
+                second.get("k")
+            except madkv.Error:
+                pass
+            """, address)
+        require(said == f"madkv: waiting for partition 0 at {address}: no replica answers; {address}: no local ports "
+                "left\n", f"it said {said!r}")

@@ -1,0 +1,142 @@
+"""What a start that is refused leaves behind: nothing, neither in its directory nor at the managers and peers. Nor does
+a node of another cluster, with flags that were copied from this one."""
+
+import contextlib
+import hashlib
+import os
+import socket
+import subprocess
+from collections.abc import Iterator
+from typing import Any
+
+from client_tests import nobody, service
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, Place
+from harness import changed, figure, kill, local, require, run, test, wait_level, wait_until
+
+FRUIT = ["GET fruit apple"]
+
+
+def files_of(directory: str) -> dict[str, str]:
+    """A checksum for each file; but for the locks, which tell of processes."""
+    found = {}
+    for path, _, names in os.walk(directory):
+        for name in names:
+            if name not in ("LOCK", "lock.mdb"):
+                with open(os.path.join(path, name), "rb") as file:
+                    found[os.path.join(path, name)] = hashlib.sha256(file.read()).hexdigest()
+    return found
+
+
+@contextlib.contextmanager
+def listening() -> Iterator[str]:
+    """An address at which another program listens."""
+    with contextlib.closing(socket.create_server((local.HOST, 0))) as other:
+        yield f"{local.HOST}:{other.getsockname()[1]}"
+
+
+def server_cases(cluster: local.Cluster, taken: str) -> list[tuple[dict[str, Any], int, str]]:
+    """What is wrong about the flags of s0.0, the exit status, and a part of the line. s0.0 and s0.4 are down."""
+    topology = cluster.topology
+    p2p = [topology.p2p_address(f"s0.{i}") for i in range(5)]
+    return [
+        ({"api_listen": nobody()}, EXIT_TOPOLOGY, "where nothing listens"),
+        ({"api_listen": taken}, EXIT_ADDRESS, taken),
+        ({"p2p_listen": taken}, EXIT_ADDRESS, taken),
+        ({"replica_id": 1}, EXIT_IDENTITY, "this replica is running already"),
+        ({"replica_id": 4}, EXIT_TOPOLOGY, "--api_listen"),
+        ({"partition_id": 1}, EXIT_TOPOLOGY, "--partition_id"),
+        ({"protocol": local.RAFT}, EXIT_TOPOLOGY, "--protocol"),
+        ({"peer_addrs": ",".join(p2p[1:3])}, EXIT_TOPOLOGY, "--peer_addrs"),
+        ({"peer_addrs": ",".join([*p2p[1:4], topology.p2p_address("m.0")])}, EXIT_TOPOLOGY, "m.0 answers there"),
+        ({"peer_addrs": ",".join([*p2p[1:4], topology.address("m.0")])}, EXIT_TOPOLOGY, "port for clients of m.0"),
+        ({"peer_addrs": ",".join([*p2p[1:4], p2p[0]])}, EXIT_TOPOLOGY, "s0.0 itself"),
+    ]
+
+
+def refuse_servers(place: Place, cluster: local.Cluster) -> None:
+    """On an empty directory, which stays nobody's, and on the good one of the replica."""
+    empty, good = place.path("empty"), cluster.data_path("s0.0")
+    with listening() as taken:
+        for changes, status, words in server_cases(cluster, taken):
+            run("madkv-server", changed(cluster.topology.flags("s0.0", empty), **changes)).refused(status, words)
+        before = files_of(good)
+        for changes in ({"api_listen": nobody()}, {"api_listen": taken}, {"p2p_listen": taken}, {"partition_id": 1},
+                        {"protocol": local.RAFT}, {"peer_addrs": nobody() + "," + nobody()}):
+            done = run("madkv-server", changed(cluster.topology.flags("s0.0", good), **changes))
+            require(done.status in (EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY), f"{changes}: {done.stderr}")
+            require(files_of(good) == before, f"{changes}: its files changed")
+
+
+def refuse_managers(place: Place, cluster: local.Cluster) -> None:
+    """On an empty directory, and on the good one of m.0, which is down."""
+    empty, good = place.path("empty"), cluster.data_path("m.0")
+    done = run("madkv-manager", changed(cluster.topology.flags("m.0", empty), server_rf=1))
+    done.refused(EXIT_TOPOLOGY, "with other flags about the cluster")
+    before = files_of(good)
+    with listening() as taken:
+        for changes, status in (({"man_listen": taken}, EXIT_ADDRESS), ({"p2p_listen": taken}, EXIT_ADDRESS),
+                                ({"server_rf": 1}, EXIT_TOPOLOGY), ({"protocol": local.CHAIN}, EXIT_TOPOLOGY),
+                                ({"peer_addrs": "none"}, EXIT_TOPOLOGY), ({"replica_id": 1}, EXIT_IDENTITY)):
+            done = run("madkv-manager", changed(cluster.topology.flags("m.0", good), **changes))
+            require(done.status == status and done.stderr.count("\n") == 1, f"{changes}: {done.status}, {done.stderr}")
+            require(files_of(good) == before, f"{changes}: its files changed")
+
+
+def require_waits(place: Place, program: str, flags: list[str], words: str) -> None:
+    """It takes no node's place, and says what it waits for."""
+    path, command = place.path("waits.log"), [local.program_path(program), *flags]
+    with open(path, "wb") as log, \
+            local.start_with_parent(command, stdin=subprocess.DEVNULL, stderr=log) as process:
+        try:
+            with open(path, encoding="utf-8") as said:
+                wait_until(f"saying '{words}'", lambda: said.seek(0) == 0 and words in said.read())
+        finally:
+            process.kill()
+
+
+def point_others_here(place: Place, cluster: local.Cluster) -> None:
+    """Nodes of another cluster, with flags that were copied from this one, on another machine or other ports."""
+    elsewhere = cluster.topology.address("s0.0").replace(local.HOST, "127.0.0.9")
+    flags = changed(cluster.topology.flags("s0.0", place.path("server")), api_listen=elsewhere, p2p_listen=nobody())
+    require_waits(place, "madkv-server", flags, "returns once it is found at")
+    flags = changed(cluster.topology.flags("m.0", place.path("manager")), man_listen=nobody(), p2p_listen=nobody())
+    require_waits(place, "madkv-manager", flags, "returns once its peers find it")
+
+
+def require_starts_when_told(place: Place, cluster: local.Cluster) -> None:
+    """A replica that lost its disk, and whose listed address leads to it from elsewhere only."""
+    kill(cluster, "s0.4")
+    elsewhere = cluster.topology.address("s0.4").replace(local.HOST, "127.0.0.9")
+    flags = changed(cluster.topology.flags("s0.4", place.path("new")), api_listen=elsewhere)
+    require_waits(place, "madkv-server", [*flags, "--accept_data_loss"], f"listening on {elsewhere}")
+
+
+def require_nobodys(directory: str) -> None:
+    """It can become any node's."""
+    address = nobody()
+    with service(address, directory):
+        done = run("madkv-client", ["--server_addrs", address, "put", "k", "v"])
+        require(done.status == EXIT_OK, f"no service on it: {done.stderr}")
+
+
+@test
+def test_refused_start_changes_nothing(place: Place) -> None:
+    """Whatever is wrong: the replica comes back on its disk, which is no more out of date than before."""
+    with place.cluster(managers=3, rf=5, protocol=local.MULTIPAXOS) as cluster:
+        cluster.client().call("PUT fruit apple")
+        kill(cluster, "s0.0", "s0.4")
+        chosen = figure(cluster, "m.1", "acceptor.chosen_slot")
+        refuse_servers(place, cluster)
+        point_others_here(place, cluster)
+        require(figure(cluster, "m.1", "acceptor.chosen_slot") == chosen, "the managers have registered something")
+        kill(cluster, "m.0")
+        refuse_managers(place, cluster)
+        require_nobodys(place.path("empty"))
+        seen = len(cluster.log("s0.0"))
+        for name in ("m.0", "s0.0", "s0.4"):
+            cluster.restart(name)
+        cluster.wait_healthy()
+        wait_level(cluster, "s0")
+        require("crashed" not in cluster.log("s0.0")[seen:], "a refused start counts as a crash")
+        require(cluster.client().call("GET fruit") == FRUIT, "the value is gone")
+        require_starts_when_told(place, cluster)

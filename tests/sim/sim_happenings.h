@@ -1,0 +1,172 @@
+/* How often each event of the simulator happened, over many lives. One that never did is a failure:
+ * seeds must not pass because nothing went wrong. */
+#ifndef MADKV_TESTS_SIM_HAPPENINGS_H
+#define MADKV_TESTS_SIM_HAPPENINGS_H
+
+#include <stdint.h>
+
+struct sim_happenings {
+#define SIM_HAPPENINGS(X)                                                                          \
+    /* processes */                                                                                \
+    X(crashes)                                                                                     \
+    X(restarts)                                                                                    \
+    X(crashes_in_commit)                                                                           \
+    X(crashes_amid_effects)                                                                        \
+    X(fetchers_crashed)                                                                            \
+    X(leaders_crashed)                                                                             \
+    X(groups_crashed)                                                                              \
+    X(old_programs)                                                                                \
+    X(upgrades)                                                                                    \
+    X(starts_with_one_lease)                                                                       \
+    X(founding_uses)                                                                               \
+    X(endings)                                                                                     \
+    X(endings_in_order)                                                                            \
+    X(leaders_ended)                                                                               \
+    X(orders)                                                                                      \
+    X(orders_done)                                                                                 \
+    X(deaths_lives)                                                                                \
+    X(dead_leaders_replaced)                                                                       \
+    X(cut_off_amid_hand_overs)                                                                     \
+    X(paused_amid_hand_overs)                                                                      \
+    X(late_starts)                                                                                 \
+    X(rests)                                                                                       \
+    X(pauses)                                                                                      \
+    X(slow_replicas)                                                                               \
+    X(backups)                                                                                     \
+    X(backups_void)                                                                                \
+    X(backups_left)                                                                                \
+    /* disks */                                                                                    \
+    X(long_saves)                                                                                  \
+    X(stalled_commits)                                                                             \
+    X(stalled_leaders_replaced)                                                                    \
+    X(low_disks)                                                                                   \
+    X(stall_lives)                                                                                 \
+    X(lives_ended_while_full)                                                                      \
+    X(slow_disk_lives)                                                                             \
+    X(slow_link_lives)                                                                             \
+    X(unsynced_writes_lost)                                                                        \
+    X(sync_errors)                                                                                 \
+    X(sync_errors_durable)                                                                         \
+    X(full_disks)                                                                                  \
+    X(commits_full)                                                                                \
+    X(dropped_while_full)                                                                          \
+    X(restarts_put_off)                                                                            \
+    X(slow_disks)                                                                                  \
+    X(damaged_records)                                                                             \
+    X(wiped_disks)                                                                                 \
+    X(damaged_bases)                                                                               \
+    X(hidden_pairs)                                                                                \
+    X(bases_lost)                                                                                  \
+    X(bases_lost_by_leaders)                                                                       \
+    X(bases_repaired)                                                                              \
+    X(wiped_leaders)                                                                               \
+    X(old_disks_back)                                                                              \
+    X(wiped_half_reborn)                                                                           \
+    X(damaged_states)                                                                              \
+    X(crashed_half_reborn)                                                                         \
+    X(doomed_groups)                                                                               \
+    /* clocks */                                                                                   \
+    X(drifting_clocks)                                                                             \
+    X(clock_jumps)                                                                                 \
+    /* network */                                                                                  \
+    X(partitions)                                                                                  \
+    X(one_way_cuts)                                                                                \
+    X(isolations)                                                                                  \
+    X(ring_cuts)                                                                                   \
+    X(client_cuts)                                                                                 \
+    X(clogs)                                                                                       \
+    X(heals)                                                                                       \
+    X(messages)                                                                                    \
+    X(messages_lost)                                                                               \
+    X(messages_doubled)                                                                            \
+    X(messages_replayed)                                                                           \
+    X(messages_straggled)                                                                          \
+    X(messages_buffered)                                                                           \
+    X(messages_clogged)                                                                            \
+    X(corruptions_refused)                                                                         \
+    X(corruptions_left_to_tcp)                                                                     \
+    X(forgeries)                                                                                   \
+    X(inproc_lost)                                                                                 \
+    /* clients */                                                                                  \
+    X(overloads)                                                                                   \
+    X(long_lives)                                                                                  \
+    X(large_values)                                                                                \
+    X(bare_values)                                                                                 \
+    X(swap_chains)                                                                                 \
+    X(guarded_held)                                                                                \
+    X(guarded_refused)                                                                             \
+    X(looks)                                                                                       \
+    X(counts)                                                                                      \
+    X(leases)                                                                                      \
+    X(leases_refused)                                                                              \
+    X(peeks_found)                                                                                 \
+    X(peeks_missed)                                                                                \
+    X(calm_lives)                                                                                  \
+    X(transfers)                                                                                   \
+    X(audits)                                                                                      \
+    X(transfers_apart)                                                                             \
+    X(audits_apart)                                                                                \
+    X(deals_settled)                                                                               \
+    X(client_crashes)                                                                              \
+    X(client_leaves)                                                                               \
+    X(calls)                                                                                       \
+    X(calls_amid_faults)                                                                           \
+    X(calls_unknown)                                                                               \
+    X(calls_failed)                                                                                \
+    X(calls_abandoned)                                                                             \
+    X(client_retries)                                                                              \
+    X(client_redirects)                                                                            \
+    X(client_timeouts)                                                                             \
+    X(client_lost)                                                                                 \
+    X(client_unsent)                                                                               \
+    X(client_busy)                                                                                 \
+    X(client_full)                                                                                 \
+    X(client_in_doubt)                                                                             \
+    X(client_sessions)                                                                             \
+    X(client_sessions_gone)                                                                        \
+    X(client_late_answers)                                                                         \
+    /* Raft */                                                                                     \
+    X(raft_lives)                                                                                  \
+    X(short_reign_lives)                                                                           \
+    X(raft_commits_of_old_terms)                                                                   \
+    /* chains */                                                                                   \
+    X(chain_lives)                                                                                 \
+    X(chains_whole_again)                                                                          \
+    X(oracle_terms)                                                                                \
+    X(oracle_pulses)                                                                               \
+    X(oracle_formed)                                                                               \
+    X(oracle_cut)                                                                                  \
+    X(oracle_left)                                                                                 \
+    X(oracle_ended)                                                                                \
+    X(oracle_avoided)                                                                              \
+    X(oracle_joined)                                                                               \
+    X(oracle_whole)                                                                                \
+    X(oracle_kept)                                                                                 \
+    X(oracle_all_silent)                                                                           \
+    X(reads_by_lease)                                                                              \
+    X(reads_by_followers)                                                                          \
+    X(reads_by_head)                                                                               \
+    X(reads_by_middle)                                                                             \
+    X(reads_by_tail)                                                                               \
+    X(manager_cuts)                                                                                \
+    X(chain_disks_wiped)                                                                           \
+    X(chain_members_wiped)                                                                         \
+    X(chain_joiners_wiped)                                                                         \
+    X(chain_starts_put_off)                                                                        \
+    X(chain_slots_cut)                                                                             \
+    X(chain_snapshots)                                                                             \
+    X(chain_records_damaged)                                                                       \
+    X(chain_bases_lost)                                                                            \
+    X(chains_lost)                                                                                 \
+    /* time */                                                                                     \
+    X(far_lives)                                                                                   \
+    X(moved_lives)                                                                                 \
+    X(lying_lives)                                                                                 \
+    X(lies)                                                                                        \
+    X(simulated_ms)
+#define X(name) uint64_t name;
+    SIM_HAPPENINGS(X)
+#undef X
+};
+
+#endif

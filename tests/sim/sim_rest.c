@@ -1,0 +1,47 @@
+/* Lives that end with a bare majority. When faults end, as many replicas of a group stay down as it
+ * can spare, until all calls are answered. A group that stops until a spare replica's message wakes
+ * it hangs here, and nowhere else. */
+#include "tests/sim/sim.h"
+
+static bool is_sound(const struct sim_node *node)
+{
+    return !node->rests && !node->is_back && !node->damaged && !node->base_damaged &&
+           !node->base_lost && sim_node_is_admitted(node);
+}
+
+/* Whether the group's other replicas are a majority without this one. */
+static bool can_be_spared(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    int others = 0;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *other = &sim->nodes[group->first_node + i];
+        others += other != node && is_sound(other);
+    }
+    return !group->doomed && others > group->replica_count / 2;
+}
+
+void sim_rest_begin(struct sim *sim)
+{
+    for (int i = 0; i < sim->node_count && sim->workload.bare_majority && !sim->chain; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (!can_be_spared(sim, node))
+            continue;
+        if (node->alive)
+            sim_node_crash(sim, node);
+        node->rests = true;
+        sim->happenings->rests++;
+        sim_note(sim, "%-4s ******** stays down until all calls are answered", node->name);
+    }
+}
+
+void sim_rest_end(struct sim *sim)
+{
+    for (int i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        if (!node->rests)
+            continue;
+        node->rests = false;
+        sim_node_start(sim, node);
+    }
+}

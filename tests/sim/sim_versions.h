@@ -1,0 +1,41 @@
+/* Replicas of different versions (sim_versions.c), and with times of their own: for leases, and for
+ * large distances (sim_far.c). */
+#ifndef MADKV_TESTS_SIM_VERSIONS_H
+#define MADKV_TESTS_SIM_VERSIONS_H
+
+#include "smr/config.h"
+#include "smr/machine.h"
+#include "wire/message.h"
+
+struct sim;
+struct sim_node;
+
+/* Of a leader, in lives with far replicas. */
+struct sim_reign {
+    const struct sim_node *leader; /* NULL: there was none yet */
+    uint64_t life;                 /* of its process */
+    wire_time began;               /* when it was elected ... */
+    bool contested;                /* ... and others may have stood at the same time */
+};
+
+/* Which servers begin with an older program. */
+void sim_versions_draw(struct sim *sim);
+/* Makes a server's machine, or the overseer of a manager, one of an older version. */
+void sim_version_downgrade(struct smr_machine *machine);
+void sim_version_downgrade_overseer(struct smr_overseer *overseer);
+/* False: the program of that node does not know such a message, and drops it. Else *message is what
+ * it reads. */
+bool sim_version_takes(struct sim *sim, const struct sim_node *node, struct wire_message *message);
+/* Of the next start of that node. */
+struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node);
+/* How long a lease a leader may want. */
+wire_time sim_lease_draw(struct sim *sim);
+
+/* Replicas are far from each other, whatever goes wrong. */
+void sim_far_move(struct sim *sim);
+/* Likewise, for a life in which leaders die and nothing else goes wrong. */
+void sim_far_draw(struct sim *sim);
+/* That node leads. */
+void sim_far_elected(struct sim *sim, const struct sim_node *node);
+
+#endif

@@ -1,0 +1,544 @@
+/* Deals on a partition: two replicas are told the same, and one of them starts again after each
+ * step, so that all it knows of deals is in its checkpoints. */
+#include <stdio.h>
+#include "server/kv_deals.h"
+#include "server/kv_machine.h"
+#include "smr/memory_base.h"
+#include "tests/unit/server/suites.h"
+#include "wire/deal.h"
+#include "wire/feature.h"
+#include "wire/kv.h"
+
+static struct smr_base base;           /* of the second replica */
+static struct smr_machine replicas[2]; /* the first one never starts again */
+static struct smr_moment moment;       /* of the last command */
+static struct wire_writer answer;      /* to the last call */
+static struct wire_check check;        /* being put together */
+static const struct wire_deal one = {.home = 3, .reign = 7, .number = 1};
+static const struct wire_deal other = {.home = 4, .reign = 7, .number = 1};
+
+static void setup(void)
+{
+    base = smr_memory_base_new();
+    replicas[0] = kv_machine_new(0, 1);
+    replicas[1] = kv_machine_new_on(&base, 0, 1);
+    moment = (struct smr_moment){.slot = 1, .log_time_ms = 5, .features = WIRE_FEATURES_KNOWN};
+    check = (struct wire_check){0};
+}
+
+static void teardown(void)
+{
+    for (int i = 0; i < 2; i++)
+        replicas[i].ops->destroy(replicas[i].self);
+    smr_memory_base_free(&base);
+    wire_writer_free(&answer);
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+static void start_again(void)
+{
+    struct wire_writer part = {0};
+    struct smr_machine *machine = &replicas[1];
+    machine->ops->freeze(machine->self, &part);
+    ck_assert_int_eq(machine->ops->save(machine->self, wire_writer_span(&part)), WIRE_OK);
+    machine->ops->destroy(machine->self);
+    *machine = kv_machine_new_on(&base, 0, 1);
+    ck_assert(machine->ops->restore(machine->self, wire_writer_span(&part)));
+    wire_writer_free(&part);
+}
+
+static enum wire_status call(enum wire_kv_op op, const char *key, struct span value)
+{
+    struct wire_writer body = {0}, first = {0};
+    enum wire_status status[2];
+    bool reads = wire_kv_is_read(op);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = op, .key = span_text(key), .value = value},
+                        &body);
+    struct span bytes = wire_writer_span(&body);
+    moment.slot++;
+    for (int i = 0; i < 2; i++) {
+        const struct smr_machine *to = &replicas[i];
+        struct wire_writer *out = i == 0 ? &first : &answer;
+        wire_writer_clear(out);
+        status[i] = reads ? to->ops->query(to->self, moment.log_time_ms, bytes, out)
+                          : to->ops->apply(to->self, &moment, bytes, out);
+        ck_assert(status[i] == WIRE_STATUS_OK || out->size == 0);
+    }
+    ck_assert_int_eq(status[0], status[1]);
+    ck_assert(span_equal(wire_writer_span(&first), wire_writer_span(&answer)));
+    ck_assert_uint_eq(replicas[0].ops->digest(replicas[0].self),
+                      replicas[1].ops->digest(replicas[1].self));
+    wire_writer_free(&body);
+    wire_writer_free(&first);
+    start_again();
+    return status[0];
+}
+
+static enum wire_status put(const char *key, const char *value)
+{
+    return call(WIRE_KV_PUT, key, span_text(value));
+}
+
+/* NULL: nothing is there. */
+static void assert_there(const char *key, const char *value)
+{
+    struct wire_kv_answer read;
+    ck_assert_int_eq(call(WIRE_KV_GET, key, span_text("")), WIRE_STATUS_OK);
+    ck_assert_int_eq(wire_kv_answer_decode(WIRE_KV_GET, wire_writer_span(&answer), &read), WIRE_OK);
+    ck_assert_int_eq(read.found, value != NULL);
+    if (value != NULL)
+        ck_assert(span_equal(read.value, span_text(value)));
+}
+
+static void guard(enum wire_guard_kind kind, const char *key)
+{
+    check.guards[check.guard_count++] =
+        (struct wire_guard){.kind = kind, .key = span_text(key), .value = span_text("1")};
+}
+
+static void effect(enum wire_effect_kind kind, const char *key, const char *value, uint64_t life)
+{
+    check.effects[check.effect_count++] = (struct wire_effect){
+        .kind = kind, .key = span_text(key), .value = span_text(value), .amount = 5, .life = life};
+}
+
+/* Calls with what was put together as the body of a CHECK. */
+static enum wire_status run_check(void)
+{
+    struct wire_writer body = {0};
+    wire_check_encode(&check, &body);
+    enum wire_status status = call(wire_check_changes(&check) ? WIRE_KV_CHECK : WIRE_KV_LOOK, "",
+                                   wire_writer_span(&body));
+    wire_writer_free(&body);
+    check = (struct wire_check){0};
+    return status;
+}
+
+/* Likewise as a part of that deal. */
+static enum wire_status try_for(const struct wire_deal *deal, bool patient)
+{
+    struct wire_writer part = {0}, body = {0};
+    wire_check_encode(&check, &part);
+    struct wire_try try = {.deal = *deal, .patient = patient, .part = wire_writer_span(&part)};
+    wire_try_encode(&try, &body);
+    enum wire_status status = call(WIRE_KV_TRY, "", wire_writer_span(&body));
+    wire_writer_free(&part);
+    wire_writer_free(&body);
+    check = (struct wire_check){0};
+    return status;
+}
+
+static struct wire_reader assert_tried(const struct wire_deal *deal, enum wire_tried expected)
+{
+    enum wire_tried said;
+    enum wire_check_outcome outcome;
+    size_t which;
+    ck_assert_int_eq(try_for(deal, false), WIRE_STATUS_OK);
+    struct wire_reader items = wire_tried_open(wire_writer_span(&answer), &said, &outcome, &which);
+    ck_assert(!items.bad);
+    ck_assert_int_eq(said, expected);
+    return items;
+}
+
+static void assert_ended(const struct wire_deal *deal, bool yes, bool expected)
+{
+    struct wire_kv_answer read;
+    struct wire_writer body = {0};
+    wire_end_encode(deal, yes, &body);
+    ck_assert_int_eq(call(WIRE_KV_END, "", wire_writer_span(&body)), WIRE_STATUS_OK);
+    ck_assert_int_eq(wire_kv_answer_decode(WIRE_KV_END, wire_writer_span(&answer), &read), WIRE_OK);
+    ck_assert_int_eq(read.found, expected);
+    wire_writer_free(&body);
+}
+
+static uint64_t begin(void)
+{
+    uint64_t reign;
+    struct wire_writer body = {0};
+    wire_begin_encode(99, &body);
+    ck_assert_int_eq(call(WIRE_KV_BEGIN, "", wire_writer_span(&body)), WIRE_STATUS_OK);
+    ck_assert_int_eq(wire_begun_decode(wire_writer_span(&answer), &reign), WIRE_OK);
+    wire_writer_free(&body);
+    return reign;
+}
+
+static enum wire_fate fate(uint64_t reign, uint64_t number)
+{
+    enum wire_fate said;
+    struct wire_writer body = {0};
+    wire_how_encode(reign, number, &body);
+    ck_assert_int_eq(call(WIRE_KV_HOW, "", wire_writer_span(&body)), WIRE_STATUS_OK);
+    ck_assert_int_eq(wire_fate_decode(wire_writer_span(&answer), &said), WIRE_OK);
+    wire_writer_free(&body);
+    return said;
+}
+
+/* --- other partitions' deals ------------------------------------------------------------------ */
+
+START_TEST(test_part_takes_effect_when_its_deal_ends_with_yes)
+{
+    bool yes = _i == 1;
+    put("a", "1");
+    put("b", "2");
+    guard(WIRE_GUARD_VALUE, "a");
+    effect(WIRE_EFFECT_PUT, "a", "new", 0);
+    effect(WIRE_EFFECT_ADD, "b", "", 0);
+    effect(WIRE_EFFECT_DELETE, "c", "", 0);
+    effect(WIRE_EFFECT_PUT, "d", "", 0);
+    struct wire_reader items = assert_tried(&one, WIRE_TRIED_YES);
+    struct wire_item item;
+    uint64_t version = moment.slot * WIRE_BATCH_COMMANDS_MAX;
+    ck_assert(wire_checked_next(&items, &item) && item.found && item.version < version);
+    ck_assert(wire_checked_next(&items, &item) && item.found && item.version == version);
+    ck_assert(wire_checked_next(&items, &item) && span_equal(item.value, span_text("7")));
+    ck_assert(wire_checked_next(&items, &item) && wire_checked_next(&items, &item));
+    ck_assert(!wire_checked_next(&items, &item));
+    assert_ended(&other, true, false);
+    assert_ended(&one, yes, true);
+    assert_there("a", yes ? "new" : "1");
+    assert_there("b", yes ? "7" : "2");
+    assert_there("c", NULL);
+    assert_there("d", yes ? "" : NULL);
+    assert_ended(&one, !yes, false);
+    assert_there("a", yes ? "new" : "1");
+    effect(WIRE_EFFECT_GET, "a", "", 0);
+    ck_assert_int_eq(run_check(), WIRE_STATUS_OK);
+    enum wire_check_outcome outcome;
+    size_t which;
+    items = wire_checked_open(wire_writer_span(&answer), &outcome, &which);
+    ck_assert(wire_checked_next(&items, &item) && (item.version == version) == yes);
+}
+END_TEST
+
+START_TEST(test_part_that_cannot_take_effect_says_why_and_keeps_nothing)
+{
+    struct wire_item item;
+    put("a", "2");
+    guard(WIRE_GUARD_PRESENT, "a");
+    guard(WIRE_GUARD_VALUE, "a");
+    effect(WIRE_EFFECT_PUT, "a", "new", 0);
+    struct wire_reader items = assert_tried(&one, WIRE_TRIED_NO);
+    ck_assert(wire_checked_next(&items, &item) && !item.has_value);
+    ck_assert(wire_checked_next(&items, &item) && span_equal(item.value, span_text("2")));
+    ck_assert(!wire_checked_next(&items, &item));
+    put("a", "no number");
+    effect(WIRE_EFFECT_ADD, "a", "", 0);
+    items = assert_tried(&one, WIRE_TRIED_NO);
+    ck_assert(!wire_checked_next(&items, &item));
+    ck_assert_int_eq(put("a", "3"), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_calls_on_a_kept_key_wait)
+{
+    static const enum wire_kv_op ops[] = {WIRE_KV_PUT, WIRE_KV_SWAP, WIRE_KV_DELETE, WIRE_KV_GET};
+    effect(WIRE_EFFECT_PUT, "b", "new", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    for (size_t i = 0; i < sizeof ops / sizeof ops[0]; i++) {
+        ck_assert_int_eq(call(ops[i], "b", span_text("x")), SMR_NOT_NOW);
+        ck_assert_int_eq(call(ops[i], "a", span_text("x")), WIRE_STATUS_OK);
+    }
+    guard(WIRE_GUARD_ABSENT, "b");
+    ck_assert_int_eq(run_check(), SMR_NOT_NOW);
+    effect(WIRE_EFFECT_GET, "b", "", 0);
+    ck_assert_int_eq(run_check(), SMR_NOT_NOW);
+    effect(WIRE_EFFECT_ADD, "b", "", 0);
+    effect(WIRE_EFFECT_PUT, "a", "x", 0);
+    ck_assert_int_eq(run_check(), SMR_NOT_NOW);
+    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    assert_ended(&one, true, true);
+    ck_assert_uint_gt(replicas[0].ops->turns(replicas[0].self), turns);
+    assert_there("b", "new");
+}
+END_TEST
+
+START_TEST(test_scan_ends_its_page_before_a_kept_key)
+{
+    bool more;
+    struct span key, value;
+    put("a", "1");
+    put("c", "3");
+    effect(WIRE_EFFECT_PUT, "b", "2", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    ck_assert_int_eq(call(WIRE_KV_SCAN, "a", span_text("z")), WIRE_STATUS_OK);
+    struct wire_reader page = wire_kv_page_open(wire_writer_span(&answer), &more);
+    ck_assert(more && wire_kv_page_next(&page, &key, &value) && span_equal(key, span_text("a")));
+    ck_assert(!wire_kv_page_next(&page, &key, &value));
+    ck_assert_int_eq(call(WIRE_KV_SCAN, "aa", span_text("b")), SMR_NOT_NOW);
+    ck_assert_int_eq(call(WIRE_KV_SCAN, "aa", span_text("ab")), WIRE_STATUS_OK);
+    ck_assert_int_eq(call(WIRE_KV_SCAN, "c", span_text("z")), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_deals_share_keys_that_they_only_read)
+{
+    put("a", "1");
+    guard(WIRE_GUARD_PRESENT, "a");
+    assert_tried(&one, WIRE_TRIED_YES);
+    effect(WIRE_EFFECT_GET, "a", "", 0);
+    assert_tried(&other, WIRE_TRIED_YES);
+    assert_there("a", "1");
+    ck_assert_int_eq(put("a", "2"), SMR_NOT_NOW);
+    assert_ended(&one, true, true);
+    ck_assert_int_eq(put("a", "2"), SMR_NOT_NOW);
+    effect(WIRE_EFFECT_DELETE, "a", "", 0);
+    assert_tried(&one, WIRE_TRIED_BUSY);
+    assert_ended(&other, true, true);
+    ck_assert_int_eq(put("a", "2"), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_impatient_part_is_told_busy_and_a_patient_one_waits)
+{
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    guard(WIRE_GUARD_ABSENT, "a");
+    assert_tried(&other, WIRE_TRIED_BUSY);
+    guard(WIRE_GUARD_ABSENT, "a");
+    ck_assert_int_eq(try_for(&other, true), SMR_NOT_NOW);
+    assert_ended(&one, false, true);
+    guard(WIRE_GUARD_ABSENT, "a");
+    ck_assert_int_eq(try_for(&other, true), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_no_more_parts_are_kept_than_may_be)
+{
+    struct wire_deal deal = one;
+    char key[16];
+    for (int i = 0; i < WIRE_DEALS_KEPT_MAX; i++) {
+        deal.number++;
+        snprintf(key, sizeof key, "%d", i);
+        guard(WIRE_GUARD_ABSENT, key);
+        assert_tried(&deal, WIRE_TRIED_YES);
+    }
+    guard(WIRE_GUARD_ABSENT, "a");
+    assert_tried(&one, WIRE_TRIED_BUSY);
+    assert_ended(&deal, false, true);
+    guard(WIRE_GUARD_ABSENT, "a");
+    assert_tried(&one, WIRE_TRIED_YES);
+}
+END_TEST
+
+START_TEST(test_no_part_is_kept_while_a_backup_is_about_to_begin)
+{
+    bool patient = _i == 1;
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    for (int i = 0; i < 2; i++)
+        ck_assert(!replicas[i].ops->is_whole(replicas[i].self, moment.log_time_ms + 1000));
+    assert_ended(&one, true, true);
+    moment.log_time_ms += 999;
+    effect(WIRE_EFFECT_PUT, "a", "2", 0);
+    ck_assert_int_eq(try_for(&one, patient), WIRE_STATUS_OK);
+    ck_assert_int_eq(put("a", "3"), WIRE_STATUS_OK);
+    for (int i = 0; i < 2; i++)
+        ck_assert(replicas[i].ops->is_whole(replicas[i].self, 0));
+    effect(WIRE_EFFECT_PUT, "a", "2", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+}
+END_TEST
+
+/* --- lives ------------------------------------------------------------------------------------ */
+
+static enum wire_status sweep(const char *key)
+{
+    struct wire_writer keys = {0};
+    wire_write_bin(&keys, span_text(key));
+    enum wire_status status = call(WIRE_KV_SWEEP, "", wire_writer_span(&keys));
+    wire_writer_free(&keys);
+    return status;
+}
+
+START_TEST(test_pair_with_a_life_is_kept_alone_and_not_swept)
+{
+    effect(WIRE_EFFECT_PUT, "a", "1", 1000);
+    run_check();
+    guard(WIRE_GUARD_PRESENT, "a");
+    assert_tried(&one, WIRE_TRIED_YES);
+    moment.log_time_ms += 2000;
+    ck_assert_int_eq(call(WIRE_KV_GET, "a", span_text("")), SMR_NOT_NOW);
+    sweep("a");
+    struct wire_writer part = {0};
+    replicas[1].ops->freeze(replicas[1].self, &part);
+    ck_assert_uint_eq(part.data[1], 1); /* its record is there */
+    replicas[1].ops->save(replicas[1].self, wire_writer_span(&part));
+    replicas[1].ops->thaw(replicas[1].self);
+    wire_writer_free(&part);
+    assert_ended(&one, true, true);
+    assert_there("a", NULL);
+}
+END_TEST
+
+START_TEST(test_life_of_a_written_pair_begins_when_the_deal_ends)
+{
+    put("b", "kept");
+    effect(WIRE_EFFECT_PUT, "a", "1", 1000);
+    effect(WIRE_EFFECT_LIVE, "b", "", 1000);
+    assert_tried(&one, WIRE_TRIED_YES);
+    moment.log_time_ms += 5000;
+    assert_ended(&one, true, true);
+    moment.log_time_ms += 1000;
+    put("c", "time passes");
+    assert_there("a", "1");
+    assert_there("b", "kept");
+    moment.log_time_ms += 1;
+    put("c", "time passes");
+    assert_there("a", NULL);
+    assert_there("b", NULL);
+}
+END_TEST
+
+/* --- own deals -------------------------------------------------------------------------------- */
+
+/* Own are the first guard and effect, if there are any; another partition has one of each. */
+static enum wire_status decide(uint64_t reign, uint64_t number, enum wire_check_outcome outcome)
+{
+    struct wire_writer part = {0}, items = {0}, body = {0};
+    struct wire_decide what = {.reign = reign, .number = number, .outcome = outcome, .which = 1};
+    struct wire_item item = {.found = true, .version = 77, .has_value = true};
+    item.value = span_text("theirs");
+    what.guards = check.guard_count == 1 ? span_of("\1\0", 2) : span_of("\0", 1);
+    what.effects = check.effect_count == 1 ? span_of("\1\0", 2) : span_of("\0", 1);
+    if (check.guard_count + check.effect_count > 0)
+        wire_check_encode(&check, &part);
+    if (outcome == WIRE_CHECK_HELD || outcome == WIRE_CHECK_NOT_HELD)
+        wire_checked_add(&items, &item);
+    item.version = 88;
+    if (outcome == WIRE_CHECK_HELD)
+        wire_checked_add(&items, &item);
+    what.part = wire_writer_span(&part);
+    what.items = wire_writer_span(&items);
+    wire_partitions_add(&what.partitions, 5);
+    wire_decide_encode(&what, &body);
+    enum wire_status status = call(WIRE_KV_DECIDE, "", wire_writer_span(&body));
+    wire_writer_free(&part);
+    wire_writer_free(&items);
+    wire_writer_free(&body);
+    check = (struct wire_check){0};
+    return status;
+}
+
+static struct wire_reader assert_answer(enum wire_check_outcome expected, size_t expected_which)
+{
+    enum wire_check_outcome outcome;
+    size_t which;
+    struct wire_reader items = wire_checked_open(wire_writer_span(&answer), &outcome, &which);
+    ck_assert(!items.bad);
+    ck_assert_int_eq(outcome, expected);
+    ck_assert_uint_eq(which, expected_which);
+    return items;
+}
+
+START_TEST(test_decision_answers_the_client_in_its_order)
+{
+    struct wire_item item;
+    uint64_t reign = begin();
+    guard(WIRE_GUARD_ABSENT, "a");
+    effect(WIRE_EFFECT_ADD, "a", "", 0);
+    ck_assert_int_eq(decide(reign, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
+    struct wire_reader items = assert_answer(WIRE_CHECK_HELD, 0);
+    ck_assert(wire_checked_next(&items, &item) && span_equal(item.value, span_text("5")));
+    ck_assert(wire_checked_next(&items, &item) && item.version == 88);
+    assert_there("a", "5");
+    guard(WIRE_GUARD_ABSENT, "a");
+    ck_assert_int_eq(decide(reign, 2, WIRE_CHECK_HELD), WIRE_STATUS_OK);
+    items = assert_answer(WIRE_CHECK_NOT_HELD, 0);
+    ck_assert(wire_checked_next(&items, &item) && span_equal(item.value, span_text("5")));
+    ck_assert(wire_checked_next(&items, &item) && item.version == 77);
+    guard(WIRE_GUARD_PRESENT, "a");
+    effect(WIRE_EFFECT_DELETE, "a", "", 0);
+    ck_assert_int_eq(decide(reign, 3, WIRE_CHECK_NOT_HELD), WIRE_STATUS_OK);
+    items = assert_answer(WIRE_CHECK_NOT_HELD, 1);
+    ck_assert(wire_checked_next(&items, &item) && item.found && !item.has_value);
+    ck_assert(wire_checked_next(&items, &item) && item.version == 77);
+    assert_there("a", "5");
+    put("a", "no number");
+    effect(WIRE_EFFECT_ADD, "a", "", 0);
+    ck_assert_int_eq(decide(reign, 4, WIRE_CHECK_HELD), WIRE_STATUS_OK);
+    assert_answer(WIRE_CHECK_NO_NUMBER, 0);
+    ck_assert_int_eq(decide(reign, 5, WIRE_CHECK_NO_NUMBER), WIRE_STATUS_OK);
+    assert_answer(WIRE_CHECK_NO_NUMBER, 1);
+    ck_assert_int_eq(fate(reign, 1), WIRE_FATE_YES);
+    for (uint64_t number = 2; number < 7; number++)
+        ck_assert_int_eq(fate(reign, number), WIRE_FATE_UNDECIDED);
+}
+END_TEST
+
+START_TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
+{
+    uint64_t first = begin(), second = begin();
+    ck_assert_uint_ne(first, second);
+    ck_assert_int_eq(decide(first, 1, WIRE_CHECK_HELD), WIRE_STATUS_NOT_LEADER);
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    effect(WIRE_EFFECT_GET, "a", "", 0);
+    ck_assert_int_eq(decide(second, 1, WIRE_CHECK_HELD), WIRE_STATUS_BUSY);
+    guard(WIRE_GUARD_PRESENT, "a");
+    ck_assert_int_eq(decide(second, 1, WIRE_CHECK_NOT_HELD), WIRE_STATUS_BUSY);
+    ck_assert_int_eq(fate(second, 1), WIRE_FATE_UNDECIDED);
+    ck_assert_int_eq(decide(second, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
+{
+    struct wire_known_deal deal;
+    struct wire_writer body = {0};
+    size_t open, kept;
+    uint64_t first = begin(), reign;
+    ck_assert_int_eq(decide(first, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
+    ck_assert_int_eq(fate(first, 2), WIRE_FATE_UNDECIDED);
+    uint64_t second = begin();
+    ck_assert_int_eq(fate(first, 1), WIRE_FATE_YES);
+    ck_assert_int_eq(fate(first, 2), WIRE_FATE_NO);
+    guard(WIRE_GUARD_ABSENT, "a");
+    assert_tried(&one, WIRE_TRIED_YES);
+    moment.log_time_ms += 60;
+    put("b", "time passes");
+    ck_assert_int_eq(call(WIRE_KV_DEALS, "", span_text("")), WIRE_STATUS_OK);
+    struct wire_reader in = wire_deals_open(wire_writer_span(&answer), &reign, &open, &kept);
+    ck_assert(!in.bad && reign == second && open == 1 && kept == 1);
+    ck_assert(wire_deals_next(&in, &deal) && deal.deal.reign == first && deal.deal.number == 1);
+    ck_assert(wire_partitions_has(&deal.partitions, 5));
+    ck_assert(wire_deals_next(&in, &deal) && wire_deal_equal(&deal.deal, &one));
+    ck_assert_uint_eq(deal.age_ms, 60);
+    wire_forget_encode(&(struct wire_deal){.reign = first, .number = 1}, 1, &body);
+    ck_assert_int_eq(call(WIRE_KV_FORGET, "", wire_writer_span(&body)), WIRE_STATUS_OK);
+    ck_assert_int_eq(fate(first, 1), WIRE_FATE_NO);
+    wire_writer_free(&body);
+}
+END_TEST
+
+START_TEST(test_deals_need_their_feature)
+{
+    moment.features = WIRE_FEATURES_KNOWN & ~(uint64_t)WIRE_FEATURE_DEALS;
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    ck_assert_int_eq(try_for(&one, false), WIRE_STATUS_MALFORMED);
+    ck_assert_int_eq(put("a", "2"), WIRE_STATUS_OK);
+}
+END_TEST
+
+Suite *kv_deals_suite(void)
+{
+    Suite *suite = suite_create("kv_deals");
+    TCase *tests = tcase_create("kv_deals");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_loop_test(tests, test_part_takes_effect_when_its_deal_ends_with_yes, 0, 2);
+    tcase_add_test(tests, test_part_that_cannot_take_effect_says_why_and_keeps_nothing);
+    tcase_add_test(tests, test_calls_on_a_kept_key_wait);
+    tcase_add_test(tests, test_scan_ends_its_page_before_a_kept_key);
+    tcase_add_test(tests, test_deals_share_keys_that_they_only_read);
+    tcase_add_test(tests, test_impatient_part_is_told_busy_and_a_patient_one_waits);
+    tcase_add_test(tests, test_no_more_parts_are_kept_than_may_be);
+    tcase_add_loop_test(tests, test_no_part_is_kept_while_a_backup_is_about_to_begin, 0, 2);
+    tcase_add_test(tests, test_pair_with_a_life_is_kept_alone_and_not_swept);
+    tcase_add_test(tests, test_life_of_a_written_pair_begins_when_the_deal_ends);
+    tcase_add_test(tests, test_decision_answers_the_client_in_its_order);
+    tcase_add_test(tests, test_decision_counts_only_in_its_reign_and_on_free_keys);
+    tcase_add_test(tests, test_fate_of_a_deal_stays_until_all_have_ended_it);
+    tcase_add_test(tests, test_deals_need_their_feature);
+    suite_add_tcase(suite, tests);
+    return suite;
+}

@@ -1,0 +1,157 @@
+/* Reads that the machine puts off: "not now". */
+#include "smr/applier.h"
+#include "tests/unit/smr/counting_machine.h"
+#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/suites.h"
+#include "wire/batch.h"
+
+static struct stand *stand;
+static struct smr_machine_ops ops; /* of a counting machine that puts reads off ... */
+static wire_slot answers_after;    /* ... until so many batches are applied */
+static unsigned asked;             /* how often it was asked */
+static uint64_t asked_ms;          /* and last with that time */
+
+static enum wire_status query(void *self, uint64_t time_ms, struct span body,
+                              struct wire_writer *answer)
+{
+    (void)self, (void)body;
+    asked++;
+    asked_ms = time_ms;
+    wire_write_raw(answer, span_text("yes"));
+    return smr_applier_applied(stand->role) < answers_after ? SMR_NOT_NOW : WIRE_STATUS_OK;
+}
+
+static void setup(void)
+{
+    struct smr_config config = stand_config(3);
+    struct smr_machine machine = counting_machine_new();
+    ops = *machine.ops;
+    ops.query = query;
+    machine.ops = &ops;
+    asked = 0;
+    asked_ms = 0;
+    answers_after = 3;
+    stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
+    stand_settle(stand);
+    stand_pass(stand, 1);
+    stand_forget(stand);
+}
+
+static void teardown(void)
+{
+    stand_free(stand);
+}
+
+/* An empty batch, of this replica if it is ours. */
+static void feed(wire_slot slot, uint64_t elapsed_ms, bool ours)
+{
+    struct wire_batch head = {
+        .elapsed_ms = elapsed_ms, .origin = ours ? 0 : 1, .origin_start = 101};
+    stand_feed(stand, FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = slot},
+                           .payload = wire_batch_build(&head, NULL, 0)));
+}
+
+static void read_at(wire_slot index, bool follows)
+{
+    struct wire_read_at_body read = {.tag = 7, .index = index, .follows = follows};
+    stand_feed(stand, FROM(API, 0, READ_AT, .read_at = read, .payload = text_buf("q")));
+}
+
+static void assert_result(enum wire_status status, uint64_t session)
+{
+    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_RESULT, WIRE_ROLE_API, 0);
+    ck_assert_uint_eq(m->result.tag, 7);
+    ck_assert_int_eq(m->result.status, status);
+    ck_assert_uint_eq(m->result.session, session);
+    ck_assert_uint_eq(buf_span(m->payload).size, status == WIRE_STATUS_OK ? 3 : 0);
+}
+
+START_TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
+{
+    feed(1, 5, true);
+    stand_pass(stand, 20 * WIRE_MS);
+    read_at(1, false);
+    stand_nothing(stand);
+    ck_assert_uint_eq(asked_ms, 25);
+    stand_feed(stand, FROM(API, 0, TAKEN, .taken = {.given = 0}));
+    ck_assert_uint_eq(asked, 1); /* nothing has changed */
+    feed(2, 100, true);
+    stand_nothing(stand);
+    ck_assert_uint_eq(asked, 2);
+    feed(3, 100, true);
+    assert_result(WIRE_STATUS_OK, 0);
+    ck_assert_uint_eq(asked, 3);
+    ck_assert_uint_eq(asked_ms, 25);
+    feed(4, 1, true);
+    stand_nothing(stand);
+}
+END_TEST
+
+/* However long nothing was ordered: a batch adds no more. */
+/* However late it learned that the batch is chosen. */
+START_TEST(test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made)
+{
+    struct wire_batch head = {.elapsed_ms = 5, .origin = 1, .origin_start = 101};
+    struct wire_chosen_body chosen = {.slot = 1, .made = (uint64_t)stand->now};
+    answers_after = 0;
+    stand_pass(stand, 80 * WIRE_MS);
+    stand_feed(stand, FROM(ACCEPTOR, 0, CHOSEN, .chosen = chosen,
+                           .payload = wire_batch_build(&head, NULL, 0)));
+    stand_pass(stand, 10 * WIRE_MS);
+    read_at(1, false);
+    ck_assert_uint_eq(asked_ms, 95);
+}
+END_TEST
+
+START_TEST(test_applier_time_of_a_read_is_what_the_next_batch_can_reach)
+{
+    answers_after = 0;
+    stand_pass(stand, WIRE_SECOND / 2); /* no batch was applied yet */
+    read_at(0, false);
+    ck_assert_uint_eq(asked_ms, 0);
+    feed(1, 5, true);
+    read_at(1, false);
+    ck_assert_uint_eq(asked_ms, 5);
+    stand_pass(stand, 100 * WIRE_SECOND);
+    read_at(1, false);
+    ck_assert_uint_eq(asked_ms, 5 + WIRE_LOG_TIME_STEP_MS_MAX);
+}
+END_TEST
+
+/* It can have no batch ordered. */
+START_TEST(test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader)
+{
+    feed(1, 5, false);
+    read_at(1, true);
+    assert_result(WIRE_STATUS_NOT_LEADER, 1);
+    feed(2, 5, false);
+    feed(3, 5, false);
+    stand_nothing(stand);
+    ck_assert_uint_eq(asked, 1);
+}
+END_TEST
+
+/* The slots that it waits for are not its own index. */
+START_TEST(test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off)
+{
+    feed(1, 5, true);
+    read_at(1, false);
+    feed(2, 5, false);
+    assert_result(WIRE_STATUS_NOT_LEADER, 0);
+    ck_assert_uint_eq(asked, 1);
+}
+END_TEST
+
+Suite *put_off_suite(void)
+{
+    Suite *suite = suite_create("put_off");
+    TCase *tests = tcase_create("put_off");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, test_applier_asks_again_after_each_batch_with_the_time_of_the_read);
+    tcase_add_test(tests, test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made);
+    tcase_add_test(tests, test_applier_time_of_a_read_is_what_the_next_batch_can_reach);
+    tcase_add_test(tests, test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader);
+    tcase_add_test(tests, test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off);
+    suite_add_tcase(suite, tests);
+    return suite;
+}

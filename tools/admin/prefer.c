@@ -1,0 +1,157 @@
+/* madkv-admin prefer: which replica leads its group whenever it can (smr/proposer/prefer.c). */
+#include <poll.h>
+#include <stdio.h>
+#include <strings.h>
+
+#include "client/ask.h"
+#include "client/link.h"
+#include "smr/quest.h"
+#include "tools/admin/seats.h"
+#include "wire/json.h"
+#include "wire/say.h"
+
+enum {
+    ANSWER_MS = 6000, /* longer than a leader waits for its order to be chosen */
+    AGAIN_MS = 50,    /* after an answer that may soon be another one */
+    PROBLEM_BYTES = 200,
+    GROUP_BYTES = 16,
+};
+
+/* A leader asks all replicas what they know, and relies on the answer for so long, also if one of
+ * them was replaced by a newer program since. */
+#define QUEST_TIME (3 * SMR_QUEST_PATIENCE)
+#define PATIENCE (10 * WIRE_SECOND) /* for earlier orders, and for the next leader */
+
+static void name_group(uint32_t group, char name[GROUP_BYTES])
+{
+    char node[WIRE_NODE_TEXT_MAX];
+    wire_node_text(group, 0, node);
+    snprintf(name, GROUP_BYTES, "%.*s", (int)strcspn(node, "."), node);
+}
+
+/* "s0" or "m", in any letter case; ends the program if there is no such group. */
+static uint32_t take_group(const struct admin *admin, const struct cluster *cluster,
+                           const char *given)
+{
+    uint32_t groups = wire_map_partition_count(&cluster->map);
+    char name[GROUP_BYTES];
+    for (uint32_t i = 0; i <= groups; i++) {
+        uint32_t group = i == groups ? WIRE_GROUP_MANAGERS : i;
+        name_group(group, name);
+        if (strcasecmp(given, name) == 0)
+            return group;
+    }
+    wire_flags_fail(admin->program, NULL, given, "a group of this cluster: m, or s0 to s%u",
+                    groups - 1);
+}
+
+/* What the arguments say: NODE, or GROUP none. */
+static void take_wish(const struct admin *admin, const struct cluster *cluster, int count,
+                      char **arguments, struct wire_seat *wish)
+{
+    if (count == 1) {
+        cluster_take_seat(admin, cluster, arguments[0], wish);
+        return;
+    }
+    if (strcasecmp(arguments[1], "none") != 0)
+        wire_flags_fail(admin->program, NULL, arguments[1], "none");
+    wish->group = take_group(admin, cluster, arguments[0]);
+    wish->replica = WIRE_NO_REPLICA;
+}
+
+/* An order with that outcome is repeated for so long: there may soon be another one. */
+static wire_time patience(enum wire_admin_outcome outcome)
+{
+    bool soon = outcome == WIRE_ADMIN_BUSY || outcome == WIRE_ADMIN_NOT_LEADER;
+    return soon ? PATIENCE : outcome == WIRE_ADMIN_UNKNOWN ? QUEST_TIME : 0;
+}
+
+/* Once. NULL: it is so. Else why not. */
+static const char *order(const struct cluster *cluster, const struct wire_seat *wish,
+                         enum wire_admin_outcome *outcome)
+{
+    static char problem[PROBLEM_BYTES];
+    char node[WIRE_NODE_TEXT_MAX];
+    struct wire_seat leader = {.group = wish->group,
+                               .replica = cluster_find_leader(cluster, wish->group)};
+    *outcome = WIRE_ADMIN_FAILED;
+    if (leader.replica == WIRE_NO_REPLICA)
+        return "no replica of the group says that it leads: is a majority of them up?";
+    const struct client_order order = {.address = cluster_address(cluster, &leader),
+                                       .group = wish->group,
+                                       .action = WIRE_ADMIN_PREFER,
+                                       .replica = wish->replica};
+    if (client_give_order(&order, ANSWER_MS, outcome) != WIRE_OK)
+        return "the leader did not answer: repeat the command";
+    snprintf(problem, sizeof problem, "%s, which leads, %s%s",
+             wire_node_text(leader.group, leader.replica, node),
+             *outcome == WIRE_ADMIN_MALFORMED ? "is of a version that does not know this order"
+                                              : "answers: ",
+             *outcome == WIRE_ADMIN_MALFORMED ? "" : wire_admin_outcome_text(*outcome));
+    return *outcome == WIRE_ADMIN_DONE ? NULL : problem;
+}
+
+static const char *order_patiently(const struct cluster *cluster, const struct wire_seat *wish)
+{
+    wire_time begun = client_clock();
+    enum wire_admin_outcome outcome;
+    if (wish->group != WIRE_GROUP_MANAGERS && cluster->map.protocol == WIRE_PROTOCOL_CHAIN)
+        return "a chain has no leader to prefer";
+    const char *problem = order(cluster, wish, &outcome);
+    while (problem != NULL && client_clock() - begun < patience(outcome)) {
+        poll(NULL, 0, AGAIN_MS);
+        problem = order(cluster, wish, &outcome);
+    }
+    return problem;
+}
+
+static void tell(const char *group, const char *preferred, const char *problem)
+{
+    struct wire_writer out = {0};
+    struct json json = {.out = &out};
+    json_open(&json, '{');
+    json_text_member(&json, "group", group);
+    json_text_member(&json, "preferred", preferred);
+    json_text_member(&json, "problem", problem);
+    json_close(&json, '}');
+    admin_print_line(&out);
+}
+
+static int run(const struct admin *admin, int count, char **arguments)
+{
+    struct cluster cluster;
+    struct wire_seat wish = {0};
+    char node[WIRE_NODE_TEXT_MAX], group[GROUP_BYTES];
+    if (!cluster_learn(admin, &cluster))
+        return WIRE_EXIT_FAILED;
+    take_wish(admin, &cluster, count, arguments, &wish);
+    bool any = wish.replica == WIRE_NO_REPLICA;
+    name_group(wish.group, group);
+    wire_node_text(wish.group, wish.replica, node);
+    const char *problem = order_patiently(&cluster, &wish);
+    if (problem != NULL)
+        wire_say("%s: %s", group, problem);
+    else if (!admin->json && any)
+        printf("%s has no preferred leader\n", group);
+    else if (!admin->json)
+        printf("%s leads %s whenever it can\n", node, group);
+    if (admin->json)
+        tell(group, any ? NULL : node, problem);
+    cluster_free(&cluster);
+    return problem == NULL ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
+}
+
+const struct admin_command admin_prefer = {
+    .name = "prefer",
+    .arguments = "NODE|GROUP none",
+    .argument_min = 1,
+    .argument_max = 2,
+    .purpose = "have that replica lead its group whenever it can, for example near the clients",
+    .more =
+        "NODE is a name such as s0.1 or m.2. Leadership goes to it once it has been up and caught\n"
+        "up for 30 s, at most once a minute, also after restarts and failovers, until another one\n"
+        "is preferred or `prefer s0 none` takes it back. The leader takes the order if it was\n"
+        "started with --allow_admin, and all replicas of the group must be up and know it when it\n"
+        "is given for the first time. A chain has no leader to prefer.",
+    .run = run,
+};

@@ -1,0 +1,65 @@
+/* madkv-admin prune: of the backups in a directory the newest ones stay. */
+#include <stdio.h>
+
+#include "tools/admin/admin.h"
+#include "tools/admin/shelf.h"
+#include "wire/error.h"
+#include "wire/json.h"
+
+static uint64_t kept;
+static struct json json; /* the outcome ... */
+static bool is_json;     /* ... which is printed as that */
+
+static void tell(const char *path, enum shelf_fate fate)
+{
+    static const char *const fates[] = {
+        [SHELF_KEPT] = "kept", [SHELF_REMOVED] = "removed", [SHELF_BROKEN] = "broken"};
+    json_open(&json, '{');
+    json_text_member(&json, "directory", path);
+    json_text_member(&json, "fate", fates[fate]);
+    json_close(&json, '}');
+    if (fate == SHELF_REMOVED && !is_json)
+        printf("removed %s\n", path);
+}
+
+static int run(const struct admin *admin, int count, char **arguments)
+{
+    struct wire_writer out = {0};
+    (void)count;
+    if (kept == 0)
+        wire_flags_fail(admin->program, "keep", NULL, "how many backups stay, from 1");
+    json.out = &out;
+    is_json = admin->json;
+    json_open(&json, '[');
+    int status = shelf_prune(arguments[0], kept, tell);
+    json_close(&json, ']');
+    if (status == WIRE_EXIT_OK && admin->json)
+        admin_print_line(&out);
+    wire_writer_free(&out);
+    return status;
+}
+
+static const struct wire_flag flags[] = {
+    {.name = "keep",
+     .argument = "N",
+     .help = "of prune: how many whole backups stay",
+     .number = &kept,
+     .min = 1,
+     .max = 1000000},
+};
+
+const struct admin_command admin_prune = {
+    .name = "prune",
+    .arguments = "DIR",
+    .argument_min = 1,
+    .argument_max = 1,
+    .purpose = "remove all backups in DIR but the newest ones; needs no cluster",
+    .more =
+        "Only directories whose names begin with a date, such as 2026-12-24, are looked at. One "
+        "that holds\n"
+        "no whole backup does not count, and stays.",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .offline = true,
+    .run = run,
+};

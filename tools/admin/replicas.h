@@ -1,0 +1,14 @@
+/* What all servers of a cluster say of themselves. One thread, which is blocked meanwhile. */
+#ifndef MADKV_TOOLS_ADMIN_REPLICAS_H
+#define MADKV_TOOLS_ADMIN_REPLICAS_H
+
+#include "client/ask.h"
+
+/* Their answers, in the order of map->servers. replicas_free them. */
+struct client_status *replicas_ask(const struct wire_map *map);
+void replicas_free(const struct wire_map *map, struct client_status *replicas);
+
+/* A figure of one that answered; `otherwise` if it has none of that name. */
+uint64_t replicas_figure(const struct client_status *replica, const char *name, uint64_t otherwise);
+
+#endif

@@ -1,0 +1,74 @@
+/* What is wrong with a cluster: one table for the headline, the exit status, the JSON, the metrics
+ * and the alerts.
+ *
+ * A figure of STATUS that says that something is wrong has a line here. Then everything shows it: a
+ * picture is healthy if it has no trouble, its reason is the first one, the JSON lists all, and
+ * each is a sample of madkv_problem, for which prometheus/alerts.yml has an alert that needs no
+ * change either.
+ *
+ * Pure. One thread. */
+#ifndef MADKV_MONITOR_TROUBLE_H
+#define MADKV_MONITOR_TROUBLE_H
+
+#include "tools/monitor/picture.h"
+
+/* The worst first: X(NAME, word in JSON and metrics, whether it is of one replica,
+ * function that finds it, what to do).
+ * Groups that do not work come before replicas that are missing from those that do. */
+#define TROUBLES(X)                                                                                \
+    X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
+    X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
+      "free space on these disks, and it continues")                                               \
+    X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
+    X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
+      "wait for some seconds; if it goes on, read its replicas' logs")                             \
+    X(NO_ADDRESS, "no_address", true, replica_lacks_address,                                       \
+      "list all managers in --manager_addrs")                                                      \
+    X(NO_MAP, "no_map", false, group_gives_no_map,                                                 \
+      "start the managers; if all run, read their logs")                                           \
+    X(SILENT, "silent", true, replica_is_silent, "start it; if it runs, read its log")             \
+    X(STRANGER, "stranger", true, replica_is_stranger,                                             \
+      "correct the address, or stop the other node and start it")                                  \
+    X(GARBLED, "garbled", true, replica_is_garbled,                                                \
+      "correct the address: no MadKV of a known version answers there")                            \
+    X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
+      "free space on its disk, and it continues")                                                  \
+    X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
+      "look for what else uses its disk, or replace the disk")                                     \
+    X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
+      "start the others of its group; its log says what it waits for")                             \
+    X(STATE_LOST, "state_lost", true, replica_lost_state,                                          \
+      "start the others of its group: it fetches their state")                                     \
+    X(DAMAGED, "damaged", true, replica_is_damaged,                                                \
+      "start the others of its group; then check its disk")                                        \
+    X(CATCHES_UP, "catches_up", true, replica_is_outside_chain, "wait: it rejoins by itself")      \
+    X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \
+      "check the network between the two; its log says more")
+
+enum trouble_kind {
+#define X(name, word, scope, find, remedy) TROUBLE_##name,
+    TROUBLES(X)
+#undef X
+        TROUBLE_KIND_COUNT
+};
+
+struct picture_trouble {
+    enum trouble_kind kind;          /* which */
+    uint32_t group;                  /* partition, or WIRE_GROUP_MANAGERS */
+    bool of_replica;                 /* it is wrong with one replica, not with the group */
+    wire_replica replica;            /* if of_replica */
+    char text[PICTURE_REASON_BYTES]; /* a sentence for people, safe to show */
+};
+
+/* Appends all of them to the picture, whose groups are complete, and sets `healthy` and `reason`.
+ */
+void trouble_find(struct picture *picture);
+
+/* "disk_full" */
+const char *trouble_word(enum trouble_kind kind);
+/* What a person can do about it. */
+const char *trouble_remedy(enum trouble_kind kind);
+/* "s0.1", or "s0" if it is not of one replica. Returns text. */
+char *trouble_name(const struct picture_trouble *trouble, char text[PICTURE_NAME_BYTES]);
+
+#endif
