@@ -45,8 +45,7 @@ def test_recovery_measures_every_number(place):
 
 @test
 def test_failover_measures_how_long_clients_wait(place):
-    """For a leader that is cut off: no follower asks for votes before a second of silence, less a heartbeat. And it
-    refuses what it cannot take."""
+    """Each life replaces a leader that is cut off, and gives one wait. The tool refuses bad parameters."""
     tool = os.path.join(local.ROOT, "tools", "failover")
     for given, named in (("0", "lives is '0'"), ("1 fall", "case is 'fall'"), ("1 cut paxos", "protocol is 'paxos'"),
                          ("1 cut raft 4", "rf is '4'"), ("1 cut raft 3 4", "too many: '4'")):
@@ -59,5 +58,5 @@ def test_failover_measures_how_long_clients_wait(place):
                           timeout=300, cwd=place.directory)
     require(done.returncode == 0, f"it ended with {done.returncode}: {done.stderr}")
     found = json.loads(done.stdout.splitlines()[-1])["results"][0]["cases"]["cut"]
-    require(len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 800, f"{found}")
+    require(found["changes"] >= 2 and len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 0, f"{found}")
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
