@@ -1,7 +1,7 @@
 /* The key-value state machine: what the replicas of a partition replicate (smr/machine.h).
  *
- * Calls and answers are those of wire/kv.h. Put, Swap, Delete and Check are commands, Get, Scan
- * and Look queries, and Sweep is the machine's own (server/kv_sweep.h). A call about a key whose hash slot another partition owns is refused as WRONG_GROUP
+ * Calls and answers are those of wire/kv.h. Put, Swap, Delete and Check are commands, Get, Scan,
+ * Look and Watch queries, and Sweep is the machine's own (server/kv_sweep.h). A call about a key whose hash slot another partition owns is refused as WRONG_GROUP
  * where it is applied, so that every replica refuses the same calls; the range of a Scan belongs to
  * every partition. A Scan answers a page at a time, bounded by WIRE_SCAN_PAGE_BYTES and _COUNT but
  * never empty while there is a pair left: the first pair that reaches a bound is the page's last.
@@ -18,5 +18,7 @@ struct smr_machine kv_machine_new(uint32_t partition, uint32_t partition_count);
 /* The same with its state over a base, which must outlive it; NULL: in memory only. */
 struct smr_machine kv_machine_new_on(const struct smr_base *base, uint32_t partition,
                                      uint32_t partition_count);
+/* From now on such a machine keeps about so many bytes of changes for watchers, not WIRE_HISTORY_BYTES. */
+void kv_machine_bound_history(struct smr_machine machine, size_t bytes);
 
 #endif

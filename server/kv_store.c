@@ -13,6 +13,7 @@ void kv_store_init(struct kv_store *self, const struct smr_base *base)
 {
     *self = (struct kv_store){.base = base, .active.is_brief = base != NULL};
     kv_deals_init(&self->deals);
+    kv_history_init(&self->history);
 }
 
 void kv_store_clear(struct kv_store *self)
@@ -21,6 +22,7 @@ void kv_store_clear(struct kv_store *self)
     kv_tree_clear(&self->frozen);
     kv_due_clear(&self->due);
     kv_deals_clear(&self->deals);
+    kv_history_clear(&self->history);
     buf_unref(&self->lent);
 }
 
@@ -93,10 +95,15 @@ void kv_store_replace(struct kv_store *self, const struct kv_found *found, struc
         self->bytes -= key.size + found->bytes;
         self->hash_sum -= found->hash;
     }
+    if (was_there && (!found->is_there || value.size == 0))
+        kv_history_note(&self->history, found->is_there ? WIRE_EVENT_REMOVED : WIRE_EVENT_EXPIRED, key,
+                        span_of(NULL, 0), self->hash_sum);
     if (value.size > 0) {
         self->records++;
         self->bytes += key.size + value.size;
-        self->hash_sum += kv_tree_put(&self->active, found->active, key, value)->hash;
+        const struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
+        self->hash_sum += record->hash;
+        kv_history_note(&self->history, WIRE_EVENT_PUT, record->key, record->value, self->hash_sum);
     } else if (was_there && self->base != NULL) {
         kv_tree_put(&self->active, found->active, key, value);
     } else if (was_there) {
@@ -230,10 +237,11 @@ void kv_store_scan(struct kv_store *self, struct span from, bool after, struct s
     scan(&merge, from, after);
 }
 
-void kv_store_walk(struct kv_store *self, struct span from, smr_base_visit *visit, void *context)
+void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
+                   smr_base_visit *visit, void *context)
 {
-    struct merge merge = {.store = self, .all = true, .visit = visit, .context = context};
-    scan(&merge, from, true);
+    struct merge merge = {.store = self, .all = true, .to = to, .visit = visit, .context = context};
+    scan(&merge, from, after);
 }
 
 /* --- checkpoints ------------------------------------------------------------------------------ */

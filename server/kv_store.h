@@ -20,6 +20,7 @@
 
 #include "server/kv_deals.h"
 #include "server/kv_due.h"
+#include "server/kv_history.h"
 #include "server/kv_tree.h"
 #include "smr/machine.h"
 #include "wire/pack.h"
@@ -41,6 +42,7 @@ struct kv_store {
     bool fill_is_over;           /* and it was completed */
     struct kv_due due;           /* of those, all that are known in this life */
     struct kv_deals deals;       /* that concern other partitions, too */
+    struct kv_history history;   /* the latest changes; no part of the state */
     struct buf *lent;            /* last value read from the base */
 };
 
@@ -78,8 +80,9 @@ void kv_store_set(struct kv_store *self, struct span key, struct span value);
  * says false. */
 void kv_store_scan(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
-/* Visits all pairs behind `from` like that, those that have expired, too. */
-void kv_store_walk(struct kv_store *self, struct span from, smr_base_visit *visit, void *context);
+/* Likewise, but with the pairs that have expired. */
+void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
+                   smr_base_visit *visit, void *context);
 /* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */
 uint64_t kv_store_digest(const struct kv_store *self);
 

@@ -26,6 +26,15 @@ static inline uint64_t kv_expiry_after(uint64_t life, uint64_t now_ms)
     return now_ms + life + 1;
 }
 
+/* The milliseconds that a pair has left; 0: it stays. So in its last one, and after it, it has 1.
+ */
+static inline uint64_t kv_life_left(uint64_t expiry, uint64_t now_ms)
+{
+    if (expiry == 0)
+        return 0;
+    return expiry <= kv_expiry_after(1, now_ms) ? 1 : expiry - kv_expiry_after(0, now_ms);
+}
+
 /* What is to be stored for a value: itself, or what is written to `room` instead. */
 struct span kv_value_store(const struct kv_head *head, struct span value, struct wire_writer *room);
 /* The value of what was stored, and its head. Empty bytes, which say that nothing is there, stay

@@ -1,7 +1,7 @@
 /* The API: takes clients' calls, hands them to the proposer or refuses them at once, and gives the
  * answers back to whoever asked.
  *
- * Takes REQUEST, STATUS_ASK, ADMIN and SNAPSHOT_ASK from clients; RESULT, PRESSURE, SKIPPED and CHORE from the applier;
+ * Takes REQUEST, STATUS_ASK, ADMIN and SNAPSHOT_ASK from clients; RESULT, PRESSURE, SKIPPED, WOKEN and CHORE from the applier;
  * REFUSED, LEADERSHIP, LEASE and LEASE_OVER from the proposer; SNAPSHOT and SNAPSHOT_DENIED from the streamer; STATUS and
  * ADMIN_DONE from siblings. Nothing from the
  * network is trusted: a request is classified by its bytes before anything is kept of it. What a refusal says

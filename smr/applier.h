@@ -16,8 +16,8 @@
  * Two tell it what is chosen: the acceptor, whose log has everything, and the proposer while it leads, which
  * is quicker. So a slot may come twice or before its turn; what is ahead by less than a window is kept until then.
  *
- * Takes CHOSEN from both, READ_AT from the API and the proposer, TAKEN from the API, CHECKPOINTED, STAGED and INSTALLED from
- * the checkpointer, SAVE from the streamer; sends APPLIED, RESULT, CHECKPOINT, INSTALL, PRESSURE, SKIPPED, CHORE. */
+ * Takes CHOSEN from both, READ_AT from the API and the proposer, TAKEN and PARK from the API, CHECKPOINTED, STAGED and INSTALLED
+ * from the checkpointer, SAVE from the streamer; sends APPLIED, RESULT, WOKEN, CHECKPOINT, INSTALL, PRESSURE, SKIPPED, CHORE. */
 #ifndef MADKV_SMR_APPLIER_H
 #define MADKV_SMR_APPLIER_H
 

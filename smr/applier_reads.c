@@ -92,6 +92,7 @@ void applier_receive_read(struct applier *self, const struct wire_message *messa
                                 .follows = message->read_at.follows,
                                 .time_ms = time_by_clock(self),
                                 .body = message->payload};
+    applier_note_read(self, buf_span(read.body));
     if (read.after <= self->applied && may_read(self) && applier_has_room(self) &&
         answer_read(self, &read, out))
         return;

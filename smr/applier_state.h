@@ -95,6 +95,9 @@ struct applier {
     uint64_t given;             /* bytes of answers to reads, in this life ... */
     uint64_t taken;             /* ... of them, those that the API has taken */
     wire_time given_at;         /* the last of them was given */
+    wire_time busy_until;       /* other clients than watchers count as at work before */
+    wire_time watch_turn;       /* no watch is woken before */
+    uint64_t watch_work;        /* the machine's for watches, as it last said */
     struct wire_writer answer;  /* scratch */
     wire_time now;              /* of the message at hand; results carry it */
     wire_time frozen_at;        /* when the checkpoint being written was begun */
@@ -156,6 +159,19 @@ void applier_hold(struct applier *self, const struct wire_command *command);
 void applier_take_turn(struct applier *self, struct smr_out *out);
 /* After each batch: has those commands ordered that may go on. */
 void applier_order_held(struct applier *self, struct smr_out *out);
+
+/* --- applier_watch.c: queries that wait for a change ------------------------------------------ */
+
+/* The state is that of another slot. */
+void applier_reach(struct applier *self);
+/* A read has come. */
+void applier_note_read(struct applier *self, struct span query);
+/* PARK. */
+void applier_park(struct applier *self, const struct wire_message *message);
+/* Hands some of those that are due back to the API, if it is their turn. */
+void applier_wake_watches(struct applier *self, wire_time now, struct smr_out *out);
+/* When to do so next; WIRE_NEVER: there is none. */
+wire_time applier_watch_deadline(const struct applier *self);
 
 /* --- applier_reads.c -------------------------------------------------------------------------- */
 

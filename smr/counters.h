@@ -132,6 +132,7 @@
     X(calls_stale)        /* calls answered before and forgotten since */                          \
     X(applier_gaps)       /* slots that came before their predecessor */                           \
     X(reads_waited)       /* reads that had to wait for their index */                             \
+    X(watches)            /* questions of watchers */                                              \
     X(commands_held)      /* commands that had to wait, and were ordered again */                  \
     X(reads_put_off)      /* times that a read had to wait for the next batch */                   \
     X(reads_late)         /* answers that came after the time for which the leader had allowed them */ \

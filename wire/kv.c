@@ -4,6 +4,7 @@
 #include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/fill.h"
+#include "wire/watch.h"
 
 /* Looks at every byte, so that compilers make vectors of it: values are long, and almost all are fine. */
 bool wire_kv_is_text(struct span bytes)
@@ -47,7 +48,7 @@ static bool is_all_text(const struct wire_kv_call *call)
 uint64_t wire_kv_needs(struct span body)
 {
     enum wire_kv_op op = wire_kv_op_of(body);
-    if (wire_kv_is_any(body) && wire_kv_is_read(op))
+    if ((wire_kv_is_any(body) && wire_kv_is_read(op)) || op == WIRE_KV_WATCH)
         return 0;
     if (op == WIRE_KV_FILL)
         return WIRE_FEATURE_VERSIONS | WIRE_FEATURE_BACKUP;
@@ -101,6 +102,16 @@ static enum wire_error read_fill(struct wire_reader *in, struct wire_kv_call *re
     struct wire_fill fill;
     read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
     if (wire_read_end(in) != WIRE_OK || wire_fill_decode(read->value, &fill) != WIRE_OK)
+        return WIRE_MALFORMED;
+    *call = *read;
+    return WIRE_OK;
+}
+
+static enum wire_error read_watch(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
+{
+    struct wire_question question;
+    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
+    if (wire_read_end(in) != WIRE_OK || wire_question_decode(read->value, &question) != WIRE_OK)
         return WIRE_MALFORMED;
     *call = *read;
     return WIRE_OK;
@@ -181,6 +192,8 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         return read_sweep(&in, &read, call);
     if (read.op == WIRE_KV_FILL)
         return read_fill(&in, &read, call);
+    if (read.op == WIRE_KV_WATCH)
+        return read_watch(&in, &read, call);
     read.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     bool ok = wire_kv_key_ok(read.key);
     if (read.op == WIRE_KV_SCAN) {

@@ -10,7 +10,8 @@
  * that *peeks*: it has the bit WIRE_KV_ANY, and finds versions of 0 where the group does not use them yet. The keys of a
  * SWEEP follow each other as msgpack has them; there may be none.
  *
- * TRY and all behind it are of deals, and their bodies and answers those of wire/deal.h. Servers send them to each other.
+ * TRY up to DEALS are of deals, and their bodies and answers those of wire/deal.h. Servers send them to each other.
+ * Body and answer of WATCH are those of wire/watch.h.
  *
  * Keys and values are any bytes. A command whose keys and value are all text (wire_kv_is_text) is as programs of commit
  * d6bf024 have it; they refuse any other, so its op has a bit of its own, WIRE_KV_ANY, and to change something it needs
@@ -38,6 +39,7 @@ enum wire_kv_op {
     WIRE_KV_FORGET, /* deals that are ended everywhere */
     WIRE_KV_HOW,    /* what became of a deal */
     WIRE_KV_DEALS,  /* the deals that a partition knows */
+    WIRE_KV_WATCH,  /* the changes of a key or a prefix since a place */
     WIRE_KV_OPS
 };
 
@@ -46,7 +48,7 @@ struct wire_check;
 struct wire_kv_call {
     enum wire_kv_op op;
     struct span key;   /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys, told by the body; of FILL and deals: none */
-    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL and deals: the body; of SWEEP: the keys */
+    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL, WATCH and deals: the body; of SWEEP: the keys */
     bool after;        /* of SCAN: without `from` itself, to go on behind a page */
     uint64_t limit;    /* of SCAN: a page ends after so many pairs, too; 0: it does not */
     bool keys_only;    /* of SCAN: the values are left out, as if they were empty */
@@ -70,7 +72,8 @@ static inline bool wire_kv_is_any(struct span body)
 
 static inline bool wire_kv_is_read(enum wire_kv_op op)
 {
-    return op == WIRE_KV_GET || op == WIRE_KV_SCAN || op == WIRE_KV_LOOK || op == WIRE_KV_HOW || op == WIRE_KV_DEALS;
+    return op == WIRE_KV_GET || op == WIRE_KV_SCAN || op == WIRE_KV_LOOK || op == WIRE_KV_HOW || op == WIRE_KV_DEALS ||
+           op == WIRE_KV_WATCH;
 }
 
 /* Applied twice it does no harm, so it needs no session. */
@@ -81,7 +84,7 @@ static inline bool wire_kv_is_plain(enum wire_kv_op op)
 
 static inline bool wire_kv_is_of_deals(enum wire_kv_op op)
 {
-    return op >= WIRE_KV_TRY;
+    return op >= WIRE_KV_TRY && op <= WIRE_KV_DEALS;
 }
 
 static inline bool wire_kv_is_check(enum wire_kv_op op)

@@ -33,6 +33,16 @@
 #define WIRE_DEALS_KEPT_MAX 1024 /* of which a partition keeps a part; more: it keeps no more */
 #define WIRE_DEALS_KEPT_BYTES_MAX (16 * 1024 * 1024) /* of those parts; likewise */
 
+/* --- watches (wire/watch.h) --------------------------------------------------------------------- */
+/* Changes that a replica keeps, unless --history_mb says otherwise; a watcher that is further behind gets a new list. */
+#define WIRE_HISTORY_BYTES (64 * 1024 * 1024)
+#define WIRE_WATCH_PAGE_BYTES WIRE_SCAN_PAGE_BYTES /* an answer past it ends with the command at hand */
+#define WIRE_WATCH_WAIT_TIME (5 * WIRE_SECOND) /* a question without news is answered then */
+#define WIRE_CLIENT_WATCHES_MAX 1024 /* of one client; more: refused by the library */
+#define WIRE_API_WATCHES_MAX 32768 /* questions that a replica holds; more: BUSY */
+#define WIRE_WATCH_TOPICS_MAX (2 * (size_t)WIRE_API_WATCHES_MAX) /* keys and prefixes with an index; more: the oldest loses it */
+#define WIRE_WATCH_NUMBERS_MAX (2 * 1024 * 1024) /* entries of these indexes; more: they reach back less far */
+
 /* --- messages ---------------------------------------------------------------------------------- */
 #define WIRE_HEAD_BYTES_MAX 1024 /* the first frame of a message; longer: dropped and counted */
 #define WIRE_FRAMES_MAX 2        /* frames after the routing id; more: dropped and counted */

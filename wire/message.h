@@ -184,6 +184,11 @@ struct wire_generations {
     F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
+/* From the API: let this watch wait until it has something to tell (smr/api_watch.c). It takes the place of an earlier
+ * one with that seat. Payload: the query. */
+#define WIRE_PARK_FIELDS(F) F(u64, tag) F(u64, seat)
+/* Back to the API: have it read now. Payload: the query, as it is to be asked. */
+#define WIRE_WOKEN_FIELDS(F) F(u64, tag)
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
 /* Order this. at: when the API took it. frees: also while disks are full. Payload: one encoded batch entry, packed
  * into a batch as it is. */
@@ -217,7 +222,7 @@ struct wire_generations {
 #define WIRE_PART_FIELDS(F)
 /* --- clients <-> API ----------------------------------------------------------------------------- */
 /* kind: enum wire_call_kind. tag: the client's own, returned. lowest: the lowest number the client
- * has no answer to. Payload: the machine's command or query. */
+ * has no answer to. number: of a watch, which of the client's. Payload: the machine's command or query. */
 #define WIRE_REQUEST_FIELDS(F) F(u64, tag) F(u8, kind) F(u64, session) F(u64, number) F(u64, lowest)
 /* status: enum wire_status. leader, ballot: where to try next if the status asks for it. session: of
  * an OPEN; of a READ, 1: all replicas of the group answer reads; of a READ that is refused with NOT_LEADER, 1: only the
@@ -431,7 +436,9 @@ struct wire_generations {
     M(CONDUCT, conduct, true)                                                                      \
     M(CONDUCTED, conducted, true)                                                                  \
     M(ORDERED, ordered, true)                                                                      \
-    M(PART, part, false)
+    M(PART, part, false)                                                                           \
+    M(PARK, park, true)                                                                            \
+    M(WOKEN, woken, true)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
