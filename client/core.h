@@ -3,7 +3,7 @@
  * over a made-up network, and neither knows anything it does.
  *
  * A call (put, swap, get, delete, scan) becomes one request to the group that owns its key, a scan
- * one request after another to every group. A request is sent as often as it takes; every send has
+ * one request after another to every group, and so does a watch (core_watch.h). A request is sent as often as it takes; every send has
  * a tag of its own, so that its answer, early, late or doubled, is told from any other.
  *
  *   - Writes go under a session (Ongaro's thesis, 6.3): (session, number) stays the same over all
@@ -109,6 +109,7 @@ enum client_outcome {
     X(NO_ROOM, "timeout: no room on the disk")                                                     \
     X(REFUSED, "the service does not know this call")                                              \
     X(OLDER, "a replica is down, or of a version that does not know this call")                    \
+    X(NO_WATCH, "a server is of a version that does not know watches")                             \
     X(APART, "the keys belong to different partitions")                                            \
     X(SESSION_GONE, "the session ended while the call was in doubt")                               \
     X(STALE, "the service has answered this call before")                                          \
@@ -193,7 +194,7 @@ void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
 void client_core_wake(struct client_core *core, wire_time now, struct client_out *out);
 /* When to wake it next; WIRE_NEVER if only an event can change anything. */
 wire_time client_core_deadline(const struct client_core *core);
-/* Ends every unfinished call (FAILED or UNKNOWN, reason CLOSED) and sends a CLOSE, once, for every
+/* Ends every unfinished call (FAILED or UNKNOWN, reason CLOSED), drops every watch, and sends a CLOSE, once, for every
  * open session. From then on submit says 0 and answers are dropped. */
 void client_core_close(struct client_core *core, wire_time now, struct client_out *out);
 

@@ -10,6 +10,8 @@
  *     core_route.c    the map: asking for it, which group a call belongs to
  *     core_turns.c    reads where every replica answers them
  *     core_scan.c     scans: pages of every partition merged into one result
+ *     core_watch.c    watches: questions to every partition, and their events
+ *     core_place.c    how far a watch is, as text
  *
  * The life of a request:
  *
@@ -31,7 +33,7 @@ enum request_state {
     REQUEST_HELD,    /* none: it waits for a new map, or is being handled */
     REQUEST_WAITING, /* a write without a number: no session yet, or its window is full */
     REQUEST_READY,   /* to be sent as soon as the group's pause is over */
-    REQUEST_FLIGHT,  /* sent, no answer yet; in `turns` if it is spread */
+    REQUEST_FLIGHT,  /* sent, no answer yet; in `watches` if it is of one, else in `turns` if it is spread */
 };
 
 /* What a request is for. */
@@ -41,6 +43,7 @@ enum request_purpose {
     REQUEST_FOR_OPEN, /* a session of its group */
     REQUEST_FOR_MAP,  /* the cluster map */
     REQUEST_FOR_ASK,  /* somebody's own call (struct client_ask) */
+    REQUEST_FOR_WATCH, /* a question of a watch */
 };
 
 struct request {
@@ -49,7 +52,8 @@ struct request {
     enum request_purpose purpose; /* see above */
     enum wire_call_kind kind;     /* as on the wire */
     struct call *call;            /* of CALL and PAGE: whose */
-    uint32_t part;                /* of PAGE: which part of the scan */
+    struct watch *watch;          /* of WATCH: whose */
+    uint32_t part;                /* of PAGE and WATCH: which part */
     uint32_t group;               /* where it goes */
     uint32_t place;               /* index in core->requests; part of every tag */
     struct buf *payload;          /* the machine's command or query; one reference */
@@ -64,7 +68,7 @@ struct request {
     bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
     uint64_t session;             /* of a write with a number, else 0 */
     uint64_t life;                /* likewise: which session of its group, by group.life */
-    uint64_t number;              /* likewise */
+    uint64_t number;              /* likewise; of WATCH: which of the client's */
     uint64_t lowest;              /* as it was when it got its number */
 };
 TAILQ_HEAD(request_queue, request);
@@ -100,6 +104,7 @@ struct group {
     struct request_queue ready;   /* any order */
     struct request_queue flight;  /* those to a target, by time of sending */
     struct request_queue turns;   /* reads that were a replica's turn, by `due` */
+    struct request_queue watches; /* questions of watches, to any replica, by `due` */
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t session;             /* the open session, or 0 */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
@@ -194,6 +199,10 @@ struct client_core {
     uint64_t last_call;      /* id of the newest */
     wire_time next_timeout;  /* no call's deadline is earlier */
 
+    struct watch **watches; /* by index; NULL: free */
+    uint32_t watch_room;    /* places at watches */
+    uint32_t watch_count;   /* how many are there and have not failed */
+
     struct request **requests; /* by place; NULL: free */
     uint32_t request_room;     /* places at requests */
     uint32_t *free_places;     /* stack of free ones */
@@ -203,7 +212,23 @@ struct client_core {
     struct client_counters counters; /* what happened */
 };
 
+/* A call or a watch cannot go on without a map. */
+static inline bool core_needs_map(const struct client_core *core)
+{
+    return core->homeless_count > 0 || (core->watch_count > 0 && core->server_groups == 0);
+}
+
+/* Requests of it are to be sent, or wait for an answer. */
+static inline bool group_has_requests(const struct group *group)
+{
+    return !TAILQ_EMPTY(&group->ready) || !TAILQ_EMPTY(&group->flight) || !TAILQ_EMPTY(&group->turns) ||
+           !TAILQ_EMPTY(&group->watches);
+}
+
 /* --- core.c --- */
+/* Around each event. Finishing sends what can be sent. */
+void core_begin(struct client_core *core, wire_time now, struct client_out *out);
+void core_finish(struct client_core *core);
 /* Ends a call: the effect, its requests, the next call on its key. result: its reference is taken.
  */
 void call_end(struct client_core *core, struct call *call, enum client_outcome outcome,

@@ -314,6 +314,18 @@ static struct line scan_of_words(struct span *words, size_t count)
     return (struct line){.kind = LINE_CALL, .call = scan};
 }
 
+static struct line watch_of_words(struct span *words, size_t count)
+{
+    struct line_call watch = {0};
+    if (!take_flags(words, &count, &watch) || count > 2 || (count == 2 && watch.prefix.size > 0))
+        return error("WATCH takes a key or --prefix P or neither, --limit N and --keys");
+    if (count == 2)
+        watch.key = words[1];
+    if (count == 2 && !wire_kv_key_ok(watch.key))
+        return error("a key is 1 to 511 bytes");
+    return (struct line){.kind = LINE_WATCH, .call = watch};
+}
+
 /* Takes what stands in quotes, or behind a backslash, from `at` on. Returns where it ends, 0: it does not. */
 static size_t take_quoted(struct span line, size_t at, uint8_t *word, size_t *size)
 {
@@ -354,6 +366,8 @@ struct line line_parse_quoted(uint8_t *bytes, size_t size)
     }
     if (count > 0 && find_word(fields[0]) == VERB_SCAN)
         return scan_of_words(fields, count);
+    if (count > 0 && span_equal(fields[0], span_text("WATCH")))
+        return watch_of_words(fields, count);
     return line_of_words(fields, count);
 }
 

@@ -43,6 +43,7 @@ struct line_call {
 enum line_kind {
     LINE_EMPTY, /* nothing but white space: no answer */
     LINE_CALL,  /* call is filled in */
+    LINE_WATCH, /* likewise, with a key or a prefix, a limit and keys_only; of line_parse_quoted alone */
     LINE_STOP,  /* the end */
     LINE_ERROR, /* no call: problem says why */
 };
@@ -65,7 +66,7 @@ struct line line_parse_escaped(uint8_t *bytes, size_t size);
 /* The same in a dump, where PUT may have one more field: the milliseconds that the pair lives. */
 struct line line_parse_dumped(uint8_t *bytes, size_t size);
 /* The same where words are quoted as in a shell: '...', "..." and a backslash. In place, likewise. SCAN may have no
- * keys, and the flags that it has on a command line. */
+ * keys, and the flags that it has on a command line. So may WATCH. */
 struct line line_parse_quoted(uint8_t *bytes, size_t size);
 /* The field of a line that says these bytes with escapes. */
 void line_escape(struct span bytes, struct wire_writer *out);

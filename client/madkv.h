@@ -1,4 +1,4 @@
-/* MadKV's client library: put, swap, get, delete, scan and check on a replicated, partitioned key-value
+/* MadKV's client library: put, swap, get, delete, scan, check and watch on a replicated, partitioned key-value
  * store.
  *
  * Calls block until they have an answer, however many replicas die meanwhile, unless a time-out
@@ -52,9 +52,10 @@ enum madkv_outcome {
     MADKV_INVALID, /* an argument is not legal; nothing was sent */
     MADKV_HUNG_UP, /* the watched descriptor hung up; a write may or may not be applied. Only
                     * madkv_close makes sense now */
-    MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first */
+    MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
+                    * MADKV_WATCHES_MAX are open */
     MADKV_LATE,    /* of madkv_wait: no call has ended in that time */
-    MADKV_IDLE,    /* of madkv_wait: no call is in flight */
+    MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch is open */
 };
 
 /* Zero is the default of each. Without any addresses those of the managers are taken from MADKV_MANAGER_ADDRS in the
@@ -82,7 +83,7 @@ struct madkv_bytes {
  * wrong.
  *
  * After a fork both processes may go on with it, whatever the parent's threads were doing: the child then has
- * connections of its own. Calls that were in flight stay the parent's, and so does the descriptor (madkv_descriptor). */
+ * connections of its own. Calls that were in flight and watches stay the parent's, and so does the descriptor (madkv_descriptor). */
 enum madkv_outcome madkv_open(const struct madkv_options *options, struct madkv **kv,
                               const char **problem);
 /* Never waits for the service. *kv becomes NULL; NULL is ignored. */
@@ -264,6 +265,7 @@ enum madkv_op {
     MADKV_SCAN,   /* `value` is the key to end at; the pairs are taken with madkv_next */
     MADKV_CHECK,  /* only for madkv_start_check; the items are taken with madkv_next_item */
     MADKV_ITEM,   /* takes no value: madkv_get_item, but for older servers; its item is taken likewise */
+    MADKV_WATCH,  /* only for madkv_watch; the events are taken with madkv_next_event */
 };
 
 /* What became of a call in flight. */
@@ -298,6 +300,72 @@ size_t madkv_in_flight(const struct madkv *kv);
  * else than MADKV_OK. The descriptor is there until madkv_close; never read it, write to it or close it. -1: the
  * process is out of descriptors. */
 int madkv_descriptor(struct madkv *kv);
+
+/* --- watching keys -----------------------------------------------------------------------------
+ *
+ * A watch tells first the pairs that are there and then each change, once, in order for each key, whichever replicas
+ * die meanwhile. Whenever it has events, madkv_wait hands out a result with the op MADKV_WATCH and the watch's number as
+ * `call`; it does so beside all other calls in flight, and from an event loop, too. A read after an event, by any
+ * client, shows that change or a later one.
+ *
+ * A watch asks for more only while the program is in the library, and only after its events were taken. Replicas keep
+ * their latest changes in memory; a program that is further behind gets MADKV_EVENT_RESET and a new list.
+ *
+ *     struct madkv_watching what = {.prefix = "config/", .prefix_size = 7};
+ *     struct madkv_result result;
+ *     struct madkv_event event;
+ *     madkv_watch(kv, &what, NULL);
+ *     while (madkv_wait(kv, -1, &result) == MADKV_OK && result.outcome == MADKV_OK)
+ *         while (madkv_next_event(kv, &event))
+ *             if (event.kind == MADKV_EVENT_PAIR || event.kind == MADKV_EVENT_PUT)
+ *                 printf("%.*s\n", (int)event.key.size, event.key.data);
+ */
+#define MADKV_WATCHES_MAX 1024 /* of one handle */
+
+/* Zero is the default of each: all keys. */
+struct madkv_watching {
+    const void *key;    /* this key alone; NULL: those with the prefix */
+    size_t key_size;    /* its bytes */
+    const void *prefix; /* only keys that begin so */
+    size_t prefix_size; /* its bytes */
+    const char *place;  /* go on where madkv_place said, for the same key or prefix; NULL: begin anew */
+    bool keys_only;     /* the values are left out, as if they were empty */
+    bool from_now;      /* only changes, from the first CURRENT on at the latest: no pairs are listed, not after RESET either */
+};
+
+enum madkv_event_kind {
+    MADKV_EVENT_PAIR,    /* this pair is there. Changes of keys that were listed may come between */
+    MADKV_EVENT_PUT,     /* a command wrote it, or gave it another life */
+    MADKV_EVENT_REMOVED, /* a command removed it */
+    MADKV_EVENT_EXPIRED, /* its life ended; reads may miss it up to a second sooner */
+    MADKV_EVENT_CURRENT, /* the list is complete, and all changes were told that any client had been answered for before the
+                          * watch began, before its last RESET, or before madkv_sync */
+    MADKV_EVENT_RESET,   /* changes were missed: forget all pairs. A new list and CURRENT follow */
+};
+
+struct madkv_event {
+    enum madkv_event_kind kind; /* which */
+    struct madkv_bytes key;     /* of all but CURRENT and RESET */
+    struct madkv_bytes value;   /* of PAIR and PUT */
+    uint64_t version;           /* likewise */
+    uint64_t life_ms;           /* likewise: what the pair has left; MADKV_EVER: no end */
+    bool continues;             /* the same command changed another watched key of this partition, whose event follows */
+};
+
+/* Begins a watch and returns at once; all arguments are copied. MADKV_OK: *watch (may be NULL) is its number, which no call
+ * has. MADKV_INVALID or MADKV_FULL: it was not begun. The handle's time-out holds until each partition has answered once;
+ * from then on the watch waits for the service for ever. A result that is not MADKV_OK is its last one. */
+enum madkv_outcome madkv_watch(struct madkv *kv, const struct madkv_watching *what, uint64_t *watch);
+/* Ends it, also after it has failed; no result of it comes any more. Other numbers are ignored. */
+void madkv_unwatch(struct madkv *kv, uint64_t watch);
+/* The next event of the watch that madkv_wait handed out last; false: there is none now. Its bytes are good until the next
+ * madkv_next_event, madkv_wait or madkv_unwatch; other calls may be made meanwhile. Events that were not taken come again. */
+bool madkv_next_event(struct madkv *kv, struct madkv_event *event);
+/* Asks for one more MADKV_EVENT_CURRENT, and returns at once. MADKV_INVALID: there is no such watch. */
+enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch);
+/* The place just behind the last event that was taken: a string of hex digits, good until the next madkv_place. A program
+ * that stores it together with what it made of the events does nothing twice after a restart. NULL: there is no such watch. */
+const char *madkv_place(struct madkv *kv, uint64_t watch);
 
 /* "major.minor.patch" of the library that runs; a static text. */
 const char *madkv_version(void);

@@ -8,10 +8,17 @@ Calls wait until they have an answer, however many replicas die meanwhile, unles
 time-out; `start` and `wait` keep many in flight. Keys and values are bytes, or text, which is sent as UTF-8; what
 comes back is bytes.
 
+`watch` tells what is there and then each change; `mirror` keeps a dictionary current by it:
+
+        config = kv.mirror(prefix="config/")
+        config.get("config/colour")    # no call: it is in memory
+
 Threads may share a client: none waits for another one's call. A process may fork at any moment, and the child may go on
 with its clients.
 """
+# pylint: disable=too-many-lines  # it is one file, so that a program can carry a copy
 
+import contextlib
 import ctypes
 import dataclasses
 import enum
@@ -23,7 +30,7 @@ import threading
 import time
 import types
 import weakref
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 
 CALLS_MAX = 64  # in flight at once
 _PATIENCE_MS = 100  # Python sees Ctrl-C, and that a client was closed, between two waits of that length
@@ -123,6 +130,32 @@ class Result:
     pairs: list[tuple[bytes, bytes]]  # of SCAN
     checked: Checked | None          # of CHECK
     error: Error | None              # None: it ended well
+
+
+class Kind(str, enum.Enum):
+    """What an event tells. Each is equal to its text."""
+
+    PAIR = "pair"        # this pair is there
+    PUT = "put"          # a command wrote it, or gave it another life
+    REMOVED = "removed"  # a command removed it
+    EXPIRED = "expired"  # its life ended
+    CURRENT = "current"  # the list is complete, and all that was answered before the watch, RESET or `sync` was told
+    RESET = "reset"      # changes were missed: forget all pairs. A new list and CURRENT follow
+
+
+_KINDS = list(Kind)  # in the order of the library
+
+
+@dataclasses.dataclass(frozen=True)
+class Event:
+    """What a watch tells."""
+
+    kind: Kind
+    key: bytes | None    # of all but CURRENT and RESET
+    value: bytes | None  # of PAIR and PUT, unless only keys are watched
+    version: int         # of PAIR and PUT; 0: none
+    life: float | None   # likewise: seconds that the pair has left; None: no end
+    continues: bool      # the same command changed another watched key of this partition, whose event follows
 
 
 class Check:
@@ -236,6 +269,17 @@ class _RawItem(ctypes.Structure):
                 ("has_value", ctypes.c_bool), ("value", _Bytes)]
 
 
+class _Watching(ctypes.Structure):
+    _fields_ = [("key", ctypes.c_char_p), ("key_size", ctypes.c_size_t), ("prefix", ctypes.c_char_p),
+                ("prefix_size", ctypes.c_size_t), ("place", ctypes.c_char_p), ("keys_only", ctypes.c_bool),
+                ("from_now", ctypes.c_bool)]
+
+
+class _RawEvent(ctypes.Structure):
+    _fields_ = [("kind", ctypes.c_int), ("key", _Bytes), ("value", _Bytes), ("version", ctypes.c_uint64),
+                ("life_ms", ctypes.c_uint64), ("continues", ctypes.c_bool)]
+
+
 def _load() -> ctypes.CDLL:
     library = ctypes.CDLL("libmadkv.so.0")
     handle, size = ctypes.c_void_p, ctypes.c_size_t
@@ -260,6 +304,12 @@ def _load() -> ctypes.CDLL:
         function.restype, function.argtypes = result, arguments
     if hasattr(library, "madkv_start_scan"):  # older libraries lack it
         library.madkv_start_scan.argtypes = [handle, pointer(_Range), pointer(ctypes.c_uint64)]
+    if hasattr(library, "madkv_watch"):  # likewise
+        library.madkv_watch.argtypes = [handle, pointer(_Watching), pointer(ctypes.c_uint64)]
+        library.madkv_next_event.argtypes = [handle, pointer(_RawEvent)]
+        library.madkv_next_event.restype = ctypes.c_bool
+        library.madkv_sync.argtypes = [handle, ctypes.c_uint64]
+        library.madkv_place.restype, library.madkv_place.argtypes = ctypes.c_char_p, [handle, ctypes.c_uint64]
     return library
 
 
@@ -284,6 +334,14 @@ def _of_64_bits(number: int, signed: bool) -> int:
     """The same number, or OverflowError: ctypes would cut it."""
     number.to_bytes(8, "little", signed=signed)
     return number
+
+
+def _wait_for(descriptor: int, time_ms: float) -> None:
+    """Until it is readable, at most for so long. -1: there is none."""
+    ready = select.poll()
+    if descriptor >= 0:
+        ready.register(descriptor, select.POLLIN)
+    ready.poll(time_ms)
 
 
 def tell(line: str) -> None:
@@ -402,6 +460,45 @@ class _Session:
         return Checked(End(raw.end), raw.which, items)
 
 
+class _WatchSession(_Session):
+    """A handle of the library with one watch."""
+
+    def __init__(self, settings: _Settings, what: _Watching) -> None:
+        super().__init__(settings)
+        if not hasattr(_library, "madkv_watch"):
+            raise Error(f"libmadkv.so.0 is too old for watches (version {version()}): madkv_watch is missing",
+                        Outcome.INVALID)
+        self._watch = ctypes.c_uint64()
+        self._has_values = not what.keys_only
+        self._failure: Error | None = None
+        if (outcome := _library.madkv_watch(self._handle, what, self._watch)) != Outcome.OK:
+            raise self._error(Outcome(outcome))
+
+    def next_event(self) -> Event | None:
+        """Does not wait. None: there is none now."""
+        raw, result = _RawEvent(), _Result()
+        while not _library.madkv_next_event(self._handle, raw):
+            outcome = Outcome(_library.madkv_wait(self._handle, 0, result))
+            if outcome == Outcome.LATE:
+                return None
+            if self._failure is None and (outcome != Outcome.OK or result.outcome != Outcome.OK):
+                self._failure = self._error(Outcome(result.outcome) if outcome == Outcome.OK else outcome)
+            if self._failure is not None:
+                raise self._failure
+        kind = _KINDS[raw.kind]
+        value = raw.value.copy() if self._has_values and kind in (Kind.PAIR, Kind.PUT) else None
+        return Event(kind, raw.key.copy() or None, value, raw.version, raw.life_ms / 1000 if raw.life_ms else None,
+                     raw.continues)
+
+    def sync(self) -> None:
+        """Asks for one more CURRENT."""
+        _library.madkv_sync(self._handle, self._watch)
+
+    def place(self) -> str:
+        """Behind the last event."""
+        return str(_library.madkv_place(self._handle, self._watch).decode())
+
+
 def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, bytes], None]:
     """What the library calls. Ctrl-C would be lost if it ended that, so it is kept, too."""
     def keep(_: int | None, line: bytes) -> None:
@@ -410,6 +507,267 @@ def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, by
         except KeyboardInterrupt as interrupt:
             notices.append(interrupt)
     return keep
+
+
+class Watch:  # pylint: disable=too-many-instance-attributes
+    """An iterator over events: first the pairs that are there, then each change, once, in order for each key.
+
+    `Client.watch` makes it. It has connections of its own, and asks for more only while a thread waits for an event.
+    Any thread may close it, which ends the iteration. After a fork it stays the parent's.
+    """
+
+    def __init__(self, session: _WatchSession, pass_on: Callable[[_Session], None]) -> None:
+        self._session = session
+        self._pass_on = pass_on
+        self._lock = threading.RLock()  # of the session; no thread holds it while it waits
+        self._users = 0  # how often it is held
+        self._process = os.getpid()
+        self._first: Event | None = None  # was taken from the session, and is the next one
+        self._last_place: str | None = None  # where it was closed
+        self._syncs = 0
+        self.synced = 0  # the number of the last `sync` that a CURRENT has answered
+
+    def skip_to_current(self) -> None:
+        """Drops the events before the next CURRENT."""
+        self._first = next((event for event in self if event.kind == Kind.CURRENT), None)
+
+    def wait(self, timeout: float | None = None) -> Event | None:
+        """The next event. None: none came in `timeout` seconds, or the watch is closed."""
+        end = math.inf if timeout is None else time.monotonic() + timeout
+        while True:
+            with self._own_lock():
+                if self.closed:
+                    return None
+                event, self._first = self._first or self._session.next_event(), None
+                if event is not None and event.kind == Kind.CURRENT:
+                    self.synced = self._syncs
+                if event is not None:
+                    return event
+                descriptor = self._session.fileno()
+            self._pass_on(self._session)
+            left_ms = (end - time.monotonic()) * 1000
+            if left_ms <= 0:
+                return None
+            _wait_for(descriptor, min(left_ms, _PATIENCE_MS))
+
+    def __iter__(self) -> "Watch":
+        return self
+
+    def __next__(self) -> Event:
+        if (event := self.wait()) is None:
+            raise StopIteration
+        return event
+
+    def sync(self) -> int:
+        """Asks for one more CURRENT, behind all changes answered before now. Returns its number for `synced`."""
+        with self._own_lock():
+            if not self.closed:
+                self._session.sync()
+                self._first = None
+            self._syncs += 1
+            return self._syncs
+
+    @property
+    def place(self) -> str:
+        """Just behind the last event. `Client.watch(place=...)` goes on there, also in another process."""
+        with self._own_lock():
+            return self._last_place or self._session.place()
+
+    def fileno(self) -> int:
+        """For event loops: a descriptor that is readable when `wait(0)` is due.
+
+        Call that until it returns None, at first and each time.
+        """
+        with self._own_lock():
+            if self.closed:
+                raise ValueError("the watch is closed")
+            descriptor = self._session.fileno()
+        if descriptor < 0:
+            raise OSError("out of descriptors")
+        return descriptor
+
+    @property
+    def closed(self) -> bool:
+        """Whether it, or its client, was closed."""
+        return self._last_place is not None
+
+    @property
+    def is_inherited(self) -> bool:
+        """Whether another process began it."""
+        return self._process != os.getpid()
+
+    def close(self) -> None:
+        """Never waits for the service. `place` stays."""
+        if not self.is_inherited:
+            with self._own_lock():
+                self._last_place = self.place
+
+    def __enter__(self) -> "Watch":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
+                 trace: types.TracebackType | None) -> None:
+        self.close()
+
+    @contextlib.contextmanager
+    def _own_lock(self) -> Iterator[None]:
+        """A signal's handler may close the watch amid its use, so the outermost user frees the session."""
+        if self.is_inherited:
+            raise Error("the process forked, and the watch stays the parent's", Outcome.FAILED)
+        with self._lock:
+            self._users += 1
+            try:
+                yield
+            finally:
+                self._users -= 1
+                if self.closed and self._users == 0:
+                    self._session.close()
+
+
+class _Follower:
+    """The pairs of a watch, and a thread that keeps them current. Of one process."""
+
+    def __init__(self, watch: Watch) -> None:
+        self.watch = watch
+        self.changed = threading.Condition()  # guards what follows
+        self.pairs: dict[bytes, bytes] = {}
+        self.synced = -1  # as of the watch, once the pairs show it; -1: the first list is not complete
+        self.failure: Exception | None = None
+        self.has_ended = False
+        self.syncing = threading.Lock()  # each sync begins the last one anew, so they take turns
+        threading.Thread(target=self._run, name="madkv mirror", daemon=True).start()
+
+    def _run(self) -> None:
+        try:
+            self._follow()
+        except Exception as error:  # pylint: disable=broad-except  # readers get it: else they would read old pairs
+            self.failure = error
+        with self.changed:
+            self.has_ended = True
+            self.changed.notify_all()
+
+    def _follow(self) -> None:
+        """A new list fills a dictionary of its own, so that readers keep the old one until it is complete."""
+        pairs: dict[bytes, bytes] = {}
+        command: list[Event] = []
+        for event in self.watch:
+            if event.kind == Kind.RESET:
+                pairs, command = {}, []
+            elif event.kind == Kind.CURRENT:
+                with self.changed:
+                    self.pairs, self.synced = pairs, self.watch.synced
+                    self.changed.notify_all()
+            else:
+                command.append(event)
+            if command and not command[-1].continues:
+                self._apply(command, pairs)
+                command = []
+
+    def _apply(self, command: list[Event], pairs: dict[bytes, bytes]) -> None:
+        with self.changed:
+            for event in command:
+                assert event.key is not None
+                if event.value is None:
+                    pairs.pop(event.key, None)
+                else:
+                    pairs[event.key] = event.value
+
+    def wait_synced(self, number: int, end: float) -> None:
+        """Until the pairs show the CURRENT of that sync. end: by time.monotonic."""
+        with self.changed:
+            self.changed.wait_for(lambda: self.synced >= number or self.has_ended,
+                                  None if end == math.inf else end - time.monotonic())
+            if self.synced >= number:
+                return
+        if self.has_ended:
+            raise self.failure or ValueError("the mirror is closed")
+        raise Error("timeout: the mirror is not current", Outcome.FAILED, timed_out=True)
+
+
+class Mirror(Mapping[bytes, bytes]):
+    """A dictionary that a thread keeps equal to the watched pairs. It can only be read; keys may be given as text.
+
+    `Client.mirror` makes it. It is behind by a network's way, and keeps its pairs while the service cannot be reached.
+    The changes of one command on one partition show together. After a fork the child fetches a list of its own at its
+    first use.
+    """
+
+    def __init__(self, begin: Callable[[], Watch], timeout: float) -> None:
+        self._begin = begin
+        self._timeout = timeout
+        self._follower = self._start()
+
+    def sync(self, timeout: float | None = None) -> None:
+        """Waits until it shows all changes that were answered to any client before now. None: the client's time-out."""
+        end, follower = self._end_of(timeout), self._own()
+        patience = -1 if end == math.inf else max(0, end - time.monotonic())
+        if not follower.syncing.acquire(timeout=patience):  # pylint: disable=consider-using-with
+            raise Error("timeout: the mirror is not current", Outcome.FAILED, timed_out=True)
+        try:
+            follower.wait_synced(follower.watch.sync(), end)
+        finally:
+            follower.syncing.release()
+
+    def copy(self) -> dict[bytes, bytes]:
+        """All pairs as they are now."""
+        follower = self._own()
+        with follower.changed:
+            return dict(follower.pairs)
+
+    def __getitem__(self, key: bytes | str) -> bytes:
+        follower = self._own()
+        with follower.changed:
+            return follower.pairs[_to_bytes(key)]
+
+    def __len__(self) -> int:
+        follower = self._own()
+        with follower.changed:
+            return len(follower.pairs)
+
+    def __iter__(self) -> Iterator[bytes]:
+        return iter(self.copy())
+
+    def items(self) -> ItemsView[bytes, bytes]:
+        """Of a copy: pairs may go while they are iterated."""
+        return self.copy().items()
+
+    def values(self) -> ValuesView[bytes]:
+        """Likewise."""
+        return self.copy().values()
+
+    def __repr__(self) -> str:
+        return f"Mirror({self.copy()!r})"
+
+    def close(self) -> None:
+        """Ends the thread. The pairs stay as they are."""
+        self._follower.watch.close()
+
+    def __enter__(self) -> "Mirror":
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, error: BaseException | None,
+                 trace: types.TracebackType | None) -> None:
+        self.close()
+
+    def _end_of(self, timeout: float | None) -> float:
+        return time.monotonic() + ((self._timeout or math.inf) if timeout is None else timeout)
+
+    def _start(self) -> _Follower:
+        follower = _Follower(self._begin())
+        try:
+            follower.wait_synced(0, math.inf)  # the watch has the client's time-out
+        except BaseException:
+            follower.watch.close()
+            raise
+        weakref.finalize(self, follower.watch.close)
+        return follower
+
+    def _own(self) -> _Follower:
+        if self._follower.watch.is_inherited and not self._follower.watch.closed:
+            self._follower = self._start()
+        if self._follower.failure is not None:
+            raise self._follower.failure
+        return self._follower
 
 
 class _Own:
@@ -421,6 +779,7 @@ class _Own:
         self.idle: list[_Session] = []
         self.looped: _Session | None = None  # has the calls that `start` began
         self.ended: list[Result] = []  # of them, results for `wait`
+        self.watches: weakref.WeakSet[Watch] = weakref.WeakSet()
         self.trouble = ""  # the last notice; empty: all is well
 
 
@@ -450,15 +809,18 @@ class Client:
         _clients.add(self)
 
     def close(self) -> None:
-        """Never waits for the service. Calls of other threads end with an error."""
+        """Never waits for the service. Calls of other threads end with an error; watches and mirrors are closed."""
         own = self._own
         with own.lock:
             self._is_closed = True
             sessions, own.idle = own.idle, []
             if own.looped is not None:
                 own.looped.close()
+            watches = list(own.watches)
         for session in sessions:
             session.close()
+        for watch in watches:
+            watch.close()
 
     def __enter__(self) -> "Client":
         return self
@@ -570,6 +932,34 @@ class Client:
             self._pass_on(looped)
             self._sleep(looped, _PATIENCE_MS)
 
+    # -- watching
+
+    def watch(self, key: bytes | str | None = None, *, prefix: bytes | str = b"", place: str | None = None,
+              keys_only: bool = False, from_now: bool = False) -> Watch:
+        """The events of one key, of all keys with a prefix, or of all keys.
+
+            for event in kv.watch(prefix="config/"):
+                print(event.kind, event.key, event.value)
+
+        `place`: go on where `Watch.place` said. `from_now`: no pairs are listed, not after RESET either; without a
+        place the first event is CURRENT, and each change after this call is told. The client's time-out holds until
+        each partition has answered once; then the watch waits for the service for ever.
+        """
+        alone, first = None if key is None else _to_bytes(key), _to_bytes(prefix)
+        what = _Watching(alone, len(alone or b""), first, len(first), None if place is None else _to_bytes(place),
+                         keys_only, from_now)
+        watch = Watch(_WatchSession(self._settings, what), self._pass_on)
+        with self._own.lock:
+            self._require_open()
+            self._own.watches.add(watch)
+        if from_now and place is None:
+            watch.skip_to_current()
+        return watch
+
+    def mirror(self, key: bytes | str | None = None, *, prefix: bytes | str = b"") -> Mirror:
+        """A dictionary of these pairs that stays current. Returns once it has them all."""
+        return Mirror(lambda: self.watch(key, prefix=prefix), self._settings.timeout)
+
     # -- many calls in flight
 
     def start(self, action: Action, key: bytes | str, value: bytes | str = b"") -> int:
@@ -632,10 +1022,7 @@ class Client:
         with self._own.lock:
             self._require_open()
             descriptor = looped.fileno()
-        ready = select.poll()
-        if descriptor >= 0:
-            ready.register(descriptor, select.POLLIN)
-        ready.poll(time_ms)
+        _wait_for(descriptor, time_ms)
 
     # -- either way
 

@@ -152,6 +152,7 @@ static void do_line(struct program *self)
     char problem[SHOW_PROBLEM_BYTES];
     switch (line.kind) {
     case LINE_EMPTY:
+    case LINE_WATCH: /* of the shell alone */
         break;
     case LINE_STOP:
         add(self, "STOP\n");
@@ -246,14 +247,18 @@ static const struct wire_flag FLAGS[] = {
      .given = &form_given},
     {.name = "prefix",
      .argument = "P",
-     .help = "scan, dump: only keys that begin so",
+     .help = "scan, watch, dump: only keys that begin so",
      .text = &of_call.prefix},
     {.name = "limit",
      .argument = "N",
-     .help = "scan: at most so many; 0: all",
+     .help = "scan, watch: at most so many lines; 0: all",
      .number = &of_call.limit,
      .max = INT64_MAX},
-    {.name = "keys", .help = "scan: only the keys", .on = &of_call.keys_only},
+    {.name = "keys", .help = "scan, watch: only the keys", .on = &of_call.keys_only},
+    {.name = "place",
+     .argument = "FILE",
+     .help = "watch: keep there how far it is, and go on where the last run ended",
+     .text = &of_call.place},
     {.name = "lives", .help = "dump: with the milliseconds that each key has left, if it expires", .on = &of_call.lives},
     {.name = "life",
      .argument = "SECONDS",
@@ -312,18 +317,22 @@ static void check_addresses(const char *flag, const char *list)
 static void check_call_flags(const char *word)
 {
     const struct {
-        const char *flag, *call, *other; /* its name, and the calls that it is of */
+        const char *flag;     /* its name */
+        const char *calls[4]; /* that it is of, up to a NULL */
         bool given;
-    } flags[] = {{"prefix", "scan", "dump", of_call.prefix != NULL},
-                 {"limit", "scan", "scan", of_call.limit > 0},
-                 {"keys", "scan", "scan", of_call.keys_only},
-                 {"lives", "dump", "dump", of_call.lives},
-                 {"life", "put", "create", of_call.life_ms > 0},
-                 {"line", "load", "load", of_call.line > 1}};
+    } flags[] = {{"prefix", {"scan", "dump", "watch"}, of_call.prefix != NULL},
+                 {"limit", {"scan", "watch"}, of_call.limit > 0},
+                 {"keys", {"scan", "watch"}, of_call.keys_only},
+                 {"place", {"watch"}, of_call.place != NULL},
+                 {"lives", {"dump"}, of_call.lives},
+                 {"life", {"put", "create"}, of_call.life_ms > 0},
+                 {"line", {"load"}, of_call.line > 1}};
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
-        if (flags[i].given &&
-            (word == NULL || (strcasecmp(word, flags[i].call) != 0 && strcasecmp(word, flags[i].other) != 0)))
-            wire_flags_fail(&PROGRAM, flags[i].flag, word, "%s, a call with this flag", flags[i].call);
+        bool fits = !flags[i].given;
+        for (const char *const *call = flags[i].calls; word != NULL && *call != NULL; call++)
+            fits = fits || strcasecmp(word, *call) == 0;
+        if (!fits)
+            wire_flags_fail(&PROGRAM, flags[i].flag, word, "%s, a call with this flag", flags[i].calls[0]);
     }
 }
 

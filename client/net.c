@@ -280,6 +280,26 @@ uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
     return client_core_ask(self->core, client_clock(), ask, &self->out);
 }
 
+uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching)
+{
+    return client_core_watch(self->core, client_clock(), watching, &self->out);
+}
+
+void client_net_resume(struct client_net *self, uint64_t watch)
+{
+    client_core_resume(self->core, client_clock(), watch, &self->out);
+}
+
+void client_net_sync(struct client_net *self, uint64_t watch)
+{
+    client_core_sync(self->core, client_clock(), watch, &self->out);
+}
+
+struct client_core *client_net_watches(struct client_net *self)
+{
+    return self->core;
+}
+
 /* --- notices ---------------------------------------------------------------------------------- */
 
 static void name_group(const struct client_net *self, uint32_t group, char *text, size_t size)
@@ -358,8 +378,9 @@ static void say_change(struct client_net *self, wire_time now)
     struct client_health health = client_core_health(self->core);
     if (health.trouble == CLIENT_TROUBLE_NONE) {
         /* With nothing under way nothing is known. */
-        if (self->said != CLIENT_TROUBLE_NONE && self->done_count > 0 &&
-            self->dones[self->done_count - 1].outcome == CLIENT_OK)
+        bool is_known = self->done_count > 0 ? self->dones[self->done_count - 1].outcome == CLIENT_OK
+                                             : client_core_watching(self->core) > 0;
+        if (self->said != CLIENT_TROUBLE_NONE && is_known)
             say_well(self, now);
     } else if (self->said == CLIENT_TROUBLE_NONE
                    ? now - health.since >= NOTICE_AFTER

@@ -7,7 +7,7 @@
 #ifndef MADKV_CLIENT_NET_H
 #define MADKV_CLIENT_NET_H
 
-#include "client/core.h"
+#include "client/core_watch.h"
 
 struct client_net_config {
     struct client_core_config core; /* its seed is ignored: a random one is taken */
@@ -28,6 +28,13 @@ void client_net_destroy(struct client_net **self);
 /* See client_core_submit and client_core_ask; nothing leaves before client_net_wait. */
 uint64_t client_net_submit(struct client_net *self, const struct client_call *call);
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask);
+
+/* Likewise for watches (core_watch.h). A DONE of one that was ended may still come. */
+uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching);
+void client_net_resume(struct client_net *self, uint64_t watch);
+void client_net_sync(struct client_net *self, uint64_t watch);
+/* The core, for what needs no time: taking events, and ending watches. */
+struct client_core *client_net_watches(struct client_net *self);
 
 enum client_net_event {
     CLIENT_NET_DONE, /* a call has ended: *done is filled and the caller's */

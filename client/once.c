@@ -9,6 +9,7 @@
 #include "client/line.h"
 #include "client/list.h"
 #include "client/show.h"
+#include "client/watch.h"
 #include "wire/error.h"
 #include "wire/say.h"
 
@@ -99,18 +100,35 @@ static int copy(struct madkv *kv, int count, char **words, const struct once_fla
     return loads ? load_run(kv, path, flags->line) : dump_run(kv, &scan, flags->lives, path);
 }
 
+static int watch(struct madkv *kv, int count, char **words, const struct once_flags *flags)
+{
+    struct line_call call = {.limit = flags->limit, .keys_only = flags->keys_only};
+    if (count > 2)
+        wire_say_die(WIRE_EXIT_USAGE, "given '%s', expected nothing behind the key of watch", words[2]);
+    if (count == 2 && flags->prefix != NULL)
+        wire_say_die(WIRE_EXIT_USAGE, "given the key '%s' and --prefix, expected one of the two", words[1]);
+    call.key = span_text(count == 2 ? words[1] : "");
+    call.prefix = span_text(flags->prefix == NULL ? "" : flags->prefix);
+    if (call.prefix.size > WIRE_KEY_BYTES_MAX || (count == 2 && !wire_kv_key_ok(call.key)))
+        wire_say_die(WIRE_EXIT_USAGE, "given %zu bytes, expected a key of 1 to 511, or a prefix of at most 511",
+                     call.key.size + call.prefix.size);
+    return watch_run(kv, &call, flags->form, flags->place);
+}
+
 int once_run(struct madkv *kv, int count, char **words, const struct once_flags *flags)
 {
     struct wire_writer first = {0}, value = {0};
     bool loads = strcasecmp(words[0], "load") == 0;
     if (loads || strcasecmp(words[0], "dump") == 0)
         return copy(kv, count, words, flags, loads);
+    if (strcasecmp(words[0], "watch") == 0)
+        return watch(kv, count, words, flags);
     struct line line = parse(count, words, &first);
     if (line.kind == LINE_ERROR && !line.unknown)
         wire_say_die(WIRE_EXIT_USAGE, "%s", line.problem);
     if (line.kind != LINE_CALL)
         wire_say_die(WIRE_EXIT_USAGE,
-                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, dump or load, as in get k",
+                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, dump or load, as in get k",
                      words[0]);
     bool is_scan = line.call.verb == VERB_SCAN;
     if (!is_scan && span_equal(line.call.value, span_text("-")))

@@ -18,6 +18,7 @@
     "  madkv-client create k v        sets k if there is no such key: created or not_created\n"                         \
     "  madkv-client incr k [n]        adds n, or 1, to the whole number that k is: the sum; no key counts as 0\n"       \
     "  madkv-client where k           the partition that owns k, its leader, and the leader's address\n"                \
+    "  madkv-client watch [k]         a line for each pair, CURRENT, then a line for each change; of k, or of all keys\n" \
     "  madkv-client dump [FILE]       all pairs as text, complete if its last line is STOP\n"                            \
     "  madkv-client load [FILE]       puts what such a text says\n"                                                     \
     "  A dash for v or new: the value comes from stdin. Behind -- a word may begin with a dash.\n"
@@ -26,9 +27,10 @@
 struct once_flags {
     const struct madkv_options *options; /* those of the service */
     enum show_form form; /* how its answer is printed */
-    const char *prefix;  /* of a scan and a dump: only keys that begin so; NULL: all */
-    uint64_t limit;      /* of a scan: at most so many; 0: any number */
-    bool keys_only;      /* of a scan: without the values */
+    const char *prefix;  /* of a scan, a watch and a dump: only keys that begin so; NULL: all */
+    uint64_t limit;      /* of a scan and a watch: at most so many lines; 0: any number */
+    bool keys_only;      /* likewise: without the values */
+    const char *place;   /* of a watch: the file that keeps its place; NULL: none */
     bool lives;          /* of dump: with what is left of the lives of keys */
     uint64_t line;       /* of load: the first line that is loaded, from 1 */
     uint64_t life_ms;    /* of put and create: how long the pair lives; 0: until it is removed */

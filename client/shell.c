@@ -26,6 +26,7 @@
 #include "client/link.h"
 #include "client/show.h"
 #include "client/state.h"
+#include "client/watch.h"
 #include "wire/error.h"
 #include "wire/say.h"
 
@@ -158,8 +159,8 @@ static void open_service(struct shell *self)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
 }
 
-/* A call that Ctrl-C can end: the library watches a pipe whose other end the handler closes. */
-static struct call_answer call_watched(struct shell *self, const struct line_call *call)
+/* From now on Ctrl-C ends a call: the library watches a pipe whose other end the handler closes. */
+static void allow_interrupt(const struct shell *self)
 {
     int ends[2];
     if (pipe2(ends, O_CLOEXEC) != 0)
@@ -167,10 +168,10 @@ static struct call_answer call_watched(struct shell *self, const struct line_cal
     dup3(ends[0], self->options.watched, O_CLOEXEC);
     close(ends[0]);
     hang_up = ends[1];
-    self->pairs = 0;
-    self->keys_only = call->keys_only;
-    struct call_answer answer =
-        call->verb == VERB_SCAN ? call_scan(self->kv, call, add_pair, self) : call_make(self->kv, &self->options, call, false);
+}
+
+static void end_interrupt(void)
+{
     sigset_t interrupts;
     sigemptyset(&interrupts);
     sigaddset(&interrupts, SIGINT);
@@ -179,7 +180,31 @@ static struct call_answer call_watched(struct shell *self, const struct line_cal
         close(hang_up);
     hang_up = -1;
     sigprocmask(SIG_UNBLOCK, &interrupts, NULL);
+}
+
+static struct call_answer call_watched(struct shell *self, const struct line_call *call)
+{
+    self->pairs = 0;
+    self->keys_only = call->keys_only;
+    allow_interrupt(self);
+    struct call_answer answer =
+        call->verb == VERB_SCAN ? call_scan(self->kv, call, add_pair, self) : call_make(self->kv, &self->options, call, false);
+    end_interrupt();
     return answer;
+}
+
+static void watch(struct shell *self, const struct line_call *call)
+{
+    allow_interrupt(self);
+    add(self, "watching; Ctrl-C ends\n");
+    flush(self);
+    watch_run(self->kv, call, SHOW_SAFE, NULL);
+    end_interrupt();
+    if (!interrupted)
+        return;
+    add(self, "\n");
+    madkv_close(&self->kv);
+    open_service(self);
 }
 
 static void make_call(struct shell *self, const struct line_call *call)
@@ -242,6 +267,7 @@ static const struct command {
     {"incr", "incr k [n]      adds n, or 1, to the whole number that k is; the sum", NULL},
     {"where", "where k         the partition that owns k, and its leader", NULL},
     {"scan", "scan from to    all pairs with from <= key <= to, in byte order", NULL},
+    {"watch", "watch k         the pair, and then each change of it, until Ctrl-C", NULL},
     {"status", "status          the nodes and what they do", show_status},
     {"timing", "timing          shows how long calls take, or not", toggle_timing},
     {"help", "help            this", show_help},
@@ -258,7 +284,7 @@ static void show_help(struct shell *self)
             add_line(self, COMMANDS[i].usage);
     }
     add(self,
-        "scan alone shows all pairs; --prefix P, --limit N and --keys show less of them.\n"
+        "scan and watch alone show all pairs; --prefix P, --limit N and --keys show less of them.\n"
         "Words are separated by blanks; 'quotes', \"quotes\" and backslashes do what they do in a\n"
         "shell, so put k 'two words' and put k '' are fine. Bytes that a terminal must not get are\n"
         "shown as \\xNN.\n");
@@ -291,6 +317,8 @@ static void do_line(struct shell *self, const char *text)
     struct line line = line_parse_quoted(bytes, size);
     if (line.kind == LINE_CALL)
         make_call(self, &line.call);
+    else if (line.kind == LINE_WATCH)
+        watch(self, &line.call);
     else if (line.kind == LINE_STOP)
         self->ended = true;
     else if (line.kind == LINE_ERROR)

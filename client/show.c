@@ -153,6 +153,55 @@ void show_json_scan_end(struct json *json, const struct call_answer *answer)
     add(json->out, "\n");
 }
 
+/* --- events ----------------------------------------------------------------------------------- */
+
+static const struct {
+    const char *word, *name; /* in a line, in JSON */
+} EVENTS[] = {
+    [MADKV_EVENT_PAIR] = {"PAIR", "pair"},          [MADKV_EVENT_PUT] = {"PUT", "put"},
+    [MADKV_EVENT_REMOVED] = {"REMOVED", "removed"}, [MADKV_EVENT_EXPIRED] = {"EXPIRED", "expired"},
+    [MADKV_EVENT_CURRENT] = {"CURRENT", "current"}, [MADKV_EVENT_RESET] = {"RESET", "reset"},
+};
+
+static void add_json_event(const struct madkv_event *event, bool with_value, struct wire_writer *out)
+{
+    struct json json = {.out = out};
+    json_open(&json, '{');
+    add_text(&json, "event", EVENTS[event->kind].name);
+    if (event->key.size > 0)
+        add_bytes(&json, "key", span_of_bytes(event->key));
+    if (with_value)
+        add_bytes(&json, "value", span_of_bytes(event->value));
+    if (event->version != 0) {
+        json_name(&json, span_text("version"));
+        json_number(&json, event->version);
+    }
+    json_close(&json, '}');
+}
+
+/* On a terminal it stands in quotes where it would not look like one word. */
+static void add_word(struct madkv_bytes bytes, enum show_form form, struct wire_writer *out)
+{
+    bool is_quoted = form == SHOW_SAFE && !wire_kv_is_text(span_of_bytes(bytes));
+    add(out, is_quoted ? " '" : " ");
+    show_field(span_of_bytes(bytes), form, out);
+    add(out, is_quoted ? "'" : "");
+}
+
+void show_event(const struct madkv_event *event, bool with_value, enum show_form form, struct wire_writer *out)
+{
+    if (form == SHOW_JSON) {
+        add_json_event(event, with_value, out);
+    } else {
+        add(out, EVENTS[event->kind].word);
+        if (event->key.size > 0)
+            add_word(event->key, form, out);
+        if (with_value)
+            add_word(event->value, form, out);
+    }
+    add(out, "\n");
+}
+
 /* --- terminals -------------------------------------------------------------------------------- */
 
 void show_safe(struct span bytes, struct wire_writer *out)

@@ -34,6 +34,13 @@ void show_json(const struct line_call *call, const struct call_answer *answer, s
 void show_json_scan(struct json *json, const struct line_call *call);
 void show_json_pair(struct json *json, struct madkv_bytes key, const struct madkv_bytes *value);
 void show_json_scan_end(struct json *json, const struct call_answer *answer);
+/* Whether events of its kind have a value. */
+static inline bool show_event_has_value(const struct madkv_event *event)
+{
+    return event->kind == MADKV_EVENT_PAIR || event->kind == MADKV_EVENT_PUT;
+}
+/* The line of a watch's event: its kind, then key and value where there are any; or an object. */
+void show_event(const struct madkv_event *event, bool with_value, enum show_form form, struct wire_writer *out);
 /* What is wrong with a line that a person wrote. One from a web page or a word processor may look right, so a character
  * that does is named. */
 enum { SHOW_PROBLEM_BYTES = 256 };

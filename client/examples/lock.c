@@ -9,7 +9,7 @@
  * again soon after its holder died; and a holder that cannot renew it ends the command. A holder
  * that was only asleep may wake up after the next one began. Therefore the command finds a number
  * in MADKV_FENCE that rises from holder to holder: what it writes to should refuse whoever comes
- * with a lower one than it has seen. */
+ * with a lower one than it has seen. A program that waits for the lock watches its key. */
 #include <err.h>
 #include <errno.h>
 #include <inttypes.h>
@@ -59,12 +59,35 @@ static enum madkv_outcome change(struct lock *lock, enum madkv_guard_kind if_kin
     return outcome;
 }
 
+/* Returns once the lock may be free: its key is gone, or what was left of its life has passed. */
+static void wait_for_release(struct lock *lock, uint64_t life_ms)
+{
+    struct madkv_watching what = {.key = lock->name, .key_size = strlen(lock->name)};
+    struct madkv_result result;
+    struct madkv_event event;
+    uint64_t watch;
+    bool is_there = false, is_free = false;
+    if (madkv_watch(lock->kv, &what, &watch) != MADKV_OK)
+        errx(2, "%s", madkv_problem(lock->kv));
+    while (!is_free && madkv_wait(lock->kv, (int64_t)life_ms, &result) == MADKV_OK) {
+        if (result.outcome != MADKV_OK) { /* an older service cannot watch */
+            nanosleep(&(struct timespec){.tv_nsec = RETRY_MS * 1000000L}, NULL);
+            break;
+        }
+        while (madkv_next_event(lock->kv, &event)) {
+            if (event.kind != MADKV_EVENT_CURRENT)
+                is_there = event.kind == MADKV_EVENT_PAIR || event.kind == MADKV_EVENT_PUT;
+            is_free = !is_there;
+        }
+    }
+    madkv_unwatch(lock->kv, watch);
+}
+
 /* Waits for the lock and returns its number. */
 static uint64_t take(struct lock *lock)
 {
-    struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
     for (;;) {
-        struct madkv_item item;
+        struct madkv_item item = {0};
         bool held;
         enum madkv_outcome outcome = change(lock, MADKV_ABSENT, MADKV_DO_PUT, &held, &item);
         /* A call whose outcome is unknown may have taken it, and then we find ourselves there. */
@@ -74,7 +97,7 @@ static uint64_t take(struct lock *lock)
             return item.version;
         if (outcome != MADKV_OK)
             warnx("%s", madkv_problem(lock->kv));
-        nanosleep(&pause, NULL);
+        wait_for_release(lock, item.life_ms == MADKV_EVER ? LIFE_MS : item.life_ms);
     }
 }
 

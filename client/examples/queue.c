@@ -5,6 +5,8 @@
  * addresses, a name)
  *     ./queue 127.0.0.1:3666,127.0.0.1:3667,127.0.0.1:3668 mail pop            (status 8: the queue
  * is empty)
+ *     ./queue 127.0.0.1:3666,127.0.0.1:3667,127.0.0.1:3668 mail wait           (pop, as soon as
+ * there is a task)
  *
  * A task is a key, `mail/` and its number, which a counter gave: so the oldest comes first in a
  * scan. Two programs may see the same task there; only one of them removes it. */
@@ -67,20 +69,43 @@ static bool pop(struct madkv *kv, const char *name)
     }
 }
 
+/* Tries again whenever the watch has news. It begins with CURRENT, so a task that was pushed before
+ * is found then, and a later one is an event. */
+static void pop_or_wait(struct madkv *kv, const char *name)
+{
+    char prefix[KEY_BYTES];
+    struct madkv_result result;
+    struct madkv_event event;
+    snprintf(prefix, sizeof prefix, "%s/", name);
+    struct madkv_watching what = {
+        .prefix = prefix, .prefix_size = strlen(prefix), .keys_only = true, .from_now = true};
+    if (madkv_watch(kv, &what, NULL) != MADKV_OK)
+        errx(1, "%s", madkv_problem(kv));
+    for (bool has_news = false; !has_news || !pop(kv, name);) {
+        if (madkv_wait(kv, -1, &result) != MADKV_OK || result.outcome != MADKV_OK)
+            errx(1, "%s", madkv_problem(kv));
+        for (has_news = false; madkv_next_event(kv, &event);)
+            has_news |= event.kind == MADKV_EVENT_PUT || event.kind == MADKV_EVENT_CURRENT;
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct madkv_options options = {.manager_addrs = argc > 1 ? argv[1] : ""};
     struct madkv *kv;
     const char *problem;
     bool pushes = argc == 5 && strcmp(argv[3], "push") == 0,
-         pops = argc == 4 && strcmp(argv[3], "pop") == 0;
-    if (!pushes && !pops)
-        errx(2, "expected the managers' addresses, a name, and push TASK or pop");
+         pops = argc == 4 && strcmp(argv[3], "pop") == 0,
+         waits = argc == 4 && strcmp(argv[3], "wait") == 0;
+    if (!pushes && !pops && !waits)
+        errx(2, "expected the managers' addresses, a name, and push TASK, pop or wait");
     if (madkv_open(&options, &kv, &problem) != MADKV_OK)
         errx(1, "%s", problem);
     bool done = true;
     if (pushes)
         push(kv, argv[2], argv[4]);
+    else if (waits)
+        pop_or_wait(kv, argv[2]);
     else
         done = pop(kv, argv[2]);
     madkv_close(&kv);
