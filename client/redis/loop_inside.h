@@ -1,0 +1,108 @@
+/* State and functions that the files of the loop share. Only they include it.
+ *
+ *   loop.c              the epoll set, the clock, and the order of a round
+ *   loop_connections.c  sockets: accept, write, limit, close
+ *   loop_commands.c     received bytes become jobs, in an order that the client can rely on
+ *   loop_jobs.c         jobs become calls and scripts, and their ends become answers
+ *
+ * Each of the last three calls the ones below it, never one above: a job tells its connection of
+ * an answer with loop_touch. */
+#ifndef MADKV_CLIENT_REDIS_LOOP_INSIDE_H
+#define MADKV_CLIENT_REDIS_LOOP_INSIDE_H
+
+#include <stdatomic.h>
+
+#include "client/redis/census.h"
+#include "client/redis/connection.h"
+#include "client/redis/gather.h"
+#include "client/redis/lacks.h"
+#include "client/redis/lanes.h"
+#include "client/redis/loop.h"
+#include "client/redis/script_child.h"
+#include "client/redis/script_lines.h"
+
+TAILQ_HEAD(connection_queue, connection);
+
+struct loop {
+    struct loop_config config;
+    struct host *host;               /* in config */
+    struct session_list sessions;    /* of all connections */
+    struct lacks *lacks;             /* commands that somebody wanted, and there are none */
+    struct lanes *lanes;             /* the store's clients */
+    struct gather *gather;           /* reads that are about to leave */
+    struct script_children *scripts; /* run those of clients */
+    struct script_lines *lines;      /* in which these wait for each other */
+    struct job_queue joined;         /* works for several of them, which no connection has */
+    int set;                         /* epoll */
+    int bell;                        /* an eventfd: loop_stop rings it */
+    atomic_bool stops;               /* loop_stop was called */
+    struct connection_queue all;     /* connections */
+    struct connection_queue touched; /* something became of them in this round */
+    struct job_queue waiting;        /* for room among the calls */
+    struct job_queue orphans;        /* their connection is gone, and an answer is still to come */
+    struct wire_writer room;         /* scratch, of calls */
+    struct wire_writer answer;       /* scratch */
+    wire_time now;                   /* of this round */
+    bool is_brisk[2];   /* the last wait ended within LONE_SPIN: for a command, for an answer */
+    uint64_t unix_ms;   /* likewise, time of day */
+    wire_time sweep_at; /* next look at who does not read */
+    wire_time swept_at; /* the last one ... */
+    uint64_t swept_commands;   /* ... and how many commands there were by then */
+    size_t bytes;              /* that connections take */
+    struct census *census;     /* counts pairs */
+    struct job_queue counting; /* want to know how many */
+};
+
+/* --- loop.c ----------------------------------------------------------------------------------- */
+
+/* Adds a file to the epoll set; its events carry `who`. */
+void loop_watch(struct loop *self, int file, void *who);
+/* Has this round look after the connection. */
+void loop_touch(struct loop *self, struct connection *connection);
+
+/* --- loop_connections.c ----------------------------------------------------------------------- */
+
+/* Closes and frees the connection. */
+void loop_close_connection(struct loop *self, struct connection *connection);
+/* Turns the events of all listeners on or off. */
+void loop_listen_again(struct loop *self, bool yes);
+/* Accepts some of the connections that wait at the listener. */
+void loop_accept_connections(struct loop *self, int listener);
+/* Takes the epoll events of a connection; may close it. */
+void loop_wake_connection(struct loop *self, struct connection *connection, uint32_t events);
+/* Takes the commands and writes the answers of each touched connection; may close it. */
+void loop_look_after_touched(struct loop *self);
+/* Closes the largest connections until all fit in LOOP_BYTES_MAX. */
+void loop_make_room(struct loop *self);
+/* Closes connections whose clients have not read, or not left, for too long. */
+void loop_close_stalled(struct loop *self);
+
+/* --- loop_commands.c -------------------------------------------------------------------------- */
+
+/* Whether the connection may begin a command: its client reads, and it has room for a job. */
+bool loop_is_open(const struct connection *connection);
+/* Begins the commands that the connection has received, as long as it is open. */
+void loop_take_commands(struct loop *self, struct connection *connection);
+/* Lets a job go on that waited for earlier jobs of its connection. */
+void loop_go_on_held(struct loop *self, struct connection *connection);
+
+/* --- loop_jobs.c ------------------------------------------------------------------------------ */
+
+/* Whether the answer to the work may be large; false for NULL. */
+bool loop_is_bulk(const struct work *work);
+/* Takes all jobs from a connection; those with calls under way become orphans. */
+void loop_abandon_jobs(struct loop *self, struct connection *connection);
+/* Frees the jobs that have no connection. The lanes must be gone. */
+void loop_free_orphans(struct loop *self);
+/* Begins to count pairs. False: there is no cluster map yet. */
+bool loop_begin_census(struct loop *self);
+/* Asks the store for the next thing that the job needs, or finishes the job. */
+void loop_advance_job(struct loop *self, struct job *job);
+/* Begins a job; scripts for the same keys take turns. */
+void loop_start_job(struct loop *self, struct job *job);
+/* Hands a finished count to the jobs that wait for it. */
+void loop_take_census(struct loop *self);
+/* Sends calls and scripts, and takes their ends. True: call it again. */
+bool loop_work_on_jobs(struct loop *self);
+
+#endif
