@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "wire/check.h"
+#include "client/redis/kinds.h"
 
 static const uint8_t MARK[] = {0xff, 0xff, 'd', 'b', '0', '0', ':'};
 
@@ -41,7 +41,7 @@ struct span database_strip(struct span stored)
 const char *database_read(struct span word, unsigned *database)
 {
     int64_t number;
-    if (!wire_number_parse(word, &number))
+    if (!kind_take_number(word, &number))
         return "ERR value is not an integer or out of range";
     if (number < 0 || number >= DATABASES)
         return "ERR DB index is out of range";

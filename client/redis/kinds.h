@@ -61,4 +61,7 @@ bool kind_takes(const struct kind *kind, size_t words);
 /* Whether a word is that one; upper or lower case. */
 bool kind_word_is(struct span word, const char *text);
 
+/* A number as Redis takes it: no sign but a minus, no zeros in front. */
+bool kind_take_number(struct span word, int64_t *number);
+
 #endif

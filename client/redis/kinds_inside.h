@@ -6,7 +6,7 @@
 #include "client/redis/kinds.h"
 
 #define NOT_A_NUMBER "ERR value is not an integer or out of range"
-#define BAD_LIFE "ERR invalid expire time in '%s' command; a key lives at most 100 years"
+#define BAD_LIFE "ERR invalid expire time in '%s' command; a key lives 1 ms to 100 years"
 #define SYNTAX_ERROR "ERR syntax error"
 
 #define ONE_KEY .first = 1, .last = 1, .step = 1
@@ -17,8 +17,6 @@
 
 enum unit { SECONDS, MILLISECONDS };
 
-/* As Redis has them: no sign but a minus, no zeros in front. */
-bool kind_take_number(struct span word, int64_t *number);
 /* Milliseconds out of a number of units, which is no life if it is not above 0. False: it is out of
  * range. */
 bool kind_take_ms(int64_t number, enum unit unit, int64_t *ms);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <sched.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
@@ -74,6 +75,18 @@ void loop_touch(struct loop *self, struct connection *connection)
         return;
     connection->is_touched = true;
     TAILQ_INSERT_TAIL(&self->touched, connection, touched);
+}
+
+void loop_tell_lack(struct loop *self, const char *name, bool in_script)
+{
+    char line[2 * LACKS_NAME_BYTES];
+    if (!lacks_add(self->lacks, name))
+        return;
+    if (in_script)
+        snprintf(line, sizeof line, "scripts call %s, which they cannot use here", name);
+    else
+        snprintf(line, sizeof line, "clients call %s, which is missing here", name);
+    self->config.net.notice(self->config.net.notice_argument, line);
 }
 
 /* --- rounds ----------------------------------------------------------------------------------- */

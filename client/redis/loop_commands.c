@@ -1,8 +1,6 @@
 /* The commands of a connection become jobs here, and wait for earlier ones where they must. */
 #include "client/redis/loop_inside.h"
 
-#include <stdio.h>
-
 enum { BULK_MAX = 16 }; /* MGETs of a connection under way; one, while their answers are large */
 
 static bool collides(const struct connection *connection, const struct work *work)
@@ -46,14 +44,11 @@ static bool has_enough_bulk(const struct connection *connection)
 /* What a command left behind for others than its client. */
 static void tell_of(struct loop *self, struct session *session)
 {
-    char line[2 * SESSION_LACKS_BYTES];
     if (session->wants_count)
         loop_begin_census(self);
     session->wants_count = false;
-    if (session->lacks[0] != '\0' && lacks_add(self->lacks, session->lacks)) {
-        snprintf(line, sizeof line, "clients call %s, which is missing here", session->lacks);
-        self->config.net.notice(self->config.net.notice_argument, line);
-    }
+    if (session->lacks[0] != '\0')
+        loop_tell_lack(self, session->lacks, false);
     session->lacks[0] = '\0';
 }
 

@@ -59,6 +59,8 @@ struct loop {
 void loop_watch(struct loop *self, int file, void *who);
 /* Has this round look after the connection. */
 void loop_touch(struct loop *self, struct connection *connection);
+/* Logs that a client or a script called a missing command, once for each name. */
+void loop_tell_lack(struct loop *self, const char *name, bool in_script);
 
 /* --- loop_connections.c ----------------------------------------------------------------------- */
 

@@ -180,6 +180,8 @@ static void take_script(void *loop, struct work *work)
 {
     struct loop *self = loop;
     struct job *job = work->owner;
+    for (size_t i = 0; i < lacks_count(work->lacks); i++)
+        loop_tell_lack(self, lacks_at(work->lacks, i), true);
     if (work_has_unnamed(work) && work->members != NULL)
         work_lose_report(work, "one of several scripts uses keys that it does not name");
     else if (work_has_unnamed(work) && job != TAILQ_FIRST(&job->connection->jobs))

@@ -332,7 +332,7 @@ static void run_alone(const struct run *run, lua_CFunction what)
 void script_run(const struct run *run)
 {
     int64_t keys;
-    if (!wire_number_parse(run_word(run, 2), &keys))
+    if (!kind_take_number(run_word(run, 2), &keys))
         resp_write_error(run->answer, "ERR value is not an integer or out of range");
     else if (keys < 0)
         resp_write_error(run->answer, "ERR Number of keys can't be negative");

@@ -132,6 +132,8 @@ static bool call_command(lua_State *lua)
         problem = "ERR Lua redis lib command arguments must be strings or integers";
     else
         said.kind = kind_find(said.words[0]);
+    if (problem == NULL && (said.kind == NULL || !is_allowed(said.kind)))
+        work_lack_command(self->run->work, said.words[0]);
     if (problem == NULL)
         problem = find_problem(self, &said);
     if (problem != NULL) {

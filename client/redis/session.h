@@ -6,6 +6,7 @@
 #include <sys/queue.h>
 
 #include "client/redis/kinds.h"
+#include "client/redis/lacks.h"
 #include "client/redis/script_texts.h"
 
 #define SESSION_NAME_BYTES 128 /* of a client's name, with its NUL */
@@ -14,7 +15,6 @@
 #define SESSION_VERSION "7.0.15" /* of the Redis whose answers these are */
 
 #define SESSION_ADDRESS_BYTES 64 /* of host and port, with a NUL */
-#define SESSION_LACKS_BYTES 48   /* of two names, likewise */
 
 TAILQ_HEAD(session_list, session);
 
@@ -62,16 +62,16 @@ struct session {
     struct session_memory memory;            /* see above */
     const struct kind *last;                 /* command that it said; NULL: none yet */
     bool wants_count; /* it was told how many pairs there are: time to count them again */
-    char lacks[SESSION_LACKS_BYTES]; /* a command that it wanted, and there is none; "": none */
-    wire_time now;                   /* of the command at hand */
-    uint64_t unix_ms;                /* likewise, time of day */
-    bool is_3;                       /* version 3 of the protocol */
-    bool is_known;                   /* it said the password, or there is none */
-    bool ends;                       /* it said QUIT */
-    unsigned database;               /* that it selected */
-    char name[SESSION_NAME_BYTES];   /* that it gave itself */
-    struct session_choices before;   /* while the commands of an EXEC run: as it was */
-    struct session_choices after;    /* then: what they chose, if the EXEC happens */
+    char lacks[LACKS_NAME_BYTES];  /* a command that it wanted, and there is none; "": none */
+    wire_time now;                 /* of the command at hand */
+    uint64_t unix_ms;              /* likewise, time of day */
+    bool is_3;                     /* version 3 of the protocol */
+    bool is_known;                 /* it said the password, or there is none */
+    bool ends;                     /* it said QUIT */
+    unsigned database;             /* that it selected */
+    char name[SESSION_NAME_BYTES]; /* that it gave itself */
+    struct session_choices before; /* while the commands of an EXEC run: as it was */
+    struct session_choices after;  /* then: what they chose, if the EXEC happens */
 
     bool in_multi;           /* commands are kept */
     unsigned kept_database;  /* of the next one: SELECT may be among them */

@@ -10,7 +10,7 @@ static size_t counted_keys(const struct statement *said)
 {
     size_t first = (size_t)said->kind->first;
     int64_t count;
-    bool is_right = said->count >= first && wire_number_parse(said->words[first - 1], &count) &&
+    bool is_right = said->count >= first && kind_take_number(said->words[first - 1], &count) &&
                     count >= 0 && (uint64_t)count <= said->count - first;
     return is_right ? (size_t)count : 0;
 }

@@ -328,7 +328,7 @@ static void talk_hello(struct session *session, const struct statement *said,
 {
     int64_t version = session->is_3 ? 3 : 2;
     struct span name = {0};
-    if (said->count > 1 && !wire_number_parse(said->words[1], &version)) {
+    if (said->count > 1 && !kind_take_number(said->words[1], &version)) {
         resp_write_error(answer, "ERR Protocol version is not an integer or out of range");
     } else if (version != 2 && version != 3) {
         resp_write_error(answer, "NOPROTO unsupported protocol version");

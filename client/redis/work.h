@@ -21,6 +21,7 @@
 #include <sys/queue.h>
 
 #include "client/core.h"
+#include "client/redis/lacks.h"
 #include "client/redis/statement.h"
 #include "client/redis/walk.h"
 #include "wire/check.h"
@@ -124,6 +125,7 @@ struct work {
 
     enum work_errand errand; /* see above */
     struct named_key *named; /* keys of pairs that no statement names; owned */
+    struct lacks *lacks;     /* commands that its scripts could not use; owned. NULL: none */
     struct turn turn;        /* see above */
     struct work **members;   /* of a work for several: whose each statement is; owned. Else NULL */
     bool has_latecomers;     /* its pairs were read before some of these came */

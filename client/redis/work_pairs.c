@@ -167,6 +167,7 @@ void work_free(struct work **self_p)
     work_drop_parts(self);
     work_drop_kept(self);
     work_drop_named(self);
+    lacks_free(&self->lacks);
     for (size_t i = 0; i < self->said_count && self->members == NULL; i++)
         statement_free(&self->said[i]);
     free(self->members);

@@ -1,7 +1,8 @@
 /* A command with a script goes to the process that runs scripts, and comes back: pure, both ends.
  *
  *     order     time and version of the protocol; the commands; the pairs that were read
- *     report    answers and changes, or else the keys that a script uses and no command names
+ *     report    answers, changes and the commands that scripts missed; or else the keys that a
+ *               script uses and no command names
  *
  * The order has all that the commands need, and the report all that came of them. So that process
  * can be killed at any time, and another one takes the next order. Whether what was read is still
@@ -28,5 +29,7 @@ void work_lose_report(struct work *self, const char *why);
 bool work_run_order(struct span order, struct wire_writer *report);
 /* A script wants that key, which has no pair: the order will come again with it. */
 void work_want_key(struct work *self, struct span key);
+/* A script called a command that it cannot use here. */
+void work_lack_command(struct work *self, struct span command);
 
 #endif

@@ -198,7 +198,7 @@ return cmsgpack.unpack('\146\1')
 return cmsgpack.unpack()
 """
 CALLS = """
-EVAL|EVAL x|EVAL return(1) x|EVAL return(1) 2 a|EVAL return(1) -1|EVAL return(1) 0|EVAL return(KEYS[1]) 1 a
+EVAL|EVAL x|EVAL return(1) x|EVAL return(1) 2 a|EVAL return(1) -1|EVAL return(1) 00|EVAL return(1) 0|EVAL return(KEYS[1]) 1 a
 EVALSHA abc 0|EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0|EVALSHA x|SCRIPT|SCRIPT LOAD|SCRIPT LOAD return(1)
 SCRIPT LOAD return(|SCRIPT LOAD a b|SCRIPT EXISTS|SCRIPT EXISTS x 4bb42bc4e17ffb0afa9e1ad9a3fa8bb7fe3b3ca8
 SCRIPT FLUSH x|SCRIPT FLUSH SYNC x|SCRIPT FLUSH ASYNC|SCRIPT FLUSH SYNC|SCRIPT FLUSH|SCRIPT KILL|SCRIPT NONE
@@ -275,6 +275,24 @@ def test_redis_script_sees_all_that_its_client_said_before(place):
                 seen = int(speaker.read())
                 require(seen >= i, f"after {i} the script saw {seen}")
                 speaker.read()
+
+
+@test
+def test_redis_log_names_once_each_command_that_scripts_miss(place):
+    """Also where the script hides the error, and between MULTI and EXEC."""
+    hider = "for _, name in ipairs(ARGV) do redis.pcall(name, KEYS[1]) end return 1"
+    with alone(place) as port, Speaker(port) as speaker:
+        for _ in range(2):
+            require(speaker.call("EVAL", hider, 1, "a", "get", "zadd", "ZADD", "bad\nname", "x" * 48, "", "keys") == 1,
+                    "the script failed")
+        speaker.call("MULTI")
+        speaker.call("EVAL", "return redis.call('hget', 'a', 'b')", 0)
+        require("Unknown Redis command" in str(speaker.call("EXEC")), "HGET was taken")
+        with open(place.path(f"madkv-redis.{port}"), encoding="ascii") as log:
+            missing = [line.split("scripts call ")[1] for line in log if "scripts call" in line]
+        require(missing == [f"{name}, which they cannot use here\n" for name in ("ZADD", "KEYS", "HGET")],
+                f"the log says {missing}")
+        require(speaker.call("EVAL", hider, 1, "a", *(f"none{i}" for i in range(200))) == 1, "many names were too many")
 
 
 VANDALS = """
