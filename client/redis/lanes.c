@@ -4,18 +4,27 @@
 #include <stdlib.h>
 #include <sys/epoll.h>
 
-enum { LANES = 4 };
+enum {
+    LANES = 16,                               /* windows of writes under way, over all partitions */
+    LANES_MIN = 4,                            /* that may open, however many partitions there are */
+    CALLS_MAX = LANES_MIN * CLIENT_CALLS_MAX, /* under way in all lanes */
+};
+#define PROBE_TIME (10 * WIRE_SECOND) /* then a lane that has no cluster map yet may ask anew */
 
 struct lane {
     struct client_net *net; /* a client of the store */
     size_t calls;           /* under way */
     size_t writes;          /* of them */
+    bool is_probing;        /* it has a read of its own under way, to learn the cluster map */
     bool is_due;            /* it may have something to do */
     bool is_unarmed;        /* its clock is not set */
 };
 
 struct lanes {
-    struct lane all[LANES];
+    struct lane all[LANES]; /* each connects when it gets its first call */
+    uint32_t open;          /* the first so many take calls */
+    size_t calls;           /* under way in all of them */
+    bool needs_map;         /* there are managers */
 };
 
 struct lanes *lanes_new(const struct client_net_config *config, int set)
@@ -23,6 +32,8 @@ struct lanes *lanes_new(const struct client_net_config *config, int set)
     struct lanes *self = wire_calloc(1, sizeof *self);
     struct client_net_config quiet = *config;
     quiet.notice = NULL; /* one of them tells enough: the first has calls whenever any has */
+    self->open = 1;
+    self->needs_map = config->core.server_count == 0;
     for (int i = 0; i < LANES; i++) {
         struct lane *lane = &self->all[i];
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = lane};
@@ -52,12 +63,12 @@ bool lanes_wake(struct lanes *self, const void *who)
 
 static bool is_full(const struct lane *lane)
 {
-    return lane->calls >= CLIENT_CALLS_MAX;
+    return lane->calls + lane->is_probing >= CLIENT_CALLS_MAX;
 }
 
 bool lanes_have_room(const struct lanes *self)
 {
-    for (int i = 0; i < LANES; i++)
+    for (uint32_t i = 0; i < self->open && self->calls < CALLS_MAX; i++)
         if (!is_full(&self->all[i]))
             return true;
     return false;
@@ -67,7 +78,7 @@ bool lanes_have_room(const struct lanes *self)
 static struct lane *choose(struct lanes *self, bool writes)
 {
     struct lane *found = NULL;
-    for (int i = 0; i < LANES; i++) {
+    for (uint32_t i = 0; i < self->open; i++) {
         struct lane *lane = &self->all[i];
         if (is_full(lane))
             continue;
@@ -86,6 +97,7 @@ void lanes_submit(struct lanes *self, const struct client_call *call)
     assert(lane != NULL);
     uint64_t id = client_net_submit(lane->net, call);
     assert(id != 0);
+    self->calls++;
     lane->calls++;
     lane->writes += writes;
     lane->is_due = true;
@@ -93,10 +105,47 @@ void lanes_submit(struct lanes *self, const struct client_call *call)
 
 size_t lanes_calls(const struct lanes *self)
 {
-    size_t calls = 0;
-    for (int i = 0; i < LANES; i++)
-        calls += self->all[i].calls;
-    return calls;
+    return self->calls;
+}
+
+static const struct wire_map *map_of(const struct lane *lane)
+{
+    return client_core_map(client_net_core(lane->net));
+}
+
+/* A lane has a window for each partition, and connections to each: more partitions, fewer lanes. */
+static bool wants_another(const struct lanes *self)
+{
+    const struct lane *last = &self->all[self->open - 1];
+    const struct wire_map *map = lanes_map(self);
+    if (self->open == LANES || (last->writes < WIRE_SESSION_WINDOW && !is_full(last)))
+        return false;
+    uint32_t partitions = map == NULL ? 1 : wire_map_partition_count(map);
+    return self->open < LANES_MIN || self->open * partitions < LANES;
+}
+
+/* Opens the next lane if the others are busy, but only once it has the cluster map: its calls would
+ * fail while the managers are down. False: there was nothing to do. */
+static bool widen(struct lanes *self)
+{
+    if (!wants_another(self))
+        return false;
+    struct lane *next = &self->all[self->open];
+    if (!self->needs_map || map_of(next) != NULL) {
+        self->open++;
+        return true;
+    }
+    if (next->is_probing)
+        return false;
+    const struct client_call probe = {.op = WIRE_KV_GET,
+                                      .key = span_text("first"),
+                                      .timeout = PROBE_TIME,
+                                      .unordered = true,
+                                      .context = next};
+    uint64_t id = client_net_submit(next->net, &probe);
+    assert(id != 0);
+    next->is_probing = next->is_due = true;
+    return true;
 }
 
 bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_done *done),
@@ -112,14 +161,20 @@ bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_d
         bool has_done = client_net_wait(lane->net, 0, &done) == CLIENT_NET_DONE;
         lane->is_due = has_done; /* then there may be more */
         while (has_done) {
-            lane->calls--;
-            lane->writes -= !wire_kv_is_read(done.op);
-            take(argument, &done);
+            if (done.context == lane) {
+                lane->is_probing = false;
+                buf_unref(&done.result);
+            } else {
+                self->calls--;
+                lane->calls--;
+                lane->writes -= !wire_kv_is_read(done.op);
+                take(argument, &done);
+            }
             has_done = client_net_take(lane->net, &done);
         }
         any |= lane->is_due;
     }
-    return any;
+    return widen(self) || any;
 }
 
 void lanes_arm(struct lanes *self)
@@ -133,5 +188,5 @@ void lanes_arm(struct lanes *self)
 
 const struct wire_map *lanes_map(const struct lanes *self)
 {
-    return client_core_map(client_net_core(self->all[0].net));
+    return map_of(&self->all[0]);
 }

@@ -1,6 +1,7 @@
 /* Several clients of the store side by side: each has at most WIRE_SESSION_WINDOW writes to a
  * partition under way. One after the other is used as those before it are busy, so that calls
- * travel together while there are few. */
+ * travel together while there are few. A further one takes calls only once it has the cluster map.
+ */
 #ifndef MADKV_CLIENT_REDIS_LANES_H
 #define MADKV_CLIENT_REDIS_LANES_H
 

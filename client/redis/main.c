@@ -18,7 +18,7 @@
 #include "wire/say.h"
 
 enum {
-    FILES_KEPT = 256,     /* descriptors that clients leave to the connections to the store */
+    FILES_KEPT = 512,     /* descriptors that clients leave to the connections to the store */
     PASSWORD_BYTES = 512, /* with its end of line and NUL */
 };
 

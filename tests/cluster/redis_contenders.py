@@ -104,7 +104,7 @@ class Worker(threading.Thread):
 def fail(failure: threading.ExceptHookArgs) -> None:
     """Ends the process at once: other threads may wait for a lock that stays taken."""
     traceback.print_exception(failure.exc_value)
-    os._exit(1)
+    os._exit(1)  # pylint: disable=protected-access
 
 
 def main() -> None:

@@ -1,5 +1,6 @@
-"""Locks, rate limiters and pipelines of real programs, on two partitions whose leaders die meanwhile."""
+"""Locks, rate limiters and pipelines of Redis clients while leaders and managers die."""
 
+import contextlib
 import os
 import shutil
 import subprocess
@@ -7,7 +8,7 @@ import subprocess
 from harness import EXIT_OK, Place, kill, local, require, test
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
-from resp import madkv_redis
+from resp import Speaker, madkv_redis
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 
@@ -49,3 +50,17 @@ def test_redis_locks_and_rate_limits_for_node_hold_while_leaders_die(place: Plac
 def test_redis_locks_and_pipelines_for_python_hold_while_leaders_die(place: Place) -> None:
     """redis-py's lock has one holder at a time, its transactions happen wholly and once, its pipelines in order."""
     contend_while_leaders_die(place, [python_with_redis(), os.path.join(HERE, "redis_contenders.py")])
+
+
+@test
+def test_redis_first_burst_of_writes_needs_no_manager(place: Place) -> None:
+    """Under load madkv-redis takes further clients of the store, which cannot learn the cluster map now."""
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster, contextlib.ExitStack() as stack, \
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port:
+        speakers = [stack.enter_context(Speaker(port)) for _ in range(12)]
+        require(speakers[0].call("SET", "a", 1) == "OK", "the first write failed")
+        kill(cluster, cluster.leader("m"))
+        for number, speaker in enumerate(speakers):
+            speaker.link.sendall(b"".join(b"SET %d:%d x\r\n" % (number, i) for i in range(200)))
+        answers = {str(speaker.read()) for speaker in speakers for _ in range(200)}
+        require(answers == {"OK"}, f"the writes were answered {answers}")
