@@ -8,6 +8,7 @@ import subprocess
 import sys
 import time
 from collections.abc import Callable, Iterator
+from typing import NamedTuple
 
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
@@ -30,11 +31,11 @@ POINTS: list[Point] = [(command, depth, connections)
                        for command in ("SET", "GET") for depth in DEPTHS for connections in CONNECTIONS]
 
 
-def run(port: int, point: Point, calls: int) -> tuple[float, float]:
+def run(port: int, point: Point, calls: int, keys: int = KEYS) -> tuple[float, float]:
     """Commands a second, and the 99th percentile in ms, of so many commands."""
     command, depth, connections = point
     done = subprocess.run(["redis-benchmark", "-p", str(port), "-t", command.lower(), "-P", str(depth), "-c",
-                           str(connections), "-n", str(calls), "-r", str(KEYS), "-d", str(VALUE_BYTES), "--csv"],
+                           str(connections), "-n", str(calls), "-r", str(keys), "-d", str(VALUE_BYTES), "--csv"],
                           stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
                           check=False, timeout=RUN_LIMIT_S)
     rows = list(csv.DictReader(done.stdout.splitlines()))
@@ -50,9 +51,22 @@ def measure(port: int, point: Point, seconds: int) -> tuple[float, float]:
     return run(port, point, max(int(rate * seconds), depth * connections))
 
 
+class Door(NamedTuple):
+    """A madkv-redis that serves."""
+    pid: int
+    port: int
+
+
 @contextlib.contextmanager
 def madkv_redis() -> Iterator[int]:
     """madkv-redis before three replicas; yields its port."""
+    with door_before_cluster() as (_, door):
+        yield door.port
+
+
+@contextlib.contextmanager
+def door_before_cluster() -> Iterator[tuple[Measured, Door]]:
+    """Starts three replicas and a madkv-redis before them."""
     port = local.free_ports(1)[0]
     with Measured(rf=3) as cluster:
         with local.start_with_parent([local.program_path("madkv-redis"), "--manager_addrs", cluster.manager_addrs,
@@ -64,7 +78,7 @@ def madkv_redis() -> Iterator[int]:
                     if process.poll() is not None or time.monotonic() > deadline:
                         raise local.ClusterError("madkv-redis does not serve")
                     time.sleep(local.POLL_INTERVAL_S)
-                yield port
+                yield cluster, Door(process.pid, port)
             finally:
                 process.kill()
 
