@@ -66,7 +66,7 @@ def _build(release, directory):
         packed.extractall(source)
     os.remove(archive)
     failure = Failure(f"the programs of {release} cannot be built")
-    _run(["meson", "setup", "--buildtype=release", directory, source], failure)
+    _run(["meson", "setup", "-Doptimization=1", directory, source], failure)
     _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
     with open(os.path.join(directory, "complete"), "w", encoding="ascii") as file:
         file.write("\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
