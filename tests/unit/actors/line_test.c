@@ -5,7 +5,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/clock.h"
 #include "actors/line.h"
 #include "actors/socket.h"
 #include "tests/unit/actors/suites.h"
@@ -14,6 +13,7 @@ static const char *const hosts[] = {"127.0.0.1", "[::1]"};
 
 static int listener; /* the process there */
 static struct wire_dial dial;
+static wire_time now; /* made up: a millisecond passes with each look */
 static struct line line;
 
 /* It has the same place in both kinds of addresses. */
@@ -34,9 +34,10 @@ static bool begin(const char *host)
     if (listener < 0)
         return false;
     snprintf(address, sizeof address, "%s:%u", host, port_of(listener));
-    wire_dial_begin(&dial, address, clock_now());
+    now = WIRE_SECOND;
+    wire_dial_begin(&dial, address, now);
     line = (struct line){0};
-    ck_assert(!line_look(&line, clock_now(), true, &dial));
+    ck_assert(!line_look(&line, now, true, &dial));
     return true;
 }
 
@@ -45,9 +46,10 @@ static bool look_to_the_end(void)
 {
     bool changed;
     do {
-        changed = line_look(&line, clock_now(), false, &dial);
+        changed = line_look(&line, now, false, &dial);
         ck_assert(changed == line.refused);
         poll(NULL, 0, 1);
+        now += WIRE_MS;
     } while (line_is_tried(&line));
     return changed;
 }
@@ -57,11 +59,11 @@ START_TEST(test_line_of_a_process_that_has_ended_is_refused)
     if (!begin(hosts[_i]))
         return;
     close(listener);
-    wire_time ended = clock_now();
+    wire_time ended = now;
     ck_assert(look_to_the_end());
-    ck_assert_int_lt(clock_now() - ended, WIRE_SECOND);
-    ck_assert(!line_look(&line, clock_now(), false, &dial)); /* said once */
-    ck_assert(line_look(&line, clock_now(), true, &dial));
+    ck_assert_int_lt(now - ended, WIRE_SECOND);
+    ck_assert(!line_look(&line, now, false, &dial)); /* said once */
+    ck_assert(line_look(&line, now, true, &dial));
     ck_assert(!line.refused);
 }
 END_TEST
@@ -73,7 +75,7 @@ START_TEST(test_line_of_a_process_that_stands_still_is_not_refused)
         return;
     ck_assert(!look_to_the_end());
     close(listener);
-    ck_assert(!line_look(&line, clock_now(), false, &dial)); /* by now its silence tells */
+    ck_assert(!line_look(&line, now, false, &dial)); /* by now its silence tells */
 }
 END_TEST
 

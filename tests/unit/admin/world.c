@@ -1,6 +1,7 @@
 #include "tests/unit/admin/world.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <zmq.h>
@@ -14,7 +15,7 @@
 #include "smr/memory_log.h"
 #include "wire/map.h"
 
-enum { SERVERS_MAX = WEATHER_FRONTS_MAX - 1, STATUS_MS = 1000 };
+enum { SERVERS_MAX = WEATHER_FRONTS_MAX - 1, STATUS_MS = 1000, POLL_MS = 10 };
 
 struct node {
     struct smr_log log;                  /* in memory */
@@ -52,8 +53,6 @@ static void start_node(struct node *node, struct smr_config *config, struct smr_
     config->self.start = ++node->starts;
     config->seed = config->self.replica + 1u;
     config->timing = smr_timing_default();
-    config->timing.silence_min = 200 * WIRE_MS; /* until the first election */
-    config->timing.silence_max = 400 * WIRE_MS;
     config->allow_admin = true;
     struct smr_group group = smr_group_new(config, machine, node->log);
     node->context = zmq_ctx_new();
@@ -128,8 +127,10 @@ static void run_node(struct world *self, int front, const struct node *node)
 static void wait_for_leader(const struct world *self)
 {
     int i = 0;
-    while (self->servers[i].replica == NULL || !world_leads(self, i))
+    while (self->servers[i].replica == NULL || !world_leads(self, i)) {
         i = (i + 1) % self->rf;
+        poll(NULL, 0, POLL_MS);
+    }
 }
 
 struct world *world_start(uint8_t rf)
