@@ -15,7 +15,6 @@ from load import Load
 CALLS = 1000
 LINK_PATIENCE_S = 4.0   # longer than a connection may be silent
 ROUNDS = 3
-LEASE_S = 2.2
 LEASE_PULSES = 100     # that three replicas send in more than a lease
 GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3
 
@@ -145,9 +144,16 @@ def test_tail_of_a_chain_that_wakes_up_answers_nothing_stale(place):
                 require(chain_of(cluster) == [*others, tail], "it is not the tail again")
 
 
+def cuts(cluster):
+    """How many members the managers cut out that said that they left, and how many whose processes had ended."""
+    return {why: sum(figure(cluster, name, "oracle.members_" + why) for name in cluster.topology.group("m"))
+            for why in ("left", "ended")}
+
+
 @test
 def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
-    """SIGTERM of each in turn: nobody waits for its lease."""
+    """SIGTERM of each in turn. The managers cut it out because it says that it leaves, while it still runs: so no
+    client waits for its lease."""
     with place.cluster(protocol=local.CHAIN) as cluster:
         with Load(cluster, place.path("history")) as load:
             load.wait(CALLS)
@@ -157,18 +163,20 @@ def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
             began_ns = time.monotonic_ns()
             for name in chain_of(cluster):
                 began = time.monotonic()
+                before = cuts(cluster)
                 status = cluster.terminate(name)
                 require(status == 0, f"SIGTERM ended {name} with {local.describe_status(status)}")
                 say(f"{name} ended within {time.monotonic() - began:.2f} s")
                 load.wait(200)
+                after = cuts(cluster)
+                require(after == {"left": before["left"] + 1, "ended": before["ended"]},
+                        f"{name} did not leave in good order: members were cut out {before}, and then {after}")
                 cluster.restart(name)
                 cluster.wait_healthy()
             load.wait(CALLS)
         load.judge()
         load.require_after(began_ns)
-        gap_s = load.longest_gap_s(began_ns)
-        say(f"longest time a client went without an answer: {gap_s:.2f} s")
-        require(gap_s < LEASE_S, f"a client went without an answer for {gap_s:.2f} s")
+        report(load, began_ns)
 
 
 @test

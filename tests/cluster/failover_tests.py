@@ -7,7 +7,7 @@ by its wait status after; and at least a thousand calls have to be answered afte
 import time
 
 from harness import Failure, followers, hold, kill, require, say, test, wait_level
-from harness import figure, local, replicas
+from harness import figure, local, replicas, require_still_leads
 from load import Load
 
 CALLS = 1000
@@ -105,7 +105,7 @@ def test_f_followers_killed_are_not_missed(place):
             leader = cluster.leader("s0")
             killed_ns = kill(cluster, *victims)
             load.wait(CALLS)
-            require(cluster.leader("s0") == leader, "the leader changed, though it lived")
+            require_still_leads(cluster, leader, "the leader changed, though it lived")
             for victim in victims:
                 cluster.restart(victim)
             cluster.wait_healthy()

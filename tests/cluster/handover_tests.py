@@ -58,9 +58,9 @@ def test_leader_told_to_end_hands_over(place):
         require("elected: group s0" in cluster.log(successor), f"{successor} was not elected")
 
 
-def roll(place, rf):
+def roll(place, rf, protocol=None):
     """Restarts every node of a cluster, one at a time, under load."""
-    with place.cluster(managers=3, partitions=2, rf=rf) as cluster:
+    with place.cluster(managers=3, partitions=2, rf=rf, protocol=protocol) as cluster:
         with Load(cluster, place.path("history"), keys=8, fresh=0.1) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
@@ -92,3 +92,15 @@ def test_rolling_restart_of_three_replicas_under_load(place):
 def test_rolling_restart_of_five_replicas_under_load(place):
     """The same with partitions of five."""
     roll(place, 5)
+
+
+@test
+def test_rolling_restart_of_raft_under_load(place):
+    """The same with Raft."""
+    roll(place, 3, local.RAFT)
+
+
+@test
+def test_rolling_restart_of_chains_under_load(place):
+    """The same with chains, where a call may take two seconds."""
+    roll(place, 3, local.CHAIN)

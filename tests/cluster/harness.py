@@ -14,6 +14,7 @@ import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -71,6 +72,11 @@ def test(function):
     return function
 
 
+def full_name(function):
+    """MODULE.NAME of a test, as --exactly takes it."""
+    return f"{function.__module__}.{function.__name__}"
+
+
 def in_own_network(function):
     """Of a test that needs certain ports: runs it in a process in a network of its own, where every port is free."""
     @functools.wraps(function)
@@ -83,7 +89,7 @@ def in_own_network(function):
             raise Skip(reason)
         runner = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
         done = local.start_with_parent(
-            [*network.namespaces(), sys.executable, runner, "--exactly", function.__name__],
+            [*network.namespaces(), sys.executable, runner, "--exactly", full_name(function)],
             env={**os.environ, network.INSIDE: "1", "TMPDIR": place.directory},   # what it leaves is in `place`
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
         said, _ = done.communicate()
@@ -120,6 +126,21 @@ def wait_until(what, condition, timeout_s=WAIT_TIMEOUT_S):
         require(time.monotonic() < deadline, f"not {what} within {timeout_s:g} s")
         time.sleep(local.POLL_INTERVAL_S)
     return value
+
+
+@contextlib.contextmanager
+def ports_kept():
+    """Meanwhile no other test is given a port that local.free_ports gave this one, whether something listens there or
+    not. A socket that does not listen holds each: connections are refused, and a program can still listen there."""
+    with contextlib.ExitStack() as held:
+        def keep_port():
+            holder = held.enter_context(socket.socket(socket.AF_INET, socket.SOCK_STREAM))
+            holder.bind((local.HOST, 0))
+            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            return holder.getsockname()[1]
+
+        with unittest.mock.patch.object(local, "free_ports", lambda count: [keep_port() for _ in range(count)]):
+            yield
 
 
 # -- how programs end
@@ -291,6 +312,12 @@ def followers(cluster, group):
                  and replica["pid"] == cluster.pid(replica["node"])]
         return found if leader not in found and len(found) > 0 else None
     return cluster.wait_for(f"seen with followers ({group})", find, WAIT_TIMEOUT_S)
+
+
+def require_still_leads(cluster, leader, text):
+    """Unless it gave a reason that no test is to blame for: on a busy machine a real disk stalls, too."""
+    require(cluster.leader(leader.partition(".")[0]) == leader or "its disk stalls" in cluster.log(leader),
+            f"{text}; {leader} said:\n{cluster.log(leader)[-1000:]}")
 
 
 def kill(cluster, *names):

@@ -6,7 +6,7 @@ import random
 import struct
 import time
 
-from harness import replicas, require, say, test, wait_level, wait_until
+from harness import replicas, require, require_still_leads, say, test, wait_level, wait_until
 from load import Load
 import zmtp
 
@@ -69,7 +69,7 @@ def under_attack(place):
     with place.cluster(strangers=True) as cluster:
         with Load(cluster, place.path("history"), clients=4) as load:
             load.wait(CALLS)
-            leaders = {group: cluster.leader(group) for group in ("m", "s0")}
+            leaders = [cluster.leader(group) for group in ("m", "s0")]
             before = figures(cluster)
             open_before = {name: descriptors(cluster, name) for name in cluster.names}
             began_ns = time.monotonic_ns()
@@ -91,8 +91,8 @@ def under_attack(place):
             require(lines < LOG_LINES_MAX, f"{name} logged {lines} lines")
             wait_until(f"free of strangers' connections ({name})",
                        lambda name=name: descriptors(cluster, name) <= open_before[name] + 4)
-        require({group: cluster.leader(group) for group in leaders} == leaders,
-                "a stranger brought a leader down")
+        for leader in leaders:
+            require_still_leads(cluster, leader, "a stranger brought a leader down")
         wait_level(cluster, "s0")
         say(f"longest time a client went without an answer: {load.longest_gap_s(began_ns):.2f} s")
 

@@ -7,7 +7,7 @@ import textwrap
 
 from address_tests import Names
 from client_tests import nobody, service
-from harness import EXIT_OK, END_TIMEOUT_S, in_own_network, local, require, test
+from harness import EXIT_OK, END_TIMEOUT_S, in_own_network, local, require, run, test
 
 LIMIT_S = 2 * END_TIMEOUT_S
 LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
@@ -33,17 +33,12 @@ def python(program, *words, **environment):
 def test_threads_share_a_client(place):
     """None waits for another one's call, though a partition is dead; closing the client ends the calls there."""
     with place.cluster(1, 2, 1) as cluster:
+        owners = {run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "where", key]).stdout[:2]: key
+                  for key in ("apple", "pear")}
         cluster.kill("s1.0")
         said, _ = python("""
             import concurrent.futures, sys, madkv
-            tried = madkv.Client(sys.argv[1], timeout=2)
-            def answers(key):
-                try:
-                    return tried.put(key, "0") is False
-                except madkv.Error:
-                    return False
-            live = next(key for key in map(str, range(100)) if answers(key))
-            dead = next(key for key in map(str, range(100, 200)) if not answers(key))
+            live, dead = sys.argv[2:]
             store = madkv.Client(sys.argv[1])
             store.start(madkv.Action.GET, dead)
             def count(_):
@@ -55,7 +50,7 @@ def test_threads_share_a_client(place):
                 print(counted == list(range(1, 401)), store.in_flight, any(call.done() for call in stuck))
                 store.close()
                 print(*(type(call.exception()).__name__ for call in stuck))
-            """, cluster.manager_addrs)
+            """, cluster.manager_addrs, owners["s0"], owners["s1"])
         require(said == "True 1 False\nValueError ValueError Error Error\n", f"it said {said!r}")
         cluster.restart("s1.0")
         cluster.wait_healthy()
@@ -166,11 +161,14 @@ def test_program_is_told_that_no_local_ports_are_left(place):
     del place
     address = nobody()
     with service(address):
+        done = run("madkv-client", ["--server_addrs", address, "put", "k", "v"])
+        require(done.status == EXIT_OK, f"the service does not answer: {done.stderr}")
         with open(LOCAL_PORTS, "w", encoding="ascii") as file:
             file.write("50000 50000")
         _, said = python("""
             import sys, madkv
-            first, second = (madkv.Client(server_addrs=sys.argv[1], timeout=1.5) for _ in range(2))
+            first = madkv.Client(server_addrs=sys.argv[1], notice=None)
+            second = madkv.Client(server_addrs=sys.argv[1], timeout=3)
             first.put("k", "v")
             try:
                 second.get("k")

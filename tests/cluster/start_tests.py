@@ -125,6 +125,7 @@ def test_refused_start_changes_nothing(place: Place) -> None:
     with place.cluster(managers=3, rf=5, protocol=local.MULTIPAXOS) as cluster:
         cluster.client().call("PUT fruit apple")
         kill(cluster, "s0.0", "s0.4")
+        wait_level(cluster, "m")   # m.1 may not know yet that the last server is registered
         chosen = figure(cluster, "m.1", "acceptor.chosen_slot")
         refuse_servers(place, cluster)
         point_others_here(place, cluster)
