@@ -370,7 +370,7 @@ MUTANTS = [
      "grant(self, now, ballot, smr_round_lease(m->heartbeat.round));", "grant(self, now, ballot, self->timing.lease);"),
     ("stranger helped during a lease", "smr/paxos/acceptor.c",
      "    if (lease_binds(self, now, ballot.replica)) {",
-     "    if (false) {"),
+     "    if (false) {", "unit-smr"),
     ("restarted acceptor does not wait out its leases", "smr/keeper/keeper.c",
      "        self->helps_after = now + smr_lease_granted(SMR_LEASE_MAX);",
      "        self->helps_after = 0;", "unit-smr"),
