@@ -12,6 +12,8 @@
 
 #include "smr/machine.h"
 
+struct kv_store;
+
 /* An empty machine of partition `partition` (from 0) out of `partition_count`. A count of 0 or 1:
  * every key is its own, and `partition` says nothing. Ends with ops->destroy. */
 struct smr_machine kv_machine_new(uint32_t partition, uint32_t partition_count);
@@ -20,5 +22,7 @@ struct smr_machine kv_machine_new_on(const struct smr_base *base, uint32_t parti
                                      uint32_t partition_count);
 /* From now on such a machine keeps about so many bytes of changes for watchers, not WIRE_HISTORY_BYTES. */
 void kv_machine_bound_history(struct smr_machine machine, size_t bytes);
+/* For the simulator: its state. */
+const struct kv_store *kv_machine_store(struct smr_machine machine);
 
 #endif

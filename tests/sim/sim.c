@@ -1,6 +1,7 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_guarded.h"
+#include "tests/sim/sim_mirror.h"
 
 const char *sim_replay_command = "madkv-sim";
 enum wire_protocol sim_protocol = WIRE_PROTOCOLS;
@@ -189,6 +190,7 @@ static void happen(struct sim *sim, struct sim_event *event)
     case SIM_CLIENT_WAKE:
     case SIM_CLIENT_LOST:
     case SIM_CLIENT_CALL:
+    case SIM_CLIENT_MIRROR:
         sim_client_event(sim, event);
         break;
     case SIM_FAULT:
@@ -306,7 +308,7 @@ static void finish_calls(struct sim *sim)
 
 static bool has_converged(const struct sim *sim)
 {
-    if (!sim_guarded_is_settled(sim))
+    if (!sim_guarded_is_settled(sim) || !sim_mirrors_are_current(sim))
         return false;
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
@@ -367,6 +369,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_faults_begin(sim);
     sim_weather_note(sim);
     sim_versions_draw(sim);
+    sim_mirrors_new(sim);
     for (int i = 0; i < sim->node_count; i++) {
         if (is_absent(sim, &sim->nodes[i]))
             sim->happenings->late_starts++; /* healing starts it */
@@ -385,6 +388,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
         check_convergence(sim);
         sim_values_check(sim);
         sim_guarded_check(sim);
+        sim_mirrors_check(sim);
     }
     sim_check_history(sim);
     sim_backup_check(sim);
@@ -395,6 +399,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_network_free(sim);
     sim_check_free(sim);
     sim_backup_free(sim);
+    sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
     free(sim->values);
     free(sim);

@@ -158,6 +158,15 @@ struct sim_happenings {
     X(chain_records_damaged)                                                                       \
     X(chain_bases_lost)                                                                            \
     X(chains_lost)                                                                                 \
+    /* watchers */                                                                                 \
+    X(mirror_pairs)                                                                                \
+    X(mirror_changes)                                                                              \
+    X(mirror_commands)                                                                             \
+    X(mirror_expiries)                                                                             \
+    X(mirror_currents)                                                                             \
+    X(mirror_resets)                                                                               \
+    X(mirror_returns)                                                                              \
+    X(mirror_reads)                                                                                \
     /* time */                                                                                     \
     X(far_lives)                                                                                   \
     X(moved_lives)                                                                                 \

@@ -4,7 +4,7 @@
 #include "server/conductor.h"
 #include "server/courier.h"
 #include "server/kv_machine.h"
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_mirror.h"
 
 struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
 {
@@ -41,6 +41,7 @@ struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *nod
     if (node->group == WIRE_GROUP_MANAGERS)
         return map_machine_new(&(struct map_flags){.base = &node->base});
     struct smr_machine machine = kv_machine_new_on(&node->base, node->group, partitions_of(sim));
+    sim_mirrors_start_node(sim, node, machine);
     if (node->old)
         sim_version_downgrade(&machine);
     return machine;

@@ -2,9 +2,9 @@
  * (wire/feature.h).
  *
  * An older program differs in what it does not know: it drops questions about features, and refuses
- * CHECK, LOOK, and calls on keys and values that are no text. Nothing that it cannot apply may ever
- * come to it: neither a USE, nor a command that needs one. Some restarts upgrade it; none goes
- * back.
+ * CHECK, LOOK, WATCH, and calls on keys and values that are no text. Nothing that it cannot apply
+ * may ever come to it: neither a USE, nor a command that needs one. Some restarts upgrade it; none
+ * goes back.
  *
  * Leases are a matter of their own, since chains alone have none: as a leader an older program does
  * not say how long a lease it wants, and as an acceptor it does not listen. In both cases a lease
@@ -22,7 +22,7 @@ static struct smr_machine_ops this_version;
 
 static bool is_new(struct span body)
 {
-    return wire_kv_is_any(body) || wire_kv_needs(body) != 0;
+    return wire_kv_is_any(body) || wire_kv_needs(body) != 0 || wire_kv_op_of(body) == WIRE_KV_WATCH;
 }
 
 static enum smr_body old_classify(struct span body)

@@ -16,6 +16,7 @@
 #include "wire/kv.h"
 #include "wire/map.h"
 #include "wire/seat.h"
+#include "wire/watch.h"
 #include "wire/zmtp.h"
 
 /* What the decoders hand out is summed up here, so that every byte of it is read. */
@@ -294,6 +295,36 @@ static enum wire_error run_kv_page(struct span input)
         touch(value);
     }
     return wire_read_end(&page);
+}
+
+/* --- watches --------------------------------------------------------------------------------- */
+
+static enum wire_error run_question(struct span input)
+{
+    struct wire_question question;
+    struct wire_kv_call again;
+    if (wire_question_decode(input, &question) != WIRE_OK)
+        return WIRE_MALFORMED;
+    struct wire_writer out = {0};
+    wire_question_encode(&question, &out);
+    assert(wire_kv_call_decode(wire_writer_span(&out), &again) == WIRE_OK && again.op == WIRE_KV_WATCH);
+    wire_writer_free(&out);
+    return WIRE_OK;
+}
+
+static enum wire_error run_news(struct span input)
+{
+    struct wire_news news;
+    struct wire_event event;
+    if (wire_news_decode(input, &news) != WIRE_OK)
+        return WIRE_MALFORMED;
+    while (wire_event_next(&news.events, &event)) {
+        touch(event.key);
+        touch(event.value);
+    }
+    assert(wire_read_end(&news.events) == WIRE_OK);
+    touch(news.progress.cursor);
+    return WIRE_OK;
 }
 
 /* --- the cluster map ------------------------------------------------------------------------- */

@@ -22,6 +22,8 @@
     X(kv_call)                                                                                     \
     X(kv_answer)                                                                                   \
     X(kv_page)                                                                                     \
+    X(question)                                                                                    \
+    X(news)                                                                                        \
     X(check)                                                                                       \
     X(checked)                                                                                     \
     X(tried)                                                                                       \

@@ -17,6 +17,7 @@
 #include "wire/kv.h"
 #include "wire/map.h"
 #include "wire/seat.h"
+#include "wire/watch.h"
 #include "wire/zmtp.h"
 
 enum {
@@ -415,6 +416,46 @@ void seed_deals(struct wire_random *random, struct wire_writer *out)
     }
 }
 
+static void encode_question(struct wire_random *random, struct wire_writer *out)
+{
+    uint8_t key[SEED_TEXT_MAX];
+    struct wire_question question = {.topic.key = short_text(random, key)};
+    question.topic.is_prefix = random_flag(random);
+    question.keys_only = random_flag(random);
+    question.mode = (enum wire_watch_mode)wire_random_below(random, WIRE_WATCH_MODES);
+    question.progress.place.position = random_u64(random) | 1;
+    question.progress.place.hash = random_u64(random);
+    question.progress.listed = random_flag(random);
+    if (!question.progress.listed)
+        question.progress.cursor = question.topic.key;
+    wire_question_encode(&question, out);
+}
+
+void seed_question(struct wire_random *random, struct wire_writer *out)
+{
+    struct wire_writer whole = {0};
+    struct wire_kv_call call = {0};
+    encode_question(random, &whole);
+    wire_kv_call_decode(wire_writer_span(&whole), &call);
+    wire_write_raw(out, call.value);
+    wire_writer_free(&whole);
+}
+
+void seed_news(struct wire_random *random, struct wire_writer *out)
+{
+    uint8_t key[SEED_TEXT_MAX];
+    uint8_t value[SEED_TEXT_MAX];
+    struct wire_progress progress = {.place.position = random_u64(random) | 1, .listed = random_flag(random)};
+    for (uint64_t left = wire_random_below(random, 4); left > 0; left--) {
+        struct wire_event event = {.kind = (enum wire_event_kind)wire_random_below(random, WIRE_EVENT_KINDS)};
+        event.key = short_text(random, key);
+        event.value = short_text(random, value);
+        event.version = event.behind.position = random_u64(random);
+        wire_event_add(&event, out);
+    }
+    wire_news_end(progress.listed ? WIRE_WATCH_CURRENT : WIRE_WATCH_MORE, &progress, out);
+}
+
 void seed_kv_call(struct wire_random *random, struct wire_writer *out)
 {
     uint8_t key[SEED_TEXT_MAX];
@@ -430,6 +471,10 @@ void seed_kv_call(struct wire_random *random, struct wire_writer *out)
     }
     if (call.op == WIRE_KV_SWEEP) {
         seed_kv_sweep(random, out);
+        return;
+    }
+    if (call.op == WIRE_KV_WATCH) {
+        encode_question(random, out);
         return;
     }
     if (call.op == WIRE_KV_FILL) {

@@ -1,0 +1,167 @@
+#include "tests/sim/sim_truth.h"
+
+#include <stdlib.h>
+#include "server/kv_machine.h"
+#include "server/kv_store.h"
+#include "smr/applier.h"
+
+struct partition {
+    struct smr_machine machine; /* in memory; the applier's */
+    struct smr_role applier;    /* ops NULL: this group is the managers */
+    struct buf **early;         /* by slot: batches that came before their turn */
+    uint32_t number;            /* of the partition */
+};
+
+struct sim_truth {
+    struct sim *sim;                              /* whose it is */
+    struct partition partitions[SIM_GROUPS_MAX];  /* by the index of the group */
+    struct partition *applying;                   /* the one at work */
+    struct sim_true_key keys[SIM_TRUTH_KEYS_MAX]; /* see sim_truth_key */
+    size_t key_count;                             /* how many */
+};
+
+static struct smr_machine_ops real_ops; /* of the servers' machine */
+static struct sim_truth *truth;         /* of the life at hand */
+
+static struct sim_change *add_change(struct sim_true_key *key, const struct smr_moment *moment,
+                                     enum wire_event_kind kind)
+{
+    key->changes = wire_realloc(key->changes, ++key->count * sizeof *key->changes);
+    struct sim_change *change = &key->changes[key->count - 1];
+    *change =
+        (struct sim_change){.position = moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index,
+                            .kind = kind,
+                            .chosen_at = truth->sim->now};
+    return change;
+}
+
+/* record: the key's pair after the command, or NULL. */
+static void compare(struct sim_true_key *key, const struct kv_record *record,
+                    const struct smr_moment *moment)
+{
+    if (key->hash == (record == NULL ? 0 : record->hash))
+        return;
+    if (key->expiry != 0 && key->expiry <= moment->log_time_ms)
+        add_change(key, moment, WIRE_EVENT_EXPIRED);
+    else if (record == NULL)
+        add_change(key, moment, WIRE_EVENT_REMOVED);
+    key->hash = key->expiry = 0;
+    if (record == NULL)
+        return;
+    struct kv_head head;
+    struct span value = kv_value_read(record->value, &head);
+    struct sim_change *change = add_change(key, moment, WIRE_EVENT_PUT);
+    change->version = head.version;
+    change->value_hash = wire_hash(value);
+    change->value = sim_key_is_shared(record->key) ? sim_value_read(truth->sim, value) : 0;
+    key->hash = record->hash;
+    key->expiry = head.expiry;
+}
+
+static bool is_known(struct span key)
+{
+    for (size_t i = 0; i < truth->key_count; i++)
+        if (span_equal(buf_span(truth->keys[i].key), key))
+            return true;
+    return false;
+}
+
+static void compare_all(const struct kv_tree *pairs, const struct smr_moment *moment)
+{
+    uint32_t partition = truth->applying->number;
+    uint64_t found = 0;
+    for (size_t i = 0; i < truth->key_count; i++) {
+        struct sim_true_key *key = &truth->keys[i];
+        if (key->partition == partition)
+            compare(key, kv_tree_find(pairs, buf_span(key->key)), moment);
+        found += key->partition == partition && key->hash != 0;
+    }
+    const struct kv_record *record = kv_tree_seek(pairs, span_of(NULL, 0), false);
+    for (; found < pairs->count; record = kv_tree_next(record)) {
+        if (is_known(record->key))
+            continue;
+        assert(truth->key_count < SIM_TRUTH_KEYS_MAX);
+        struct sim_true_key *key = &truth->keys[truth->key_count++];
+        *key = (struct sim_true_key){.key = buf_copy(record->key), .partition = partition};
+        compare(key, record, moment);
+        found++;
+    }
+}
+
+static enum wire_status apply(void *self, const struct smr_moment *moment, struct span body,
+                              struct wire_writer *answer)
+{
+    const struct kv_tree *pairs = &kv_machine_store(truth->applying->machine)->active;
+    uint64_t before = pairs->hash_sum;
+    enum wire_status status = real_ops.apply(self, moment, body, answer);
+    if (pairs->hash_sum != before)
+        compare_all(pairs, moment);
+    return status;
+}
+
+static void begin_partition(struct sim *sim, struct partition *partition, uint32_t number)
+{
+    static struct smr_machine_ops ops;
+    const struct smr_config config = {.self = {.group = number},
+                                      .replica_count = 1,
+                                      .timing = smr_timing_default(),
+                                      .session_count_max = sim->weather.session_count_max};
+    uint32_t count = (uint32_t)sim->group_count - (sim->groups[0].group == WIRE_GROUP_MANAGERS);
+    partition->number = number;
+    partition->machine = kv_machine_new(number, count);
+    kv_machine_bound_history(partition->machine, 0);
+    ops = real_ops = *partition->machine.ops;
+    ops.apply = apply;
+    partition->machine.ops = &ops;
+    partition->applier = smr_applier_new(&config, partition->machine);
+    partition->early = wire_calloc(SIM_SLOTS_MAX, sizeof(struct buf *));
+}
+
+struct sim_truth *sim_truth_new(struct sim *sim)
+{
+    truth = wire_calloc(1, sizeof *truth);
+    truth->sim = sim;
+    for (int i = 0; i < sim->group_count; i++)
+        if (sim->groups[i].group != WIRE_GROUP_MANAGERS)
+            begin_partition(sim, &truth->partitions[i], sim->groups[i].group);
+    return truth;
+}
+
+void sim_truth_free(struct sim_truth *self)
+{
+    for (int i = 0; i < SIM_GROUPS_MAX; i++) {
+        struct partition *partition = &self->partitions[i];
+        if (partition->applier.ops == NULL)
+            continue;
+        for (size_t slot = smr_applier_applied(partition->applier); slot < SIM_SLOTS_MAX; slot++)
+            if (partition->early[slot] != NULL)
+                buf_unref(&partition->early[slot]);
+        free(partition->early);
+        partition->applier.ops->destroy(partition->applier.self);
+    }
+    for (size_t i = 0; i < self->key_count; i++) {
+        buf_unref(&self->keys[i].key);
+        free(self->keys[i].changes);
+    }
+    free(self);
+}
+
+void sim_truth_chosen(struct sim_truth *self, int group_index, wire_slot slot, struct buf *batch)
+{
+    struct partition *partition = self->applying = &self->partitions[group_index];
+    struct smr_out out = {0};
+    partition->early[slot] = buf_ref(batch);
+    for (slot = smr_applier_applied(partition->applier) + 1;
+         slot < SIM_SLOTS_MAX && partition->early[slot] != NULL; slot++) {
+        const struct wire_message chosen = {
+            .type = WIRE_MESSAGE_CHOSEN, .chosen.slot = slot, .payload = partition->early[slot]};
+        partition->applier.ops->receive(partition->applier.self, self->sim->now, &chosen, &out);
+        buf_unref(&partition->early[slot]);
+    }
+    smr_out_free(&out);
+}
+
+const struct sim_true_key *sim_truth_key(const struct sim_truth *self, size_t index)
+{
+    return index < self->key_count ? &self->keys[index] : NULL;
+}

@@ -1,0 +1,46 @@
+/* What really changed in a partition, for judging watchers. An applier of its own gets each chosen
+ * slot, and after each command its pairs are compared with those before. So the truth owes nothing
+ * to the history that replicas keep. */
+#ifndef MADKV_TESTS_SIM_SIM_TRUTH_H
+#define MADKV_TESTS_SIM_SIM_TRUTH_H
+
+#include "tests/sim/sim.h"
+#include "wire/watch.h"
+
+enum { SIM_TRUTH_KEYS_MAX = SIM_KEYS_MAX + 8 }; /* the shared keys, accounts, counter and lease */
+
+struct sim_change {
+    uint64_t position;         /* of its command */
+    enum wire_event_kind kind; /* PUT, REMOVED or EXPIRED */
+    uint64_t version;          /* of a PUT */
+    uint64_t value_hash;       /* likewise */
+    uint32_t value;            /* likewise, on a shared key: its number */
+    wire_time chosen_at;       /* no replica applied it sooner */
+};
+
+/* A key that was there at some time. */
+struct sim_true_key {
+    struct buf *key;            /* its bytes */
+    uint32_t partition;         /* its owner */
+    uint64_t hash;              /* of its pair now; 0: there is none */
+    uint64_t expiry;            /* of that pair */
+    struct sim_change *changes; /* all of them, in order */
+    size_t count;               /* how many */
+};
+
+struct sim_truth;
+
+struct sim_truth *sim_truth_new(struct sim *sim);
+void sim_truth_free(struct sim_truth *self);
+/* That slot of that group is chosen: once for each, in any order. */
+void sim_truth_chosen(struct sim_truth *self, int group_index, wire_slot slot, struct buf *batch);
+/* In the order in which they first appeared; NULL: there are no more. */
+const struct sim_true_key *sim_truth_key(const struct sim_truth *self, size_t index);
+
+/* Whether all clients read and write it as a register (sim_client.c). */
+static inline bool sim_key_is_shared(struct span key)
+{
+    return key.data[0] >= 'a';
+}
+
+#endif
