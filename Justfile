@@ -133,6 +133,12 @@ bench-failover lives='30' case='' protocol='' rf='' *rest:
     @tools/build rel
     @exec tools/failover "$@"
 
+# measure what 10,000 idle watchers cost, and what watchers of a hot key or of all keys cost other clients
+[no-exit-message]
+bench-watchers seconds='2' runs='5' *rest:
+    @tools/build rel
+    @exec tools/watchers "$@"
+
 # remove the build directories (never data)
 [no-exit-message]
 clean:

@@ -14,6 +14,7 @@ int main(void)
     suite_add_tcase(suite, core_scan_case());
     suite_add_tcase(suite, core_random_case());
     suite_add_tcase(suite, core_turns_case());
+    suite_add_tcase(suite, core_watch_case());
     SRunner *runner = srunner_create(suite);
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);

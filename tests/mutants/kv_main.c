@@ -1,5 +1,5 @@
-/* The tests of expiry, restores and deals alone, over a base in memory: what mutants of these must
- * not survive. */
+/* The tests of expiry, restores, deals and watches alone, over a base in memory: what mutants of
+ * these must not survive. */
 #include "tests/unit/server/suites.h"
 
 #include <stdlib.h>
@@ -8,6 +8,7 @@ int main(void)
 {
     SRunner *runner = srunner_create(kv_expiry_suite());
     srunner_add_suite(runner, kv_fill_suite());
+    srunner_add_suite(runner, kv_watch_suite());
     srunner_add_suite(runner, kv_deals_suite());
     srunner_run_all(runner, CK_NORMAL);
     int failed = srunner_ntests_failed(runner);

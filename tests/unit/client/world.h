@@ -86,6 +86,7 @@ TCase *core_calls_case(void);
 TCase *core_retry_case(void);
 TCase *core_leader_case(void);
 TCase *core_turns_case(void);
+TCase *core_watch_case(void);
 TCase *core_route_case(void);
 TCase *core_seats_case(void);
 TCase *core_scan_case(void);

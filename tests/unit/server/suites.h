@@ -13,6 +13,7 @@ Suite *kv_checkpoint_suite(void);
 Suite *kv_deals_suite(void);
 Suite *kv_expiry_suite(void);
 Suite *kv_fill_suite(void);
+Suite *kv_watch_suite(void);
 Suite *kv_frees_suite(void);
 Suite *kv_threads_suite(void);
 Suite *conductor_suite(void);
