@@ -1,10 +1,11 @@
 /* The client as a pure state machine: routing by the cluster map, leader discovery, sessions,
- * retries. No socket, clock, thread or rand in here: madkv.c drives it over ZeroMQ, the simulator
+ * retries. No socket, clock, thread or rand in here: net.c drives it over TCP, the simulator
  * over a made-up network, and neither knows anything it does.
  *
  * A call (put, swap, get, delete, scan) becomes one request to the group that owns its key, a scan
- * one request after another to every group, and so does a watch (core_watch.h). A request is sent as often as it takes; every send has
- * a tag of its own, so that its answer, early, late or doubled, is told from any other.
+ * one request after another to every group, and so does a watch (core_watch.h). A request is sent
+ * as often as it takes; every send has a tag of its own, so that its answer, early, late or doubled,
+ * is told from any other.
  *
  *   - Writes go under a session (Ongaro's thesis, 6.3): (session, number) stays the same over all
  *     sends of one write, so it is applied at most once. Reads have no session.

@@ -2,7 +2,7 @@
  * thread at a time. Under it are links (link.h), one per endpoint, opened when first needed.
  *
  * A link that is being opened holds what is sent over it, for a moment; one that was lost or did
- * not come up takes nothing until libzmq has it up again, so that the core goes on to the next
+ * not come up takes nothing until it is up again, so that the core goes on to the next
  * replica. */
 #ifndef MADKV_CLIENT_NET_H
 #define MADKV_CLIENT_NET_H

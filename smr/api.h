@@ -2,8 +2,8 @@
  * answers back to whoever asked.
  *
  * Takes REQUEST, STATUS_ASK, ADMIN and SNAPSHOT_ASK from clients; RESULT, PRESSURE, SKIPPED, WOKEN and CHORE from the applier;
- * REFUSED, LEADERSHIP, LEASE and LEASE_OVER from the proposer; SNAPSHOT and SNAPSHOT_DENIED from the streamer; STATUS and
- * ADMIN_DONE from siblings. Nothing from the
+ * REFUSED, LEADERSHIP, LEASE and LEASE_OVER from the proposer; SNAPSHOT and SNAPSHOT_DENIED from the streamer; CONDUCTED
+ * from the conductor; STATUS, FEATURES and ADMIN_DONE from siblings. Nothing from the
  * network is trusted: a request is classified by its bytes before anything is kept of it. What a refusal says
  * is definite (not proposed); when leadership is lost, calls that were handed on are answered IN_DOUBT, but for those that a
  * proposer which hands over sees to. So are they when the own state came as a snapshot: it may hold them.

@@ -4,11 +4,12 @@
  * on pairs in memory. That function also writes the answer. The store is asked in rounds:
  *
  *   DIRECT   one call that does it all: the table says which. What the store answers is what was
- * there before, and with that the function makes the answer. READ     where there is no such call,
- * or where it came to something else than was hoped for: the pairs with their versions. If the
- * function changes nothing of them, that is all. Else WRITE    what it changed, on the condition
- * that every pair still has its version. If one has not: READ again. MARK     before that, for
- * pairs from before their partition used versions: they get one.
+ *            there before, and with that the function makes the answer.
+ *   READ     where there is no such call, or where it came to something else than was hoped for:
+ *            the pairs with their versions. If the function changes nothing of them, that is all.
+ *   WRITE    what it changed, on the condition that every pair still has its version. If one has
+ *            not: READ again.
+ *   MARK     before that, for pairs from before their partition used versions: they get one.
  *
  *   LIST     before all that: a page of keys, for a command on all of them (walk.h).
  *

@@ -16,13 +16,15 @@
  *   yielding   leadership is being handed over on purpose: nothing is read or proposed in this ballot
  *              any more; calls that come in wait to be told who leads now
  *
- * Takes ASKED, PROMISE, NACK, HEARTBEAT_ACK, RELEASED, FILL from acceptors, and what the protocol takes; HEARD and
- * SUCCEED from its own; SUBMIT, READ, ADMIN and LEASE_OVER from the API. Sends HEARTBEAT, RELEASE and SUCCEED to
+ * Takes ASKED, PROMISE, NACK, HEARTBEAT_ACK, RELEASED, FILL, INDEX_ASK and INDEX_TELL from acceptors, and what the
+ * protocol takes; HEARD and SUCCEED from its own; SUBMIT, READ, ADMIN and LEASE_OVER from the API; PREFERRED from the
+ * applier. Sends HEARTBEAT, RELEASE, SUCCEED, INDEX_ASK and INDEX_TELL to
  * acceptors, and what the protocol sends, ATTACH, CHOOSE, HAND and CATCH_UP to its own, REFUSED, LEADERSHIP, LEASE,
  * LEASE_OVER and ADMIN_DONE to the API, CHOSEN and READ_AT to the applier.
  *
  * Files, by where the input comes from: proposer.c the role and its states; births.c which votes count at all;
- * evidence.c leaders whose process has ended; election.c; leading.c; reads.c; handover.c; disk.c the own disk. */
+ * evidence.c leaders whose process has ended; election.c; leading.c; reads.c; spread.c reads at followers;
+ * handover.c; prefer.c a preferred leader; distance.c replicas that are far away; disk.c the own disk. */
 #ifndef MADKV_SMR_PROPOSER_PROPOSER_H
 #define MADKV_SMR_PROPOSER_PROPOSER_H
 

@@ -5,9 +5,9 @@
  *     MADKV_SHIM_DIR      the directory whose files are watched, absolute; unset: nothing happens
  *     MADKV_SHIM_RULES    rules to begin with (rules.c), separated by ';'
  *     MADKV_SHIM_CONTROL  a file of rules, one a line; whenever it is replaced, its rules replace
- * all others at once, also for a call that is being delayed. What a rule did is written to the same
- * name with ".log" behind it MADKV_SHIM_UNDO     a directory for undo logs (undo.c); unset: the
- * power never goes
+ *                         all others at once, also for a call that is being delayed. What a rule
+ *                         did is written to the same name with ".log" behind it
+ *     MADKV_SHIM_UNDO     a directory for undo logs (undo.c); unset: the power never goes
  *
  * What is faithful to LMDB 0.9.24, as strace shows it: data pages go out by pwrite, or by lseek and
  * writev, then one fdatasync; the meta page by one pwrite through a second descriptor, opened with

@@ -6,10 +6,11 @@
  *     then records:     kind, offset, length, file size, size (u64 each), then `size` bytes
  *
  *     WRITE     before `length` bytes were written at `offset`: what was there, `size` bytes (fewer
- * if the file ended), and how large the file was. A truncation is one of length 0 DURABLE   what is
- * at `offset` now, `length` bytes, is on the disk SYNCED    all that was written since the last
- * LOST is on the disk LOST      all that was written so far and is not on the disk never will be,
- * but for what is written again
+ *               if the file ended), and how large the file was. A truncation is one of length 0
+ *     DURABLE   what is at `offset` now, `length` bytes, is on the disk
+ *     SYNCED    all that was written since the last LOST is on the disk
+ *     LOST      all that was written so far and is not on the disk never will be, but for what is
+ *               written again
  *
  * A record is complete before what it speaks of is done, so one that was cut short speaks of
  * nothing. A sync that succeeds empties the log, unless something in it is lost for good. */

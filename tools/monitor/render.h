@@ -8,8 +8,8 @@
  *      "cluster":"16 hex digits", "servers_known":bool,
  *      "groups":[
  *        {"group":"m" or "s<partition>",
- *         "leader":replica id, "leader_round":n,             leader_round: of the newest ballot
- * known "can_lose":n, "majority_lost":bool,                failures until the group stops
+ *         "leader":replica id, "leader_round":n,             leader_round: of the newest ballot known
+ *         "can_lose":n, "majority_lost":bool,                failures until the group stops
  *         "up_count":n, "replica_count":n,
  *         "chosen_slot":n, "applied_slot":n, "lag_slots":n,  lag: the greatest
  *         "replicas":[
