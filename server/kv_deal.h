@@ -8,6 +8,10 @@
 /* Whether the command, or LOOK, has to wait for a deal that keeps one of its keys. */
 bool kv_deal_blocks(const struct kv_deals *deals, const struct wire_check *check);
 
+/* Writes what the part was kept for, as END with yes does. room: scratch. */
+void kv_deal_write_part(struct kv_store *store, const struct kv_kept *kept,
+                        struct wire_writer *room);
+
 /* What the calls work on. */
 struct kv_dealing {
     struct kv_store *store;     /* pairs and deals */

@@ -64,7 +64,6 @@ RB_HEAD(kv_kept_uses, kv_kept_use);
 /* Begins with kv_deals_init. */
 struct kv_deals {
     uint64_t reign;             /* 0: no leader has begun one */
-    uint64_t rests_until_ms;    /* log time before which no part is kept, for a backup */
     TAILQ_HEAD(, kv_open) open; /* see above */
     size_t open_count;          /* how many */
     TAILQ_HEAD(, kv_kept) kept; /* likewise */
@@ -119,8 +118,7 @@ bool kv_deals_forget(struct kv_deals *self, uint64_t reign, uint64_t number);
 /* There is nothing to be saved. */
 static inline bool kv_deals_are_unused(const struct kv_deals *self)
 {
-    return self->reign == 0 && self->rests_until_ms == 0 && self->kept_count == 0 &&
-           self->open_count == 0;
+    return self->reign == 0 && self->kept_count == 0 && self->open_count == 0;
 }
 void kv_deals_encode(const struct kv_deals *self, struct wire_writer *out);
 /* A hash of all that is encoded and of `digest`. */

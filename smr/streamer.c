@@ -169,7 +169,8 @@ static void send_piece(struct streamer *self, wire_time now, const struct wire_m
     self->bytes += n->payload->size;
     self->counters.pieces_sent++;
     self->idle_at = now + WIRE_STREAM_IDLE_MS * WIRE_MS;
-    if (ask->image && last) {
+    /* A peer asks for the image last, a backup for the pairs. */
+    if (last && ask->image == (self->to != WIRE_NO_REPLICA)) {
         self->counters.snapshots_sent++;
         say_sent(self, out);
     }

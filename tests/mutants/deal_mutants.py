@@ -43,14 +43,8 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
      "        key.life = effect->life == WIRE_LIFE_KEEP ? 0 : effect->life;\n",
      "        key.head.expiry = plan->head.expiry;\n", "unit-kv"),
     ("deals: patient part told that its keys are kept", "server/kv_deal.c",
-     "    if (said == WIRE_TRIED_BUSY && try.patient && !rests)\n        return SMR_NOT_NOW;\n", "", "unit-kv"),
+     "    if (said == WIRE_TRIED_BUSY && try.patient)\n        return SMR_NOT_NOW;\n", "", "unit-kv"),
 
-    ("deals: backup has one half of a deal", "server/kv_machine.c",
-     "    return deals->kept_count == 0;\n", "    return true;\n", "unit-kv"),
-    ("deals: backup waits for deals that never end", "server/kv_deal.c",
-     "bool rests = self->store->now_ms < self->store->deals.rests_until_ms;", "bool rests = false;", "unit-kv"),
-    ("deals: group paused while it waits for another one", "smr/applier_pause.c",
-     "if (!was_paused && !is_whole(self, moment->log_time_ms + WIRE_PAUSE_MS))", "if (false)", "unit-smr"),
 
     # --- calls that wait (smr/applier_held.c) ----------------------------------------------------------------
     ("deals: write that waits is remembered by the session table", "smr/applier.c",

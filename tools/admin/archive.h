@@ -11,7 +11,8 @@
  *     partition   per block: bytes of its pairs (4 bytes), their checksum (8 bytes), and the pairs
  *                 as in a snapshot (smr/snapshot.h), keys ascending
  *
- * The checksum of a block covers its number and that of the partition, too.
+ * The checksum of a block covers its number and that of the partition, too. The pairs of deals that
+ * were under way stand in the last blocks (tools/admin/settle.h), where the keys ascend anew.
  *
  * Values are as the store has them (server/kv_value.h). Directories are locked while they are in
  * use, and each function says in one line what is wrong. */

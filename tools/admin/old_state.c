@@ -197,6 +197,8 @@ struct writing {
     size_t next;                   /* change that was not written yet */
     struct wire_writer block;      /* pairs */
     struct archive_file *file;     /* where they go */
+    struct settle *settle;         /* takes those of deals under way */
+    struct smr_totals *totals;     /* of all of them */
     int status;                    /* an exit status */
 };
 
@@ -205,9 +207,12 @@ static void write_pair(struct writing *self, struct span key, struct span value)
     if (value.size == 0)
         return;
     smr_snapshot_put(&self->block, key, value);
+    self->totals->pairs++;
+    self->totals->bytes += key.size + value.size;
+    self->totals->hash_sum += smr_pair_hash(key, value);
     if (self->block.size < (size_t)WIRE_PIECE_BYTES)
         return;
-    self->status = archive_file_write(self->file, wire_writer_span(&self->block));
+    self->status = settle_write(self->settle, self->file, wire_writer_span(&self->block));
     wire_writer_clear(&self->block);
 }
 
@@ -234,13 +239,14 @@ static bool visit(void *context, struct span key, struct span value)
     return self->status == WIRE_EXIT_OK;
 }
 
-int old_state_write(struct old_state *self, struct archive_file *file)
+int old_state_write(struct old_state *self, struct settle *settle, struct archive_file *file,
+                    struct smr_totals *totals)
 {
-    struct writing writing = {.state = self, .file = file};
+    struct writing writing = {.state = self, .file = file, .settle = settle, .totals = totals};
     state_scan(self, span_of(NULL, 0), false, visit, &writing);
     write_changes(&writing, NULL);
     if (writing.status == WIRE_EXIT_OK)
-        writing.status = archive_file_write(file, wire_writer_span(&writing.block));
+        writing.status = settle_write(settle, file, wire_writer_span(&writing.block));
     wire_writer_free(&writing.block);
     return writing.status;
 }

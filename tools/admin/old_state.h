@@ -7,7 +7,7 @@
 #define MADKV_TOOLS_ADMIN_OLD_STATE_H
 
 #include "smr/base.h"
-#include "tools/admin/archive.h"
+#include "tools/admin/settle.h"
 
 struct old_state;
 
@@ -17,7 +17,9 @@ struct old_state *old_state_open(const char *backer_path);
 void old_state_close(struct old_state **state);
 /* Good as long as the state is open. */
 const struct smr_base *old_state_base(struct old_state *self);
-/* Writes all pairs, with what was saved. Returns an exit status. */
-int old_state_write(struct old_state *self, struct archive_file *file);
+/* Writes all pairs, with what was saved, through settle_write, and adds them to *totals. Returns an
+ * exit status. */
+int old_state_write(struct old_state *self, struct settle *settle, struct archive_file *file,
+                    struct smr_totals *totals);
 
 #endif

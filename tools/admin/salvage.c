@@ -106,35 +106,28 @@ static struct buf *save(struct smr_role applier, struct smr_machine machine)
     return image;
 }
 
-static int write_file(struct old_state *state, const struct archive_place *place,
-                      uint32_t partition, const struct buf *bytes, struct archive_part *part)
+static int write_file(struct old_state *state, const struct buf *bytes, struct settle *settle,
+                      struct archive_file *file)
 {
-    struct archive_file file;
     struct smr_image image = {0};
-    int status = archive_file_create(place, partition, &file);
-    if (status == WIRE_EXIT_OK)
-        status = old_state_write(state, &file);
-    if (status == WIRE_EXIT_OK)
-        status = archive_file_end(&file);
-    bool fits = bytes == NULL ? file.part.totals.pairs == 0
-                              : smr_image_decode(buf_span(bytes), &image) == WIRE_OK &&
-                                    kv_store_fits(image.part, &file.part.totals);
+    struct smr_totals totals = {0};
+    bool fits = bytes == NULL || (smr_image_decode(buf_span(bytes), &image) == WIRE_OK &&
+                                  settle_take_image(settle, &image));
+    int status = old_state_write(state, settle, file, &totals);
+    fits = fits && (bytes == NULL ? totals.pairs == 0 : kv_store_fits(image.part, &totals));
     if (status == WIRE_EXIT_OK && !fits) {
         wire_say("partition %" PRIu32
                  ": its pairs are not those of its checkpoint and log; nothing was saved",
-                 partition);
+                 file->partition);
         status = WIRE_EXIT_STORAGE;
     }
-    file.part.slot = image.applied;
-    file.part.log_time_ms = image.log_time_ms;
-    file.part.era = kv_store_era(image.part);
-    *part = file.part;
-    archive_file_close(&file);
+    file->part.slot = image.applied;
+    file->part.log_time_ms = image.log_time_ms;
+    file->part.era = kv_store_era(image.part);
     return status;
 }
 
-static int salvage(struct remains *remains, const struct archive_place *place,
-                   struct archive_part *part)
+static int salvage(struct remains *remains, struct settle *settle, struct archive_file *file)
 {
     const struct wire_identity *identity = &remains->directories[0].identity;
     const struct remains_directory *best = newest(remains);
@@ -154,8 +147,8 @@ static int salvage(struct remains *remains, const struct archive_place *place,
     struct smr_role applier = applier_new(identity, machine);
     wire_slot known = replay(applier, remains);
     struct buf *image = save(applier, machine);
-    int status = write_file(state, place, identity->group, image, part);
-    part->known = known;
+    int status = write_file(state, image, settle, file);
+    file->part.known = known;
     buf_unref(&image);
     applier.ops->destroy(applier.self);
     old_state_close(&state);
@@ -227,6 +220,31 @@ static void tell(const struct archive *archive)
     }
 }
 
+/* A partition's file ends only when the states of all are known: they settle its deals. */
+static int write_files(const struct archive_place *place, struct archive *archive,
+                       struct remains *partitions)
+{
+    uint32_t count = archive->partition_count;
+    struct archive_file *files = wire_calloc(count, sizeof *files);
+    struct settle *settle = settle_new(count);
+    int status = WIRE_EXIT_OK;
+    for (uint32_t i = 0; i < count && status == WIRE_EXIT_OK; i++) {
+        wire_say_fleeting("writing partition %" PRIu32 " of %" PRIu32, i, count);
+        status = archive_file_create(place, i, &files[i]);
+        if (status == WIRE_EXIT_OK)
+            status = salvage(&partitions[i], settle, &files[i]);
+    }
+    for (uint32_t i = 0; i < count; i++) {
+        if (status == WIRE_EXIT_OK)
+            status = settle_end_file(settle, &files[i]);
+        archive->parts[i] = files[i].part;
+        archive_file_close(&files[i]);
+    }
+    settle_free(&settle);
+    free(files);
+    return status;
+}
+
 static int salvage_all(int count, char **paths, struct archive *archive, struct remains *partitions)
 {
     struct archive_place place;
@@ -235,10 +253,7 @@ static int salvage_all(int count, char **paths, struct archive *archive, struct 
         status = archive_create(into, &place);
     if (status != WIRE_EXIT_OK)
         return status;
-    for (uint32_t i = 0; i < archive->partition_count && status == WIRE_EXIT_OK; i++) {
-        wire_say_fleeting("writing partition %" PRIu32 " of %" PRIu32, i, archive->partition_count);
-        status = salvage(&partitions[i], &place, &archive->parts[i]);
-    }
+    status = write_files(&place, archive, partitions);
     if (status == WIRE_EXIT_OK)
         status = archive_complete(&place, archive);
     archive_close(&place);

@@ -14,20 +14,15 @@
 #define LOOK_EVERY (250 * WIRE_MS)        /* are clients at work? */
 #define LOOK_AGAIN (20 * WIRE_MS)         /* it was not yet, or another one is served */
 
-int stream_begin(struct stream *self, const char *address, const struct archive_place *place,
-                 uint32_t partition)
+int stream_begin(struct stream *self, const char *address)
 {
     wire_time now = client_clock();
     smr_sum_begin(&self->sum);
     smr_pace_init(&self->pace, 0);
     self->heard_at = self->ask_at = now;
-    int status = archive_file_create(place, partition, &self->file);
-    if (status != WIRE_EXIT_OK)
-        return status;
     self->link = client_link_open(address);
     if (self->link != NULL)
         return WIRE_EXIT_OK;
-    archive_file_close(&self->file);
     wire_say("few open files are left: raise the limit (ulimit -n)");
     return WIRE_EXIT_FAILED;
 }
@@ -35,7 +30,6 @@ int stream_begin(struct stream *self, const char *address, const struct archive_
 void stream_end(struct stream *self)
 {
     client_link_close(&self->link, 0);
-    archive_file_close(&self->file);
     wire_writer_free(&self->image);
 }
 
@@ -45,7 +39,7 @@ static void ask(struct stream *self, wire_time now)
     struct wire_message m = {.type = WIRE_MESSAGE_SNAPSHOT_ASK,
                              .sender = {.role = WIRE_ROLE_CLIENT,
                                         .cluster = self->cluster,
-                                        .group = self->file.partition}};
+                                        .group = self->file->partition}};
     m.snapshot_ask = (struct wire_snapshot_ask_body){.peer = self->giver,
                                                      .from = self->slot,
                                                      .snapshot = self->slot,
@@ -69,40 +63,51 @@ static bool is_next(const struct stream *self, const struct wire_message *m)
            (image || smr_snapshot_check(buf_span(m->payload), after) == WIRE_OK);
 }
 
+static void refuse(struct stream *self)
+{
+    self->state = STREAM_LOST;
+    wire_say("partition %u: the pairs that replica %u gave are not those of its checkpoint",
+             self->file->partition, self->giver);
+}
+
+/* All pairs are there: are they those of the image? */
+static void judge_pairs(struct stream *self)
+{
+    struct smr_machine machine = kv_machine_new(0, 1);
+    if (smr_sum_fits(&self->sum, &machine, wire_writer_span(&self->image)))
+        self->state = STREAM_DONE;
+    else
+        refuse(self);
+    machine.ops->destroy(machine.self);
+}
+
 static void take_pairs(struct stream *self, const struct wire_message *m)
 {
     struct wire_reader in = wire_reader_of(buf_span(m->payload));
     struct span key, value;
     while (smr_snapshot_next(&in, &key, &value))
         smr_sum_add(&self->sum, key, value);
-    if (archive_file_write(&self->file, buf_span(m->payload)) != WIRE_EXIT_OK)
+    if (settle_write(self->settle, self->file, buf_span(m->payload)) != WIRE_EXIT_OK)
         self->state = STREAM_FAILED;
     else if (m->snapshot.last)
-        self->state = STREAM_IMAGE;
+        judge_pairs(self);
 }
 
-/* All is there: is it the state that was to be given? */
-static void judge(struct stream *self)
+/* All of the image is there: is it of the state that was to be given? */
+static void judge_image(struct stream *self)
 {
-    struct smr_machine machine = kv_machine_new(0, 1);
     struct smr_image image;
-    struct archive_part *part = &self->file.part;
-    struct span bytes = wire_writer_span(&self->image);
-    bool fits = smr_image_decode(bytes, &image) == WIRE_OK && image.applied == self->slot &&
-                image.cluster == self->cluster && image.group == self->file.partition &&
-                smr_sum_fits(&self->sum, &machine, bytes);
-    machine.ops->destroy(machine.self);
-    self->state = fits ? STREAM_DONE : STREAM_LOST;
-    if (!fits) {
-        wire_say("partition %u: the pairs that replica %u gave are not those of its checkpoint",
-                 self->file.partition, self->giver);
+    struct archive_part *part = &self->file->part;
+    if (smr_image_decode(wire_writer_span(&self->image), &image) != WIRE_OK ||
+        image.applied != self->slot || image.cluster != self->cluster ||
+        image.group != self->file->partition || !settle_take_image(self->settle, &image)) {
+        refuse(self);
         return;
     }
+    self->state = STREAM_PAIRS;
     part->slot = part->known = self->slot;
     part->log_time_ms = image.log_time_ms;
     part->era = kv_store_era(image.part);
-    if (archive_file_end(&self->file) != WIRE_EXIT_OK)
-        self->state = STREAM_FAILED;
 }
 
 static void take_piece(struct stream *self, const struct wire_message *m)
@@ -113,7 +118,7 @@ static void take_piece(struct stream *self, const struct wire_message *m)
     }
     wire_write_raw(&self->image, buf_span(m->payload));
     if (m->snapshot.last)
-        judge(self);
+        judge_image(self);
 }
 
 /* While clients are at work the giver is left to them for most of the time. */
@@ -132,7 +137,7 @@ static void take_status(struct stream *self, wire_time now, struct span figures)
 static void take_denial(struct stream *self, wire_time now,
                         const struct wire_snapshot_denied_body *denied)
 {
-    bool begun = self->file.part.blocks > 0 || self->state == STREAM_IMAGE;
+    bool begun = self->image.size > 0;
     if (!denied->busy && (begun || denied->newest > self->slot))
         self->state = STREAM_LOST;
     self->asked_at = 0;
@@ -172,16 +177,16 @@ void stream_work(struct stream *self, wire_time *next_at, uint64_t rate)
     struct wire_message m;
     bool up = false, readable = false;
     client_link_look(self->link, &up, &readable);
-    while (readable && self->state <= STREAM_IMAGE && client_link_receive(self->link, &m)) {
+    while (readable && self->state < STREAM_DONE && client_link_receive(self->link, &m)) {
         take(self, &m, next_at, rate);
         wire_message_clear(&m);
     }
     wire_time now = client_clock();
-    if (self->state > STREAM_IMAGE)
+    if (self->state >= STREAM_DONE)
         return;
     if (up && now >= self->look_at)
         ask_status(self, now);
-    wire_time patience = up && self->file.part.blocks == 0 ? SAVE_PATIENCE : SILENCE;
+    wire_time patience = up && self->image.size == 0 ? SAVE_PATIENCE : SILENCE;
     if (now - self->heard_at > patience)
         self->state = STREAM_LOST;
     else if (up && now >= self->ask_at && (self->asked_at == 0 || now - self->asked_at > ASK_AGAIN))
