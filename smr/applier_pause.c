@@ -2,41 +2,22 @@
 #include "smr/applier_state.h"
 
 #include "wire/batch.h"
-#include "wire/feature.h"
 
 #define TICK (200 * WIRE_MS)
 /* The checkpoint that is under way may take so long; then this replica gives no backup. Not longer
  * than the pause lasts, as a group of one replica applies nothing meanwhile. */
 #define FREEZE_PATIENCE (WIRE_PAUSE_MS * WIRE_MS)
 
-/* Else a backup would have one half of what several groups do together. */
-static bool is_whole(struct applier *self, uint64_t until_ms)
-{
-    const struct smr_machine_ops *ops = self->machine.ops;
-    return (self->features & WIRE_FEATURE_DEALS) == 0 || ops->is_whole == NULL ||
-           ops->is_whole(self->machine.self, until_ms);
-}
-
-static uint64_t resume(struct applier *self, const struct wire_command *command)
-{
-    if (!smr_pause_end(&self->pause, command->session, command->number))
-        return 0;
-    is_whole(self, 0);
-    return command->number;
-}
-
 uint64_t applier_pause(struct applier *self, const struct smr_moment *moment,
                        const struct wire_command *command)
 {
     if (command->kind == WIRE_CALL_RESUME)
-        return resume(self, command);
+        return smr_pause_end(&self->pause, command->session, command->number) ? command->number : 0;
     struct smr_pause wanted = {.id = command->session,
                                .slot = moment->slot,
                                .since_ms = moment->log_time_ms,
                                .giver = (wire_replica)command->number};
     bool was_paused = self->pause.id != 0;
-    if (!was_paused && !is_whole(self, moment->log_time_ms + WIRE_PAUSE_MS))
-        return 0; /* asked again soon, it is: that takes two rounds at most */
     wire_slot slot = smr_pause_begin(&self->pause, &wanted);
     if (was_paused || slot == 0)
         return slot;

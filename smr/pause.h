@@ -12,9 +12,8 @@
  * answer was kept back until RESUME was applied, which was sent after every group had begun its
  * pause. So the other call is ordered behind the slot of its group, and is missing there as well.
  *
- * What several groups do together (wire/deal.h) may be done in one of them only. A group that keeps
- * such a part begins no pause, and for a while no such part either: so it can when it is asked
- * again.
+ * What several groups do together (wire/deal.h) may be half done at the point. The states say so,
+ * and the coordinator settles it (tools/admin/settle.h).
  *
  * A pause whose coordinator is gone ends by itself once log time has moved on by WIRE_PAUSE_MS,
  * which is decided where batches are applied, and so in the same slot on every replica. Then RESUME

@@ -2,8 +2,9 @@
  * (smr/pause.h). A point that counts must be consistent: no call that is in it may have begun after
  * one that is not in it was answered.
  *
- * Where a write is in the log is told by its value, which no other call writes. Of a CHECK over
- * several partitions all parts must be in the point, or none (wire/deal.h). */
+ * Where a write is in the log is told by its value, which no other call writes. A CHECK over
+ * several partitions must be in the point wholly or not at all, once the parts that are kept there
+ * are settled (tools/admin/settle.h). */
 #include "tests/sim/sim.h"
 
 #include <inttypes.h>
@@ -11,11 +12,19 @@
 #include "wire/batch.h"
 #include "wire/deal.h"
 
-/* Where a deal was decided, and where a partition did its part. */
+/* The steps of a deal in one partition. */
+enum step {
+    STEP_TRY,    /* of a part */
+    STEP_END,    /* likewise, with yes */
+    STEP_DECIDE, /* at the home */
+    STEP_FORGET, /* likewise */
+    STEPS
+};
+
 struct sim_placed_deal {
-    struct wire_deal deal; /* which */
-    int group_index;       /* of that partition, in sim.groups */
-    wire_slot slot; /* of the first DECIDE, at the deal's home, or of the first END with yes */
+    struct wire_deal deal;  /* which */
+    int group_index;        /* of that partition, in sim.groups */
+    wire_slot slots[STEPS]; /* where each step stands first in its log; UINT64_MAX: nowhere */
 };
 
 #define AGAIN (200 * WIRE_MS)      /* what was not answered is asked again */
@@ -157,8 +166,8 @@ static struct sim_placed_deal *find_deal(const struct sim_backup *self,
     return NULL;
 }
 
-static void place_deal(struct sim_backup *self, const struct wire_deal *deal, int group_index,
-                       wire_slot slot)
+static void place_step(struct sim_backup *self, const struct wire_deal *deal, int group_index,
+                       enum step step, wire_slot slot)
 {
     struct sim_placed_deal *placed = find_deal(self, deal, group_index);
     if (placed == NULL) {
@@ -167,29 +176,39 @@ static void place_deal(struct sim_backup *self, const struct wire_deal *deal, in
             self->deals = wire_realloc(self->deals, self->deal_capacity * sizeof *self->deals);
         }
         placed = &self->deals[self->deal_count++];
-        *placed = (struct sim_placed_deal){.deal = *deal, .group_index = group_index, .slot = slot};
+        *placed = (struct sim_placed_deal){.deal = *deal, .group_index = group_index};
+        memset(placed->slots, 0xff, sizeof placed->slots);
     }
-    placed->slot = slot < placed->slot ? slot : placed->slot;
+    placed->slots[step] = slot < placed->slots[step] ? slot : placed->slots[step];
 }
 
-/* A part of a patient deal may be at its home. It is not looked at, as the slot of DECIDE is known
- * there. */
 static void note_deal(struct sim *sim, int group_index, wire_slot slot, struct span body)
 {
     struct wire_kv_call call;
     struct wire_check part;
+    struct wire_try try;
     struct wire_decide decide;
-    struct wire_deal deal = {.home = sim->groups[group_index].group};
+    struct wire_deal deal = {.home = sim->groups[group_index].group}, ended[WIRE_FORGET_DEALS_MAX];
+    size_t count = 0;
     bool yes = true;
     if (wire_kv_call_decode_with(body, &call, &part) != WIRE_OK)
         return;
-    if (call.op == WIRE_KV_DECIDE && wire_decide_decode(call.value, &decide, &part) == WIRE_OK) {
+    if (call.op == WIRE_KV_TRY && wire_try_decode(call.value, &try, &part) == WIRE_OK) {
+        place_step(&sim->backup, &try.deal, group_index, STEP_TRY, slot);
+    } else if (call.op == WIRE_KV_DECIDE &&
+               wire_decide_decode(call.value, &decide, &part) == WIRE_OK) {
         deal.reign = decide.reign;
         deal.number = decide.number;
-        place_deal(&sim->backup, &deal, group_index, slot);
+        place_step(&sim->backup, &deal, group_index, STEP_DECIDE, slot);
     } else if (call.op == WIRE_KV_END && wire_end_decode(call.value, &deal, &yes) == WIRE_OK &&
-               yes && deal.home != sim->groups[group_index].group) {
-        place_deal(&sim->backup, &deal, group_index, slot);
+               yes) {
+        place_step(&sim->backup, &deal, group_index, STEP_END, slot);
+    } else if (call.op == WIRE_KV_FORGET &&
+               wire_forget_decode(call.value, ended, &count) == WIRE_OK) {
+        for (size_t i = 0; i < count; i++) {
+            ended[i].home = deal.home;
+            place_step(&sim->backup, &ended[i], group_index, STEP_FORGET, slot);
+        }
     }
 }
 
@@ -213,16 +232,26 @@ void sim_backup_chosen(struct sim *sim, int group_index, wire_slot slot, struct 
     }
 }
 
+static bool is_in(const struct sim_placed_deal *placed, enum step step, const wire_slot *point)
+{
+    return placed->slots[step] <= point[placed->group_index];
+}
+
+/* Of the parts that took effect in the end: a backup has one that was ended at the point, or that
+ * was kept there while its deal was open. */
 static void check_deals(const struct sim *sim, const wire_slot *point)
 {
     const struct sim_backup *self = &sim->backup;
     for (size_t i = 0; i < self->deal_count; i++) {
         const struct sim_placed_deal *part = &self->deals[i], *home = NULL;
         for (int g = 0; g < sim->group_count && home == NULL; g++)
-            if (sim->groups[g].group == part->deal.home && g != part->group_index)
+            if (sim->groups[g].group == part->deal.home)
                 home = find_deal(self, &part->deal, g);
-        if (home != NULL &&
-            (home->slot <= point[home->group_index]) != (part->slot <= point[part->group_index]))
+        if (home == NULL || part->slots[STEP_END] == UINT64_MAX)
+            continue;
+        bool decided = is_in(home, STEP_DECIDE, point);
+        bool open = decided && !is_in(home, STEP_FORGET, point);
+        if (decided != (is_in(part, STEP_END, point) || (open && is_in(part, STEP_TRY, point))))
             sim_fail(sim, "a backup has one half of deal %" PRIu64 " of s%u", part->deal.number,
                      part->deal.home);
     }

@@ -321,25 +321,6 @@ START_TEST(test_no_more_parts_are_kept_than_may_be)
 }
 END_TEST
 
-START_TEST(test_no_part_is_kept_while_a_backup_is_about_to_begin)
-{
-    bool patient = _i == 1;
-    effect(WIRE_EFFECT_PUT, "a", "1", 0);
-    assert_tried(&one, WIRE_TRIED_YES);
-    for (int i = 0; i < 2; i++)
-        ck_assert(!replicas[i].ops->is_whole(replicas[i].self, moment.log_time_ms + 1000));
-    assert_ended(&one, true, true);
-    moment.log_time_ms += 999;
-    effect(WIRE_EFFECT_PUT, "a", "2", 0);
-    ck_assert_int_eq(try_for(&one, patient), WIRE_STATUS_OK);
-    ck_assert_int_eq(put("a", "3"), WIRE_STATUS_OK);
-    for (int i = 0; i < 2; i++)
-        ck_assert(replicas[i].ops->is_whole(replicas[i].self, 0));
-    effect(WIRE_EFFECT_PUT, "a", "2", 0);
-    assert_tried(&one, WIRE_TRIED_YES);
-}
-END_TEST
-
 /* --- lives ------------------------------------------------------------------------------------ */
 
 static enum wire_status sweep(const char *key)
@@ -532,7 +513,6 @@ Suite *kv_deals_suite(void)
     tcase_add_test(tests, test_deals_share_keys_that_they_only_read);
     tcase_add_test(tests, test_impatient_part_is_told_busy_and_a_patient_one_waits);
     tcase_add_test(tests, test_no_more_parts_are_kept_than_may_be);
-    tcase_add_loop_test(tests, test_no_part_is_kept_while_a_backup_is_about_to_begin, 0, 2);
     tcase_add_test(tests, test_pair_with_a_life_is_kept_alone_and_not_swept);
     tcase_add_test(tests, test_life_of_a_written_pair_begins_when_the_deal_ends);
     tcase_add_test(tests, test_decision_answers_the_client_in_its_order);

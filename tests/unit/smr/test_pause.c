@@ -125,42 +125,6 @@ START_TEST(test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits)
 }
 END_TEST
 
-static struct smr_machine_ops parted; /* of a machine that waits for other groups */
-static uint64_t rests_until;
-static bool whole;
-
-static bool is_whole(void *self, uint64_t until_ms)
-{
-    (void)self;
-    rests_until = until_ms;
-    return whole;
-}
-
-START_TEST(test_group_that_waits_for_others_is_not_paused_before_it_is_whole)
-{
-    struct smr_config config = stand_config(3);
-    struct smr_machine machine = counting_machine_new_on(&base);
-    parted = *machine.ops;
-    parted.is_whole = is_whole;
-    machine.ops = &parted;
-    stand_free(stand);
-    stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
-    last = 0;
-    whole = false;
-    feed(WIRE_CALL_USE, 0, WIRE_FEATURE_BACKUP | WIRE_FEATURE_DEALS);
-    stand_forget(stand);
-    feed(WIRE_CALL_PAUSE, ID, NO_GIVER);
-    ck_assert_uint_eq(answer(), 0);
-    ck_assert_uint_eq(rests_until, 2 + WIRE_PAUSE_MS);
-    whole = true;
-    feed(WIRE_CALL_PAUSE, OTHER, NO_GIVER);
-    ck_assert_uint_eq(answer(), last);
-    feed(WIRE_CALL_RESUME, OTHER, last);
-    ck_assert_uint_eq(answer(), last - 1);
-    ck_assert_uint_eq(rests_until, 0);
-}
-END_TEST
-
 /* Log time must not stand still while no client writes. */
 START_TEST(test_paused_applier_has_something_ordered_now_and_then)
 {
@@ -266,7 +230,6 @@ Suite *pause_suite(void)
     tcase_add_test(tests, test_paused_applier_changes_its_state_and_answers_nothing);
     tcase_add_test(tests, test_pause_ends_by_log_time_and_is_not_found_any_more);
     tcase_add_test(tests, test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits);
-    tcase_add_test(tests, test_group_that_waits_for_others_is_not_paused_before_it_is_whole);
     tcase_add_test(tests, test_paused_applier_has_something_ordered_now_and_then);
     tcase_add_test(tests, test_giver_freezes_the_state_of_the_slot_in_which_the_pause_began);
     tcase_add_test(tests, test_giver_goes_on_if_the_checkpoint_before_takes_too_long);
