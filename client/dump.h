@@ -10,10 +10,11 @@
  *
  * A line is a call with escapes (client/line.h), so people and other tools read and write such
  * files. STOP says that nothing is missing. A dump holds each pair as it was at some moment while
- * it was made; two may be of different moments. */
+ * it was made; two may be of different moments, unless it is made at once. */
 #ifndef MADKV_CLIENT_DUMP_H
 #define MADKV_CLIENT_DUMP_H
 
+#include "client/dump_text.h"
 #include "client/line.h"
 #include "client/madkv.h"
 
@@ -21,14 +22,14 @@
  * A file that did not become complete is removed. lives: of keys that expire, too. */
 int dump_run(struct madkv *kv, const struct line_call *scan, bool lives, const char *path);
 
+/* Likewise all pairs as of one moment. That takes the servers' checkpoints, which no client reads,
+ * so this process becomes `madkv-admin dump`. It returns only if that fails. prefix: NULL: all
+ * keys. */
+int dump_run_at_once(const char *manager_addrs, const char *prefix, bool lives, const char *path);
+
 /* Puts all pairs of a file, or of stdin if path is NULL, with as many calls in flight as there may
  * be. It stops at the first line that is wrong or whose call fails, and says how to go on: with
  * that line as first_line, which is 1 for all of the file. Returns the exit status. */
 int load_run(struct madkv *kv, const char *path, uint64_t first_line);
-
-/* Says on a terminal, now and then, how far it is. said: when it last did, 0 at first. */
-void dump_say_progress(wire_time *said, uint64_t pairs);
-/* The answer of both: "2 pairs". */
-void dump_print_pairs(uint64_t pairs);
 
 #endif

@@ -97,6 +97,8 @@ static int copy(struct madkv *kv, int count, char **words, const struct once_fla
     const char *path = count > 1 && strcmp(words[1], "-") != 0 ? words[1] : NULL;
     if (count > 2)
         wire_say_die(WIRE_EXIT_USAGE, "given '%s', expected nothing behind the file of %s", words[2], words[0]);
+    if (flags->at_once)
+        return dump_run_at_once(flags->options->manager_addrs, flags->prefix, flags->lives, path);
     return loads ? load_run(kv, path, flags->line) : dump_run(kv, &scan, flags->lives, path);
 }
 

@@ -32,6 +32,7 @@ struct once_flags {
     bool keys_only;      /* likewise: without the values */
     const char *place;   /* of a watch: the file that keeps its place; NULL: none */
     bool lives;          /* of dump: with what is left of the lives of keys */
+    bool at_once;        /* of dump: all pairs as of one moment */
     uint64_t line;       /* of load: the first line that is loaded, from 1 */
     uint64_t life_ms;    /* of put and create: how long the pair lives; 0: until it is removed */
 };

@@ -296,10 +296,28 @@ static int open_file(const struct archive_place *place, uint32_t partition, bool
     return WIRE_EXIT_STORAGE;
 }
 
+static int create_scratch(const struct archive_place *place, uint32_t partition,
+                          struct archive_file *file)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/madkv-XXXXXX", place->path);
+    int descriptor = mkostemp(path, O_CLOEXEC);
+    *file = (struct archive_file){.place = place, .partition = partition};
+    if (descriptor >= 0 && unlink(path) == 0)
+        file->file = fdopen(descriptor, "w+b");
+    if (file->file != NULL)
+        return WIRE_EXIT_OK;
+    int status = fail(place->path, "takes no temporary file");
+    if (descriptor >= 0)
+        close(descriptor);
+    return status;
+}
+
 int archive_file_create(const struct archive_place *place, uint32_t partition,
                         struct archive_file *file)
 {
-    return open_file(place, partition, true, file);
+    return place->is_scratch ? create_scratch(place, partition, file)
+                             : open_file(place, partition, true, file);
 }
 
 int archive_file_open(const struct archive_place *place, uint32_t partition,
@@ -368,6 +386,14 @@ int archive_file_write(struct archive_file *file, struct span pairs)
 int archive_file_end(struct archive_file *file)
 {
     if (fflush(file->file) == 0 && fsync(fileno(file->file)) == 0)
+        return WIRE_EXIT_OK;
+    return fail_write(file);
+}
+
+int archive_file_rewind(struct archive_file *file)
+{
+    file->part = (struct archive_part){0};
+    if (fflush(file->file) == 0 && fseek(file->file, 0, SEEK_SET) == 0)
         return WIRE_EXIT_OK;
     return fail_write(file);
 }

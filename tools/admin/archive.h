@@ -49,6 +49,8 @@ struct archive_place {
     int directory;    /* descriptor, which has the lock */
     bool is_made;     /* archive_create made it, so that it goes with what it holds */
     bool is_written;  /* and archive_complete has not ended well yet */
+    bool is_scratch;  /* it is not opened or locked, and holds no backup: files made there have no
+                         name */
 };
 
 /* For a new backup: makes the directory, or empties it of one that was interrupted. Returns an exit
@@ -89,6 +91,8 @@ int archive_file_write(struct archive_file *file, struct span pairs);
 int archive_file_end(struct archive_file *file);
 int archive_file_open(const struct archive_place *place, uint32_t partition,
                       struct archive_file *file);
+/* Instead, of a file that was written in a scratch place: it is read from its beginning. */
+int archive_file_rewind(struct archive_file *file);
 /* The next block: its pairs are good until the next call; no bytes: that was the last. Checked
  * against its checksum, and at the end against what the manifest says of the file. */
 int archive_file_read(struct archive_file *file, const struct archive_part *expected,

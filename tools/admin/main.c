@@ -14,8 +14,8 @@ enum {
 };
 
 static const struct admin_command *const commands[] = {
-    &admin_status, &admin_replace, &admin_transfer,   &admin_prefer,  &admin_backup,
-    &admin_check,  &admin_prune,   &admin_checkpoint, &admin_restore, &admin_salvage,
+    &admin_status, &admin_replace,    &admin_transfer, &admin_prefer,  &admin_backup, &admin_check,
+    &admin_prune,  &admin_checkpoint, &admin_restore,  &admin_salvage, &admin_dump,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
