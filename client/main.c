@@ -260,6 +260,7 @@ static const struct wire_flag FLAGS[] = {
      .help = "watch: keep there how far it is, and go on where the last run ended",
      .text = &of_call.place},
     {.name = "lives", .help = "dump: with the milliseconds that each key has left, if it expires", .on = &of_call.lives},
+    {.name = "at_once", .help = "dump: all pairs as they are at one moment", .on = &of_call.at_once},
     {.name = "life",
      .argument = "SECONDS",
      .help = "put, create: how long the key lives; 0: until it is removed",
@@ -325,6 +326,7 @@ static void check_call_flags(const char *word)
                  {"keys", {"scan", "watch"}, of_call.keys_only},
                  {"place", {"watch"}, of_call.place != NULL},
                  {"lives", {"dump"}, of_call.lives},
+                 {"at_once", {"dump"}, of_call.at_once},
                  {"life", {"put", "create"}, of_call.life_ms > 0},
                  {"line", {"load"}, of_call.line > 1}};
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
