@@ -4,8 +4,11 @@ import os
 import subprocess
 import sys
 import threading
+from collections.abc import Iterator
+from contextlib import contextmanager
 
-from harness import EXIT_OK, Place, figure, kill, local, require, test, wait_until
+from disks import Disks
+from harness import EXIT_OK, Place, Skip, figure, kill, local, require, run, test, wait_until
 from library_tests import library_environment, python
 
 ACCOUNTS = 16
@@ -70,6 +73,45 @@ class Worker:
         self.reader.join()
         status = self.process.wait()
         require(status == EXIT_OK, f"status {status}: {self.process.stderr.read()}")
+
+
+# For each line of its input: moves 1 from a to b, which lie in different ones of two partitions.
+TRANSFER = """
+import sys, madkv
+with madkv.Client(sys.argv[1]) as kv:
+    for _ in sys.stdin:
+        print(bool(kv.check(madkv.Check().add("a", -1).add("b", 1))), flush=True)
+"""
+
+
+@contextmanager
+def kept_transfer(cluster: local.Cluster, disks: Disks) -> Iterator[tuple[str, str]]:
+    """Makes one transfer, and holds up a second one: the disks of its home stall, so the other partition keeps b.
+    Gives the names of these two groups. At the end the disks go on, and the transfer is answered."""
+    if disks.shim is None:
+        raise Skip("this build has no shim")
+    home = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "where", "a"]).stdout
+    home, keeper = ("s0", "s1") if "s0" in home else ("s1", "s0")
+
+    def all_say(group: str, name: str, count: int) -> bool:
+        return all(figure(cluster, node, name) == count for node in cluster.topology.group(group))
+    with subprocess.Popen([sys.executable, "-c", TRANSFER, cluster.manager_addrs], env=library_environment(), text=True,
+                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as caller:
+        assert caller.stdin is not None and caller.stdout is not None
+        try:
+            print(file=caller.stdin, flush=True)
+            require(caller.stdout.readline() == "True\n", "the first transfer failed")
+            wait_until("ended", lambda: all_say(home, "deals.open", 0) and all_say(keeper, "deals.kept", 0))
+            for node in cluster.topology.group(home):
+                disks.tell(node, "write delay=600000")
+            print(file=caller.stdin, flush=True)
+            wait_until("b kept", lambda: all_say(keeper, "deals.kept", 1))
+            yield home, keeper
+            for node in cluster.topology.group(home):
+                disks.tell(node)
+            require(caller.stdout.readline() == "True\n", "the second transfer failed")
+        finally:
+            caller.kill()
 
 
 @test
