@@ -3,6 +3,7 @@
  *     reign   that of its leader, who decides the deals of which this partition is the home
  *     open    deals that were decided with yes here and that not all partitions have ended
  *     kept    parts of deals: their keys, and what is to be written
+ *     line    commands that wait for kept keys (server/kv_line.h)
  *
  * It is part of the state: in the image of a checkpoint and in the digest, once a leader has begun
  * a reign or something is kept. The rules:
@@ -22,6 +23,7 @@
 
 #include <bsd/sys/tree.h>
 #include <sys/queue.h>
+#include "server/kv_line.h"
 #include "server/kv_value.h"
 #include "wire/deal.h"
 
@@ -70,12 +72,13 @@ struct kv_deals {
     size_t kept_count;          /* how many */
     size_t kept_bytes;          /* of their keys and values */
     struct kv_kept_uses uses;   /* which keys they use, by key */
-    uint64_t ended; /* parts, since birth; not part of the state (smr/machine.h, turns) */
+    struct kv_line line;        /* see above */
+    uint64_t turns;             /* as in smr/machine.h; not part of the state */
 };
 
 /* Nothing is known. */
 void kv_deals_init(struct kv_deals *self);
-/* Forgets all but `ended`. */
+/* Forgets all but `turns`. */
 void kv_deals_clear(struct kv_deals *self);
 
 /* Whether a call has to wait for a deal. changes: it changes the key, else it reads it. */
@@ -113,12 +116,16 @@ bool kv_deals_is_open(const struct kv_deals *self, uint64_t reign, uint64_t numb
 /* Was it open. */
 bool kv_deals_forget(struct kv_deals *self, uint64_t reign, uint64_t number);
 
+/* Appends the figures deals.* of the state. now_ms: log time. */
+void kv_deals_figures(const struct kv_deals *self, uint64_t now_ms, struct wire_writer *out);
+
 /* --- in a checkpoint -------------------------------------------------------------------------- */
 
 /* There is nothing to be saved. */
 static inline bool kv_deals_are_unused(const struct kv_deals *self)
 {
-    return self->reign == 0 && self->kept_count == 0 && self->open_count == 0;
+    return self->reign == 0 && self->kept_count == 0 && self->open_count == 0 &&
+           self->line.count == 0;
 }
 void kv_deals_encode(const struct kv_deals *self, struct wire_writer *out);
 /* A hash of all that is encoded and of `digest`. */

@@ -1,5 +1,5 @@
 /* Calls that the machine told "not now", as something keeps what they concern (SMR_NOT_NOW).
- * Nothing of them is remembered, and they are no older than others when their turn comes:
+ * The session table remembers nothing of them; the machine sees to it that each has its turn.
  *
  *   - a command is held by the replica that took it, and ordered again once the machine would apply
  *     it. If that replica leads no more by then its clients have been told so, and have asked the

@@ -32,6 +32,8 @@
 #define WIRE_DEALS_OPEN_MAX 4096 /* decided, and not ended everywhere; more: none is decided */
 #define WIRE_DEALS_KEPT_MAX 1024 /* of which a partition keeps a part; more: it keeps no more */
 #define WIRE_DEALS_KEPT_BYTES_MAX (16 * 1024 * 1024) /* of those parts; likewise */
+#define WIRE_DEALS_LINE_MAX 2048 /* commands in line for kept keys; more wait without a place */
+#define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
 /* --- watches (wire/watch.h) --------------------------------------------------------------------- */
 /* Changes that a replica keeps, unless --history_mb says otherwise; a watcher that is further behind gets a new list. */

@@ -45,6 +45,12 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
     ("deals: patient part told that its keys are kept", "server/kv_deal.c",
      "    if (said == WIRE_TRIED_BUSY && try.patient)\n        return SMR_NOT_NOW;\n", "", "unit-kv"),
 
+    ("deals: newer part overtakes those in line", "server/kv_turn.c",
+     "    if (waiter == NULL)\n        return false;\n", "    return false;\n", "unit-kv"),
+    ("deals: place in line of a dead leader's command stays", "server/kv_line.c",
+     "now_ms >= at->asked_ms + KV_LINE_LAPSE_MS", "false", "unit-kv"),
+    ("deals: line behind a dead home stops other keys", "server/kv_turn.c",
+     " && !is_stuck(store, &waiter->claim)", "", "unit-kv"),
 
     # --- calls that wait (smr/applier_held.c) ----------------------------------------------------------------
     ("deals: write that waits is remembered by the session table", "smr/applier.c",

@@ -13,6 +13,7 @@ static struct smr_base base;           /* of the second replica */
 static struct smr_machine replicas[2]; /* the first one never starts again */
 static struct smr_moment moment;       /* of the last command */
 static struct wire_writer answer;      /* to the last call */
+static struct wire_writer sent;        /* the body of the last call */
 static struct wire_check check;        /* being put together */
 static const struct wire_deal one = {.home = 3, .reign = 7, .number = 1};
 static const struct wire_deal other = {.home = 4, .reign = 7, .number = 1};
@@ -32,6 +33,7 @@ static void teardown(void)
         replicas[i].ops->destroy(replicas[i].self);
     smr_memory_base_free(&base);
     wire_writer_free(&answer);
+    wire_writer_free(&sent);
 }
 
 /* --- calls ------------------------------------------------------------------------------------ */
@@ -69,7 +71,8 @@ static enum wire_status call(enum wire_kv_op op, const char *key, struct span va
     ck_assert(span_equal(wire_writer_span(&first), wire_writer_span(&answer)));
     ck_assert_uint_eq(replicas[0].ops->digest(replicas[0].self),
                       replicas[1].ops->digest(replicas[1].self));
-    wire_writer_free(&body);
+    wire_writer_free(&sent);
+    sent = body;
     wire_writer_free(&first);
     start_again();
     return status[0];
@@ -321,6 +324,117 @@ START_TEST(test_no_more_parts_are_kept_than_may_be)
 }
 END_TEST
 
+/* --- the line --------------------------------------------------------------------------------- */
+
+static struct wire_deal numbered(uint64_t number)
+{
+    return (struct wire_deal){.home = 5, .reign = 7, .number = number};
+}
+
+/* The deal of that number adds to each key of one letter. BUSY: it was told so. */
+static enum wire_status add_to(uint64_t number, const char *keys, bool patient)
+{
+    struct wire_deal deal = numbered(number);
+    enum wire_tried said;
+    enum wire_check_outcome outcome;
+    size_t which;
+    for (const char *key = keys; *key != '\0'; key++)
+        check.effects[check.effect_count++] =
+            (struct wire_effect){.kind = WIRE_EFFECT_ADD, .key = span_of(key, 1), .amount = 1};
+    if (try_for(&deal, patient) == SMR_NOT_NOW)
+        return SMR_NOT_NOW;
+    ck_assert(!wire_tried_open(wire_writer_span(&answer), &said, &outcome, &which).bad);
+    return said == WIRE_TRIED_YES ? WIRE_STATUS_OK : WIRE_STATUS_BUSY;
+}
+
+static void end(uint64_t number)
+{
+    struct wire_deal deal = numbered(number);
+    assert_ended(&deal, true, true);
+}
+
+static bool waits(const struct buf *body)
+{
+    return replicas[1].ops->waits(replicas[1].self, buf_span(body));
+}
+
+/* Newer ones reach the log between END and the command that the leader orders again. */
+START_TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    struct buf *second = wire_writer_take(&sent);
+    ck_assert_int_eq(put("a", "10"), SMR_NOT_NOW);
+    ck_assert_int_eq(add_to(3, "a", true), SMR_NOT_NOW);
+    struct buf *last = wire_writer_take(&sent);
+    end(1);
+    ck_assert(!waits(second) && waits(last));
+    ck_assert_int_eq(add_to(4, "a", false), WIRE_STATUS_BUSY);
+    ck_assert_int_eq(add_to(5, "a", true), SMR_NOT_NOW);
+    ck_assert_int_eq(add_to(6, "b", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), WIRE_STATUS_OK);
+    end(2);
+    ck_assert_int_eq(add_to(3, "a", true), SMR_NOT_NOW);
+    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    ck_assert_int_eq(put("a", "10"), WIRE_STATUS_OK);
+    ck_assert(replicas[0].ops->turns(replicas[0].self) > turns && !waits(last));
+    ck_assert_int_eq(add_to(5, "a", true), SMR_NOT_NOW);
+    ck_assert_int_eq(add_to(3, "a", true), WIRE_STATUS_OK);
+    end(3);
+    ck_assert_int_eq(add_to(5, "a", true), WIRE_STATUS_OK);
+    end(5);
+    assert_there("a", "12");
+    ck_assert_int_eq(add_to(7, "a", false), WIRE_STATUS_OK);
+    buf_unref(&second);
+    buf_unref(&last);
+}
+END_TEST
+
+START_TEST(test_command_on_two_hot_keys_gets_both)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "b", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(3, "ab", true), SMR_NOT_NOW);
+    end(1);
+    ck_assert_int_eq(add_to(4, "a", true), SMR_NOT_NOW);
+    end(2);
+    ck_assert_int_eq(add_to(3, "ab", true), WIRE_STATUS_OK);
+}
+END_TEST
+
+START_TEST(test_place_in_line_lapses_unless_its_command_is_ordered_again)
+{
+    bool renews = _i == 1;
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    struct buf *second = wire_writer_take(&sent);
+    ck_assert(waits(second));
+    moment.log_time_ms += KV_LINE_RENEW_MS;
+    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    put("c", "time passes");
+    ck_assert(replicas[0].ops->turns(replicas[0].self) > turns && !waits(second));
+    if (renews)
+        ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    end(1);
+    ck_assert_int_eq(replicas[1].ops->urge(replicas[1].self), SMR_URGE_SOON);
+    moment.log_time_ms += KV_LINE_LAPSE_MS - KV_LINE_RENEW_MS;
+    put("c", "time passes");
+    ck_assert_int_eq(add_to(3, "a", false), renews ? WIRE_STATUS_BUSY : WIRE_STATUS_OK);
+    buf_unref(&second);
+}
+END_TEST
+
+START_TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    moment.log_time_ms += WIRE_DEAL_STUCK_MS - 1;
+    ck_assert_int_eq(add_to(2, "ab", true), SMR_NOT_NOW);
+    ck_assert_int_eq(add_to(3, "b", false), WIRE_STATUS_BUSY);
+    moment.log_time_ms++;
+    ck_assert_int_eq(add_to(4, "b", false), WIRE_STATUS_OK);
+}
+END_TEST
+
 /* --- lives ------------------------------------------------------------------------------------ */
 
 static enum wire_status sweep(const char *key)
@@ -513,6 +627,10 @@ Suite *kv_deals_suite(void)
     tcase_add_test(tests, test_deals_share_keys_that_they_only_read);
     tcase_add_test(tests, test_impatient_part_is_told_busy_and_a_patient_one_waits);
     tcase_add_test(tests, test_no_more_parts_are_kept_than_may_be);
+    tcase_add_test(tests, test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came);
+    tcase_add_test(tests, test_command_on_two_hot_keys_gets_both);
+    tcase_add_loop_test(tests, test_place_in_line_lapses_unless_its_command_is_ordered_again, 0, 2);
+    tcase_add_test(tests, test_command_that_waits_for_a_dead_home_holds_up_no_other_key);
     tcase_add_test(tests, test_pair_with_a_life_is_kept_alone_and_not_swept);
     tcase_add_test(tests, test_life_of_a_written_pair_begins_when_the_deal_ends);
     tcase_add_test(tests, test_decision_answers_the_client_in_its_order);
