@@ -95,6 +95,7 @@ void conductor_drop_errand(struct conductor *self, struct errand *errand)
 {
     TAILQ_REMOVE(&self->errands, errand, link);
     self->errand_count--;
+    wire_histogram_add(&self->call_us, self->now - errand->since);
     if (errand->deal != NULL)
         errand->deal->errand = NULL;
     parts_free(&errand->parts);
@@ -333,6 +334,7 @@ static void conductor_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "deals.silent", self->silent);
     wire_figure_number(out, "deals.looked", self->looked);
     wire_figure_number(out, "deals.settled", self->settled);
+    wire_histogram_figures(&self->call_us, "stage.deal_us", out);
 }
 
 static void conductor_destroy(void *role)

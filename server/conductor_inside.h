@@ -13,6 +13,7 @@
 #include "server/caller.h"
 #include "server/conductor.h"
 #include "server/parts.h"
+#include "wire/histogram.h"
 #include "wire/random.h"
 
 enum {
@@ -154,6 +155,7 @@ struct conductor {
     struct wire_writer body, inner;                  /* scratch */
     struct parts_room room;                          /* likewise */
     uint64_t decided, busy, silent, looked, settled; /* counters: see conductor_figures */
+    struct wire_histogram call_us;                   /* from a call's coming here to its end */
 };
 
 /* --- conductor.c --- */

@@ -267,6 +267,24 @@ static void add_size(struct page *page, const struct picture *picture)
     add(page, "\n");
 }
 
+/* Of each node that has conducted some since its start. */
+static void add_deals(struct page *page, const struct picture *picture)
+{
+    for (size_t g = 0; g < picture->group_count; g++)
+        for (wire_replica r = 0; r < picture->groups[g].replica_count; r++) {
+            const struct picture_replica *replica = &picture->groups[g].replicas[r];
+            struct picture_number count = picture_figure(replica, "stage.deal_us_count");
+            char name[PICTURE_NAME_BYTES], words[4][WORDS_BYTES];
+            if (count.value == 0)
+                continue;
+            add(page, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
+                picture_node_name(replica->group, replica->id, name), words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
+                words_us(words[1], picture_figure(replica, "stage.deal_us_p50")),
+                words_us(words[2], picture_figure(replica, "stage.deal_us_p99")),
+                words_count(words[3], COUNT_WIDTH, picture_figure(replica, "deals.under_way")));
+        }
+}
+
 /* What is wrong, with what to do about it and where the node's log is. */
 static void add_troubles(struct page *page, const struct picture *picture, const char *log_dir)
 {
@@ -305,5 +323,6 @@ void render_text(const struct picture *picture, bool colour, const char *log_dir
             add_replica(&page, group, &group->replicas[r]);
     }
     add(&page, "* 99 of 100 commits to the log took at most that long\n");
+    add_deals(&page, picture);
     add_troubles(&page, picture, log_dir);
 }

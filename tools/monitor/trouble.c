@@ -10,6 +10,7 @@
 enum {
     STALL_US = 1000000, /* a leader whose own disk takes longer for a commit hands over, if others
                            can lead */
+    KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
 };
 
 /* Writes the sentence, and returns true. */
@@ -86,6 +87,34 @@ static bool group_gives_no_map(const struct subject *of, char text[PICTURE_REASO
 {
     return of->group->id == WIRE_GROUP_MANAGERS && of->picture->map_problem != NULL &&
            !of->group->majority_lost && say(text, "managers: %s", of->picture->map_problem);
+}
+
+static bool has_leader(const struct picture *picture, uint64_t partition)
+{
+    for (size_t g = 0; g < picture->group_count; g++)
+        if (picture->groups[g].id == partition)
+            return picture->groups[g].has_leader && !picture->groups[g].majority_lost;
+    return true; /* it was not asked */
+}
+
+/* For commands over several partitions that another one has to decide. */
+static bool group_keeps_keys(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    const struct picture_replica *best = picture_best(of->group);
+    struct picture_number home = picture_figure(best, "deals.oldest_home");
+    uint64_t keys = picture_figure(best, "deals.oldest_home_keys").value;
+    bool led = has_leader(of->picture, home.value);
+    struct wire_figure first;
+    char key[32];
+    if (!home.known ||
+        picture_figure(best, "deals.oldest_ms").value < (led ? WIRE_DEAL_STUCK_MS : KEPT_MS) ||
+        !wire_figure_find(wire_writer_span(&best->figures), "deals.oldest_key", &first) ||
+        !first.is_text)
+        return false;
+    return say(text, "%s: %" PRIu64 " %s for s%" PRIu64 "%s (%s'%s')", of->name, keys,
+               keys == 1 ? "key waits" : "keys wait", home.value,
+               led ? "" : ", which has no leader", keys == 1 ? "" : "first ",
+               words_safe(key, sizeof key, first.text));
 }
 
 /* --- replicas ----------------------------------------------------------------------------------

@@ -43,7 +43,9 @@
       "start the others of its group; then check its disk")                                        \
     X(CATCHES_UP, "catches_up", true, replica_is_outside_chain, "wait: it rejoins by itself")      \
     X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \
-      "check the network between the two; its log says more")
+      "check the network between the two; its log says more")                                      \
+    X(KEYS_WAIT, "keys_wait", false, group_keeps_keys,                                             \
+      "bring that partition back: it frees the keys by itself")
 
 enum trouble_kind {
 #define X(name, word, scope, find, remedy) TROUBLE_##name,

@@ -142,6 +142,8 @@ void view_latency(const struct view *view)
                 wish->selected + 1, picture->group_count, (int)(WATCH_WINDOW / WIRE_SECOND));
     put_heading(&page, "CALLS");
     put_operations(&page, group);
+    if (picture_figure(picture_best(group), "stage.deal_us_count").value > 0)
+        put_stage(&page, group, "stage.deal_us", "of them over partitions");
     put_heading(&page, "STAGES");
     put_stage(&page, group, "stage.api_us", "API to proposer");
     put_stage(&page, group, "stage.queue_us", "queue: waits for a batch");

@@ -195,6 +195,38 @@ START_TEST(test_picture_names_a_replica_that_does_not_hear_another_one)
 }
 END_TEST
 
+static void keep_keys(uint64_t count, uint64_t age_ms)
+{
+    struct wire_writer *figures = &canned.answers[S12].figures;
+    wire_figure_number(figures, "deals.oldest_ms", age_ms);
+    wire_figure_text(figures, "deals.oldest_key", "bob");
+    wire_figure_number(figures, "deals.oldest_home", 0);
+    wire_figure_number(figures, "deals.oldest_home_keys", count);
+}
+
+START_TEST(test_picture_names_keys_that_wait_for_a_partition_without_a_leader)
+{
+    keep_keys(2, 1000);
+    canned_silence(&canned, S01);
+    ck_assert_unhealthy("s0: no leader");
+    ck_assert_str_eq(picture->troubles[picture->trouble_count - 1].text,
+                     "s1: 2 keys wait for s0, which has no leader (first 'bob')");
+}
+END_TEST
+
+START_TEST(test_picture_has_more_patience_with_a_partition_that_has_a_leader)
+{
+    keep_keys(1, WIRE_DEAL_STUCK_MS - 1);
+    picture = canned_picture(&canned);
+    ck_assert(picture->healthy);
+    picture_free(&picture);
+    canned_end(&canned);
+    canned_begin(&canned);
+    keep_keys(1, WIRE_DEAL_STUCK_MS);
+    ck_assert_unhealthy("s1: 1 key waits for s0 ('bob')");
+}
+END_TEST
+
 START_TEST(test_picture_does_not_count_on_a_replica_that_may_not_vote)
 {
     canned_say(&canned, S02, "following", 4, 1, 0, 0);
@@ -295,6 +327,8 @@ Suite *picture_suite(void)
         test_picture_takes_no_answer_of_another_cluster,
         test_picture_takes_no_answer_that_makes_no_sense,
         test_picture_names_a_replica_that_does_not_hear_another_one,
+        test_picture_names_keys_that_wait_for_a_partition_without_a_leader,
+        test_picture_has_more_patience_with_a_partition_that_has_a_leader,
         test_picture_does_not_count_on_a_replica_that_may_not_vote,
         test_picture_does_not_count_on_a_replica_with_a_full_disk,
         test_picture_knows_of_managers_whose_address_was_not_given,
