@@ -92,6 +92,12 @@ bench-protocols seconds='5' runs='3' *rest:
     @tools/build rel
     @exec tools/measure protocols "$@"
 
+# measure transfers between two accounts, over two partitions and within one, beside plain writes
+[no-exit-message]
+bench-transfers seconds='1' runs='3' *rest:
+    @tools/build rel
+    @exec tools/measure transfers "$@"
+
 # measure MadKV beside etcd, ZooKeeper, NATS, Redis and a server over Debian's Raft library, as markdown (installs them)
 [no-exit-message]
 bench-rivals seconds='2' runs='1' stores='' *rest:

@@ -12,7 +12,7 @@ import sys
 
 from fuzz_tests import children
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, SANITIZER_ENV, Skip
-from harness import local, require, test, wait_until
+from harness import figure, local, require, run, test, wait_until
 
 import measured    # tools/, which harness puts on the path
 import profiling
@@ -81,6 +81,20 @@ def test_a_measured_run_asks_the_disk_for_every_commit(place):
     require(0.95 <= writes["flushes_per_commit"] <= 1.2, f"{writes['flushes_per_commit']} a commit")
     require(reads["ops"] > 0 and reads["flushes_per_s"] * reads["seconds"] < 50, f"{reads}")
     require(writes["cpu_us_per_op"] > 0 and writes["rss_bytes"] > 2**20, f"{writes}")
+
+
+@test
+def test_measured_transfers_span_partitions_and_keep_the_sum(place):
+    """Many clients on few accounts; each transfer is a command over both partitions."""
+    del place
+    with local.Cluster(1, 2, 1, env=SANITIZER_ENV) as cluster:
+        flags = ["--manager_addrs", cluster.manager_addrs, "--workload", "w", "--no_load", "--json", "--transfers", "2"]
+        done = run("madkv-bench", [*flags, "--records", "10", "--clients", "8", "--ops", "100"], timeout_s=LIMIT_S)
+        require(done.status == EXIT_OK and '"ops":100,' in done.stdout, f"{done.stdout}{done.stderr}")
+        require(sum(figure(cluster, name, "deals.decided") for name in ("s0.0", "s1.0")) >= 100, "few were deals")
+        held = [int(line.split()[1]) for line in cluster.client().call("SCAN account accountz")[1:-1]]
+        require(len(held) == 10 and sum(held) == 0, f"the accounts hold {held}")
+        run("madkv-bench", [*flags, "--records", "1"]).refused(EXIT_USAGE, "at least 2 accounts")
 
 
 @test

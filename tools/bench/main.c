@@ -39,6 +39,9 @@ static const char more[] =
     "by operationcount and maxexecutiontime; its threadcount and target stand for --clients and\n"
     "--rate where these are not given.\n"
     "\n"
+    "--transfers PARTITIONS: an UPDATE is one check that moves 1 between two accounts, all equally\n"
+    "likely. Give the number of the cluster's partitions, and the two lie in different ones; 1: anywhere.\n"
+    "\n"
     "--through COMMAND: each client is a program of its own (madkv-client --manager_addrs ...),\n"
     "started for each phase, which is written one call at a time and timed at its pipes.\n"
     "\n"
@@ -59,7 +62,7 @@ static struct arguments {
     const char *workload;      /* letter or path */
     const char *histogram;     /* path, or NULL */
     const char *seconds;       /* or NULL */
-    uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed;
+    uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed, transfers;
     bool clients_given, rate_given; /* else a property file may say them */
     bool load, no_load, json, phases;
 } given = {.clients = 1, .threads = 1, .depth = 1, .seed = 1};
@@ -139,6 +142,11 @@ static const struct wire_flag FLAGS[] = {
      .help = "bytes of each value; 0: as the workload says, 1000",
      .number = &given.value_bytes,
      .max = WIRE_VALUE_BYTES_MAX},
+    {.name = "transfers",
+     .argument = "PARTITIONS",
+     .help = "an UPDATE is a transfer between two of --records accounts: see below",
+     .number = &given.transfers,
+     .max = WIRE_PARTITION_COUNT_MAX},
     {.name = "load", .help = "load the records first (the default)", .on = &given.load},
     {.name = "no_load", .help = "the records are there already", .on = &given.no_load},
     {.name = "seed",
@@ -199,6 +207,8 @@ static void check_arguments(void)
     if (given.through != NULL && given.depth > 1)
         wire_flags_fail(&PROGRAM, "pipeline", "more than one call",
                         "1, as --through programs take one call at a time");
+    if (given.through != NULL && given.transfers > 0)
+        wire_flags_fail(&PROGRAM, "transfers", "it and --through", "--manager_addrs or --server_addrs beside it");
     if (given.through == NULL && given.through_log != NULL)
         wire_flags_fail(&PROGRAM, "through_log", given.through_log, "--through beside it");
 }
@@ -265,6 +275,8 @@ static void parse_workload(struct ycsb_workload *workload)
     }
     if (given.records > 0)
         workload->record_count = given.records;
+    if (given.transfers > 0 && workload->record_count < 2)
+        wire_flags_fail(&PROGRAM, "records", "1", "at least 2 accounts for --transfers");
     if (given.ops > 0)
         workload->operation_count = given.ops;
     if (given.value_bytes == 0)
@@ -377,6 +389,7 @@ static void fill_plan(struct bench_plan *plan)
     plan->threads = given.threads;
     plan->depth = given.depth;
     plan->value_bytes = given.value_bytes;
+    plan->transfers = given.transfers;
     plan->seed = given.seed;
     plan->rate = given.rate;
     plan->warmup = (wire_time)given.warmup * WIRE_SECOND;
