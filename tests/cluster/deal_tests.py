@@ -1,17 +1,24 @@
 """One command over keys of several partitions: all of it happens, or nothing, whatever dies meanwhile."""
 
 import os
+import re
+import shutil
 import subprocess
 import sys
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 
+from disk_tests import on_small_disks
 from disks import Disks
-from harness import EXIT_OK, Place, Skip, figure, kill, local, require, run, test, wait_until
+from harness import EXIT_OK, Failure, Place, Skip, figure, followers, kill, local, require, run, test, wait_until
 from library_tests import library_environment, python
 
 ACCOUNTS = 16
+READERS = 12
+KEPT_MS = 900          # a home that gives a transfer up has done so by then
+HOLD_UP_S = 15.0
+ROOM_LEFT = 16 << 20  # bytes of a disk that counts as full
 CALLS = 100   # between two deaths
 
 # Calls again and again until its input ends, and prints how often.
@@ -75,41 +82,61 @@ class Worker:
         require(status == EXIT_OK, f"status {status}: {self.process.stderr.read()}")
 
 
-# For each line of its input: moves 1 from a to b, which lie in different ones of two partitions.
+# For each number on its input: a owes so much to b. They lie in different ones of two partitions.
 TRANSFER = """
 import sys, madkv
 with madkv.Client(sys.argv[1]) as kv:
-    for _ in sys.stdin:
-        print(bool(kv.check(madkv.Check().add("a", -1).add("b", 1))), flush=True)
+    for line in sys.stdin:
+        print(bool(kv.check(madkv.Check().put("a", str(-int(line))).put("b", str(int(line))))), flush=True)
 """
+
+
+def partition_of(cluster: local.Cluster, key: str) -> str:
+    """Such as "s0"."""
+    found = re.search(r"s\d+", run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "where", key]).stdout)
+    assert found is not None
+    return found[0]
+
+
+def key_beside_b(cluster: local.Cluster) -> str:
+    """Another key of its partition."""
+    return next(key for key in "cdefghijklmn" if partition_of(cluster, key) == partition_of(cluster, "b"))
 
 
 @contextmanager
 def kept_transfer(cluster: local.Cluster, disks: Disks) -> Iterator[tuple[str, str]]:
-    """Makes one transfer, and holds up a second one: the disks of its home stall, so the other partition keeps b.
-    Gives the names of these two groups. At the end the disks go on, and the transfer is answered."""
+    """Makes a transfer after which b is 1, and holds up one after which it is 2: the disks of its home stall, so the
+    other partition keeps b. Gives the names of these two groups. At the end the disks go on, and it is answered."""
     if disks.shim is None:
         raise Skip("this build has no shim")
-    home = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "where", "a"]).stdout
-    home, keeper = ("s0", "s1") if "s0" in home else ("s1", "s0")
+    home, keeper = partition_of(cluster, "a"), partition_of(cluster, "b")
 
-    def all_say(group: str, name: str, count: int) -> bool:
-        return all(figure(cluster, node, name) == count for node in cluster.topology.group(group))
+    def figures(group: str, name: str) -> list[int]:
+        return [figure(cluster, node, name) for node in cluster.topology.group(group)]
+
+    def finish() -> None:
+        for node in cluster.topology.group(home):
+            disks.tell(node)
+        require(caller.stdout is not None and caller.stdout.readline() == "True\n", "a transfer failed")
+
+    def is_held_up() -> bool:
+        """Not if the home loses its leader before the decision is on its way to the disks."""
+        print(1, file=caller.stdin, flush=True)
+        finish()
+        wait_until("ended", lambda: not any(figures(home, "deals.open") + figures(keeper, "deals.kept")))
+        for node in cluster.topology.group(home):
+            disks.tell(node, "write delay=600000")
+        print(2, file=caller.stdin, flush=True)
+        with suppress(Failure):
+            return bool(wait_until("kept", lambda: min(figures(keeper, "deals.oldest_ms")) >= KEPT_MS, HOLD_UP_S))
+        finish()
+        return False
     with subprocess.Popen([sys.executable, "-c", TRANSFER, cluster.manager_addrs], env=library_environment(), text=True,
                           stdin=subprocess.PIPE, stdout=subprocess.PIPE) as caller:
-        assert caller.stdin is not None and caller.stdout is not None
         try:
-            print(file=caller.stdin, flush=True)
-            require(caller.stdout.readline() == "True\n", "the first transfer failed")
-            wait_until("ended", lambda: all_say(home, "deals.open", 0) and all_say(keeper, "deals.kept", 0))
-            for node in cluster.topology.group(home):
-                disks.tell(node, "write delay=600000")
-            print(file=caller.stdin, flush=True)
-            wait_until("b kept", lambda: all_say(keeper, "deals.kept", 1))
+            wait_until("a transfer held up", is_held_up)
             yield home, keeper
-            for node in cluster.topology.group(home):
-                disks.tell(node)
-            require(caller.stdout.readline() == "True\n", "the second transfer failed")
+            finish()
         finally:
             caller.kill()
 
@@ -184,3 +211,60 @@ def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
             return sum(figure(cluster, leader, name) for leader in leaders)
         wait_until("deals ended", lambda: count("deals.kept") + count("deals.open") == 0)
         require(count("deals.decided") > 0, "none was decided")
+
+
+@test
+def test_monitor_tells_of_transfers_and_of_keys_that_wait(place: Place) -> None:
+    """How many there were, and for which partition a key is kept, although no client writes meanwhile."""
+    disks = Disks(place.path("disks"))
+    with place.cluster(1, 2, 1, disks=disks) as cluster:
+        def shown() -> str:
+            return run("madkv-monitor", ["--manager_addrs", cluster.manager_addrs, "--once"]).stdout
+        with kept_transfer(cluster, disks) as (home, keeper):
+            wait_until("counted", lambda: re.search(rf"{home}.0: .* over partitions, p50 .*; 1 under way", shown()))
+            cluster.pause(home + ".0")
+            wait_until("named", lambda: f"{keeper}: 1 key waits for {home}, which has no leader ('b')" in shown())
+            cluster.resume(home + ".0")
+        cluster.wait_healthy()
+
+
+@test
+def test_followers_that_answer_reads_give_no_value_of_a_kept_key(place: Place) -> None:
+    """With --reads spread: the transfer may be decided and answered before a follower hears of its end."""
+    disks = Disks(place.path("disks"))
+    with place.cluster(1, 2, 3, disks=disks, protocol=local.MULTIPAXOS, server_args=["--reads", "spread"]) as cluster:
+        readers, own = [cluster.client() for _ in range(READERS)], key_beside_b(cluster)
+        with kept_transfer(cluster, disks) as (_, keeper):
+            others = followers(cluster, keeper)
+
+            def is_put_off() -> bool:
+                """One more client learns that reads are spread, and reads b."""
+                if len(asked) < len(readers):
+                    reader = readers[len(asked)]
+                    for _ in range(4 + len(asked)):
+                        reader.call(f"GET {own}")
+                    reader.send("GET b")
+                    asked.append(reader)
+                return any(figure(cluster, name, "applier.reads_put_off") > 0 for name in others)
+            asked: list[local.Client] = []
+            wait_until("a read put off by a follower", is_put_off)
+            require(not any(reader.received_bytes(0) for reader in asked), "a kept key was read")
+        for reader in asked:
+            require(reader.receive()[0] in ("GET b 1", "GET b 2"), "a wrong value")
+            require(reader.call("GET b") == ["GET b 2"], "the transfer is not seen after its answer")
+
+
+@test
+def test_transfer_ends_although_the_disk_that_keeps_its_part_is_full(place: Place) -> None:
+    """Writes are refused there by then; END is not, or the key would stay kept."""
+    disks = Disks(place.path("disks"))
+    with place.cluster(1, 2, 1, disks=disks) as cluster:
+        node = partition_of(cluster, "b") + ".0"
+        with on_small_disks(cluster, [node]):
+            with kept_transfer(cluster, disks):
+                with open(os.path.join(cluster.data_path(node), "ballast"), "wb") as ballast:
+                    os.posix_fallocate(ballast.fileno(), 0, shutil.disk_usage(ballast.name).free - ROOM_LEFT)
+                writer, key = cluster.client(args=["--timeout", "1"]), key_beside_b(cluster)
+                wait_until("a write refused", lambda: "no room" in writer.call(f"PUT {key} {'v' * 50000}")[0])
+            require(cluster.client().call("GET b") == ["GET b 2"], "the transfer did not end")
+            require(figure(cluster, node, "log.low") == 1, "the disk is no longer full")
