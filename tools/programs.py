@@ -8,13 +8,15 @@ A counter, a lock and a queue (client/examples/), each used by several processes
 no two holders of the lock run at the same time, each task goes to one program, and none is lost.
 """
 
+import abc
+import functools
 import os
 import subprocess
 import threading
 from collections.abc import Callable
 
 import cluster as local
-from harness import require
+from harness import Failure, require
 
 ADDITIONS = "5"        # of one process
 USERS = 2              # of each program, at the same time
@@ -23,49 +25,74 @@ EMPTY = 8              # how a pop ends that finds no task
 HOLD = 'flock -n "$0" sh -c \'n=$(cat "$0"); echo $((n + 1)) >"$0"\' "$0" || exit 99'
 
 
-class Programs:  # pylint: disable=too-many-instance-attributes
-    """Processes that come and go until they are told to stop."""
+class Guest(abc.ABC):
+    """Threads that use a cluster again and again from entry to exit. Its keys begin with `prefix`, and its files
+    are in `directory`."""
 
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
-        self._managers = manager_addrs
-        self._prefix = prefix
-        self._held = os.path.join(directory, prefix + "held")
-        self._stopped = threading.Event()
-        self._problems: list[str] = []
-        self._added: list[int] = []    # by processes that ended well
-        self._ran: list[int] = []      # exit statuses of commands under the lock
-        self._pushed: list[str] = []
-        self._popped: list[str] = []
-        uses: list[Callable[[int], None]] = [self._add, self._hold, self._push, self._pop]
-        self._threads = [threading.Thread(target=self._use, args=(use, user), daemon=True)
-                         for use in uses for user in range(USERS)]
+        self.managers = manager_addrs
+        self.prefix = prefix
+        self.directory = directory
+        self.stopped = threading.Event()
+        self.problems: list[str] = []   # that ended a thread
+        self._threads: list[threading.Thread] = []
 
-    def __enter__(self) -> "Programs":
-        with open(self._held, "w", encoding="ascii") as file:
-            file.write("0\n")
+    @abc.abstractmethod
+    def uses(self) -> list[Callable[[], None]]:
+        """What each thread repeats."""
+
+    @abc.abstractmethod
+    def judge(self) -> str:
+        """Requires what must hold, of a healthy cluster that no guest calls any more; returns what was done."""
+
+    def __enter__(self) -> "Guest":
+        self._threads = [threading.Thread(target=self._repeat, args=(use,), daemon=True) for use in self.uses()]
         for thread in self._threads:
             thread.start()
         return self
 
-    def __exit__(self, *_: object) -> None:
+    def __exit__(self, kind: object, *rest: object) -> None:
         """Processes that have begun end by themselves, once the cluster answers."""
-        self._stopped.set()
+        self.stopped.set()
         for thread in self._threads:
             thread.join()
 
-    def _use(self, use: Callable[[int], None], user: int) -> None:
+    def _repeat(self, use: Callable[[], None]) -> None:
         try:
-            while not self._stopped.is_set():
-                use(user)
-        except (OSError, ValueError, AssertionError) as error:
-            self._problems.append(str(error))
+            while not self.stopped.is_set():
+                use()
+        except (OSError, ValueError, Failure) as error:
+            self.problems.append(str(error))
+
+    def example(self, program: str, *words: str, allowed: tuple[int, ...] = (0,)) -> subprocess.CompletedProcess[str]:
+        """Runs a program of client/examples/, which has to end with one of these statuses."""
+        command = [local.program_path("example-" + program), self.managers, *words]
+        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+        require(done.returncode in allowed,
+                f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
+        return done
+
+
+class Programs(Guest):
+    """A counter, a lock and a queue."""
+
+    def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
+        super().__init__(manager_addrs, prefix, directory)
+        self._held = os.path.join(directory, prefix + "held")
+        self._added: list[int] = []    # by processes that ended well
+        self._ran: list[int] = []      # exit statuses of commands under the lock
+        self._pushed: list[str] = []
+        self._popped: list[str] = []
+        with open(self._held, "w", encoding="ascii") as file:
+            file.write("0\n")
+
+    def uses(self) -> list[Callable[[], None]]:
+        return [functools.partial(use, user)
+                for use in (self._add, self._hold, self._push, self._pop) for user in range(USERS)]
 
     def _run(self, program: str, name: str, *words: str, allowed: tuple[int, ...] = (0,)) -> tuple[int, str]:
         """Exit status and output."""
-        command = [local.program_path("example-" + program), self._managers, self._prefix + name, *words]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-        if done.returncode not in allowed:
-            raise ValueError(f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
+        done = self.example(program, self.prefix + name, *words, allowed=allowed)
         return done.returncode, done.stdout
 
     # -- what they do
@@ -92,8 +119,7 @@ class Programs:  # pylint: disable=too-many-instance-attributes
     # -- what must hold
 
     def judge(self) -> str:
-        """Requires it, of a healthy cluster that nobody calls any more; returns what was done."""
-        require(not self._problems, "; ".join(self._problems))
+        require(not self.problems, "; ".join(self.problems))
         _, total = self._run("counter", "visits", "0")
         added = sum(self._added)
         require(int(total) == added, f"the counter is {total.strip()} after {added} additions")
