@@ -52,7 +52,7 @@ def test_backups_and_dumps_under_steady_transfers_have_the_right_sum(place: Plac
 
 @test
 def test_salvage_completes_a_transfer_only_if_it_was_decided(place: Place) -> None:
-    """The second partition dies while it keeps its part; the first one's directory is of before or after the decision."""
+    """The second partition dies while it keeps its part; the home's directory is of before or after the decision."""
     disks = Disks(place.path("disks"))
     with place.cluster(managers=1, partitions=2, rf=1, disks=disks) as cluster:
         with kept_transfer(cluster, disks) as (home, keeper):

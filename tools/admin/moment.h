@@ -7,8 +7,7 @@
 #include "tools/admin/settle.h"
 #include "wire/map.h"
 
-#define MOMENT_RATE_MB 400 /* megabytes that are read in a second, unless the operator says else   \
-                            */
+#define MOMENT_RATE_MB 400 /* megabytes that are read in a second, by default */
 
 /* Zero-initialised is empty. */
 struct moment {

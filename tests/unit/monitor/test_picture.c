@@ -1,4 +1,5 @@
 #include "tests/unit/monitor/suites.h"
+#include "tools/monitor/trouble.h"
 
 static struct canned canned;
 static struct picture *picture;

@@ -112,6 +112,14 @@ static void cut_link(void)
     say(S02, "peer_1.silent_ms", PICTURE_SILENCE_MS);
 }
 
+static void keep_key(void)
+{
+    say(S12, "deals.oldest_ms", WIRE_DEAL_STUCK_MS);
+    say(S12, "deals.oldest_home", 0);
+    say(S12, "deals.oldest_home_keys", 1);
+    wire_figure_text(&canned.answers[S12].figures, "deals.oldest_key", "bob");
+}
+
 static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_CHAIN_LOST] = lose_chain,    [TROUBLE_REFUSES_WRITES] = refuse_writes,
     [TROUBLE_STOPPED] = silence_majority, [TROUBLE_NO_LEADER] = depose_leader,
@@ -121,6 +129,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_DISK_STALLS] = stall_disk,   [TROUBLE_NO_VOTE] = take_vote,
     [TROUBLE_STATE_LOST] = lose_state,    [TROUBLE_DAMAGED] = damage,
     [TROUBLE_CATCHES_UP] = leave_chain,   [TROUBLE_UNHEARD] = cut_link,
+    [TROUBLE_KEYS_WAIT] = keep_key,
 };
 
 /* --- where it is told ----------------------------------------------------------------------------
