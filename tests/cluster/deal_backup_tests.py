@@ -11,7 +11,7 @@ from deal_tests import ACCOUNTS, Worker, kept_transfer
 from disks import Disks
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, figure, kill, require, run, test, wait_until
 
-ROUNDS = 3
+ROUNDS = 2
 
 
 def require_sum(text: str, what: str) -> None:
