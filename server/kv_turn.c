@@ -79,6 +79,13 @@ void kv_turn_note(struct kv_store *store, const struct wire_kv_call *call,
     store->deals.turns += kv_line_tend(line, store->now_ms);
 }
 
+void kv_turn_drop(struct kv_store *store, struct span body)
+{
+    struct wire_kv_call call;
+    if (store->deals.line.count != 0 && wire_kv_call_decode(body, &call) == WIRE_OK)
+        store->deals.turns += kv_line_leave(&store->deals.line, id_of(&call));
+}
+
 bool kv_turn_waits(const struct kv_store *store, const struct wire_kv_call *call,
                    const struct wire_check *check, bool is_blocked)
 {

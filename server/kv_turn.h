@@ -15,6 +15,8 @@ bool kv_turn_is_behind(const struct kv_store *store, const struct wire_kv_call *
 /* After each command: it joins the line if it was told "not now", and else leaves it. */
 void kv_turn_note(struct kv_store *store, const struct wire_kv_call *call,
                   const struct wire_check *check, enum wire_status status);
+/* The command will never be applied: it leaves the line, if it is there. */
+void kv_turn_drop(struct kv_store *store, struct span body);
 /* Of a command that was told "not now": whether ordering it again would be of no use yet.
  * is_blocked: a deal keeps one of its keys. */
 bool kv_turn_waits(const struct kv_store *store, const struct wire_kv_call *call,

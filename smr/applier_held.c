@@ -22,6 +22,12 @@ void applier_hold(struct applier *self, const struct wire_command *command)
     self->counters.commands_held++;
 }
 
+void applier_drop(struct applier *self, const struct wire_command *command)
+{
+    if (self->machine.ops->drop != NULL)
+        self->machine.ops->drop(self->machine.self, command->body);
+}
+
 void applier_take_turn(struct applier *self, struct smr_out *out)
 {
     const struct smr_machine_ops *ops = self->machine.ops;

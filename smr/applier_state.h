@@ -155,6 +155,8 @@ void applier_figures(const void *role, wire_time now, struct wire_writer *out);
 
 /* This replica took the command: it is kept to be ordered again. */
 void applier_hold(struct applier *self, const struct wire_command *command);
+/* The session table refuses the command for good. */
+void applier_drop(struct applier *self, const struct wire_command *command);
 /* After each command: if calls may go on now, reads do. */
 void applier_take_turn(struct applier *self, struct smr_out *out);
 /* After each batch: has those commands ordered that may go on. */

@@ -424,6 +424,17 @@ START_TEST(test_place_in_line_lapses_unless_its_command_is_ordered_again)
 }
 END_TEST
 
+START_TEST(test_command_whose_session_has_ended_leaves_the_line)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    for (int i = 0; i < 2; i++)
+        replicas[i].ops->drop(replicas[i].self, wire_writer_span(&sent));
+    end(1);
+    ck_assert_int_eq(add_to(3, "a", false), WIRE_STATUS_OK);
+}
+END_TEST
+
 START_TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
 {
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
@@ -630,6 +641,7 @@ Suite *kv_deals_suite(void)
     tcase_add_test(tests, test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came);
     tcase_add_test(tests, test_command_on_two_hot_keys_gets_both);
     tcase_add_loop_test(tests, test_place_in_line_lapses_unless_its_command_is_ordered_again, 0, 2);
+    tcase_add_test(tests, test_command_whose_session_has_ended_leaves_the_line);
     tcase_add_test(tests, test_command_that_waits_for_a_dead_home_holds_up_no_other_key);
     tcase_add_test(tests, test_pair_with_a_life_is_kept_alone_and_not_swept);
     tcase_add_test(tests, test_life_of_a_written_pair_begins_when_the_deal_ends);
