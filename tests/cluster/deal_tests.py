@@ -55,12 +55,11 @@ class Worker:
     """That program at work."""
 
     def __init__(self, addresses: str, work: str) -> None:
-        # pylint: disable-next=consider-using-with
-        self.process = subprocess.Popen([sys.executable, "-c", PROGRAM, addresses, str(ACCOUNTS), work],
-                                        env=library_environment(), text=True, stdin=subprocess.PIPE,
-                                        stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.process = local.start_with_parent([sys.executable, "-c", PROGRAM, addresses, str(ACCOUNTS), work],
+                                               env=library_environment(), text=True, stdin=subprocess.PIPE,
+                                               stdout=subprocess.PIPE, stderr=subprocess.PIPE)
         self.count = 0
-        self.reader = threading.Thread(target=self._read)
+        self.reader = threading.Thread(target=self._read, daemon=True)   # a test that fails does not wait for it
         self.reader.start()
 
     def _read(self) -> None:
