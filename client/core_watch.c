@@ -131,6 +131,7 @@ static void tell(struct client_core *core, struct watch *watch, enum client_reas
                              .outcome = reason == CLIENT_REASON_NONE ? CLIENT_OK : CLIENT_FAILED,
                              .reason = reason};
     watch->is_told = true;
+    watch->told_at = core->now;
 }
 
 /* Asks what may be asked, and tells the caller of events. */
@@ -291,6 +292,12 @@ bool client_core_next_event(struct client_core *core, uint64_t id, struct client
     return true;
 }
 
+static void heed_deadline(struct client_core *core, const struct watch *watch)
+{
+    if (watch->deadline < core->next_timeout)
+        core->next_timeout = watch->deadline;
+}
+
 void client_core_resume(struct client_core *core, wire_time now, uint64_t id,
                         struct client_out *out)
 {
@@ -299,6 +306,10 @@ void client_core_resume(struct client_core *core, wire_time now, uint64_t id,
         return;
     core_begin(core, now, out);
     buf_unref(&watch->lent);
+    if (watch->is_told && watch->deadline != WIRE_NEVER) {
+        watch->deadline += core->now - watch->told_at;
+        heed_deadline(core, watch);
+    }
     watch->is_told = false;
     advance(core, watch);
     core_finish(core);
@@ -360,8 +371,7 @@ uint64_t client_core_watch(struct client_core *core, wire_time now,
         memcpy(watch->key, key.data, key.size);
     if (watching->place != NULL)
         place_restore(watch, watching->place);
-    if (watch->deadline < core->next_timeout)
-        core->next_timeout = watch->deadline;
+    heed_deadline(core, watch);
     core->watches[index] = watch;
     core->watch_count++;
     advance(core, watch);
@@ -427,9 +437,11 @@ wire_time watches_time_out(struct client_core *core)
     wire_time next = WIRE_NEVER;
     for (uint32_t i = 0; i < core->watch_room; i++) {
         struct watch *watch = core->watches[i];
-        if (watch != NULL && watch->deadline <= core->now)
+        if (watch == NULL || watch->is_told)
+            continue;
+        if (watch->deadline <= core->now)
             watch_fail(core, watch, CLIENT_REASON_TIMEOUT);
-        else if (watch != NULL && watch->deadline < next)
+        else if (watch->deadline < next)
             next = watch->deadline;
     }
     return next;

@@ -4,7 +4,7 @@
  *     watch --> a DONE with the op WATCH --> take events --> resume --> the next DONE ...
  *
  * A partition is asked again only when the caller has taken its last page and resumed. So a slow
- * caller costs one page for each partition here, and nothing at any server. */
+ * caller costs one page for each partition here, and no server keeps a queue for it. */
 #ifndef MADKV_CLIENT_CORE_WATCH_H
 #define MADKV_CLIENT_CORE_WATCH_H
 

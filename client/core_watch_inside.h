@@ -27,6 +27,7 @@ struct watch {
     bool keys_only;           /* as it was given */
     bool from_now;            /* likewise */
     void *context;            /* likewise */
+    wire_time told_at;        /* the deadline stands still from then until the caller resumes */
     wire_time deadline;       /* for the first answers; WIRE_NEVER: none, or they came */
     struct watch_part *parts; /* by partition; of a single key just that of its owner */
     uint32_t part_count;      /* 0: there is neither a map nor a place yet */

@@ -694,6 +694,7 @@ class Mirror(Mapping[bytes, bytes]):
 
     def __init__(self, begin: Callable[[], Watch], timeout: float) -> None:
         self._begin = begin
+        self._is_closed = False
         self._timeout = timeout
         self._follower = self._start()
 
@@ -740,6 +741,7 @@ class Mirror(Mapping[bytes, bytes]):
 
     def close(self) -> None:
         """Ends the thread. The pairs stay as they are."""
+        self._is_closed = True
         self._follower.watch.close()
 
     def __enter__(self) -> "Mirror":
@@ -763,7 +765,7 @@ class Mirror(Mapping[bytes, bytes]):
         return follower
 
     def _own(self) -> _Follower:
-        if self._follower.watch.is_inherited and not self._follower.watch.closed:
+        if self._follower.watch.is_inherited and not self._follower.watch.closed and not self._is_closed:
             self._follower = self._start()
         if self._follower.failure is not None:
             raise self._follower.failure
@@ -942,8 +944,8 @@ class Client:
                 print(event.kind, event.key, event.value)
 
         `place`: go on where `Watch.place` said. `from_now`: no pairs are listed, not after RESET either; without a
-        place the first event is CURRENT, and each change after this call is told. The client's time-out holds until
-        each partition has answered once; then the watch waits for the service for ever.
+        place the first event is CURRENT, and each change after this call is told. The client's time-out runs from
+        this call until each partition has answered once; then the watch waits for the service for ever.
         """
         alone, first = None if key is None else _to_bytes(key), _to_bytes(prefix)
         what = _Watching(alone, len(alone or b""), first, len(first), None if place is None else _to_bytes(place),
@@ -957,7 +959,7 @@ class Client:
         return watch
 
     def mirror(self, key: bytes | str | None = None, *, prefix: bytes | str = b"") -> Mirror:
-        """A dictionary of these pairs that stays current. Returns once it has them all."""
+        """A dictionary of these pairs that stays current. Returns once it has them all; the time-out is `watch`'s."""
         return Mirror(lambda: self.watch(key, prefix=prefix), self._settings.timeout)
 
     # -- many calls in flight

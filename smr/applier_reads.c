@@ -54,6 +54,9 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
         applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 0, NULL);
         return true;
     }
+    /* Its time is no earlier than the slots that it has to see. Once it was put off, its time stands. */
+    if (read->after == read->index && read->time_ms < self->log_time_ms)
+        read->time_ms = self->log_time_ms;
     wire_writer_clear(&self->answer);
     enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,
                                                        buf_span(read->body), &self->answer);

@@ -14,6 +14,7 @@ from collections.abc import Callable
 import cluster as local
 from harness import require, wait_until
 from programs import Guest, Programs
+from torment_mirror import Mirrored
 
 ACCOUNTS = 8
 BALANCE = 1000         # of each, at first
@@ -124,3 +125,5 @@ class Bank(Guest):
 
 
 GUESTS: list[type[Guest]] = [Programs, Bank]
+if os.environ.get("MADKV_BUILD") not in ("asan", "tsan"):  # Python cannot load their libraries
+    GUESTS.append(Mirrored)

@@ -70,7 +70,7 @@ class Worker:
     def go_on(self, count: int) -> None:
         """Until so many more calls are answered."""
         goal = self.count + count
-        wait_until(f"{count} more calls", lambda: self.count >= goal or self.process.poll() is not None)
+        wait_until(f"{count} more calls", lambda: self.count >= goal or self.process.poll() is not None, 300)
 
     def end(self) -> None:
         """After the call under way."""

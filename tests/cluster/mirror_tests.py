@@ -74,15 +74,16 @@ def test_python_watch_works_in_event_loops_threads_and_forks(place):
         signal.signal(signal.SIGALRM, lambda *_: watch.close())
         signal.setitimer(signal.ITIMER_REAL, 0.001)
         print(len(list(watch)) <= 2)
-        config, watch = kv.mirror(), kv.watch()
+        config, watch, unused = kv.mirror(), kv.watch(), kv.mirror()
         sys.stdout.flush()
         if os.fork() == 0:
             kv.put("k", "child")
+            unused.close()
             config.sync()
             try:
                 next(watch)
             except madkv.Error as error:
-                print(config["k"], "forked" in str(error), flush=True)
+                print(config["k"], unused["k"], "forked" in str(error), flush=True)
             os._exit(0)
         os.wait()
         config.sync()
@@ -93,8 +94,8 @@ def test_python_watch_works_in_event_loops_threads_and_forks(place):
         except ValueError as error:
             print(error, len(config))
         """)
-    require(said.splitlines() == ["['current', 'put']", "[] True", "True", "b'child' True", "True True None b'k'",
-                                  "the mirror is closed 1"], said)
+    require(said.splitlines() == ["['current', 'put']", "[] True", "True", "b'child' b'1' True",
+                                  "True True None b'k'", "the mirror is closed 1"], said)
 
 
 @test

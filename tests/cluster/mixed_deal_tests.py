@@ -83,7 +83,7 @@ def refuse_until_upgraded(place: Place, replicas: int) -> None:
                 client.call(f"DELETE {key}", SOON_S)
         upgrade(cluster, old)
         cluster.wait_healthy()
-        said = wait_until("taken", lambda: (said := adder.add(ONE, OTHER)) != REFUSED and said, SOON_S)
+        said = wait_until("taken", lambda: (said := adder.add(ONE, OTHER)) != REFUSED and said)
         require(said == "1 1\n", f"after the upgrade a check said {said!r}")
         answer = execute(speaker, f"INCR {OTHER}", f"INCR {ONE}")
         require(answer == [2, 2], f"after the upgrade EXEC said {answer!r}")

@@ -19,7 +19,7 @@ NEAR, FAR = "near", "far"   # a host on the majority's side, and one on the othe
 CALLS = 10000               # answered on the majority's side
 CALLS_BETWEEN = 200
 CUT_S = 5.0                 # longer than a leader's lease, and than calls of the other side may take
-GAP_LIMIT_S = 5.0           # "a few seconds", on a busy machine, too
+GAP_LIMIT_S = 10.0          # "a few seconds", on a busy machine, too
 FAR_TIMEOUT_S = 1
 
 

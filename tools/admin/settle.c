@@ -75,7 +75,7 @@ void settle_visit(struct settle *self, uint32_t partition, smr_base_visit *visit
             kv_deal_write_part(store, kept, &room);
     }
     wire_writer_free(&room);
-    kv_store_walk(store, span_of(NULL, 0), visit, context);
+    kv_store_walk(store, span_of(NULL, 0), false, span_of(NULL, 0), visit, context);
 }
 
 struct appending {

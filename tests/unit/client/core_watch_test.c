@@ -232,6 +232,23 @@ START_TEST(test_watch_times_out_unless_each_partition_has_answered)
 }
 END_TEST
 
+START_TEST(test_time_that_the_caller_takes_over_events_does_not_count)
+{
+    begin(2, (struct client_watching){.timeout = WIRE_SECOND});
+    asked(0, WIRE_WATCH_SYNC, 0);
+    world_pass(world, 600 * WIRE_MS);
+    tell(WIRE_WATCH_CURRENT, 10, "ka");
+    world_expect_done(world, watch, CLIENT_OK, CLIENT_REASON_NONE);
+    world_pass(world, WIRE_SECOND);
+    ck_assert(client_core_next_event(world->core, watch, &(struct client_event){0}));
+    resume();
+    world_pass(world, 399 * WIRE_MS);
+    ck_assert_uint_eq(client_core_watching(world->core), 1);
+    world_pass(world, WIRE_MS);
+    world_expect_done(world, watch, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
+}
+END_TEST
+
 START_TEST(test_watches_of_a_client_are_bounded_and_numbered)
 {
     const struct client_watching what = {.topic.is_prefix = true};
@@ -264,6 +281,7 @@ TCase *core_watch_case(void)
     tcase_add_test(tests, test_watch_takes_no_place_with_a_digit_changed_or_missing);
     tcase_add_loop_test(tests, test_watch_fails_at_an_answer_that_makes_no_sense, 0, 4);
     tcase_add_test(tests, test_watch_times_out_unless_each_partition_has_answered);
+    tcase_add_test(tests, test_time_that_the_caller_takes_over_events_does_not_count);
     tcase_add_test(tests, test_watches_of_a_client_are_bounded_and_numbered);
     return tests;
 }

@@ -8,6 +8,7 @@
 #include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
+#include "wire/watch.h"
 
 static struct smr_base base;           /* of the second replica */
 static struct smr_machine replicas[2]; /* the first one never starts again */
@@ -358,6 +359,27 @@ static bool waits(const struct buf *body)
     return replicas[1].ops->waits(replicas[1].self, buf_span(body));
 }
 
+/* Else a steady flow of deals would hold it up for ever. */
+START_TEST(test_watch_waits_only_for_deals_from_before_its_question)
+{
+    struct wire_writer body = {0};
+    const struct smr_machine *machine = &replicas[0];
+    uint64_t asked_ms = moment.log_time_ms;
+    wire_question_encode(&(struct wire_question){.topic.is_prefix = true, .mode = WIRE_WATCH_SYNC},
+                         &body);
+    struct span question = wire_writer_span(&body);
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    moment.log_time_ms++;
+    ck_assert_int_eq(add_to(2, "b", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(machine->ops->query(machine->self, asked_ms, question, &answer), SMR_NOT_NOW);
+    end(1);
+    wire_writer_clear(&answer);
+    ck_assert_int_eq(machine->ops->query(machine->self, asked_ms, question, &answer),
+                     WIRE_STATUS_OK);
+    wire_writer_free(&body);
+}
+END_TEST
+
 /* Newer ones reach the log between END and the command that the leader orders again. */
 START_TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
 {
@@ -649,6 +671,7 @@ Suite *kv_deals_suite(void)
     tcase_add_test(tests, test_decision_counts_only_in_its_reign_and_on_free_keys);
     tcase_add_test(tests, test_fate_of_a_deal_stays_until_all_have_ended_it);
     tcase_add_test(tests, test_deals_need_their_feature);
+    tcase_add_test(tests, test_watch_waits_only_for_deals_from_before_its_question);
     suite_add_tcase(suite, tests);
     return suite;
 }
