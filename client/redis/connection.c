@@ -132,33 +132,61 @@ bool connection_flush(struct connection *self, wire_time now)
     return true;
 }
 
-void connection_answer(struct connection *self, struct span answer)
+/* The last job, or a new one, so that it is done and has that `redirect`. */
+static struct job *last_done(struct connection *self, uint64_t redirect)
 {
     struct job *last = TAILQ_LAST(&self->jobs, job_queue);
-    if (last == NULL) {
-        wire_write_raw(&self->out, answer);
-        return;
-    }
-    if (last->work != NULL) {
+    if (last == NULL || last->work != NULL || last->redirect != redirect) {
         last = wire_calloc(1, sizeof *last);
         last->connection = self;
+        last->redirect = redirect;
         TAILQ_INSERT_TAIL(&self->jobs, last, link);
         self->job_count++;
     }
-    wire_write_raw(&last->answer, answer);
+    return last;
+}
+
+void connection_answer(struct connection *self, struct span answer)
+{
+    wire_write_raw(TAILQ_EMPTY(&self->jobs) ? &self->out : &last_done(self, 0)->answer, answer);
+}
+
+struct wire_writer *connection_redirect(struct connection *self, uint64_t target)
+{
+    return &last_done(self, target)->answer;
+}
+
+struct wire_writer *connection_place_of(struct job *job)
+{
+    bool is_first = job->connection != NULL && job == TAILQ_FIRST(&job->connection->jobs);
+    return is_first ? &job->connection->out : &job->answer;
+}
+
+void connection_drop_first(struct connection *self)
+{
+    struct job *job = TAILQ_FIRST(&self->jobs);
+    wire_writer_free(&job->answer);
+    TAILQ_REMOVE(&self->jobs, job, link);
+    self->job_count--;
+    free(job);
 }
 
 void connection_collect(struct connection *self)
 {
-    struct job *job;
-    while (connection_has_answer(self) && connection_unread(self) < AHEAD_BYTES) {
-        job = TAILQ_FIRST(&self->jobs);
-        wire_write_raw(&self->out, wire_writer_span(&job->answer));
-        wire_writer_free(&job->answer);
-        TAILQ_REMOVE(&self->jobs, job, link);
-        self->job_count--;
-        free(job);
+    while (connection_has_answer(self) && TAILQ_FIRST(&self->jobs)->redirect == 0 &&
+           connection_unread(self) < AHEAD_BYTES) {
+        wire_write_raw(&self->out, wire_writer_span(&TAILQ_FIRST(&self->jobs)->answer));
+        connection_drop_first(self);
     }
+}
+
+size_t connection_count_backlog(const struct connection *self)
+{
+    const struct job *job;
+    size_t bytes = connection_unread(self);
+    TAILQ_FOREACH(job, &self->jobs, link)
+    bytes += job->answer.size;
+    return bytes;
 }
 
 size_t connection_count_bytes(const struct connection *self)
@@ -166,7 +194,8 @@ size_t connection_count_bytes(const struct connection *self)
     const struct job *job;
     size_t bytes = sizeof *self + self->in.capacity + self->out.capacity +
                    self->session.kept_bytes + self->reader.room * sizeof *self->reader.places +
-                   self->reader.line.capacity;
+                   self->reader.line.capacity + self->session.subscriber.channels.bytes +
+                   self->session.subscriber.patterns.bytes + self->session.tracker.prefixes.bytes;
     TAILQ_FOREACH(job, &self->jobs, link)
     bytes += sizeof *job + job->answer.capacity + (job->work == NULL ? 0 : work_bytes(job->work));
     return bytes;

@@ -19,7 +19,9 @@ struct job {
     struct connection *connection; /* NULL: it is gone */
     struct work *work;             /* NULL: it is done */
     bool is_late;                  /* it goes on when those before it have their answers */
-    struct wire_writer answer;     /* of one that is done before others that came earlier */
+    bool is_cached;                /* the client may cache what it reads */
+    uint64_t redirect; /* not 0: `answer` holds keys to invalidate at the client with that number */
+    struct wire_writer answer; /* of one that is done before others that came earlier */
 };
 
 struct connection {
@@ -44,6 +46,8 @@ struct connection {
     struct job_queue jobs;     /* under way */
     size_t job_count;          /* how many */
     struct job *held;          /* the last one, not begun: it collides with one before it */
+    wire_time awaits_until;    /* its next command awaits the watch until then; 0: it does not */
+    size_t pushed;             /* at most so many bytes of messages wait here */
     size_t bytes;              /* memory that it takes, when it was last counted */
 };
 
@@ -66,7 +70,14 @@ void connection_keep(struct connection *self, struct span rest);
 bool connection_flush(struct connection *self, wire_time now);
 /* An answer that needs no work: behind those to the commands before it. */
 void connection_answer(struct connection *self, struct span answer);
-/* Answers of jobs that are done and have none before them, as far as the client reads them. */
+/* Where to append keys that another client gets once this one has the answers that are due now. */
+struct wire_writer *connection_redirect(struct connection *self, uint64_t target);
+/* Where the answer of a job goes. */
+struct wire_writer *connection_place_of(struct job *job);
+/* Frees the first job, which is done. */
+void connection_drop_first(struct connection *self);
+/* Answers of jobs that are done and have none before them, as far as the client reads them, and up
+ * to keys for another client. */
 void connection_collect(struct connection *self);
 static inline bool connection_has_answer(const struct connection *self)
 {
@@ -74,6 +85,8 @@ static inline bool connection_has_answer(const struct connection *self)
 }
 /* Notes whether the client has read something since it was asked last. */
 void connection_look(struct connection *self, wire_time now);
+/* Bytes of answers and messages that the socket has not taken. */
+size_t connection_count_backlog(const struct connection *self);
 size_t connection_count_bytes(const struct connection *self);
 
 #endif

@@ -60,6 +60,15 @@ bool glob_fits(struct span pattern, struct span bytes)
     return at == pattern.size;
 }
 
+bool glob_fits_longer(struct span pattern, struct span begin)
+{
+    size_t at = 0;
+    for (size_t i = 0; i < begin.size && at < pattern.size && pattern.data[at] != '*'; i++)
+        if (!fits_one(pattern, &at, begin.data[i]))
+            return false;
+    return at < pattern.size;
+}
+
 struct span glob_prefix(struct span pattern)
 {
     size_t size = 0;

@@ -6,6 +6,8 @@
 #include "wire/span.h"
 
 bool glob_fits(struct span pattern, struct span bytes);
+/* Whether the pattern fits something that begins with these bytes and goes on. */
+bool glob_fits_longer(struct span pattern, struct span begin);
 
 /* The bytes that whatever fits begins with. */
 struct span glob_prefix(struct span pattern);

@@ -56,7 +56,7 @@ bool kind_take_end(const struct run *run, int64_t number, enum unit unit, uint64
 /* --- all commands ----------------------------------------------------------------------------- */
 
 static const struct kinds *const TABLES[] = {&KINDS_OF_STRINGS, &KINDS_OF_KEYS, &KINDS_OF_SCRIPTS,
-                                             &KINDS_OF_TALK};
+                                             &KINDS_OF_TALK, &KINDS_OF_CHANNELS};
 
 const struct kind *kind_at(size_t index)
 {
@@ -83,6 +83,11 @@ const char *kind_upper(const struct kind *kind, char name[KIND_NAME_BYTES])
     for (size_t i = 0; i <= size; i++)
         name[i] = (char)toupper((unsigned char)kind->name[i]);
     return name;
+}
+
+bool kind_removes_all(const struct kind *kind)
+{
+    return (kind->flags & KIND_WALKS) != 0 && (kind->flags & KIND_WRITES) != 0;
 }
 
 bool kind_takes(const struct kind *kind, size_t words)

@@ -20,6 +20,7 @@ enum kind_flag {
     KIND_MOMENT = 256,  /* it takes or tells when a key ends, not how long that is from now */
     KIND_SCRIPT = 512,  /* it runs where scripts do (script_child.h); the word before its first key
                            says how many there are */
+    KIND_SUBSCRIBED = 1024, /* also while a client of version 2 has subscriptions */
 };
 
 struct kind {
@@ -45,10 +46,11 @@ struct kinds {
     size_t count;           /* how many */
 };
 
-extern const struct kinds KINDS_OF_STRINGS; /* on pairs and their values */
-extern const struct kinds KINDS_OF_KEYS;    /* on pairs, whatever they hold */
-extern const struct kinds KINDS_OF_SCRIPTS; /* Lua, and what knows of it */
-extern const struct kinds KINDS_OF_TALK;    /* the others */
+extern const struct kinds KINDS_OF_STRINGS;  /* on pairs and their values */
+extern const struct kinds KINDS_OF_KEYS;     /* on pairs, whatever they hold */
+extern const struct kinds KINDS_OF_SCRIPTS;  /* Lua, and what knows of it */
+extern const struct kinds KINDS_OF_CHANNELS; /* subscriptions */
+extern const struct kinds KINDS_OF_TALK;     /* the others */
 
 /* NULL: there is no such command. Upper or lower case. */
 const struct kind *kind_find(struct span name);
@@ -58,6 +60,8 @@ const struct kind *kind_at(size_t index);
 const char *kind_upper(const struct kind *kind, char name[KIND_NAME_BYTES]);
 /* Whether a command may have so many words. */
 bool kind_takes(const struct kind *kind, size_t words);
+/* Whether it is FLUSHDB or FLUSHALL. */
+bool kind_removes_all(const struct kind *kind);
 /* Whether a word is that one; upper or lower case. */
 bool kind_word_is(struct span word, const char *text);
 

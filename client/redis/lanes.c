@@ -108,6 +108,12 @@ size_t lanes_calls(const struct lanes *self)
     return self->calls;
 }
 
+struct client_net *lanes_for_watch(struct lanes *self)
+{
+    self->all[0].is_due = self->all[0].is_unarmed = true;
+    return self->all[0].net;
+}
+
 static const struct wire_map *map_of(const struct lane *lane)
 {
     return client_core_map(client_net_core(lane->net));
@@ -164,6 +170,8 @@ bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_d
             if (done.context == lane) {
                 lane->is_probing = false;
                 buf_unref(&done.result);
+            } else if (done.op == WIRE_KV_WATCH) {
+                take(argument, &done);
             } else {
                 self->calls--;
                 lane->calls--;

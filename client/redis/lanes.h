@@ -24,6 +24,10 @@ void lanes_submit(struct lanes *self, const struct client_call *call);
 /* Calls under way. */
 size_t lanes_calls(const struct lanes *self);
 
+/* The client that has the watch, for one call on it. lanes_work hands out the watch's DONEs, too.
+ */
+struct client_net *lanes_for_watch(struct lanes *self);
+
 /* Sends what was begun, and hands out each call that has ended. False: there was nothing of either.
  */
 bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_done *done),

@@ -54,6 +54,7 @@ struct loop *loop_new(const struct loop_config *config)
     TAILQ_INIT(&self->joined);
     self->host->scripts = script_texts_new();
     self->lacks = lacks_new();
+    loop_begin_news(self);
     loop_watch(self, self->bell, &self->bell);
     loop_watch(self, census_descriptor(self->census), self->census);
     for (size_t i = 0; i < config->listener_count; i++)
@@ -77,6 +78,11 @@ void loop_touch(struct loop *self, struct connection *connection)
     TAILQ_INSERT_TAIL(&self->touched, connection, touched);
 }
 
+void loop_say(struct loop *self, const char *line)
+{
+    self->config.net.notice(self->config.net.notice_argument, line);
+}
+
 void loop_tell_lack(struct loop *self, const char *name, bool in_script)
 {
     char line[2 * LACKS_NAME_BYTES];
@@ -86,7 +92,7 @@ void loop_tell_lack(struct loop *self, const char *name, bool in_script)
         snprintf(line, sizeof line, "scripts call %s, which they cannot use here", name);
     else
         snprintf(line, sizeof line, "clients call %s, which is missing here", name);
-    self->config.net.notice(self->config.net.notice_argument, line);
+    loop_say(self, line);
 }
 
 /* --- rounds ----------------------------------------------------------------------------------- */
@@ -103,6 +109,7 @@ static void sweep(struct loop *self)
     if (!atomic_load(&self->stops)) /* else it is no longer waited for */
         loop_listen_again(self, true);
     loop_close_stalled(self);
+    loop_sweep_news(self);
 }
 
 static void take_time(struct loop *self)
@@ -160,6 +167,7 @@ static int wait_for_events(struct loop *self, struct epoll_event events[EVENTS_M
 static void run_round(struct loop *self, int timeout_ms)
 {
     struct epoll_event events[EVENTS_MAX];
+    loop_resume_watch(self);
     lanes_arm(self->lanes);
     int count = wait_for_events(self, events, timeout_ms);
     take_time(self);
@@ -200,6 +208,7 @@ void loop_free(struct loop **self_p)
     *self_p = NULL;
     while (!TAILQ_EMPTY(&self->all))
         loop_close_connection(self, TAILQ_FIRST(&self->all));
+    loop_end_news(self);
     lanes_free(&self->lanes);
     gather_free(&self->gather);
     loop_free_orphans(self);

@@ -24,6 +24,9 @@ static void begin_job(struct loop *self, struct connection *connection, struct w
     bool must_wait = collides(connection, work);
     TAILQ_INSERT_TAIL(&connection->jobs, job, link);
     connection->job_count++;
+    job->is_cached = connection->session.is_cached;
+    if (job->is_cached)
+        tracking_note(&self->news.tracking, &connection->session, work);
     if (must_wait)
         connection->held = job;
     else
@@ -41,6 +44,19 @@ static bool has_enough_bulk(const struct connection *connection)
     return count >= (connection->has_small_bulk ? BULK_MAX : 1);
 }
 
+static void remark(struct loop *self, enum session_remark which)
+{
+    static const char *const lines[SESSION_REMARKS] = {
+        [SESSION_REMARK_CHANNEL] = "clients subscribe to channels that are missing here: only "
+                                   "keyspace notifications and invalidations are served",
+        [SESSION_REMARK_EVENTS] = "clients subscribe to keyspace notifications, which are off: "
+                                  "turn them on with --notify_keyspace_events or CONFIG SET",
+    };
+    if (which != SESSION_REMARK_NONE && !self->has_remarked[which])
+        loop_say(self, lines[which]);
+    self->has_remarked[which] = true;
+}
+
 /* What a command left behind for others than its client. */
 static void tell_of(struct loop *self, struct session *session)
 {
@@ -50,9 +66,11 @@ static void tell_of(struct loop *self, struct session *session)
     if (session->lacks[0] != '\0')
         loop_tell_lack(self, session->lacks, false);
     session->lacks[0] = '\0';
+    remark(self, session->remark);
+    session->remark = SESSION_REMARK_NONE;
 }
 
-/* False: the command has to wait for others. */
+/* False: the command has to wait for others, or for the watch. */
 static bool take_command(struct loop *self, struct connection *connection)
 {
     struct session *session = &connection->session;
@@ -62,12 +80,17 @@ static bool take_command(struct loop *self, struct connection *connection)
     if ((is_quiet && !TAILQ_EMPTY(&connection->jobs)) ||
         (may_be_large && has_enough_bulk(connection)))
         return false;
-    self->host->commands++;
     session->now = self->now;
     session->unix_ms = self->unix_ms;
     const struct resp_answer answer = {.out = &self->answer, .is_3 = session->is_3};
     wire_writer_clear(&self->answer);
     struct work *work = session_take(session, kind, &connection->reader, &answer);
+    if (session->awaits_watch) {
+        loop_await_watch(self, connection);
+        return false;
+    }
+    connection->awaits_until = 0;
+    self->host->commands++;
     tell_of(self, session);
     connection->ends |= session->ends;
     connection->reader.is_stranger = !session->is_known;

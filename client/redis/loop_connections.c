@@ -112,9 +112,21 @@ static void say_goodbye(struct loop *self, struct connection *connection)
     count_bytes(self, connection);
 }
 
+static void forget_read_messages(struct connection *connection)
+{
+    size_t backlog = connection->pushed == 0 ? 0 : connection_count_backlog(connection);
+    if (backlog < connection->pushed)
+        connection->pushed = backlog;
+}
+
 /* After anything became of it. */
 static void look_after(struct loop *self, struct connection *connection)
 {
+    if (connection->pushed > LOOP_PUSHED_BYTES) {
+        loop_say(self, "closed a connection with 32 MiB of notifications or invalidations unread");
+        loop_close_connection(self, connection);
+        return;
+    }
     if (connection_unread(connection) == 0 && !connection->is_parting)
         connection->moved = self->now; /* there was nothing to read until now */
     loop_go_on_held(self, connection);
@@ -127,15 +139,18 @@ static void look_after(struct loop *self, struct connection *connection)
             loop_close_connection(self, connection);
             return;
         }
+        loop_redirect(self, connection);
     } while (connection_unread(connection) == 0 && connection_has_answer(connection));
+    forget_read_messages(connection);
     if (connection->ends && TAILQ_EMPTY(&connection->jobs) && connection_unread(connection) == 0) {
         say_goodbye(self, connection);
         return;
     }
     set_events(self, connection);
     count_bytes(self, connection);
-    bool may_go_on = connection->is_waiting ? TAILQ_EMPTY(&connection->jobs)
-                                            : !was_open && loop_is_open(connection);
+    bool may_go_on = connection->is_waiting
+                         ? TAILQ_EMPTY(&connection->jobs) && connection->awaits_until == 0
+                         : !was_open && loop_is_open(connection);
     const struct job *first = TAILQ_FIRST(&connection->jobs);
     if (may_go_on || (first != NULL && first->is_late))
         loop_touch(self, connection); /* what it said before has not all been taken */

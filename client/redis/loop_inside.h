@@ -4,8 +4,9 @@
  *   loop_connections.c  sockets: accept, write, limit, close
  *   loop_commands.c     received bytes become jobs, in an order that the client can rely on
  *   loop_jobs.c         jobs become calls and scripts, and their ends become answers
+ *   loop_news.c         the watch of all keys: its events become messages to clients
  *
- * Each of the last three calls the ones below it, never one above: a job tells its connection of
+ * Each of the last four calls the ones below it, never one above: a job tells its connection of
  * an answer with loop_touch. */
 #ifndef MADKV_CLIENT_REDIS_LOOP_INSIDE_H
 #define MADKV_CLIENT_REDIS_LOOP_INSIDE_H
@@ -22,6 +23,18 @@
 #include "client/redis/script_lines.h"
 
 TAILQ_HEAD(connection_queue, connection);
+
+/* The watch of all keys, and the clients that hear of its events. */
+struct news {
+    uint64_t watch;             /* its id; 0: there is none */
+    bool owes_resume;           /* its events were taken in this round */
+    wire_time asked_at;         /* since when it owes a CURRENT; WIRE_NEVER: it owes none */
+    enum client_reason failure; /* that the log told last */
+    struct channels channels;   /* subscriptions */
+    struct tracking tracking;   /* caches */
+    struct job *writer;         /* whose changes are being told; else NULL */
+    struct wire_writer message; /* scratch */
+};
 
 struct loop {
     struct loop_config config;
@@ -47,10 +60,12 @@ struct loop {
     uint64_t unix_ms;   /* likewise, time of day */
     wire_time sweep_at; /* next look at who does not read */
     wire_time swept_at; /* the last one ... */
-    uint64_t swept_commands;   /* ... and how many commands there were by then */
-    size_t bytes;              /* that connections take */
-    struct census *census;     /* counts pairs */
-    struct job_queue counting; /* want to know how many */
+    uint64_t swept_commands;            /* ... and how many commands there were by then */
+    size_t bytes;                       /* that connections take */
+    struct census *census;              /* counts pairs */
+    struct job_queue counting;          /* want to know how many */
+    struct news news;                   /* see above */
+    bool has_remarked[SESSION_REMARKS]; /* the log has that line */
 };
 
 /* --- loop.c ----------------------------------------------------------------------------------- */
@@ -59,6 +74,8 @@ struct loop {
 void loop_watch(struct loop *self, int file, void *who);
 /* Has this round look after the connection. */
 void loop_touch(struct loop *self, struct connection *connection);
+/* Logs a line. */
+void loop_say(struct loop *self, const char *line);
 /* Logs that a client or a script called a missing command, once for each name. */
 void loop_tell_lack(struct loop *self, const char *name, bool in_script);
 
@@ -106,5 +123,24 @@ void loop_start_job(struct loop *self, struct job *job);
 void loop_take_census(struct loop *self);
 /* Sends calls and scripts, and takes their ends. True: call it again. */
 bool loop_work_on_jobs(struct loop *self);
+
+/* --- loop_news.c ------------------------------------------------------------------------------ */
+
+void loop_begin_news(struct loop *self);
+/* All connections must be closed. */
+void loop_end_news(struct loop *self);
+/* Begins the watch if there is none, and touches the connection when it is current or has failed.
+ */
+void loop_await_watch(struct loop *self, struct connection *connection);
+/* Takes a DONE of the watch. */
+void loop_take_news(struct loop *self, const struct client_done *done);
+/* Asks for more events. Once a round, so that a flood of changes leaves time for the sockets. */
+void loop_resume_watch(struct loop *self);
+/* Ends the watch if no client needs it, and notices when it is late. */
+void loop_sweep_news(struct loop *self);
+/* The job has its answer: invalidates the keys that `work` changed for it. */
+void loop_tell_written(struct loop *self, struct job *job, const struct work *work);
+/* Hands on the connection's next invalidations for another client, if their time has come. */
+void loop_redirect(struct loop *self, struct connection *connection);
 
 #endif

@@ -34,13 +34,6 @@ bool loop_is_bulk(const struct work *work)
     return work != NULL && work->said_count == 1 && (work->said[0]->kind->flags & KIND_BULK) != 0;
 }
 
-/* Where the answer goes. */
-static struct wire_writer *answer_of(struct job *job)
-{
-    bool is_first = job->connection != NULL && job == TAILQ_FIRST(&job->connection->jobs);
-    return is_first ? &job->connection->out : &job->answer;
-}
-
 static void free_orphan(struct loop *self, struct job *job)
 {
     bool is_needed =
@@ -88,7 +81,8 @@ void loop_free_orphans(struct loop *self)
     }
 }
 
-static void finish(struct loop *self, struct job *job)
+/* done: the job's work, or the work for several that it was a member of. */
+static void finish(struct loop *self, struct job *job, const struct work *done)
 {
     struct connection *connection = job->connection;
     script_lines_leave(self->lines, job->work);
@@ -96,6 +90,7 @@ static void finish(struct loop *self, struct job *job)
         connection->has_small_bulk = work_bytes(job->work) < SMALL_BYTES;
     stop_waiting(job);
     session_learn(&connection->session, job->work);
+    loop_tell_written(self, job, done);
     work_free(&job->work);
     connection->is_quiet = false;
     connection_collect(connection);
@@ -119,9 +114,9 @@ static void finish_joined(struct loop *self, struct job *job)
         if (other->connection == NULL) {
             free_orphan(self, other);
         } else if (has_ended) {
-            wire_write_raw(answer_of(other),
+            wire_write_raw(connection_place_of(other),
                            error.size > 0 ? error : wire_writer_span(&member->answer));
-            finish(self, other);
+            finish(self, other, work);
         }
     }
     TAILQ_REMOVE(&self->joined, job, link);
@@ -160,9 +155,9 @@ void loop_advance_job(struct loop *self, struct job *job)
                 wait_in(&self->waiting, job);
             return;
         }
-        if (work_step(job->work, &place, answer_of(job))) {
+        if (work_step(job->work, &place, connection_place_of(job))) {
             if (job->work->members == NULL)
-                finish(self, job);
+                finish(self, job, job->work);
             else
                 finish_joined(self, job);
             return;
@@ -186,6 +181,8 @@ static void take_script(void *loop, struct work *work)
         work_lose_report(work, "one of several scripts uses keys that it does not name");
     else if (work_has_unnamed(work) && job != TAILQ_FIRST(&job->connection->jobs))
         job->is_late = true;
+    if (job->is_cached && work_has_unnamed(work) && work->errand == WORK_AT_HOME)
+        tracking_note(&self->news.tracking, &job->connection->session, work);
     if (job->is_late)
         script_lines_leave(self->lines, work);
     else
@@ -218,6 +215,10 @@ static bool start_scripts(struct loop *self)
 static void take_done(void *loop, struct client_done *done)
 {
     struct loop *self = loop;
+    if (done->op == WIRE_KV_WATCH) {
+        loop_take_news(self, done);
+        return;
+    }
     if (done->context == NULL) { /* the first one */
         loop_begin_census(self);
         buf_unref(&done->result);

@@ -27,7 +27,8 @@ static struct settings {
     const char *manager_addrs, *server_addrs, *listen, *timeout, *password_file, *log_format;
 } settings = {.listen = "127.0.0.1:6379", .timeout = "10", .log_format = "text"};
 
-static bool keeps_all; /* --no_flush */
+static bool keeps_all;     /* --no_flush */
+static const char *events; /* --notify_keyspace_events */
 
 static const struct wire_flag FLAGS[] = {
     {.name = "manager_addrs",
@@ -57,6 +58,11 @@ static const struct wire_flag FLAGS[] = {
      .help =
          "refuse FLUSHDB and FLUSHALL, which remove what other programs keep in the cluster, too",
      .on = &keeps_all},
+    {.name = "notify_keyspace_events",
+     .argument = "LETTERS",
+     .help = "which keyspace notifications subscribers get, as in Redis (KEA, Ex); without it none "
+             "until CONFIG SET",
+     .text = &events},
     {.name = "log_format",
      .variable = "MADKV_LOG_FORMAT",
      .argument = "text|time|json",
@@ -193,6 +199,8 @@ int main(int argc, char **argv)
         wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, LOOP_LISTENERS_MAX);
     config.host.password = take_password();
     config.timeout = wire_flags_seconds(&PROGRAM, "timeout", settings.timeout, 0);
+    if (events != NULL && !channels_read_events(span_text(events), &config.events))
+        wire_flags_fail(&PROGRAM, "notify_keyspace_events", events, CHANNELS_EVENTS_EXPECTED);
     if (!wire_layout_parse(settings.log_format, &layout))
         wire_flags_fail(&PROGRAM, "log_format", settings.log_format, "text, time or json");
     wire_say_in(layout);

@@ -313,3 +313,13 @@ void resp_write_map(const struct resp_answer *answer, size_t count)
 {
     write_head(answer, answer->is_3 ? '%' : '*', (int64_t)(answer->is_3 ? count : 2 * count));
 }
+
+void resp_write_set(const struct resp_answer *answer, size_t count)
+{
+    write_head(answer, answer->is_3 ? '~' : '*', (int64_t)count);
+}
+
+void resp_write_push(const struct resp_answer *answer, size_t count)
+{
+    write_head(answer, answer->is_3 ? '>' : '*', (int64_t)count);
+}

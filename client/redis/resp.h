@@ -76,5 +76,8 @@ void resp_write_no_array(
 void resp_write_array(const struct resp_answer *answer, size_t count);
 /* `count` names, each with its value behind it. Version 2: an array of twice as many. */
 void resp_write_map(const struct resp_answer *answer, size_t count);
+/* Version 2 has an array for each of these two. A push is a message that no command asked for. */
+void resp_write_set(const struct resp_answer *answer, size_t count);
+void resp_write_push(const struct resp_answer *answer, size_t count);
 
 #endif

@@ -5,9 +5,11 @@
 
 #include <sys/queue.h>
 
+#include "client/redis/channels.h"
 #include "client/redis/kinds.h"
 #include "client/redis/lacks.h"
 #include "client/redis/script_texts.h"
+#include "client/redis/tracking.h"
 
 #define SESSION_NAME_BYTES 128 /* of a client's name, with its NUL */
 #define SESSION_QUEUE_MAX 4096 /* commands between MULTI and EXEC; more: an error */
@@ -23,6 +25,8 @@ struct host {
     struct cursors *cursors;       /* of SCAN */
     struct script_texts *scripts;  /* that EVALSHA knows */
     struct session_list *sessions; /* all of them, in the order in which they came */
+    struct channels *channels;     /* their subscriptions */
+    struct tracking *tracking;     /* the keys that they may have in caches */
     bool keeps_all;                /* FLUSHDB and FLUSHALL are refused */
     const char *password;          /* NULL: none is asked for */
     wire_time began;               /* when the process did */
@@ -52,6 +56,14 @@ struct session_memory {
     size_t all;  /* with what is under way */
 };
 
+/* A line that the log should have, once. */
+enum session_remark {
+    SESSION_REMARK_NONE,
+    SESSION_REMARK_CHANNEL, /* a client wanted a channel that is not served */
+    SESSION_REMARK_EVENTS,  /* a client subscribed while notifications are off */
+    SESSION_REMARKS
+};
+
 struct session {
     TAILQ_ENTRY(session) link;               /* in host->sessions */
     const struct host *host;                 /* see above */
@@ -73,6 +85,13 @@ struct session {
     struct session_choices before; /* while the commands of an EXEC run: as it was */
     struct session_choices after;  /* then: what they chose, if the EXEC happens */
 
+    struct subscriber subscriber; /* its channels and patterns */
+    struct tracker tracker;       /* its cache */
+    enum session_remark remark;   /* of the command at hand */
+    bool awaits_watch; /* that command did nothing: take it again when the watch is current ... */
+    enum client_reason no_watch; /* ... or with the reason why it will not be */
+    bool is_cached;              /* the client may cache what the work of that command reads */
+
     bool in_multi;           /* commands are kept */
     unsigned kept_database;  /* of the next one: SELECT may be among them */
     bool is_spoiled;         /* one of them was none: EXEC will do nothing */
@@ -86,7 +105,11 @@ struct session {
 void session_begin(struct session *self, const struct host *host, uint64_t number);
 void session_end(struct session *self);
 
-/* Takes a command. Returns work for the store, or NULL: then it is answered. */
+/* The client with that number; NULL: there is none. */
+struct session *session_find(const struct host *host, uint64_t number);
+
+/* Takes a command. Returns work for the store, or NULL: then it is answered, or awaits the watch.
+ */
 struct work *session_take(struct session *self, const struct kind *kind,
                           const struct resp_reader *reader, const struct resp_answer *answer);
 /* That work has done all it had to do. */
@@ -105,6 +128,11 @@ void session_forget(struct session *self); /* what was kept since MULTI, and all
 void session_reset(struct session *self);
 /* It wanted a command that is missing, or a subcommand. */
 void session_lacks(struct session *self, struct span name, struct span subcommand);
+/* Whether the client will hear of every change from now on. If not, the command must do nothing:
+ * it awaits the watch, or has an error as its answer. */
+bool session_has_watch(struct session *self, const struct resp_answer *answer);
+/* Whether the client can only change its subscriptions, as in version 2 while it has any. */
+bool session_only_listens(const struct session *self);
 /* Whether that is the password. */
 bool session_unlock(struct session *self, struct span name, struct span password);
 

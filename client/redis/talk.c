@@ -73,13 +73,17 @@ void talk_branch(const struct branches *branches, struct session *session,
 static void talk_ping(struct session *session, const struct statement *said,
                       const struct resp_answer *answer)
 {
-    (void)session;
-    if (said->count > 2)
+    if (said->count > 2) {
         resp_write_error(answer, "ERR wrong number of arguments for 'ping' command");
-    else if (said->count == 2)
+    } else if (session != NULL && session_only_listens(session)) { /* a script has no session */
+        resp_write_array(answer, 2);
+        resp_write_text(answer, "pong");
+        resp_write_string(answer, said->count == 2 ? said->words[1] : span_text(""));
+    } else if (said->count == 2) {
         resp_write_string(answer, said->words[1]);
-    else
+    } else {
         resp_write_simple(answer, "PONG");
+    }
 }
 
 static void talk_echo(struct session *session, const struct statement *said,
@@ -180,22 +184,34 @@ static void set_info(struct session *session, const struct statement *said,
     resp_write_simple(answer, "OK");
 }
 
+static bool subscribes(const struct session *session)
+{
+    return subscriber_count(&session->subscriber) > 0;
+}
+
 /* What `self` sees of a client. */
 static void describe(const struct session *self, const struct session *other,
                      struct wire_writer *text)
 {
     char line[SESSION_NAME_BYTES + 2 * SESSION_ADDRESS_BYTES + 512];
     const struct session_memory *memory = &other->memory;
+    char flags[8];
+    snprintf(flags, sizeof flags, "%s%s%s%s", subscribes(other) ? "P" : "",
+             other->in_multi ? "x" : "", other->tracker.mode != TRACKING_OFF ? "t" : "",
+             other->tracker.mode == TRACKING_BCAST ? "B" : "");
     int size = snprintf(
         line, sizeof line,
         "id=%" PRIu64 " addr=%s laddr=%s name=%s age=%" PRId64 " idle=%" PRId64
-        " flags=%s db=%u sub=0 psub=0 ssub=0 multi=%d qbuf=%zu qbuf-free=%zu argv-mem=0 "
-        "multi-mem=%zu obl=0 oll=0 omem=%zu tot-mem=%zu cmd=%s user=default redir=-1 resp=%d\n",
+        " flags=%s db=%u sub=%zu psub=%zu ssub=0 multi=%d qbuf=%zu qbuf-free=%zu argv-mem=0 "
+        "multi-mem=%zu obl=0 oll=0 omem=%zu tot-mem=%zu cmd=%s user=default redir=%" PRId64
+        " resp=%d\n",
         other->number, other->address, other->own_address, other->name,
         (self->now - other->began) / WIRE_SECOND, (self->now - other->now) / WIRE_SECOND,
-        other->in_multi ? "x" : "N", other->database, other->in_multi ? (int)other->kept_count : -1,
-        memory->in, memory->room, other->kept_bytes, memory->out, memory->all,
-        other->last == NULL ? "NULL" : other->last->name, other->is_3 ? 3 : 2);
+        flags[0] == '\0' ? "N" : flags, other->database, other->subscriber.channels.count,
+        other->subscriber.patterns.count, other->in_multi ? (int)other->kept_count : -1, memory->in,
+        memory->room, other->kept_bytes, memory->out, memory->all,
+        other->last == NULL ? "NULL" : other->last->name, talk_redirect_of(other),
+        other->is_3 ? 3 : 2);
     wire_write_raw(text, span_of(line, (size_t)size));
 }
 
@@ -209,14 +225,12 @@ static void say_client(struct session *session, const struct statement *said,
     wire_writer_free(&text);
 }
 
-/* Whom CLIENT LIST is to show: all clients are normal ones. False: an error was written. */
-static bool take_list_options(const struct statement *said, bool *shows_normal,
-                              const struct resp_answer *answer)
+/* Checks the options of CLIENT LIST. False: an error was written. */
+static bool take_list_options(const struct statement *said, const struct resp_answer *answer)
 {
     static const char *const others[] = {"master", "replica", "slave", "pubsub"};
     int64_t number;
     bool has_ids = said->count > 3 && kind_word_is(said->words[2], "ID");
-    *shows_normal = true;
     if (said->count == 2)
         return true;
     if (!has_ids && (said->count != 4 || !kind_word_is(said->words[2], "TYPE"))) {
@@ -231,7 +245,6 @@ static bool take_list_options(const struct statement *said, bool *shows_normal,
     struct span type = said->words[3];
     if (has_ids || kind_word_is(type, "normal"))
         return true;
-    *shows_normal = false;
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (kind_word_is(type, others[i]))
             return true;
@@ -246,7 +259,8 @@ static bool is_listed(const struct session *session, const struct statement *sai
     for (size_t i = 3; i < said->count; i++)
         if (wire_number_parse(said->words[i], &number) && (uint64_t)number == session->number)
             return true;
-    return said->count == 2 || kind_word_is(said->words[2], "TYPE");
+    return said->count == 2 ||
+           kind_word_is(said->words[3], subscribes(session) ? "pubsub" : "normal");
 }
 
 static void list_clients(struct session *session, const struct statement *said,
@@ -254,11 +268,10 @@ static void list_clients(struct session *session, const struct statement *said,
 {
     struct wire_writer text = {0};
     const struct session *other;
-    bool shows_normal;
-    if (!take_list_options(said, &shows_normal, answer))
+    if (!take_list_options(said, answer))
         return;
     TAILQ_FOREACH(other, session->host->sessions, link)
-    if (shows_normal && is_listed(other, said))
+    if (is_listed(other, said))
         describe(session, other, &text);
     resp_write_string(answer, wire_writer_span(&text));
     wire_writer_free(&text);
@@ -276,6 +289,13 @@ static void talk_client(struct session *session, const struct statement *said,
         {"info", 2, "", "Returns what is known of this connection.", say_client},
         {"list", -2, " [TYPE <type>|ID <id> [<id> ...]]", "Returns what is known of connections.",
          list_clients},
+        {"tracking", -3,
+         " (ON|OFF) [REDIRECT <id>] [BCAST] [PREFIX <prefix> ...] [OPTIN] [OPTOUT] [NOLOOP]",
+         "Tells this connection when keys in its cache change.", talk_tracking},
+        {"caching", 3, " (YES|NO)", "Says whether to track the keys of the next command.",
+         talk_caching},
+        {"getredir", 2, "", "Returns the connection that gets the invalidations.", talk_getredir},
+        {"trackinginfo", 2, "", "Returns how this connection tracks keys.", talk_trackinginfo},
     };
     talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
 }
@@ -386,7 +406,8 @@ static void talk_unwatch(struct session *session, const struct statement *said,
 /* --- the table -------------------------------------------------------------------------------- */
 
 static const struct kind ALL[] = {
-    {"ping", "connection", "Answers PONG, or what it is given.", -1, .talk = talk_ping},
+    {"ping", "connection", "Answers PONG, or what it is given.", -1, .flags = KIND_SUBSCRIBED,
+     .talk = talk_ping},
     {"echo", "connection", "Answers what it is given.", 2, .talk = talk_echo},
     {"hello", "connection", "Chooses the version of the protocol.", -1, .flags = KIND_STRANGER,
      .talk = talk_hello},
@@ -397,13 +418,12 @@ static const struct kind ALL[] = {
      .talk = talk_client},
     {"time", "server", "Returns the time of day: seconds and microseconds.", 1, .talk = talk_time},
     {"info", "server", "Returns figures of this process.", -1, .talk = talk_info},
-    {"config", "server", "Returns settings, and takes those that change nothing here.", -2,
-     .talk = talk_config},
+    {"config", "server", "Returns settings, and changes some.", -2, .talk = talk_config},
     {"command", "server", "Returns what commands there are.", -1, .talk = talk_command},
-    {"quit", "connection", "Ends the connection.", -1, .flags = KIND_STRANGER | KIND_NOW,
-     .talk = talk_quit},
+    {"quit", "connection", "Ends the connection.", -1,
+     .flags = KIND_STRANGER | KIND_NOW | KIND_SUBSCRIBED, .talk = talk_quit},
     {"reset", "connection", "Makes the connection as it was when it began.", 1,
-     .flags = KIND_STRANGER | KIND_NOW | KIND_ALONE, .talk = talk_reset},
+     .flags = KIND_STRANGER | KIND_NOW | KIND_ALONE | KIND_SUBSCRIBED, .talk = talk_reset},
     {"scan", "generic", "Returns some keys, and a number to go on with.", -2,
      .flags = KIND_ALONE | KIND_WALKS},
     {"keys", "generic", "Returns all keys that fit a pattern.", 2,

@@ -1,4 +1,4 @@
-/* Inside the commands without keys (talk.c, talk_server.c): those that have subcommands. */
+/* Inside the commands without keys (talk*.c): those that have subcommands. */
 #ifndef MADKV_CLIENT_REDIS_TALK_INSIDE_H
 #define MADKV_CLIENT_REDIS_TALK_INSIDE_H
 
@@ -33,5 +33,17 @@ void talk_config(struct session *session, const struct statement *said,
                  const struct resp_answer *answer);
 void talk_command(struct session *session, const struct statement *said,
                   const struct resp_answer *answer);
+
+/* Subcommands of CLIENT in talk_tracking.c. */
+void talk_tracking(struct session *session, const struct statement *said,
+                   const struct resp_answer *answer);
+void talk_caching(struct session *session, const struct statement *said,
+                  const struct resp_answer *answer);
+void talk_getredir(struct session *session, const struct statement *said,
+                   const struct resp_answer *answer);
+void talk_trackinginfo(struct session *session, const struct statement *said,
+                       const struct resp_answer *answer);
+/* The answer to CLIENT GETREDIR. */
+int64_t talk_redirect_of(const struct session *session);
 
 #endif

@@ -166,7 +166,7 @@ static const char *const SETTINGS[][2] = {
     {"appendonly", "yes"},
     {"databases", "16"},
     {"maxmemory", "0"},
-    {"notify-keyspace-events", ""},
+    {CHANNELS_SETTING, NULL}, /* clients can change it */
     {"proto-max-bulk-len", "1048576"},
     {"replica-read-only", "no"},
     {"save", ""},
@@ -213,7 +213,8 @@ static void get_settings(struct session *session, const struct statement *said,
                          const struct resp_answer *answer)
 {
     size_t count = 0;
-    (void)session;
+    char events[CHANNELS_EVENTS_BYTES];
+    channels_write_events(session->host->channels->events, events);
     for (size_t i = 0; i < SETTINGS_COUNT; i++)
         count += is_asked_for(said, SETTINGS[i][0]);
     resp_write_map(answer, count);
@@ -221,7 +222,7 @@ static void get_settings(struct session *session, const struct statement *said,
         if (!is_asked_for(said, SETTINGS[i][0]))
             continue;
         resp_write_text(answer, SETTINGS[i][0]);
-        resp_write_text(answer, SETTINGS[i][1]);
+        resp_write_text(answer, SETTINGS[i][1] == NULL ? events : SETTINGS[i][1]);
     }
 }
 
@@ -240,7 +241,7 @@ static bool changes_nothing(struct span name, struct span value, bool *is_known)
         if (!kind_word_is(name, SETTINGS[i][0]))
             continue;
         *is_known = true;
-        return kind_word_is(value, SETTINGS[i][1]);
+        return SETTINGS[i][1] != NULL && kind_word_is(value, SETTINGS[i][1]);
     }
     return false;
 }
@@ -249,7 +250,7 @@ static bool changes_nothing(struct span name, struct span value, bool *is_known)
 static void set_settings(struct session *session, const struct statement *said,
                          const struct resp_answer *answer)
 {
-    (void)session;
+    unsigned events = session->host->channels->events;
     if (said->count % 2 != 0) {
         resp_write_error(answer, "ERR syntax error");
         return;
@@ -258,9 +259,15 @@ static void set_settings(struct session *session, const struct statement *said,
         struct span name = said->words[i];
         int size = name.size < 64 ? (int)name.size : 64;
         bool is_known = false;
-        if (changes_nothing(name, said->words[i + 1], &is_known))
+        bool is_events = kind_word_is(name, CHANNELS_SETTING);
+        if (is_events ? channels_read_events(said->words[i + 1], &events)
+                      : changes_nothing(name, said->words[i + 1], &is_known))
             continue;
-        if (is_known)
+        if (is_events)
+            resp_write_error(
+                answer, "ERR CONFIG SET failed (possibly related to argument '" CHANNELS_SETTING
+                        "') - madkv-redis takes " CHANNELS_EVENTS_EXPECTED);
+        else if (is_known)
             resp_write_error(answer,
                              "ERR CONFIG SET failed (possibly related to argument '%.*s') - "
                              "madkv-redis cannot change it",
@@ -271,6 +278,7 @@ static void set_settings(struct session *session, const struct statement *said,
                              size, (const char *)name.data);
         return;
     }
+    session->host->channels->events = events;
     resp_write_simple(answer, "OK");
 }
 
@@ -281,7 +289,7 @@ void talk_config(struct session *session, const struct statement *said,
         {"get", -3, " <pattern> [<pattern> ...]", "Returns settings that fit a pattern.",
          get_settings},
         {"set", -4, " <name> <value> [<name> <value> ...]",
-         "Takes settings that change nothing here.", set_settings},
+         "Sets " CHANNELS_SETTING ", and takes settings that change nothing here.", set_settings},
     };
     talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
 }

@@ -289,7 +289,7 @@ def test_redis_monitors_find_what_they_read(place):
             lines = [stat.stdout.readline() for _ in range(3)]
             stat.kill()
         require(lines[2].split()[0] == "2" and lines[2].split()[2] == "2", f"--stat shows {lines}")
-        for words in (["notify-keyspace-events", "Ex"], ["maxmemory", "1gb"], ["requirepass", "x"],
+        for words in (["notify-keyspace-events", "Em"], ["maxmemory", "1gb"], ["requirepass", "x"],
                       ["save", "", "maxmemory", 1]):
             require(str(call("CONFIG", "SET", *words)).startswith("ERR CONFIG SET failed"), f"{words} was taken")
         for command in ("CLIENT", "CONFIG", "COMMAND"):

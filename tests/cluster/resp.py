@@ -23,7 +23,8 @@ class Said(Exception):
 
 
 class Speaker:
-    """One connection. Answers come as +text (str), errors (Said), numbers, bytes, None, lists and maps (dict)."""
+    """One connection. Answers come as +text (str), errors (Said), numbers, bytes, None, lists, maps (dict),
+    sets and pushes (tuple)."""
 
     def __init__(self, port, host=local.HOST):
         self.link = socket.create_connection((host, port), timeout=ANSWER_TIMEOUT_S)
@@ -55,8 +56,8 @@ class Speaker:
             return int(text) if kind == b":" else text == b"t"
         if kind == b"$":
             return self.answers.read(int(text) + 2)[:-2]
-        if kind == b"*":
-            return [self.read() for _ in range(int(text))]
+        if kind in b"*>~":
+            return {b"*": list, b">": tuple, b"~": set}[kind](self.read() for _ in range(int(text)))
         require(kind == b"%", f"an answer begins with {line!r}")
         return {self.read(): self.read() for _ in range(int(text))}
 

@@ -6,6 +6,7 @@ int main(void)
     suite_add_tcase(suite, collide_case());
     suite_add_tcase(suite, gather_case());
     suite_add_tcase(suite, glob_case());
+    suite_add_tcase(suite, news_case());
     suite_add_tcase(suite, resp_case());
     suite_add_tcase(suite, work_case());
     SRunner *runner = srunner_create(suite);

@@ -6,6 +6,7 @@
 TCase *collide_case(void);
 TCase *gather_case(void);
 TCase *glob_case(void);
+TCase *news_case(void);
 TCase *resp_case(void);
 TCase *work_case(void);
 
