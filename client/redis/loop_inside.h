@@ -32,7 +32,6 @@ struct news {
     enum client_reason failure; /* that the log told last */
     struct channels channels;   /* subscriptions */
     struct tracking tracking;   /* caches */
-    struct job *writer;         /* whose changes are being told; else NULL */
     struct wire_writer message; /* scratch */
 };
 

@@ -64,7 +64,7 @@ static const char *judge_options(const struct options *options, enum tracking_mo
     if (options->bcast && (options->optin || options->optout))
         return "ERR OPTIN and OPTOUT are not compatible with BCAST";
     if (options->optin && options->optout)
-        return "ERR You can't use both OPTIN and OPTOUT";
+        return "ERR You can't specify both OPTIN mode and OPTOUT mode";
     if ((options->optin && mode == TRACKING_OPTOUT) || (options->optout && mode == TRACKING_OPTIN))
         return SWITCH_ERROR("OPTIN/OPTOUT mode");
     return NULL;

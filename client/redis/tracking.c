@@ -195,6 +195,17 @@ void tracking_write(const struct session *to, const struct span *key, struct wir
     resp_write_string(&answer, *key);
 }
 
+void tracking_write_own(const struct session *to, const struct work *work, struct wire_writer *out)
+{
+    if (to->tracker.mode == TRACKING_OFF || to->tracker.redirect != 0)
+        return;
+    for (uint32_t i = 0; i < work->pair_count; i++) {
+        struct span key = database_strip(work->pairs[i].key);
+        if (has_changed(&work->pairs[i]))
+            tracking_write(to, &key, out);
+    }
+}
+
 void tracking_write_broken(const struct session *to, struct wire_writer *out)
 {
     const struct resp_answer answer = {.out = out, .is_3 = true};

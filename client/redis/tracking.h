@@ -29,7 +29,7 @@ enum tracking_mode {
 /* The tracking of one client. */
 struct tracker {
     enum tracking_mode mode;       /* see there */
-    bool has_noloop;               /* it said NOLOOP, which changes nothing here */
+    bool has_noloop;               /* it said NOLOOP; it still hears of its own writes */
     bool said_caching;             /* CLIENT CACHING holds for its next command */
     uint64_t redirect;             /* number of the client that gets its invalidations; 0: itself */
     struct session *target;        /* that client; NULL: there is none, or it has left */
@@ -74,6 +74,8 @@ void tracking_drop_all(struct tracking *self, struct session_list *sessions);
 /* Writes an invalidation as that client takes it: nothing in version 2 of the protocol, unless the
  * client has subscribed. key NULL: all keys. */
 void tracking_write(const struct session *to, const struct span *key, struct wire_writer *out);
+/* Likewise for each key that the client's own work changed, if it tracks without REDIRECT. */
+void tracking_write_own(const struct session *to, const struct work *work, struct wire_writer *out);
 /* Likewise, that the client to which it redirects has left. */
 void tracking_write_broken(const struct session *to, struct wire_writer *out);
 
