@@ -5,6 +5,7 @@ import functools
 import importlib
 import os
 import random
+import subprocess
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -30,11 +31,9 @@ def mirrored(manager_addrs: str) -> "tuple[madkv.Client, madkv.Mirror]":
     sys.path.append(os.path.join(local.ROOT, "client"))
     module = importlib.import_module("madkv")
     client = module.Client(manager_addrs, notice=None)
-    with module.Client(manager_addrs, notice=None) as loader:
-        for number in range(KEYS):
-            loader.start(module.Action.PUT, f"{PREFIX}{number}", "0")
-        while loader.wait() is not None:
-            pass
+    subprocess.run([local.program_path("madkv-client"), "--manager_addrs", manager_addrs, "load"],
+                   input="".join(f"PUT {PREFIX}{number} 0\n" for number in range(KEYS)) + "STOP\n",
+                   capture_output=True, text=True, check=True)
     mirror = client.mirror(prefix=PREFIX)
     require(len(mirror) == KEYS, f"the mirror begins with {len(mirror)} of {KEYS} keys")
     return client, mirror
