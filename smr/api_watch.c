@@ -33,6 +33,7 @@ struct watch_seat {
 static uint32_t *bucket_of(const struct watches *self, const struct wire_client *client,
                            uint64_t number)
 {
+    assert(self->seat_count > 0);
     uint64_t hash = wire_hash_seeded(span_of(client->bytes, client->size), number);
     return &self->buckets[hash % self->seat_count];
 }

@@ -91,7 +91,7 @@ bool wire_event_next(struct wire_reader *events, struct wire_event *event)
     *event = (struct wire_event){0};
     event->kind = (enum wire_event_kind)wire_read_uint(events, WIRE_EVENT_KINDS - 1);
     event->key = wire_read_bin(events, WIRE_KEY_BYTES_MAX);
-    event->value = wire_read_bin(events, WIRE_VALUE_BYTES_MAX);
+    event->value = wire_read_bin(events, (size_t)WIRE_VALUE_BYTES_MAX);
     event->version = wire_read_uint(events, UINT64_MAX);
     event->life = wire_read_uint(events, UINT64_MAX);
     if (event->kind != WIRE_EVENT_PAIR) {

@@ -65,7 +65,7 @@ static size_t index_of(const struct sim *sim, const struct mirror *mirror, struc
 {
     const struct sim_true_key *known;
     for (size_t i = 0; (known = sim_truth_key(sim->mirrors->truth, i)) != NULL; i++)
-        if (span_equal(buf_span(known->key), key) && wire_topic_has(mirror->what.topic, key))
+        if (span_equal(sim_name_of(known), key) && wire_topic_has(mirror->what.topic, key))
             return i;
     sim_fail(sim, "a watcher is told of a key that it does not watch, or that never was");
 }
@@ -76,7 +76,7 @@ static void add_read(struct sim *sim, const struct sim_true_key *key, uint32_t v
 {
     char name[SIM_VALUE_NAME_MAX];
     struct span text = value == 0 ? span_of(NULL, 0) : sim_value_name(value, name);
-    if (!sim_key_is_shared(buf_span(key->key)))
+    if (!sim_key_is_shared(sim_name_of(key)))
         return;
     history_append(sim->history, &(struct history_record){
                                      .client = UINT32_MAX,
@@ -161,7 +161,7 @@ static void take_change(struct sim *sim, struct mirror *mirror, const struct cli
 /* The accounts alone are changed by deals. */
 static bool is_second_account(const struct sim_true_key *key)
 {
-    return wire_topic_has((struct wire_topic){span_text("0second"), true}, buf_span(key->key));
+    return wire_topic_has((struct wire_topic){span_text("0second"), true}, sim_name_of(key));
 }
 
 static void take_current(struct sim *sim, struct mirror *mirror)
@@ -174,7 +174,7 @@ static void take_current(struct sim *sim, struct mirror *mirror)
         struct copy *copy = &mirror->copies[i];
         if (!copy->is_exact && copy->due == SIZE_MAX)
             copy->due = key == NULL ? 0 : key->count;
-        if (key == NULL || !wire_topic_has(mirror->what.topic, buf_span(key->key)) ||
+        if (key == NULL || !wire_topic_has(mirror->what.topic, sim_name_of(key)) ||
             (!copy->is_exact && (copy->is_there || mirror->what.from_now)))
             continue;
         struct sim_change shown =
@@ -355,7 +355,7 @@ static bool is_current(const struct sim *sim, const struct mirror *mirror)
     for (size_t i = 0; (key = sim_truth_key(sim->mirrors->truth, i)) != NULL; i++) {
         const struct copy *copy = &mirror->copies[i];
         bool is_equal = copy->is_there == (key->hash != 0) || mirror->what.from_now;
-        if (wire_topic_has(mirror->what.topic, buf_span(key->key)) &&
+        if (wire_topic_has(mirror->what.topic, sim_name_of(key)) &&
             (!is_equal || (copy->is_exact ? copy->next : copy->due) != key->count))
             return false;
     }

@@ -61,7 +61,7 @@ static void compare(struct sim_true_key *key, const struct kv_record *record,
 static bool is_known(struct span key)
 {
     for (size_t i = 0; i < truth->key_count; i++)
-        if (span_equal(buf_span(truth->keys[i].key), key))
+        if (span_equal(sim_name_of(&truth->keys[i]), key))
             return true;
     return false;
 }
@@ -73,7 +73,7 @@ static void compare_all(const struct kv_tree *pairs, const struct smr_moment *mo
     for (size_t i = 0; i < truth->key_count; i++) {
         struct sim_true_key *key = &truth->keys[i];
         if (key->partition == partition)
-            compare(key, kv_tree_find(pairs, buf_span(key->key)), moment);
+            compare(key, kv_tree_find(pairs, sim_name_of(key)), moment);
         found += key->partition == partition && key->hash != 0;
     }
     const struct kv_record *record = kv_tree_seek(pairs, span_of(NULL, 0), false);

@@ -37,6 +37,11 @@ void sim_truth_chosen(struct sim_truth *self, int group_index, wire_slot slot, s
 /* In the order in which they first appeared; NULL: there are no more. */
 const struct sim_true_key *sim_truth_key(const struct sim_truth *self, size_t index);
 
+static inline struct span sim_name_of(const struct sim_true_key *key)
+{
+    return span_of(key->key->data, key->key->size);
+}
+
 /* Whether all clients read and write it as a register (sim_client.c). */
 static inline bool sim_key_is_shared(struct span key)
 {
