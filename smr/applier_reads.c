@@ -41,6 +41,7 @@ static bool put_off(struct applier *self, struct waiting_read *read, struct smr_
 {
     self->counters.reads_put_off++;
     read->after = self->applied + 1;
+    read->was_put_off = true;
     if (read->follows)
         applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);
     return read->follows;
@@ -55,7 +56,7 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
         return true;
     }
     /* Its time is no earlier than the slots that it has to see. Once it was put off, its time stands. */
-    if (read->after == read->index && read->time_ms < self->log_time_ms)
+    if (!read->was_put_off && read->time_ms < self->log_time_ms)
         read->time_ms = self->log_time_ms;
     wire_writer_clear(&self->answer);
     enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,

@@ -17,6 +17,7 @@ struct waiting_read {
     wire_slot index;  /* answered once this is applied, ... */
     wire_slot after;  /* ... and this one, which is later if the machine has put it off */
     uint64_t until;   /* as in READ_AT */
+    bool was_put_off; /* by the machine, at least once */
     bool follows;     /* likewise */
     uint64_t time_ms; /* when it came, as of smr_machine_ops.query */
     struct buf *body; /* the query */

@@ -115,6 +115,33 @@ def test_python_watch_gets_a_command_that_no_answer_can_hold(place):
     require(said == "[True, True, True, True, False] True\n", said)
 
 
+@test
+def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
+    """Some of them keep its keys at all times; it waits only for those from before its question."""
+    with place.cluster(1, 2, 3) as cluster:
+        said, _ = python("""
+            import itertools, os, sys, threading, madkv
+            kv, busy = madkv.Client(sys.argv[1]), threading.Event()
+            def load():
+                for number in itertools.count():
+                    check = madkv.Check()
+                    for key in "abcdefgh":
+                        check.put(f"{number % 200}{key}", "1")
+                    kv.start_check(check)
+                    if number >= 60:
+                        kv.wait()
+                        busy.set()
+            threading.Thread(target=load, daemon=True).start()
+            busy.wait()
+            mirror = kv.mirror()
+            for _ in range(20):
+                mirror.sync()
+            print(len(mirror) > 0, flush=True)
+            os._exit(0)
+            """, cluster.manager_addrs)
+        require(said == "True\n", said)
+
+
 # Writers and transfers go on while the leaders die; sync must show each write that was answered before it.
 UNDER_FIRE = """
     import concurrent.futures, os, signal, sys, madkv
