@@ -111,6 +111,7 @@ void door_client_close(struct door_client *self)
     if (self->file >= 0)
         close(self->file);
     self->file = -1;
+    zmtp_keys_end(&self->zmtp);
     free(self->in);
     self->in = NULL;
     wire_writer_free(&self->out);

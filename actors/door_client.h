@@ -3,13 +3,14 @@
 #ifndef MADKV_ACTORS_DOOR_CLIENT_H
 #define MADKV_ACTORS_DOOR_CLIENT_H
 
-#include "wire/zmtp.h"
+#include "wire/zmtp_keys.h"
 
 struct door_client {
     int file;           /* the connection; -1: closed */
     uint32_t place;     /* among the door's clients */
     uint64_t number;    /* of the connection, since the process began */
     struct zmtp zmtp;   /* how far it is */
+    enum wire_right right; /* of its key, once it is open */
     uint32_t events;    /* that the door waits for */
     wire_time heard_at; /* when it came or sent something last */
     wire_time moved_at; /* when it came, began to have something unread, or read some of that */

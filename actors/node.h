@@ -7,6 +7,7 @@
 #define MADKV_ACTORS_NODE_H
 
 #include "actors/base.h"
+#include "actors/node_keys.h"
 #include "actors/replica.h"
 #include "actors/store.h"
 #include "smr/config.h"
@@ -50,6 +51,7 @@ struct node_flags {
     uint64_t far_ms;         /* --far_ms */
     uint64_t checkpoint_mb;  /* --checkpoint_mb */
     uint64_t log_tail_mb;    /* --log_tail_mb */
+    struct node_keys_flags keys; /* --keys, --keys_optional */
     bool allow_admin;        /* --allow_admin */
     bool accept_data_loss;   /* --accept_data_loss */
 };
@@ -91,6 +93,7 @@ struct node {
     /* Called when its directory is open and nothing in it has changed: ends the process if the flags are wrong. NULL: only
      * its ports are checked. found: of the directory. */
     void (*check)(struct node *self, const struct wire_identity *found);
+    struct node_keys keys;                             /* zero: it has none */
     struct store *store;                               /* once open */
     struct base *base;                                 /* likewise; NULL in memory */
     bool compares_soon; /* a page of the state may be an older one: compare all pairs with their totals at once */

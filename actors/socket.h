@@ -10,7 +10,7 @@
  *
  * All over TCP: a limit on unacknowledged data and the kernel's keep-alive, so that a half-open connection ends;
  * MAXMSGSIZE, so that a longer frame cuts its sender; a short time for the handshake; and packets that pass any
- * tunnel, which the side that listens sees to.
+ * tunnel, which the side that listens sees to. In a process with keys: CURVE, always (actors/warden.h).
  *
  * Each returns NULL or false with one line in `problem` (SOCKET_PROBLEM_BYTES). Thread: `main`,
  * before the threads that will use them. */

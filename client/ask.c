@@ -18,6 +18,13 @@ static void say_notice(void *argument, const char *line)
     wire_say("%s", line);
 }
 
+static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* empty: none */
+
+const char *client_ask_refusal(void)
+{
+    return refusal[0] == '\0' ? NULL : refusal;
+}
+
 static enum wire_error ask_once(const struct client_net_config *config,
                                 const struct client_ask *ask, struct wire_writer *answer)
 {
@@ -28,9 +35,14 @@ static enum wire_error ask_once(const struct client_net_config *config,
     enum client_net_event event = client_net_wait(net, WIRE_NEVER, &done);
     assert(event == CLIENT_NET_DONE && done.call == call);
     enum wire_error error = WIRE_FAILED;
+    refusal[0] = '\0';
     if (done.outcome == CLIENT_OK) {
         wire_write_raw(answer, buf_span(done.result));
         error = WIRE_OK;
+    } else if (done.reason == CLIENT_REASON_KEY) {
+        snprintf(refusal, sizeof refusal, "%s", client_net_refusal(net));
+    } else if (done.reason == CLIENT_REASON_DENIED) {
+        snprintf(refusal, sizeof refusal, "%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
     } else if (done.reason != CLIENT_REASON_TIMEOUT && done.reason != CLIENT_REASON_NO_ROOM) {
         error = WIRE_MALFORMED;
     }
@@ -44,7 +56,7 @@ static enum wire_error ask_managers(const char *const *addresses, size_t count, 
                                     const struct client_ask *question, int64_t timeout_ms,
                                     struct wire_writer *answer)
 {
-    struct client_net_config config = {.notice = aloud ? say_notice : NULL};
+    struct client_net_config config = {.notice = aloud ? say_notice : NULL, .waits_for_key = timeout_ms < 0};
     struct client_ask ask = *question;
     config.core.managers = addresses;
     config.core.manager_count = count;
@@ -214,7 +226,8 @@ void client_asker_round(struct client_asker *self, int64_t timeout_ms,
 {
     wire_time start = client_clock();
     wire_time until = start + timeout_ms * WIRE_MS;
-    wire_time connect_until = start + CONNECT_TIME < until ? start + CONNECT_TIME : until;
+    wire_time connect_time = wire_keys_default() == NULL ? CONNECT_TIME : 2 * CONNECT_TIME; /* more round trips */
+    wire_time connect_until = start + connect_time < until ? start + connect_time : until;
     begin_round(self, results);
     for (;;) {
         bool waiting = false;

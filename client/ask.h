@@ -17,6 +17,10 @@
 enum wire_error client_ask(const char *const *addresses, size_t count, enum wire_call_kind kind,
                            struct span body, int64_t timeout_ms, struct wire_writer *answer);
 
+/* After this thread's last question to the managers ended with WIRE_FAILED: a line that says why they refused its key.
+ * NULL: they were silent. A question without a time-out waits until they take the key. */
+const char *client_ask_refusal(void);
+
 /* Asks the managers for the cluster's map, likewise; without a word on stderr unless `aloud`. WIRE_OK: *verdict and
  * *map are set, and wire_map_free *map. WIRE_FAILED: no answer in time. WIRE_MALFORMED: no answer of managers. */
 enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,

@@ -118,6 +118,8 @@ enum client_outcome {
     X(WRONG_GROUP, "these servers do not hold that key")                                           \
     X(BAD_ANSWER, "the answer is malformed")                                                       \
     X(TOO_LARGE, "the result is too large")                                                        \
+    X(DENIED, "this client's key lacks the right for the call")                                    \
+    X(KEY, "the service refuses this client's key, or requires one")                               \
     X(CLOSED, "the client was closed")
 
 enum client_reason {
@@ -191,6 +193,8 @@ void client_core_lost(struct client_core *core, wire_time now, struct client_end
 /* The transport did not take the send with that tag: it surely did not arrive, nor ever will. */
 void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
                         struct client_out *out);
+/* That group does not let this client in: the calls that need it, and all watches, fail with reason KEY. */
+void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, struct client_out *out);
 /* The deadline has passed. Harmless at any other time. */
 void client_core_wake(struct client_core *core, wire_time now, struct client_out *out);
 /* When to wake it next; WIRE_NEVER if only an event can change anything. */

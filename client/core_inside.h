@@ -391,4 +391,11 @@ bool scan_ask_plainly(struct client_core *core, struct request *request);
 /* Drops the scan's state and requests. */
 void scan_stop(struct client_core *core, struct call *call);
 
+/* --- core_denied.c ---------------------------------------------------------------------------- */
+
+/* The group answered DENIED to the last send of an OPEN, or of a request with a call. */
+void denied_request(struct client_core *core, struct group *group, struct request *request);
+/* See client_core_shut_out. */
+void denied_group(struct client_core *core, uint32_t group);
+
 #endif

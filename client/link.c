@@ -94,7 +94,10 @@ static void begin(struct client_link *self, wire_time now)
 static void end(struct client_link *self, wire_time now)
 {
     wire_connection_close(&self->connection);
-    rest(self, now);
+    if (self->connection.way > 0)
+        self->due = now; /* the same number of the host, with the next key */
+    else
+        rest(self, now);
 }
 
 /* Receives what is there, unless that is known to be nothing. */
@@ -120,6 +123,11 @@ void client_link_flush(struct client_link *self)
 
 struct client_link *client_link_open(const char *address)
 {
+    return client_link_open_with(address, NULL);
+}
+
+struct client_link *client_link_open_with(const char *address, const struct wire_keys *keys)
+{
     struct client_alarm *alarm = client_alarm_new();
     if (alarm == NULL)
         return NULL;
@@ -127,6 +135,7 @@ struct client_link *client_link_open(const char *address)
     self->alarm = alarm;
     self->pause = PAUSE_FIRST;
     self->connection.stream.descriptor = -1;
+    self->connection.keys = keys;
     wire_dial_begin(&self->dial, address, client_clock());
     begin(self, client_clock());
     return self;
@@ -171,6 +180,11 @@ const char *client_link_problem(const struct client_link *self)
     return self->problem;
 }
 
+enum zmtp_refusal client_link_refusal(const struct client_link *self)
+{
+    return self->connection.refusal;
+}
+
 /* --- news ------------------------------------------------------------------------------------- */
 
 /* The next message of what was received. */
@@ -187,6 +201,8 @@ static bool next(struct client_link *self, struct wire_message *message)
         self->malformed++;
         event = ZMTP_BAD;
     }
+    if (!is_up(self) && event == ZMTP_NOTHING)
+        client_link_flush(self); /* the next step of a handshake */
     self->has_ended |= event == ZMTP_BAD;
     self->has_news = event == ZMTP_MESSAGE;
     return self->has_news;

@@ -11,12 +11,15 @@
 #ifndef MADKV_CLIENT_LINK_H
 #define MADKV_CLIENT_LINK_H
 
-#include "wire/message.h"
+#include "wire/keys.h"
+#include "wire/zmtp.h"
 
 struct client_link; /* one connection */
 
 /* Starts to connect and returns at once. NULL: the process is out of descriptors. */
 struct client_link *client_link_open(const char *address);
+/* The same with other keys than those of the process, if not NULL; they outlive the link. */
+struct client_link *client_link_open_with(const char *address, const struct wire_keys *keys);
 /* What has not left yet has `linger_ms` to do so. */
 void client_link_close(struct client_link **self, int linger_ms);
 
@@ -38,6 +41,8 @@ uint64_t client_link_malformed(const struct client_link *self);
 /* Of a link that is not up: why this machine cannot even try to connect, a static text. NULL: it can, and no answer
  * comes. */
 const char *client_link_problem(const struct client_link *self);
+/* Of a link that pauses between two attempts: why keys made the last one fail. */
+enum zmtp_refusal client_link_refusal(const struct client_link *self);
 
 /* Microseconds since some moment, monotonic, also in suspend. */
 wire_time client_clock(void);

@@ -86,6 +86,13 @@ struct madkv_bytes {
  * connections of its own. Calls that were in flight and watches stay the parent's, and so does the descriptor (madkv_descriptor). */
 enum madkv_outcome madkv_open(const struct madkv_options *options, struct madkv **kv,
                               const char **problem);
+/* Makes the client speak with the key in that file, which `madkv-admin keys add` made. Call it before the first call
+ * on the handle. MADKV_INVALID: the key is as it was, and madkv_problem says what is wrong.
+ *
+ * madkv_open has taken the file that MADKV_KEY_FILE in the environment names, or systemd's credential madkv.key, if
+ * there is one; its text about a bad file is good until the thread's next madkv_open. Calls fail while a majority of a
+ * group refuses the key. */
+enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file);
 /* Never waits for the service. *kv becomes NULL; NULL is ignored. */
 void madkv_close(struct madkv **kv);
 

@@ -287,6 +287,7 @@ def _load() -> ctypes.CDLL:
     for name, result, arguments in (
             ("open", ctypes.c_int, [pointer(_Options), pointer(handle), pointer(ctypes.c_char_p)]),
             ("close", None, [pointer(handle)]),
+            ("use_key", ctypes.c_int, [handle, ctypes.c_char_p]),
             ("start", ctypes.c_int, [handle, ctypes.c_int, ctypes.c_char_p, size, ctypes.c_char_p, size,
                                      pointer(ctypes.c_uint64)]),
             ("start_check", ctypes.c_int, [handle, pointer(_RawGuard), size, pointer(_RawEffect), size,
@@ -359,6 +360,7 @@ class _Settings:
     timeout: float
     wants_notices: bool
     watched: int | None
+    key_file: bytes | None
 
 
 class _Session:
@@ -379,6 +381,8 @@ class _Session:
         problem = ctypes.c_char_p()
         if _library.madkv_open(options, self._handle, problem) != Outcome.OK:
             raise Error(bytes(problem.value or b"").decode(), Outcome.INVALID)
+        if settings.key_file is not None and _library.madkv_use_key(self._handle, settings.key_file) != Outcome.OK:
+            raise self._error(Outcome.INVALID)
 
     def close(self) -> None:
         """Drops what is in flight."""
@@ -793,15 +797,18 @@ class Client:
     """
 
     def __init__(self, manager_addrs: str | None = None, *, server_addrs: str | None = None, timeout: float = 0,
-                 notice: Callable[[str], None] | None = tell, watched: int | None = None) -> None:
+                 notice: Callable[[str], None] | None = tell, watched: int | None = None,
+                 key_file: str | os.PathLike[str] | None = None) -> None:
         """`manager_addrs`: host:port of every manager, comma-separated, in the order of their replica ids.
 
         `server_addrs`: instead, the servers of a service that has no managers. Without either, MADKV_MANAGER_ADDRS in
         the environment names the managers. `timeout`: seconds after which a call
         gives up; 0: never. `notice` is told when the service cannot be reached, and when it can be again; unless given,
         that goes to stderr, and None turns it off. `watched`: a descriptor; calls end when it hangs up.
+        `key_file`: this client's key, for a cluster with keys; unless given, MADKV_KEY_FILE in the environment names it.
         """
-        self._settings = _Settings(manager_addrs, server_addrs, timeout, notice is not None, watched)
+        self._settings = _Settings(manager_addrs, server_addrs, timeout, notice is not None, watched,
+                                   None if key_file is None else os.fsencode(os.path.abspath(key_file)))
         self._notice = notice
         self._is_closed = False
         self._own = _Own()

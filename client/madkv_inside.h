@@ -6,7 +6,7 @@
 #include "client/net.h"
 #include "wire/address.h"
 
-enum { HANDLE_PROBLEM_BYTES = 160 }; /* longest text of a problem */
+enum { HANDLE_PROBLEM_BYTES = WIRE_KEYS_PROBLEM_BYTES + 128 }; /* longest text of a problem */
 
 struct madkv {
     struct client_net *net; /* does the work */
@@ -15,7 +15,8 @@ struct madkv {
     struct wire_address addresses[WIRE_REPLICA_COUNT_MAX]; /* of the service */
     size_t address_count;                                  /* likewise */
     struct client_net_config config;                       /* likewise, but for the addresses */
-    wire_time timeout;                                     /* of each call; 0: none */
+    struct wire_keys *keys;             /* read for this handle, and in `config`; NULL: none were */
+    wire_time timeout;                  /* of each call; 0: none */
     struct buf *result;                 /* what the last call handed out points into it */
     struct wire_reader unread;          /* pairs of the last scan not taken yet */
     bool more;                          /* it ended early, with pairs left */

@@ -15,6 +15,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "client/key.h"
 #include "client/line.h"
 #include "client/madkv.h"
 #include "client/once.h"
@@ -235,6 +236,7 @@ static const struct wire_flag FLAGS[] = {
      .argument = "ADDRESSES",
      .help = "instead: the servers of a service that has no managers",
      .text = &server_addrs},
+    CLIENT_KEY_FLAG,
     {.name = "timeout",
      .argument = "SECONDS",
      .help = "give up a call after so long (10, 0.5); 0: never",
@@ -356,6 +358,7 @@ static int parse_flags(int argc, char **argv)
     check_addresses("manager_addrs", manager_addrs);
     check_addresses("server_addrs", server_addrs);
     check_call_flags(first < argc ? argv[first] : NULL);
+    client_key_take(&PROGRAM);
     return first;
 }
 

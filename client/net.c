@@ -9,6 +9,7 @@
 #include <sys/random.h>
 
 #include "client/alarm.h"
+#include "client/key.h"
 #include "client/link.h"
 
 enum {
@@ -56,6 +57,7 @@ struct client_net {
     enum client_trouble said;        /* what was said last; NONE: that all is well */
     wire_time said_at;               /* when */
     wire_time said_since;            /* since when, as it was said */
+    char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* see client_net_refusal */
 };
 
 /* --- lifetime --------------------------------------------------------------------------------- */
@@ -117,6 +119,11 @@ const struct client_core *client_net_core(const struct client_net *self)
     return self->core;
 }
 
+const char *client_net_refusal(const struct client_net *self)
+{
+    return self->refusal;
+}
+
 /* --- peers ------------------------------------------------------------------------------------ */
 
 static void alarm_add(struct client_net *self, const struct peer *peer)
@@ -128,7 +135,7 @@ static void alarm_add(struct client_net *self, const struct peer *peer)
 static void peer_open(struct client_net *self, struct peer *peer, const char *address, wire_time now)
 {
     snprintf(peer->address, sizeof peer->address, "%s", address);
-    peer->link = client_link_open(address);
+    peer->link = client_link_open_with(address, self->config.keys);
     peer->state = peer->link == NULL ? PEER_DOWN : PEER_OPENING;
     peer->opened = now;
     alarm_add(self, peer);
@@ -208,6 +215,31 @@ static void peer_flush_held(struct client_net *self, struct peer *peer, wire_tim
     drop_held(peer);
 }
 
+static enum zmtp_refusal refusal_of(const struct peer *peer)
+{
+    return peer->link == NULL ? ZMTP_NOT_REFUSED : client_link_refusal(peer->link);
+}
+
+static void explain_refusal(const struct client_net *self, const struct peer *peer, char line[WIRE_KEYS_PROBLEM_BYTES])
+{
+    const struct wire_keys *keys = self->config.keys != NULL ? self->config.keys : wire_keys_default();
+    client_key_explain(refusal_of(peer), peer->address, keys, line);
+}
+
+/* A single node may refuse a key because its list is older; only a majority ends the calls. */
+static void judge_refusal(struct client_net *self, const struct peer *peer, wire_time now)
+{
+    uint32_t group = peer->endpoint.group;
+    size_t refusing = 0;
+    for (size_t i = 0; i < self->peer_count; i++)
+        refusing += self->peers[i].endpoint.group == group && refusal_of(&self->peers[i]) != ZMTP_NOT_REFUSED;
+    struct client_endpoint beyond = {group, (wire_replica)(2 * refusing - 1)};
+    if (self->config.waits_for_key || client_core_address(self->core, beyond) != NULL)
+        return;
+    explain_refusal(self, peer, self->refusal);
+    client_core_shut_out(self->core, now, group, &self->out);
+}
+
 /* Takes note of what became of the link. True if there is something to receive, or may be. */
 static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
 {
@@ -226,10 +258,13 @@ static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
         carry_out(self, now);
         client_core_lost(self->core, now, endpoint, &self->out);
         return true; /* as above */
-    } else if (!up && peer->state == PEER_OPENING && now - peer->opened >= OPENING_TIME) {
+    } else if (!up && peer->state == PEER_OPENING &&
+               (now - peer->opened >= OPENING_TIME || refusal_of(peer) != ZMTP_NOT_REFUSED)) {
         peer->state = PEER_DOWN;
         peer_refuse_held(self, peer, now);
     }
+    if (refusal_of(peer) != ZMTP_NOT_REFUSED)
+        judge_refusal(self, peer, now);
     return false;
 }
 
@@ -344,6 +379,19 @@ static void name_problems(const struct client_net *self, uint32_t group, char *t
     }
 }
 
+/* If a replica of the group refuses the key, that takes the place of the text. */
+static void name_refusal(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    char line[WIRE_KEYS_PROBLEM_BYTES];
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (self->peers[i].endpoint.group == group && refusal_of(&self->peers[i]) != ZMTP_NOT_REFUSED) {
+            explain_refusal(self, &self->peers[i], line);
+            snprintf(text, size, "; %s", line);
+            return;
+        }
+    }
+}
+
 static void say_trouble(struct client_net *self, const struct client_health *health, wire_time now)
 {
     char group[GROUP_BYTES], missing[GROUP_BYTES];
@@ -353,6 +401,7 @@ static void say_trouble(struct client_net *self, const struct client_health *hea
         name_missing(self, health->group, missing, sizeof missing);
     else
         name_problems(self, health->group, missing, sizeof missing);
+    name_refusal(self, health->group, missing, sizeof missing);
     snprintf(line, sizeof line, "waiting for %s: %s%s", group, client_trouble_text(health->trouble), missing);
     self->config.notice(self->config.notice_argument, line);
     self->said_since = self->said == CLIENT_TROUBLE_NONE ? health->since : self->said_since;

@@ -8,6 +8,7 @@
 #define MADKV_CLIENT_NET_H
 
 #include "client/core_watch.h"
+#include "wire/keys.h"
 
 struct client_net_config {
     struct client_core_config core; /* its seed is ignored: a random one is taken */
@@ -17,6 +18,8 @@ struct client_net_config {
     void *notice_argument; /* its first argument */
     bool watch;            /* give up when the descriptor below hangs up or fails */
     int watched;           /* of a pipe or socket whose reader matters */
+    const struct wire_keys *keys; /* outlive it; NULL: those of the process */
+    bool waits_for_key;    /* calls wait, and do not fail, while a majority of a group refuses the key */
 };
 
 struct client_net;
@@ -55,6 +58,9 @@ bool client_net_take(struct client_net *self, struct client_done *done);
 int client_net_descriptor(struct client_net *self);
 /* Sets that descriptor's clock, if there is one. at_once: the caller has work of its own. */
 void client_net_arm(struct client_net *self, bool at_once);
+
+/* Why calls last failed with CLIENT_REASON_KEY: a line that names the file and the remedy. */
+const char *client_net_refusal(const struct client_net *self);
 
 const struct client_core *client_net_core(const struct client_net *self);
 

@@ -324,6 +324,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
     static const struct smr_machine_ops ops = {
         .classify = map_classify,
         .subject = map_subject,
+        .right = wire_right_of_map,
         .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER,
         .at_once = WIRE_FEATURE_SEATS, /* wanted when a manager is dead, and cannot say that it knows it */
         .needs = map_needs,

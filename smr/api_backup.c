@@ -16,7 +16,7 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
 {
     bool ours = m->sender.group == self->self.group && m->sender.cluster == self->self.cluster;
     bool busy = now < self->reader.until && !is_served(self, &m->client);
-    if (!ours) {
+    if (!ours || !wire_right_allows((enum wire_right)m->client.right, WIRE_RIGHT_ADMIN)) {
         self->counters.senseless_messages++;
         return;
     }

@@ -20,7 +20,9 @@ static void answer_order(struct api *self, const struct wire_client *client, uin
 /* WIRE_ADMIN_DONE: there is nothing against it. */
 static enum wire_admin_outcome judge_order(const struct api *self, const struct wire_message *m)
 {
-    if (!self->allow_admin)
+    if (!wire_right_allows((enum wire_right)m->client.right, WIRE_RIGHT_ADMIN))
+        return WIRE_ADMIN_DENIED;
+    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin)
         return WIRE_ADMIN_NOT_ALLOWED;
     if (m->admin.action >= WIRE_ADMIN_ACTIONS || !api_means_us(self, m))
         return WIRE_ADMIN_MALFORMED;

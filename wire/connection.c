@@ -1,17 +1,48 @@
 #include "wire/connection.h"
 
+#include "wire/zmtp_keys.h"
+
+const struct wire_keys *wire_connection_keys(const struct wire_connection *self)
+{
+    return self->keys != NULL ? self->keys : wire_keys_default();
+}
+
 bool wire_connection_open(struct wire_connection *self, int epoll, void *owner,
                           const struct wire_ends *ends)
 {
+    const struct wire_keys *keys = wire_connection_keys(self);
     self->zmtp = (struct zmtp){0};
+    self->refusal = ZMTP_NOT_REFUSED;
     if (!wire_stream_open(&self->stream, epoll, owner, ends))
         return false;
-    zmtp_write_hello(ZMTP_DEALER, &self->stream.out);
+    if (keys != NULL && self->way < keys->count)
+        zmtp_keys_connect(&self->zmtp, keys, self->way, &self->stream.out);
+    else
+        zmtp_write_hello(ZMTP_DEALER, &self->stream.out);
     return true;
+}
+
+/* The way for the next attempt; 0: there is no other. libzmq closes without a word on a HELLO that
+ * it cannot open, so a silent end amid the handshake counts like "other cluster". */
+static size_t next_way(const struct wire_connection *self)
+{
+    const struct wire_keys *keys = wire_connection_keys(self);
+    enum zmtp_refusal refusal = self->zmtp.refusal;
+    if (self->zmtp.keys == NULL || refusal == ZMTP_UNLISTED)
+        return 0;
+    if (refusal == ZMTP_PEER_IS_PLAIN)
+        return keys->is_optional ? keys->count : 0;
+    return self->zmtp.stage == ZMTP_READY && self->way + 1 < keys->count ? self->way + 1 : 0;
 }
 
 void wire_connection_close(struct wire_connection *self)
 {
+    if (wire_connection_is_open(self)) {
+        bool fell_back = self->way > 0 && self->zmtp.keys == NULL;
+        self->way = next_way(self);
+        self->refusal = self->way == 0 && !fell_back ? self->zmtp.refusal : ZMTP_NOT_REFUSED;
+    }
+    zmtp_keys_end(&self->zmtp);
     wire_stream_close(&self->stream);
     wire_writer_free(&self->held);
 }
@@ -19,8 +50,10 @@ void wire_connection_close(struct wire_connection *self)
 void wire_connection_send(struct wire_connection *self, const struct wire_message *message,
                           struct wire_writer *room)
 {
-    bool ready = self->zmtp.stage == ZMTP_OPEN;
-    zmtp_write_message(message, room, ready ? &self->stream.out : &self->held);
+    if (self->zmtp.stage == ZMTP_OPEN)
+        zmtp_send(&self->zmtp, message, room, &self->stream.out);
+    else
+        zmtp_write_message(message, room, &self->held);
 }
 
 enum zmtp_event wire_connection_next(struct wire_connection *self, struct wire_message *message)
@@ -30,7 +63,7 @@ enum zmtp_event wire_connection_next(struct wire_connection *self, struct wire_m
     enum zmtp_event event = zmtp_read(&self->zmtp, &rest, &stream->out, message);
     stream->in_read = stream->in.size - rest.size;
     if (self->zmtp.stage == ZMTP_OPEN && self->held.size > 0) {
-        wire_write_raw(&stream->out, wire_writer_span(&self->held));
+        zmtp_send_written(&self->zmtp, wire_writer_span(&self->held), &stream->out);
         wire_writer_free(&self->held);
     }
     return event;

@@ -1,7 +1,11 @@
-/* One TCP connection (stream.h) that carries messages of wire/message.h in ZMTP. */
+/* One TCP connection (stream.h) that carries messages of wire/message.h in ZMTP.
+ *
+ * With keys, one opening after the other tries the cluster's new key and its old one. Only a node
+ * whose keys are optional ever goes on without them, to a peer that says it has none. */
 #ifndef MADKV_WIRE_CONNECTION_H
 #define MADKV_WIRE_CONNECTION_H
 
+#include "wire/keys.h"
 #include "wire/stream.h"
 #include "wire/zmtp.h"
 
@@ -9,7 +13,13 @@ struct wire_connection {
     struct wire_stream stream; /* flush and fill it */
     struct zmtp zmtp;          /* how far the peer is */
     struct wire_writer held;   /* messages for a peer that is not ready for them yet */
+    const struct wire_keys *keys; /* the owner's, which outlive it; NULL: wire_keys_default */
+    size_t way;                /* of those keys; their count: plain. Closed and not 0: open it again at once */
+    enum zmtp_refusal refusal; /* while it is closed: why the peer took none of the ways */
 };
+
+/* The keys that it speaks with; NULL: none. */
+const struct wire_keys *wire_connection_keys(const struct wire_connection *self);
 
 /* As wire_stream_open and _close. */
 bool wire_connection_open(struct wire_connection *self, int epoll, void *owner,

@@ -113,6 +113,10 @@
 
 /* --- backups ------------------------------------------------------------------------------------ */
 #define WIRE_PAUSE_MS 1000 /* log time after which a pause that nobody ends is over (smr/pause.h) */
+/* Clients without a key may keep a group paused for one part in so many of the time, after so many whole pauses in a row.
+ * Past that a PAUSE is answered as if another pause were in force. */
+#define WIRE_PAUSE_SHARE 10
+#define WIRE_PAUSES_AT_ONCE 3
 /* Of versions (wire/fill.h): an era has 2^42 slots, which at 10,000 a second last for 14 years. */
 #define WIRE_ERA_SHIFT 52
 #define WIRE_ERA_MAX ((UINT64_C(1) << (64 - WIRE_ERA_SHIFT)) - 1)

@@ -462,6 +462,7 @@ WIRE_MESSAGES(M)
 struct wire_client {
     uint8_t size;                            /* bytes used; 0: no client */
     uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
+    uint8_t right;                           /* enum wire_right of the connection's key */
 };
 
 struct wire_message {
@@ -525,7 +526,8 @@ enum wire_call_kind {
     X(GONE, "the session is not known; not applied now")                                           \
     X(STALE, "a call with this number was answered before")                                        \
     X(MALFORMED, "not a call of this service; not proposed")                                       \
-    X(WRONG_GROUP, "not the group of that key; not applied")
+    X(WRONG_GROUP, "not the group of that key; not applied")                                       \
+    X(DENIED, "the client's key lacks the right; not proposed")
 
 enum wire_status {
 #define X(name, text) WIRE_STATUS_##name,
@@ -572,7 +574,8 @@ enum wire_admin_action {
     X(BUSY, "an earlier order is still being carried out")                                         \
     X(FAILED, "tried without success")                                                             \
     X(MALFORMED, "there is no such order")                                                         \
-    X(UNKNOWN, "a replica of the group is down, or of a version that does not know this order")
+    X(UNKNOWN, "a replica of the group is down, or of a version that does not know this order")    \
+    X(DENIED, "this key lacks the right admin")
 
 enum wire_admin_outcome {
 #define X(name, text) WIRE_ADMIN_##name,

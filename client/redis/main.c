@@ -11,6 +11,7 @@
 #include "actors/process.h"
 #include "actors/socket.h"
 #include "actors/thread.h"
+#include "client/key.h"
 #include "client/redis/loop.h"
 #include "client/redis/script_serve.h"
 #include "wire/address.h"
@@ -42,6 +43,7 @@ static const struct wire_flag FLAGS[] = {
      .argument = "ADDRESSES",
      .help = "instead: the servers of a service that has no managers",
      .text = &settings.server_addrs},
+    CLIENT_KEY_FLAG,
     {.name = "listen",
      .argument = "ADDRESSES",
      .help = "where Redis clients connect, comma-separated; 127.0.0.1 stands for [::1], too",
@@ -195,6 +197,7 @@ int main(int argc, char **argv)
         return script_serve(argv);
     wire_flags_parse(&PROGRAM, argc, argv);
     take_store(&config.net.core);
+    client_key_take(&PROGRAM);
     size_t count =
         wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, LOOP_LISTENERS_MAX);
     config.host.password = take_password();

@@ -140,6 +140,8 @@ void work_answer_failure(const struct work *self, const struct resp_answer *answ
             answer, "INDOUBT the change may or may not have been made, and may yet be: %s", why);
     else if (self->has_applied && !marks)
         resp_write_error(answer, "INDOUBT some of the keys were changed, and others not: %s", why);
+    else if (self->reason == CLIENT_REASON_DENIED || self->reason == CLIENT_REASON_KEY)
+        resp_write_error(answer, "NOPERM nothing was changed: madkv-redis's --key_file: %s", why);
     else
         resp_write_error(answer, "TRYAGAIN nothing was %s: %s", changes(self) ? "changed" : "read",
                          why);

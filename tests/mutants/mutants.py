@@ -552,7 +552,7 @@ MUTANTS = [
     ("call left open when all was not chosen", "smr/proposer/proposer.c",
      "    if (!all_chosen)\n        proposer_tell_api(self, now, false, out);\n", "", "unit-smr"),
     ("orders taken from anybody", "smr/api_orders.c",
-     "    if (!self->allow_admin)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
+     "    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
 
     # --- the leader's own disk -----------------------------------------------------------------
     ("leader with a stalled disk stays", "smr/proposer/disk.c",

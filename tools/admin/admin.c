@@ -22,7 +22,9 @@ bool admin_learn_map(const struct admin *admin, struct wire_map *map)
     admin_list_managers(admin, addresses);
     enum wire_error error =
         client_read_map(addresses, admin->manager_count, false, ADMIN_MANAGERS_MS, &verdict, map);
-    if (error == WIRE_FAILED)
+    if (error == WIRE_FAILED && client_ask_refusal() != NULL)
+        wire_say("%s", client_ask_refusal());
+    else if (error == WIRE_FAILED)
         wire_say("the managers did not answer within %d s: are these their addresses, and is a "
                  "majority up?",
                  ADMIN_MANAGERS_MS / 1000);

@@ -33,6 +33,7 @@ extern const struct admin_command admin_backup;
 extern const struct admin_command admin_check;
 extern const struct admin_command admin_checkpoint;
 extern const struct admin_command admin_dump;
+extern const struct admin_command admin_keys;
 extern const struct admin_command admin_prefer;
 extern const struct admin_command admin_prune;
 extern const struct admin_command admin_replace;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "client/ask.h"
+#include "wire/keys.h"
 
 enum {
     ANSWER_MS = 1000, /* a peer that is up answers STATUS within it */
@@ -105,5 +106,7 @@ void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
     }
     if (cluster->map.protocol != WIRE_PROTOCOL_MULTIPAXOS)
         add(out, " --protocol %s", wire_protocol_text(cluster->map.protocol));
+    if (wire_keys_default() != NULL)
+        add(out, " --keys DIRECTORY-OF-KEYS");
     add(out, " --backer_path EMPTY-DIRECTORY");
 }

@@ -31,6 +31,7 @@ struct leaders {
     const struct wire_map *map;                      /* where they are */
     uint32_t count;                                  /* partitions */
     wire_time begun;                                 /* the last call was */
+    bool is_denied;                                  /* the key may make no backups */
     uint64_t tag;                                    /* of the last call */
     struct leader leaders[WIRE_PARTITION_COUNT_MAX]; /* by partition */
 };
@@ -90,6 +91,9 @@ static bool take_reply(struct leaders *self, struct leader *leader,
     } else if (reply->status == WIRE_STATUS_NOT_LEADER) {
         bool hinted = reply->leader < self->map->server_rf && reply->leader != leader->replica;
         turn_to(leader, hinted ? reply->leader : next, now + PAUSE);
+    } else if (reply->status == WIRE_STATUS_DENIED) {
+        self->is_denied = true;
+        return false;
     } else if (reply->status == WIRE_STATUS_WRONG_GROUP ||
                (reply->status == WIRE_STATUS_MALFORMED && now - self->begun >= QUEST_TIME)) {
         return false;
@@ -140,6 +144,16 @@ static void begin(struct leaders *self)
     }
 }
 
+static void say_refusal(const struct leaders *self, uint32_t partition)
+{
+    if (self->is_denied)
+        wire_say("%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
+    else
+        wire_say("partition %u: a replica is down, or of a version that knows no backups: start all of its "
+                 "replicas with this version",
+                 partition);
+}
+
 bool leaders_ask(struct leaders *self, enum wire_call_kind kind, uint64_t id, uint64_t *numbers)
 {
     wire_time until = client_clock() + PATIENCE;
@@ -153,10 +167,7 @@ bool leaders_ask(struct leaders *self, enum wire_call_kind kind, uint64_t id, ui
             struct wire_request_body request = {
                 .tag = self->tag, .kind = (uint8_t)kind, .session = id, .number = said[i]};
             if (!self->leaders[i].answered && !look(self, i, &request, &numbers[i])) {
-                wire_say("partition %u: a replica is down, or of a version that knows no backups: "
-                         "start all of its "
-                         "replicas with this version",
-                         i);
+                say_refusal(self, i);
                 return false;
             }
             open += !self->leaders[i].answered;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/key.h"
 #include "tools/admin/admin.h"
 #include "wire/say.h"
 
@@ -15,7 +16,7 @@ enum {
 
 static const struct admin_command *const commands[] = {
     &admin_status, &admin_replace,    &admin_transfer, &admin_prefer,  &admin_backup, &admin_check,
-    &admin_prune,  &admin_checkpoint, &admin_restore,  &admin_salvage, &admin_dump,
+    &admin_prune,  &admin_checkpoint, &admin_restore,  &admin_salvage, &admin_dump,   &admin_keys,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -28,6 +29,7 @@ static const struct wire_flag common_flags[] = {
      .argument = "ADDRESS,...",
      .help = "all managers, by replica",
      .text = &manager_addrs},
+    CLIENT_KEY_FLAG,
     {.name = "json", .help = "print the outcome as one line of JSON", .on = &admin.json},
 };
 
@@ -158,6 +160,8 @@ int main(int argc, char **argv)
     admin.manager_count = wire_flags_addresses(admin.program, "manager_addrs", manager_addrs,
                                                admin.managers, WIRE_REPLICA_COUNT_MAX);
     wire_say_as("madkv-admin", NULL);
+    if (!command->offline)
+        client_key_take(admin.program);
     signal(SIGPIPE, SIG_IGN); /* a reader that is gone shows as an error of write */
     return command->run(&admin, count, argv + first);
 }

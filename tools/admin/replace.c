@@ -94,7 +94,9 @@ static const char *order_move(const struct admin *admin, const struct wire_seat 
     wire_seat_call_encode(&call, &body);
     enum wire_error error = client_ask(addresses, admin->manager_count, WIRE_CALL_PLAIN,
                                        wire_writer_span(&body), ADMIN_MANAGERS_MS, &answer);
-    if (error == WIRE_FAILED)
+    if (error == WIRE_FAILED && client_ask_refusal() != NULL)
+        problem = client_ask_refusal();
+    else if (error == WIRE_FAILED)
         problem = "the managers did not answer; repeat the command";
     else if (error != WIRE_OK)
         problem = "the managers do not know this order yet: all of them have to run this version, "

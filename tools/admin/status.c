@@ -20,6 +20,8 @@ static int run(const struct admin *admin, int count, char **arguments)
         render_text(picture, false, NULL, &out);
     if (!wire_print(wire_writer_span(&out)))
         status = WIRE_EXIT_FAILED;
+    if (client_ask_refusal() != NULL)
+        wire_say("%s", client_ask_refusal());
     picture_free(&picture);
     gather_free(&gather);
     wire_writer_free(&out);

@@ -8,7 +8,9 @@
 #include <sys/epoll.h>
 #include <time.h>
 
+#include "client/key.h"
 #include "wire/connection.h"
+#include "wire/say.h"
 
 enum {
     PEERS_MAX = 4096, /* more endpoints than any cluster has (WIRE_SERVER_COUNT_MAX and managers) */
@@ -101,6 +103,11 @@ static void peer_lose(struct peer *peer, wire_time now)
 {
     struct bench_client *self = client_of(peer->source.caller);
     wire_connection_close(&peer->connection);
+    if (peer->connection.refusal != ZMTP_NOT_REFUSED) {
+        char line[WIRE_KEYS_PROBLEM_BYTES];
+        client_key_explain(peer->connection.refusal, peer->address, wire_keys_default(), line);
+        wire_say_die(WIRE_EXIT_FAILED, "%s", line);
+    }
     peer->retry_at = now + RETRY_AFTER;
     client_core_lost(self->core, now, peer->endpoint, &self->out);
 }

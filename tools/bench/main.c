@@ -14,6 +14,7 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "client/key.h"
 #include "tools/bench/pipe.h"
 #include "tools/bench/run.h"
 #include "wire/address.h"
@@ -79,6 +80,7 @@ static const struct wire_flag FLAGS[] = {
      .argument = "ADDRESS,...",
      .help = "instead: the replicas of a service without managers",
      .text = &given.server_addrs},
+    CLIENT_KEY_FLAG,
     {.name = "through",
      .choice = 1,
      .argument = "COMMAND",
@@ -412,6 +414,7 @@ int main(int argc, char **argv)
     wire_say_as("madkv-bench", NULL);
     wire_flags_parse(&PROGRAM, argc, argv);
     check_arguments();
+    client_key_take(&PROGRAM);
     if (given.through != NULL)
         parse_through(&through, &plan);
     else

@@ -76,7 +76,7 @@ static const char *ask_map(const struct gather *self, struct wire_map *map)
     enum wire_error error =
         client_read_map(addresses, self->manager_count, false, GATHER_MAP_MS, &verdict, map);
     if (error == WIRE_FAILED)
-        problem = "they do not name the servers";
+        problem = client_ask_refusal() != NULL ? "they refuse this key, or require one" : "they do not name the servers";
     else if (error != WIRE_OK)
         problem = "what they say of the servers makes no sense";
     else if (verdict == WIRE_MAP_NOT_FOUNDED)

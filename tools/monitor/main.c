@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/key.h"
 #include "tools/monitor/live.h"
 #include "tools/monitor/render.h"
 #include "tools/monitor/terminal.h"
@@ -46,6 +47,7 @@ static const struct wire_flag flags[] = {
      .argument = "ADDRESS,...",
      .help = "all servers, by partition, then replica: in place of managers, or until those answer",
      .text = &settings.server_addrs},
+    CLIENT_KEY_FLAG,
     {.name = "once", .help = "print the state of the cluster once, as text", .on = &settings.once},
     {.name = "json", .help = "print the state of the cluster once, as a line of JSON", .on = &settings.json},
     {.name = "stat", .help = "print a line of figures after each interval", .on = &settings.stat},
@@ -155,6 +157,8 @@ static int print_one(const struct gather_targets *targets)
         wire_say("cannot write to stdout: %s", strerror(errno));
         status = WIRE_EXIT_FAILED;
     }
+    if (client_ask_refusal() != NULL)
+        wire_say("%s", client_ask_refusal());
     picture_free(&picture);
     gather_free(&gather);
     wire_writer_free(&out);
@@ -165,6 +169,7 @@ int main(int argc, char **argv)
 {
     wire_flags_parse(&program, argc, argv);
     check_modes();
+    client_key_take(&program);
     struct live_settings live = {.targets = take_targets(),
                                  .interval_ms = settings.interval_ms,
                                  .may_act = settings.allow_admin};

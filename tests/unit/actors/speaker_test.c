@@ -20,14 +20,14 @@ static const struct speech {
     enum frames_outcome outcome; /* what they are taken for */
     const char *name;            /* of whom people are told; NULL: of nothing */
 } speeches[] = {
-    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {2, "L\2"}, FRAMES_MESSAGE, NULL},
+    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {.size = 2, .bytes = "L\2"}, FRAMES_MESSAGE, NULL},
     /* Left of a connection that its peer has replaced since. */
     {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {0}, FRAMES_STALE, NULL},
     /* A peer that has heard nothing from here yet, or a node that wants to know who is here. */
-    {WIRE_MESSAGE_STATUS_ASK, {.role = WIRE_ROLE_CLIENT}, {2, "P\2"}, FRAMES_MESSAGE, NULL},
+    {WIRE_MESSAGE_STATUS_ASK, {.role = WIRE_ROLE_CLIENT}, {.size = 2, .bytes = "P\2"}, FRAMES_MESSAGE, NULL},
     {WIRE_MESSAGE_LEARN,
      {1, 0, WIRE_ROLE_LEARNER, 4, {0}, 1},
-     {2, "L\5"},
+     {.size = 2, .bytes = "L\5"},
      FRAMES_BAD_SENDER,
      "s0.4"},
     {WIRE_MESSAGE_LEARN,
@@ -39,12 +39,12 @@ static const struct speech {
        rest. */
     {WIRE_MESSAGE_LEARN,
      {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, {0}, 1},
-     {2, "L\2"},
+     {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s0.1 of another cluster"},
     {WIRE_MESSAGE_LEARN,
      {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, {0}, 1},
-     {2, "L\2"},
+     {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s3.1"},
     {WIRE_MESSAGE_LEARN, {.role = WIRE_ROLE_CLIENT}, {0}, FRAMES_BAD_SENDER, "a client"},

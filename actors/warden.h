@@ -1,0 +1,26 @@
+/* The thread of a node with keys that admits peers and keeps the list of clients current.
+ *
+ * It is libzmq's ZAP handler (RFC 27 of rfc.zeromq.org): CURVE alone encrypts for any key, so
+ * libzmq asks the warden about each one that comes to the peers' port. Only the cluster's own keys
+ * pass; the list of clients has no say there. Between questions it reads that list again, so that
+ * the door never waits for a disk. */
+#ifndef MADKV_ACTORS_WARDEN_H
+#define MADKV_ACTORS_WARDEN_H
+
+#include "actors/roster.h"
+
+#define WARDEN_LOOK_MS 200 /* between two readings of the list */
+
+struct warden;
+
+/* Before the peers' port is bound; one for a context. `keys` and `roster` outlive it. NULL: the
+ * system gives no socket or thread, and errno says why. */
+struct warden *warden_start(void *context, const struct wire_keys *keys, struct roster *roster);
+/* The thread ends when the context is terminated; this waits for it. NULL is ignored. */
+void warden_join(struct warden **warden);
+
+/* Gives a socket of libzmq the newest of those keys, as the server (a ROUTER, which then asks the
+ * warden) or as the client. NULL: it stays plain. */
+void warden_lock_socket(void *socket, const struct wire_keys *keys, bool as_server);
+
+#endif

@@ -1,0 +1,43 @@
+/* What a client may do: the right of its key (wire/rights.h) or, on a connection without one, a
+ * ration of pauses, so that a stranger cannot stop all writes. */
+#include "smr/api_state.h"
+
+#define PAUSE_TIME (WIRE_PAUSE_MS * WIRE_MS)
+
+bool api_allows(const struct api *self, const struct wire_message *m)
+{
+    enum wire_right has = (enum wire_right)m->client.right;
+    enum wire_call_kind kind = (enum wire_call_kind)m->request.kind;
+    bool has_body = kind == WIRE_CALL_READ || kind == WIRE_CALL_WRITE || kind == WIRE_CALL_PLAIN;
+    if (wire_right_allows(has, WIRE_RIGHT_NODE))
+        return true;
+    if (!wire_right_allows(has, wire_right_of_kind(kind)))
+        return false;
+    return !has_body || (self->machine->right != NULL &&
+                         wire_right_allows(has, self->machine->right(buf_span(m->payload))));
+}
+
+bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m)
+{
+    return m->request.kind == WIRE_CALL_PAUSE && m->client.right == WIRE_RIGHT_KEYLESS &&
+           self->pauses.repaid_at - now > WIRE_PAUSES_AT_ONCE * (WIRE_PAUSE_SHARE * PAUSE_TIME);
+}
+
+/* A pause is charged in full when it begins, and its RESUME gives the unused time back. */
+void api_count_pause(struct api *self, wire_time now, const struct wire_message *m)
+{
+    const struct call *call = api_find_call(self, m->result.tag);
+    struct pauses *pauses = &self->pauses;
+    wire_slot slot = m->result.session;
+    if (call == NULL || m->result.status != WIRE_STATUS_OK || slot == 0)
+        return;
+    if (call->kind == WIRE_CALL_PAUSE && slot != pauses->slot) {
+        wire_time from = pauses->repaid_at > now ? pauses->repaid_at : now;
+        *pauses = (struct pauses){
+            .repaid_at = from + WIRE_PAUSE_SHARE * PAUSE_TIME, .slot = slot, .since = now};
+    } else if (call->kind == WIRE_CALL_RESUME && slot == pauses->slot &&
+               now - pauses->since < PAUSE_TIME) {
+        pauses->repaid_at -= WIRE_PAUSE_SHARE * (PAUSE_TIME - (now - pauses->since));
+        pauses->slot = 0;
+    }
+}

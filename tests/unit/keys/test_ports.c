@@ -1,0 +1,314 @@
+/* The clients' door and the peers' port with keys, over loopback, against libzmq's own CURVE. */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <zmq.h>
+
+#include "actors/door.h"
+#include "actors/socket.h"
+#include "actors/warden.h"
+#include "tests/unit/keys/suites.h"
+#include "tests/unit/keys/talk.h"
+#include "wire/connection.h"
+#include "wire/dial.h"
+#include "wire/figures.h"
+#include "wire/key_files.h"
+
+enum { ROUNDS_MAX = 5000, ROUND_MS = 2 }; /* a guard against hangs */
+
+static struct wire_keys *cluster, *listed, *fresh;
+static char directory[64], path[128], problem[WIRE_KEYS_PROBLEM_BYTES], address[DOOR_ADDRESS_BYTES];
+static struct roster *roster;
+static struct door *door;
+static void *context;
+static struct warden *warden;
+static struct wire_writer scratch;
+static int last_right; /* of the last message at the door; -1: none came */
+
+/* The list has `listed` with that right; KEYLESS: it is empty. */
+static void write_list(enum wire_right right)
+{
+    struct wire_listed client = {.name = "app", .right = right, .key = listed->ways[0].own.public};
+    struct wire_list list = {.clients = &client, .count = right != WIRE_RIGHT_KEYLESS};
+    ck_assert_msg(key_files_write_list(path, &list, problem), "%s", problem);
+}
+
+static void setup(void)
+{
+    cluster = talk_cluster_keys(2);
+    listed = talk_client_keys(cluster, 0);
+    fresh = talk_client_keys(cluster, 0);
+    snprintf(directory, sizeof directory, "/tmp/madkv-keys-XXXXXX");
+    ck_assert_ptr_nonnull(mkdtemp(directory));
+    snprintf(path, sizeof path, "%s/clients", directory);
+    write_list(WIRE_RIGHT_ADMIN);
+    roster = roster_open(path, problem);
+    door = door_open("--listen", "127.0.0.1:0", problem);
+    ck_assert_msg(roster != NULL && door != NULL, "%s", problem);
+    door_set_keys(door, cluster, roster);
+    door_address(door, address);
+    context = zmq_ctx_new();
+    last_right = -1;
+}
+
+static void teardown(void)
+{
+    door_close(&door);
+    zmq_ctx_term(context);
+    warden_join(&warden);
+    roster_close(&roster);
+    unlink(path);
+    rmdir(directory);
+    wire_keys_set_default(NULL);
+    wire_keys_free(&cluster);
+    wire_keys_free(&listed);
+    wire_keys_free(&fresh);
+    wire_writer_free(&scratch);
+}
+
+/* One round of the door, which sends each message back. */
+static void serve(int *rounds)
+{
+    struct wire_message message;
+    ck_assert_int_lt(++*rounds, ROUNDS_MAX);
+    poll(&(struct pollfd){.fd = door_descriptor(door), .events = POLLIN}, 1, ROUND_MS);
+    while (door_receive(door, &message) == FRAMES_MESSAGE) {
+        last_right = message.client.right;
+        door_send(door, &message.client, &message, &scratch);
+        wire_message_clear(&message);
+    }
+    door_flush(door);
+}
+
+static uint64_t figure_of(const char *name)
+{
+    struct wire_figure figure;
+    wire_writer_clear(&scratch);
+    door_figures(door, &scratch);
+    ck_assert(wire_figure_find(wire_writer_span(&scratch), name, &figure));
+    return figure.number;
+}
+
+/* Serves until that figure is above 0. */
+static void serve_until(const char *name)
+{
+    for (int rounds = 0; figure_of(name) == 0;)
+        serve(&rounds);
+}
+
+/* A DEALER of libzmq that is not connected yet. keys NULL: plain. */
+static void *new_dealer(const struct wire_keys *keys)
+{
+    const int none = 0;
+    void *dealer = zmq_socket(context, ZMQ_DEALER);
+    zmq_setsockopt(dealer, ZMQ_LINGER, &none, sizeof none);
+    warden_lock_socket(dealer, keys, false);
+    return dealer;
+}
+
+static void *connected(void *dealer, const char *to)
+{
+    char endpoint[DOOR_ADDRESS_BYTES + 8];
+    snprintf(endpoint, sizeof endpoint, "tcp://%s", to);
+    ck_assert_int_eq(zmq_connect(dealer, endpoint), 0);
+    return dealer;
+}
+
+static void ask(void *dealer, size_t size)
+{
+    uint8_t *bytes;
+    struct wire_message request = {.type = WIRE_MESSAGE_REQUEST, .payload = buf_new(size, &bytes)};
+    memset(bytes, 'q', size);
+    ck_assert(frames_send(dealer, NULL, &request, &scratch));
+    wire_message_clear(&request);
+}
+
+/* Returns the right that the door saw. */
+static int echo(void *dealer, size_t size)
+{
+    struct wire_message answer;
+    ask(dealer, size);
+    for (int rounds = 0; frames_receive(dealer, FRAMES_OUTSIDE, &answer) != FRAMES_MESSAGE;)
+        serve(&rounds);
+    ck_assert(answer.payload->size == size && answer.payload->data[size - 1] == 'q');
+    wire_message_clear(&answer);
+    return last_right;
+}
+
+START_TEST(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters)
+{
+    const int often = 1, patience = 60000; /* so that PINGs come amid messages */
+    cluster->is_optional = _i;
+    void *client = new_dealer(listed), *node = connected(new_dealer(cluster), address);
+    zmq_setsockopt(client, ZMQ_HEARTBEAT_IVL, &often, sizeof often);
+    zmq_setsockopt(client, ZMQ_HEARTBEAT_TIMEOUT, &patience, sizeof patience);
+    ck_assert_int_eq(echo(connected(client, address), 1), WIRE_RIGHT_ADMIN);
+    ck_assert_int_eq(echo(client, WIRE_VALUE_BYTES_MAX), WIRE_RIGHT_ADMIN);
+    ck_assert_int_eq(echo(node, 300), WIRE_RIGHT_NODE);
+    zmq_close(client);
+    zmq_close(node);
+}
+END_TEST
+
+START_TEST(test_libzmq_stays_out_with_a_fresh_key_and_without_one)
+{
+    void *dealer = connected(new_dealer(_i == 0 ? fresh : NULL), address);
+    ask(dealer, 1);
+    serve_until("clients.accepted");
+    for (int rounds = 0; figure_of("clients.connected") == figure_of("clients.accepted");)
+        serve(&rounds);
+    ck_assert_int_eq(last_right, -1);
+    zmq_close(dealer);
+}
+END_TEST
+
+START_TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
+{
+    cluster->is_optional = true;
+    void *dealer = connected(new_dealer(NULL), address);
+    ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_KEYLESS);
+    ck_assert_uint_eq(figure_of("clients.without_key"), 1);
+    zmq_close(dealer);
+}
+END_TEST
+
+START_TEST(test_open_connection_follows_the_list)
+{
+    void *dealer = connected(new_dealer(listed), address);
+    ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_ADMIN);
+    write_list(WIRE_RIGHT_READ);
+    roster_reload(roster);
+    ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_READ);
+    ck_assert_int_eq(truncate(path, 0), 0);
+    roster_reload(roster);
+    ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_READ);
+    write_list(WIRE_RIGHT_KEYLESS);
+    roster_reload(roster);
+    last_right = -1;
+    ask(dealer, 1);
+    serve_until("clients.closed_as_revoked");
+    ck_assert_int_eq(last_right, -1);
+    zmq_close(dealer);
+}
+END_TEST
+
+START_TEST(test_round_has_time_for_few_handshakes)
+{
+    enum { STRANGERS = 20 };
+    struct talk talk;
+    int files[STRANGERS], rounds = 0;
+    fresh->ways[0].cluster = fresh->ways[0].own.public;
+    talk_begin(&talk, cluster, fresh);
+    for (int i = 0; i < STRANGERS; i++) {
+        files[i] = wire_dial_connect(address, 10000);
+        ck_assert_int_eq(write(files[i], talk.client.out.data, talk.client.out.size),
+                         talk.client.out.size);
+    }
+    for (uint64_t before = 0; before < STRANGERS; before = figure_of("clients.refused_for_keys")) {
+        serve(&rounds);
+        ck_assert_uint_le(figure_of("clients.refused_for_keys") - before, 2);
+    }
+    for (int i = 0; i < STRANGERS; i++)
+        close(files[i]);
+    talk_end(&talk);
+}
+END_TEST
+
+/* One attempt of our own client. True: it is open. */
+static bool attempt(struct wire_connection *connection)
+{
+    struct wire_dial dial;
+    struct wire_ends ends;
+    struct wire_message none;
+    int set = epoll_create1(EPOLL_CLOEXEC), rounds = 0;
+    wire_dial_begin(&dial, address, 1);
+    ck_assert(wire_dial_ends(&dial, &ends) && wire_connection_open(connection, set, NULL, &ends));
+    for (bool lives = true; lives && connection->zmtp.stage != ZMTP_OPEN;) {
+        wire_stream_flush(&connection->stream);
+        serve(&rounds);
+        lives = wire_stream_fill(&connection->stream);
+        lives = wire_connection_next(connection, &none) != ZMTP_BAD && lives;
+    }
+    bool is_open = connection->zmtp.stage == ZMTP_OPEN;
+    wire_connection_close(connection);
+    close(set);
+    return is_open;
+}
+
+START_TEST(test_only_a_node_with_optional_keys_goes_on_without_them)
+{
+    struct wire_connection connection = {.keys = cluster};
+    door_set_keys(door, NULL, NULL);
+    ck_assert(!attempt(&connection) && !attempt(&connection));
+    ck_assert_int_eq(connection.refusal, ZMTP_PEER_IS_PLAIN);
+    cluster->is_optional = true;
+    ck_assert(!attempt(&connection) && attempt(&connection));
+    ck_assert_uint_eq(connection.way, 0); /* keys first, the next time */
+}
+END_TEST
+
+/* What became of the first handshake of a DEALER with those keys: one of libzmq's events. */
+static int handshake_at(const char *port, const struct wire_keys *keys, const char *endpoint)
+{
+    uint16_t event = 0;
+    void *dealer = new_dealer(keys), *monitor = zmq_socket(context, ZMQ_PAIR);
+    zmq_socket_monitor(dealer, endpoint, ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED);
+    ck_assert_int_eq(zmq_connect(monitor, endpoint), 0);
+    connected(dealer, port);
+    ck_assert_int_gt(zmq_recv(monitor, &event, sizeof event, 0), 0);
+    zmq_socket_monitor(dealer, NULL, 0);
+    zmq_close(dealer);
+    zmq_close(monitor);
+    return event;
+}
+
+START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
+{
+    char port[SOCKET_ENDPOINT_BYTES];
+    wire_keys_set_default(cluster);
+    warden = warden_start(context, cluster, roster);
+    void *peers = socket_bind_peers(context, "--p2p_listen", "127.0.0.1:0", problem);
+    socket_bound_address(peers, port);
+    int events[] = {
+        handshake_at(port, cluster, "inproc://own"), handshake_at(port, listed, "inproc://admin"),
+        handshake_at(port, fresh, "inproc://fresh"), handshake_at(port, NULL, "inproc://plain")};
+    zmq_close(peers);
+    for (size_t i = 0; i < sizeof events / sizeof events[0]; i++)
+        ck_assert_int_eq(events[i],
+                         i == 0 ? ZMQ_EVENT_HANDSHAKE_SUCCEEDED : ZMQ_EVENT_DISCONNECTED);
+}
+END_TEST
+
+START_TEST(test_secret_file_is_private_and_must_stay_so)
+{
+    mode_t before = umask(0);
+    ck_assert(key_files_write(path, cluster, problem));
+    umask(before);
+    struct wire_keys *read = key_files_read(path, true, problem);
+    ck_assert_msg(read != NULL, "%s", problem);
+    ck_assert(read->count == 2 && memcmp(read->ways, cluster->ways, sizeof read->ways) == 0);
+    wire_keys_free(&read);
+    ck_assert_int_eq(chmod(path, 0640), 0);
+    ck_assert_ptr_null(key_files_read(path, true, problem));
+    ck_assert_ptr_nonnull(strstr(problem, "chmod 600"));
+}
+END_TEST
+
+TCase *ports_case(void)
+{
+    TCase *tests = tcase_create("ports");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_loop_test(tests, test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters, 0, 2);
+    tcase_add_loop_test(tests, test_libzmq_stays_out_with_a_fresh_key_and_without_one, 0, 2);
+    tcase_add_test(tests, test_plain_libzmq_gets_in_while_keys_are_optional);
+    tcase_add_test(tests, test_open_connection_follows_the_list);
+    tcase_add_test(tests, test_round_has_time_for_few_handshakes);
+    tcase_add_test(tests, test_only_a_node_with_optional_keys_goes_on_without_them);
+    tcase_add_test(tests, test_peers_port_takes_the_clusters_key_and_no_clients);
+    tcase_add_test(tests, test_secret_file_is_private_and_must_stay_so);
+    return tests;
+}

@@ -1,0 +1,210 @@
+/* Every call with every right, at the API; and the ration of pauses for clients without a key. */
+#include "smr/api.h"
+#include "tests/unit/keys/suites.h"
+#include "tests/unit/smr/stand.h"
+#include "wire/chain.h"
+#include "wire/feature.h"
+#include "wire/map.h"
+#include "wire/seat.h"
+
+#define R WIRE_RIGHT_READ
+#define W WIRE_RIGHT_WRITE
+#define A WIRE_RIGHT_ADMIN
+#define N WIRE_RIGHT_NODE
+
+static struct stand *stand;
+static enum smr_body class; /* of every body */
+static struct smr_machine_ops machine;
+
+static enum smr_body classify(struct span body)
+{
+    (void)body;
+    return class;
+}
+
+/* A group of one that leads. */
+static void setup(void)
+{
+    struct smr_config config = stand_config(1);
+    machine = (struct smr_machine_ops){.classify = classify, .features = WIRE_FEATURE_BACKUP};
+    stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
+                           .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
+    stand_forget(stand);
+}
+
+static void teardown(void)
+{
+    stand_free(stand);
+}
+
+static void feed_as(enum wire_right right, struct wire_message m)
+{
+    stand_forget(stand);
+    m.sender = (struct wire_sender){.cluster = 7, .role = WIRE_ROLE_CLIENT};
+    m.client = (struct wire_client){.size = 1, .right = (uint8_t)right};
+    stand_feed(stand, m);
+}
+
+static void request_as(enum wire_right right, enum wire_call_kind kind, struct span body)
+{
+    class = kind == WIRE_CALL_READ    ? SMR_BODY_QUERY
+            : kind == WIRE_CALL_WRITE ? SMR_BODY_COMMAND
+                                      : SMR_BODY_PLAIN;
+    feed_as(right, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
+                                         .request.kind = (uint8_t)kind,
+                                         .payload = buf_copy(body)});
+}
+
+/* Exactly the keys below that right are denied. Frees the body. */
+static void assert_needs(enum wire_right needed, enum wire_call_kind kind, struct wire_writer *body)
+{
+    for (enum wire_right right = WIRE_RIGHT_KEYLESS; right <= N; right++) {
+        request_as(right, kind, wire_writer_span(body));
+        bool is_denied = stand_count(stand, WIRE_MESSAGE_REPLY) == 1 &&
+                         stand->out.count - stand->seen == 1 &&
+                         stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status == WIRE_STATUS_DENIED;
+        ck_assert_msg(is_denied == (right != WIRE_RIGHT_KEYLESS && right < needed),
+                      "kind %d needs %s, given %s", kind, wire_right_text(needed),
+                      wire_right_text(right));
+    }
+    wire_writer_free(body);
+}
+
+START_TEST(test_calls_without_a_body_need_their_right)
+{
+    struct wire_writer none = {0};
+    assert_needs(W, WIRE_CALL_OPEN, &none);
+    assert_needs(W, WIRE_CALL_CLOSE, &none);
+    assert_needs(A, WIRE_CALL_PAUSE, &none);
+    assert_needs(A, WIRE_CALL_RESUME, &none);
+    assert_needs(R, WIRE_CALL_LEADER, &none);
+}
+END_TEST
+
+START_TEST(test_calls_of_servers_need_their_right)
+{
+    static const enum wire_right table[WIRE_KV_OPS] = {
+        [WIRE_KV_WATCH] = R, [WIRE_KV_GET] = R,   [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
+        [WIRE_KV_PUT] = W,   [WIRE_KV_SWAP] = W,  [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
+        [WIRE_KV_FILL] = A,  [WIRE_KV_SWEEP] = N, [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
+        [WIRE_KV_END] = N,   [WIRE_KV_BEGIN] = N, [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
+        [WIRE_KV_DEALS] = N};
+    struct wire_writer body = {0};
+    for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++)
+        ck_assert_msg(wire_right_of_op(op) == table[op], "op %d", op);
+    machine.right = wire_right_of_kv;
+    for (enum wire_kv_op op = WIRE_KV_PUT; op <= WIRE_KV_SCAN; op++) {
+        wire_kv_call_encode(
+            &(struct wire_kv_call){.op = op, .key = span_text("k"), .value = span_text("v")},
+            &body);
+        assert_needs(table[op], wire_kv_is_read(op) ? WIRE_CALL_READ : WIRE_CALL_WRITE, &body);
+    }
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_SWEEP}, &body);
+    assert_needs(N, WIRE_CALL_PLAIN, &body);
+}
+END_TEST
+
+START_TEST(test_calls_of_managers_need_their_right)
+{
+    struct wire_map_server server = {.address = "a:1"};
+    struct wire_map_call call = {
+        .map = {.cluster = 1, .server_rf = 1, .server_count = 1, .servers = &server},
+        .birth = {1, 1}};
+    struct wire_writer body = {0};
+    machine.right = wire_right_of_map;
+    for (call.op = 0; call.op < WIRE_MAP_OPS; call.op++) {
+        bool reads = call.op == WIRE_MAP_GET || call.op == WIRE_MAP_SHOW;
+        wire_map_call_encode(&call, &body);
+        assert_needs(reads ? R : N, reads ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
+    for (enum wire_chain_op op = WIRE_CHAIN_TAKE; op < WIRE_CHAIN_OPS; op++) {
+        wire_chain_call_encode(&(struct wire_chain_call){.op = op}, &body);
+        assert_needs(N, op == WIRE_CHAIN_PULSE ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
+    wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
+    assert_needs(R, WIRE_CALL_READ, &body);
+    wire_seat_call_encode(
+        &(struct wire_seat_call){.op = WIRE_SEAT_MOVE, .seat = {.api = "a:1", .p2p = "a:2"}},
+        &body);
+    assert_needs(A, WIRE_CALL_PLAIN, &body);
+}
+END_TEST
+
+/* Without --allow_admin. */
+START_TEST(test_orders_and_snapshots_need_the_right_admin)
+{
+    enum wire_right right = (enum wire_right)_i;
+    feed_as(right, (struct wire_message){.type = WIRE_MESSAGE_ADMIN,
+                                         .admin.action = WIRE_ADMIN_CHECKPOINT});
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ADMIN), right >= A);
+    if (right < A)
+        ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_ADMIN_DONE)->admin_done.outcome,
+                         right == WIRE_RIGHT_KEYLESS ? WIRE_ADMIN_NOT_ALLOWED : WIRE_ADMIN_DENIED);
+    feed_as(right, (struct wire_message){.type = WIRE_MESSAGE_SNAPSHOT_ASK, .payload = no_bytes()});
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SNAPSHOT_ASK),
+                      right >= A || right == WIRE_RIGHT_KEYLESS);
+}
+END_TEST
+
+/* True: it was ordered, and the applier has answered with that slot. */
+static bool order(enum wire_right right, enum wire_call_kind kind, wire_slot slot)
+{
+    request_as(right, kind, span_of(NULL, 0));
+    if (stand_count(stand, WIRE_MESSAGE_SUBMIT) == 0)
+        return false;
+    uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+    stand_forget(stand);
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag, .session = slot},
+                           .payload = no_bytes()));
+    return true;
+}
+
+static void use_backups(void)
+{
+    stand_feed(stand,
+               FROM(APPLIER, 0, FEATURES,
+                    .features = {.known = WIRE_FEATURE_BACKUP, .used = WIRE_FEATURE_BACKUP}));
+}
+
+START_TEST(test_pauses_without_a_key_take_a_small_part_of_the_time)
+{
+    const unsigned seconds = 200;
+    unsigned pauses = 0;
+    use_backups();
+    for (wire_slot slot = 1; slot <= seconds; slot++) {
+        pauses += order(WIRE_RIGHT_KEYLESS, WIRE_CALL_PAUSE, slot);
+        ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_RESUME,
+                        0)); /* it ends no pause, and earns nothing */
+        stand->now += WIRE_PAUSE_MS * WIRE_MS;
+    }
+    ck_assert_uint_eq(pauses, seconds / WIRE_PAUSE_SHARE + WIRE_PAUSES_AT_ONCE);
+    for (wire_slot slot = 1; slot <= seconds; slot++)
+        ck_assert(order(A, WIRE_CALL_PAUSE, slot));
+}
+END_TEST
+
+START_TEST(test_short_pauses_of_backups_are_never_refused)
+{
+    use_backups();
+    for (wire_slot slot = 1; slot <= 200; slot++) {
+        ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_PAUSE, slot));
+        stand->now += 10 * WIRE_MS;
+        ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_RESUME, slot));
+    }
+}
+END_TEST
+
+TCase *rights_case(void)
+{
+    TCase *tests = tcase_create("rights");
+    tcase_add_checked_fixture(tests, setup, teardown);
+    tcase_add_test(tests, test_calls_without_a_body_need_their_right);
+    tcase_add_test(tests, test_calls_of_servers_need_their_right);
+    tcase_add_test(tests, test_calls_of_managers_need_their_right);
+    tcase_add_loop_test(tests, test_orders_and_snapshots_need_the_right_admin, WIRE_RIGHT_KEYLESS,
+                        N + 1);
+    tcase_add_test(tests, test_pauses_without_a_key_take_a_small_part_of_the_time);
+    tcase_add_test(tests, test_short_pauses_of_backups_are_never_refused);
+    return tests;
+}

@@ -1,0 +1,363 @@
+/* madkv-admin keys: makes and changes a directory of keys (wire/keys.h). Each file is replaced as a
+ * whole, in such an order that repeating an interrupted command completes it. */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "client/key.h"
+#include "tools/admin/keys_nodes.h"
+#include "wire/json.h"
+#include "wire/key_files.h"
+#include "wire/say.h"
+
+static bool finishes; /* --finish */
+
+static const struct wire_flag flags[] = {
+    {.name = "finish",
+     .help = "keys rotate: drop the old pair, once no node or client uses it",
+     .on = &finishes},
+};
+
+/* A directory of keys, which this process has locked. */
+struct ring {
+    const struct admin *admin;
+    const char *directory;
+    struct wire_keys *cluster; /* of cluster.key */
+    struct wire_list list;     /* of clients */
+    char problem[WIRE_KEYS_PROBLEM_BYTES];
+};
+
+/* --- files ------------------------------------------------------------------------------------ */
+
+static const char *path_of(const struct ring *self, const char *name, const char *ending,
+                           char path[PATH_MAX])
+{
+    snprintf(path, PATH_MAX, "%s/%s%s", self->directory, name, ending);
+    return path;
+}
+
+/* A file that cannot be examined counts as there: reading it then says what is wrong. */
+static bool is_missing(const struct ring *self, const char *name, const char *ending)
+{
+    char path[PATH_MAX];
+    return access(path_of(self, name, ending, path), F_OK) != 0 && errno == ENOENT;
+}
+
+static void require(const struct ring *self, bool is_done, int status)
+{
+    if (!is_done)
+        wire_say_die(status, "%s", self->problem);
+}
+
+/* The lock lasts until the process ends. */
+static void lock(const struct ring *self)
+{
+    int directory = open(self->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0 || flock(directory, LOCK_EX) != 0)
+        wire_say_die(WIRE_EXIT_USAGE,
+                     "'%s': %s; expected a directory that `madkv-admin keys new` made",
+                     self->directory, strerror(errno));
+}
+
+static struct wire_keys *read_keys(struct ring *self, const char *name, bool is_node)
+{
+    char path[PATH_MAX];
+    struct wire_keys *keys =
+        key_files_read(path_of(self, name, ".key", path), is_node, self->problem);
+    require(self, keys != NULL, WIRE_EXIT_USAGE);
+    return keys;
+}
+
+static void write_keys(struct ring *self, const char *name, const struct wire_keys *keys)
+{
+    char path[PATH_MAX];
+    require(self, key_files_write(path_of(self, name, ".key", path), keys, self->problem),
+            WIRE_EXIT_STORAGE);
+}
+
+static void write_list(struct ring *self)
+{
+    char path[PATH_MAX];
+    require(
+        self,
+        key_files_write_list(path_of(self, KEY_FILES_LIST, "", path), &self->list, self->problem),
+        WIRE_EXIT_STORAGE);
+}
+
+static void load(struct ring *self)
+{
+    char path[PATH_MAX];
+    struct wire_writer text = {0};
+    lock(self);
+    self->cluster = read_keys(self, "cluster", true);
+    path_of(self, KEY_FILES_LIST, "", path);
+    require(self,
+            key_files_read_text(path, &text, self->problem) &&
+                key_files_parse_list(path, wire_writer_span(&text), &self->list, self->problem),
+            WIRE_EXIT_USAGE);
+    wire_writer_free(&text);
+}
+
+/* Writes a client's file, with the cluster's public keys as they are now. */
+static void write_client(struct ring *self, const char *name, struct wire_keys *client)
+{
+    client->count = self->cluster->count;
+    for (size_t i = 0; i < client->count; i++)
+        client->ways[i].cluster = self->cluster->ways[i].cluster;
+    write_keys(self, name, client);
+}
+
+static int __attribute__((format(printf, 2, 3)))
+tell(const struct ring *self, const char *format, ...)
+{
+    struct wire_writer line = {0};
+    struct json json = {.out = &line};
+    va_list arguments;
+    va_start(arguments, format);
+    struct buf *text = wire_say_format(format, arguments);
+    va_end(arguments);
+    if (self->admin->json) {
+        json_open(&json, '{');
+        json_name(&json, span_text("done"));
+        json_text(&json, buf_span(text));
+        json_close(&json, '}');
+    } else {
+        wire_write_raw(&line, buf_span(text));
+    }
+    admin_print_line(&line);
+    buf_unref(&text);
+    return WIRE_EXIT_OK;
+}
+
+/* --- new, add, remove ------------------------------------------------------------------------- */
+
+/* A listed client whose file is here keeps its key. Any other gets a new one, so that a revoked or
+ * lost key never returns. True: it kept its key. */
+static bool add_client(struct ring *self, const char *name, enum wire_right right)
+{
+    struct wire_listed *listed = wire_list_find_name(&self->list, name), client = {.right = right};
+    bool keeps = listed != NULL && !is_missing(self, name, ".key");
+    struct wire_keys *keys = keeps ? read_keys(self, name, false) : wire_keys_new();
+    if (!keeps)
+        wire_key_pair_make(&keys->ways[0].own);
+    write_client(self, name, keys);
+    snprintf(client.name, sizeof client.name, "%s", name);
+    client.key = keys->ways[0].own.public;
+    if (listed != NULL)
+        *listed = client;
+    else
+        wire_list_add(&self->list, &client);
+    write_list(self);
+    wire_keys_free(&keys);
+    return keeps;
+}
+
+static void put_new_pair_first(struct ring *self)
+{
+    struct wire_keys *cluster = self->cluster;
+    cluster->ways[1] = cluster->ways[0];
+    cluster->count++;
+    wire_key_pair_make(&cluster->ways[0].own);
+    cluster->ways[0].cluster = cluster->ways[0].own.public;
+    write_keys(self, "cluster", cluster);
+}
+
+static int run_new(struct ring *self, char **arguments)
+{
+    (void)arguments;
+    if (mkdir(self->directory, 0755) != 0 && errno != EEXIST)
+        wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be made: %s", self->directory,
+                     strerror(errno));
+    lock(self);
+    if (!is_missing(self, KEY_FILES_LIST, ""))
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "'%s' has keys already; give another directory, or renew them with "
+                     "`madkv-admin keys rotate`",
+                     self->directory);
+    if (is_missing(self, KEY_FILES_CLUSTER, "")) {
+        self->cluster = wire_keys_new();
+        self->cluster->is_node = true;
+        put_new_pair_first(self);
+    } else {
+        self->cluster = read_keys(self, "cluster", true);
+    }
+    add_client(self, "admin", WIRE_RIGHT_ADMIN);
+    return tell(
+        self,
+        "made cluster.key, clients and admin.key in %s; the nodes need the first two, and --keys",
+        self->directory);
+}
+
+static int run_add(struct ring *self, char **arguments)
+{
+    const char *name = arguments[0];
+    enum wire_right right;
+    if (!wire_list_name_ok(span_text(name)))
+        wire_flags_fail(self->admin->program, NULL, name,
+                        "a name of up to %d letters, digits, - and _, other than cluster",
+                        WIRE_KEYS_NAME_BYTES - 1);
+    if (!wire_right_parse(span_text(arguments[1]), &right))
+        wire_flags_fail(self->admin->program, NULL, arguments[1], "a right: read, write or admin");
+    load(self);
+    bool keeps = add_client(self, name, right);
+    return tell(self, "%s %s/%s.key, with the right %s; copy %s/clients to the nodes",
+                keeps ? "kept" : "made", self->directory, name, wire_right_text(right),
+                self->directory);
+}
+
+static int run_remove(struct ring *self, char **arguments)
+{
+    char path[PATH_MAX];
+    load(self);
+    struct wire_listed *listed = wire_list_find_name(&self->list, arguments[0]);
+    if (listed == NULL)
+        wire_flags_fail(self->admin->program, NULL, arguments[0], "a name in '%s/clients'",
+                        self->directory);
+    if (unlink(path_of(self, listed->name, ".key", path)) != 0 && errno != ENOENT)
+        wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be removed: %s", path, strerror(errno));
+    self->list.count--;
+    memmove(listed, listed + 1,
+            (size_t)(self->list.clients + self->list.count - listed) * sizeof *listed);
+    write_list(self);
+    return tell(self, "removed %s; its key works until you copy %s/clients to the nodes",
+                arguments[0], self->directory);
+}
+
+/* --- rotate, list, status --------------------------------------------------------------------- */
+
+static void rewrite_clients(struct ring *self)
+{
+    for (size_t i = 0; i < self->list.count; i++) {
+        const char *name = self->list.clients[i].name;
+        if (is_missing(self, name, ".key")) {
+            wire_warn(
+                "'%s/%s.key' is not here; make that client a new key with `madkv-admin keys add`",
+                self->directory, name);
+            continue;
+        }
+        struct wire_keys *client = read_keys(self, name, false);
+        write_client(self, name, client);
+        wire_keys_free(&client);
+    }
+}
+
+static int finish_rotation(struct ring *self)
+{
+    static char own[PATH_MAX];
+    if (self->cluster->count == 1)
+        return tell(self, "%s/cluster.key has one pair, so no rotation is under way",
+                    self->directory);
+    if (client_key_file == NULL)
+        client_key_file = path_of(self, "admin", ".key", own);
+    if (!keys_nodes_have_rotated(self->admin, &self->cluster->ways[0].cluster))
+        return WIRE_EXIT_FAILED;
+    self->cluster->count = 1;
+    rewrite_clients(self);
+    write_keys(self, "cluster", self->cluster);
+    return tell(
+        self,
+        "dropped the old pair; it works until you copy %s/cluster.key to the nodes and restart "
+        "them "
+        "one by one. Give the clients their key files once more, so that they stop trusting it",
+        self->directory);
+}
+
+static int run_rotate(struct ring *self, char **arguments)
+{
+    (void)arguments;
+    load(self);
+    if (finishes)
+        return finish_rotation(self);
+    if (self->cluster->count == 1)
+        put_new_pair_first(self);
+    rewrite_clients(self);
+    return tell(self,
+                "%s/cluster.key has a new pair beside the old one. Copy it to the nodes and "
+                "restart them one by "
+                "one, managers first; restart the clients with their new key files; then repeat "
+                "this with --finish",
+                self->directory);
+}
+
+static int run_list(struct ring *self, char **arguments)
+{
+    struct wire_writer text = {0};
+    struct json json = {.out = &text};
+    (void)arguments;
+    load(self);
+    json_open(&json, '{');
+    for (size_t i = 0; i < self->list.count; i++) {
+        const struct wire_listed *client = &self->list.clients[i];
+        json_text_member(&json, client->name, wire_right_text(client->right));
+        if (!self->admin->json)
+            printf("%s %s\n", client->name, wire_right_text(client->right));
+    }
+    json_close(&json, '}');
+    if (self->admin->json)
+        admin_print_line(&text);
+    wire_writer_free(&text);
+    return WIRE_EXIT_OK;
+}
+
+static int run_status(struct ring *self, char **arguments)
+{
+    (void)arguments;
+    return keys_nodes_show(self->admin);
+}
+
+/* --- the command ------------------------------------------------------------------------------ */
+
+#define ACTIONS "new DIR, add DIR NAME RIGHT, remove DIR NAME, list DIR, rotate DIR or status"
+
+static const struct {
+    const char *name;
+    int count; /* of its arguments */
+    int (*run)(struct ring *self, char **behind_directory);
+} actions[] = {{"new", 1, run_new},   {"add", 3, run_add},       {"remove", 2, run_remove},
+               {"list", 1, run_list}, {"rotate", 1, run_rotate}, {"status", 0, run_status}};
+
+static int run(const struct admin *admin, int count, char **arguments)
+{
+    struct ring ring = {.admin = admin, .directory = count > 1 ? arguments[1] : NULL};
+    for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
+        if (strcmp(arguments[0], actions[i].name) != 0 || count != 1 + actions[i].count)
+            continue;
+        if (finishes && actions[i].run != run_rotate)
+            wire_flags_fail(admin->program, "finish", arguments[0],
+                            "rotate, the action with this flag");
+        key_files_forbid_dumps();
+        int status = actions[i].run(&ring, arguments + 2);
+        wire_keys_free(&ring.cluster);
+        wire_list_free(&ring.list);
+        return status;
+    }
+    wire_flags_fail(admin->program, NULL, arguments[0], ACTIONS);
+}
+
+const struct admin_command admin_keys = {
+    .name = "keys",
+    .arguments = "ACTION [DIR ...]",
+    .argument_min = 1,
+    .argument_max = 4,
+    .purpose = "make, list and revoke the keys that close a cluster to strangers",
+    .more = "actions:\n"
+            "  new DIR             make DIR with cluster.key, the list `clients`, and admin.key\n"
+            "  add DIR NAME RIGHT  make DIR/NAME.key and list it, or change its right: read, write "
+            "or admin\n"
+            "  remove DIR NAME     take a client off the list\n"
+            "  list DIR            check the files, and print each client with its right\n"
+            "  rotate DIR          give the cluster a new pair; with --finish, drop the old one\n"
+            "  status              show which keys each running node and its connections use\n"
+            "\n"
+            "Copy cluster.key and clients to each node, and start it with --keys DIR. Nodes notice "
+            "a new list\n"
+            "within a second. Clients take --key_file or MADKV_KEY_FILE.",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .offline = true,
+    .run = run,
+};
