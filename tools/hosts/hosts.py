@@ -4,6 +4,7 @@
     tree = madkv                        # the tree on every host; default: where it is on this one
     data = /srv/madkv/backer            # each node's data are in <data>.<node>; default ./backer
     far_ms = 80                         # the largest round trip between hosts, if they are in different regions
+    keys = keys                         # the directory of keys here, from this file; none: found without keys
     10.0.0.1   m.0  s0.0  s1.0          # a host as the others reach it, and its nodes
     10.0.0.2   m.1  s0.1  s1.1
     me@10.0.0.3   m.2  s0.2  s1.2:4777/4707
@@ -16,13 +17,14 @@ to be wrong from the file alone is, with its line, before anybody acts on it.
 
 import codecs
 import collections
+import os
 import re
 
 import cluster
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
-DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None}
+DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None, "keys": "keys"}
 FAR_MS_MAX = 300   # as the programs take it
 
 NODE = re.compile(r"(m\.[0-8]|s(?:0|[1-9][0-9]{0,2})\.[0-8])(?::(\d{1,5})/(\d{1,5}))?")
@@ -204,6 +206,12 @@ class Hosts:
     def manager_addrs(self):
         """What clients are given."""
         return self.addresses("m", 0)
+
+    @property
+    def keys(self):
+        """The directory of keys on this machine, which need not exist yet; None: the file says none."""
+        given = self.settings["keys"]
+        return None if given == "none" else os.path.normpath(os.path.join(os.path.dirname(self.path), given))
 
     @property
     def flags(self):

@@ -20,6 +20,16 @@ plan file='' form='just' *rest:
 start file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote start "$@"
 
+# copy the cluster's key and the list of clients to every host; running nodes follow the list within a second
+[no-exit-message]
+keys file='' *rest:
+    @cd {{ root }} && tools/build rel && exec tools/hosts/remote keys "$@"
+
+# restart the nodes one by one; behind the file, none, optional or required says whether they ask for keys from now on
+[no-exit-message]
+restart file='' *rest:
+    @cd {{ root }} && tools/build rel && exec tools/hosts/remote restart "$@"
+
 # stop every node; data stay
 [no-exit-message]
 stop file='' *rest:
