@@ -6,18 +6,18 @@
 #include "wire/zmtp_keys.h"
 
 struct door_client {
-    int file;           /* the connection; -1: closed */
-    uint32_t place;     /* among the door's clients */
-    uint64_t number;    /* of the connection, since the process began */
-    struct zmtp zmtp;   /* how far it is */
+    int file;              /* the connection; -1: closed */
+    uint32_t place;        /* among the door's clients */
+    uint64_t number;       /* of the connection, since the process began */
+    struct zmtp zmtp;      /* how far it is */
     enum wire_right right; /* of its key, once it is open */
-    uint32_t events;    /* that the door waits for */
-    wire_time heard_at; /* when it came or sent something last */
-    wire_time moved_at; /* when it came, began to have something unread, or read some of that */
-    int held;           /* bytes that the kernel held for it when it was looked at last */
-    bool ends;          /* it will send no more; what it sent is still taken */
-    bool is_deaf;       /* it takes no answers any more; likewise */
-    bool is_paused;     /* its input waits until it has read more */
+    uint32_t events;       /* that the door waits for */
+    wire_time heard_at;    /* when it came or sent something last */
+    wire_time moved_at;    /* when it came, began to have something unread, or read some of that */
+    int held;              /* bytes that the kernel held for it when it was looked at last */
+    bool ends;             /* it will send no more; what it sent is still taken */
+    bool is_deaf;          /* it takes no answers any more; likewise */
+    bool is_paused;        /* its input waits until it has read more */
 
     uint8_t *in;                      /* received */
     size_t in_begin, in_end, in_room; /* bytes of it that were not taken yet, and room */

@@ -323,6 +323,8 @@ void server_check(struct node *node, const struct wire_identity *found)
     if (found->cluster == 0)
         return; /* server_join checks all before it registers the directory */
     node->is_unmanaged = !read_map(node, CHECK_MS, &verdict, &map);
+    if (client_ask_refusal() != NULL)
+        wire_warn("%s", client_ask_refusal());
     if (verdict == WIRE_MAP_NOT_FOUNDED) {
         node_check_ports(node);
     } else {

@@ -130,7 +130,8 @@ def test_bad_key_files_are_named_with_the_remedy(place):
             done = run(program, ["--manager_addrs", "127.0.0.1:1", "--key_file", place.path("app.key"), *words])
             require("madkv-secret" not in done.refused(EXIT_USAGE, place.path("app.key"), said).stderr, done.stderr)
     node = ["--manager_addrs", "none", "--api_listen", f"127.0.0.1:{local.free_ports(1)[0]}", "--backer_path", "none"]
-    for name, text, mode, said in (("cluster.key", secret, 0o604, "chmod 600"), ("cluster.key", own, 0o600, "a client's key"),
+    for name, text, mode, said in (("cluster.key", secret, 0o604, "chmod 600"),
+                                   ("cluster.key", own, 0o600, "a client's key"),
                                    ("clients", listed[:-20], 0o644, "line 4"), ("clients", listed[:-4], 0o644, "`end`"),
                                    ("clients", "", 0o644, "`end`"), ("clients", secret, 0o644, "holds a secret key"),
                                    ("clients", listed, 0o666, "chmod 644")):
@@ -153,8 +154,8 @@ def require_rights(place, cluster, directory):
     require("right admin" in call(cluster, writer, "checkpoint", program="madkv-admin").stderr, "not refused")
     done_well(call(cluster, admin, "checkpoint", program="madkv-admin"))   # without --allow_admin
     done_well(call(cluster, admin, "backup", place.path("backup"), program="madkv-admin"))
-    told = done_well(call(cluster, writer, "--workload", "a", "--clients", "3", "--records", "20", "--ops", "50", "--json",
-                          program="madkv-bench"))
+    told = done_well(call(cluster, writer, "--workload", "a", "--clients", "3", "--records", "20", "--ops", "50",
+                          "--json", program="madkv-bench"))
     require(json.loads(told.splitlines()[-1])["errors"] == 0, told)
     with as_client(writer):   # an example that knows nothing of keys, and commands over both partitions
         for other in "abcd":
@@ -170,7 +171,8 @@ def require_strangers_are_told(place, cluster, directory):
     for key_file, said in (("", "requires a key"), (f"{other}/writer.key", "another cluster's key"),
                            (place.path("copy/late.key"), "does not list the key")):
         call(cluster, key_file, "put", "k", "x").refused(EXIT_FAILED, key_file, said)
-        call(cluster, key_file, "backup", place.path("denied"), program="madkv-admin").refused(EXIT_FAILED, key_file, said)
+        call(cluster, key_file, "backup", place.path("denied"), program="madkv-admin").refused(
+            EXIT_FAILED, key_file, said)
         done = call(cluster, key_file, "--once", program="madkv-monitor")
         require(done.status == EXIT_UNHEALTHY and said in done.stderr, done.stderr)
     for address in (cluster.topology.address("s0.0"), cluster.topology.p2p_address("s0.0")):
@@ -214,7 +216,8 @@ def test_python_clients_have_a_key_each(place):
     directory = make_keys(place)
     with keyed_cluster(place, directory, managers=1, rf=1) as cluster:
         said, _ = python(PYTHON, cluster.manager_addrs, f"{directory}/writer.key", f"{directory}/reader.key")
-        require(re.fullmatch(r"b'python'\n.*reader.key' may only read.*\n'/no/such.key' does not exist.*\n", said), said)
+        require(re.fullmatch(r"b'python'\n.*reader.key' may only read.*\n'/no/such.key' does not exist.*\n", said),
+                said)
 
 
 @test

@@ -149,7 +149,8 @@ static void say_refusal(const struct leaders *self, uint32_t partition)
     if (self->is_denied)
         wire_say("%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
     else
-        wire_say("partition %u: a replica is down, or of a version that knows no backups: start all of its "
+        wire_say("partition %u: a replica is down, or of a version that knows no backups: start "
+                 "all of its "
                  "replicas with this version",
                  partition);
 }

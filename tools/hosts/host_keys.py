@@ -54,7 +54,8 @@ def mode_of(data: str) -> str:
 def flags_of(data: str) -> list[str]:
     """What a node of this host is given."""
     keys = ["--keys", directory_of(data)]
-    return {NONE: [], OPTIONAL: [*keys, "--keys_optional"], REQUIRED: keys}[mode_of(data)]
+    flags: dict[str, list[str]] = {NONE: [], OPTIONAL: [*keys, "--keys_optional"], REQUIRED: keys}
+    return flags[mode_of(data)]
 
 
 def _secrets(text: str) -> set[str]:

@@ -20,11 +20,19 @@ static const struct speech {
     enum frames_outcome outcome; /* what they are taken for */
     const char *name;            /* of whom people are told; NULL: of nothing */
 } speeches[] = {
-    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {.size = 2, .bytes = "L\2"}, FRAMES_MESSAGE, NULL},
+    {WIRE_MESSAGE_LEARN,
+     {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1},
+     {.size = 2, .bytes = "L\2"},
+     FRAMES_MESSAGE,
+     NULL},
     /* Left of a connection that its peer has replaced since. */
     {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {0}, FRAMES_STALE, NULL},
     /* A peer that has heard nothing from here yet, or a node that wants to know who is here. */
-    {WIRE_MESSAGE_STATUS_ASK, {.role = WIRE_ROLE_CLIENT}, {.size = 2, .bytes = "P\2"}, FRAMES_MESSAGE, NULL},
+    {WIRE_MESSAGE_STATUS_ASK,
+     {.role = WIRE_ROLE_CLIENT},
+     {.size = 2, .bytes = "P\2"},
+     FRAMES_MESSAGE,
+     NULL},
     {WIRE_MESSAGE_LEARN,
      {1, 0, WIRE_ROLE_LEARNER, 4, {0}, 1},
      {.size = 2, .bytes = "L\5"},
