@@ -10,10 +10,11 @@ import shutil
 import unittest.mock
 
 import zmtp
-from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, figure, local, require, run, test,
-                     wait_until)
+from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, figure, in_own_network, local, require,
+                     run, test, wait_until)
 from library_tests import python
 from load import Load
+from resp import Speaker, madkv_redis
 
 EXIT_UNHEALTHY = 5
 PYTHON = """
@@ -218,6 +219,34 @@ def test_python_clients_have_a_key_each(place):
         said, _ = python(PYTHON, cluster.manager_addrs, f"{directory}/writer.key", f"{directory}/reader.key")
         require(re.fullmatch(r"b'python'\n.*reader.key' may only read.*\n'/no/such.key' does not exist.*\n", said),
                 said)
+
+
+@test
+def test_redis_clients_have_the_right_of_madkv_redis(place):
+    """Its key may only read."""
+    directory = make_keys(place)
+    with keyed_cluster(place, directory, managers=1, rf=1) as cluster, \
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--key_file",
+                        f"{directory}/reader.key") as port, Speaker(port) as speaker:
+        done_well(call(cluster, f"{directory}/writer.key", "put", "k", "v"))
+        require(str(speaker.call("SET", "k", "w")).startswith("NOPERM "), "the write was not refused")
+        require(speaker.call("GET", "k") == b"v", "a wrong value")
+
+
+@test
+@in_own_network
+def test_node_says_once_that_it_is_open_to_the_network(place):
+    """Only without keys, and only beyond loopback."""
+    directory = make_keys(place)
+    for host, flags, count in (("0.0.0.0", [], 1), (local.HOST, [], 0), ("0.0.0.0", ["--keys", directory], 0)):
+        with open(place.path("log"), "wb") as log:
+            node = local.start_with_parent(
+                [local.program_path("madkv-server"), "--manager_addrs", "none", "--backer_path", "none",
+                 "--api_listen", f"{host}:3777", *flags], stderr=log)
+        wait_until("listening", lambda: "listening on" in read(place.path("log")))
+        node.terminate()
+        require(node.wait() == EXIT_OK and read(place.path("log")).count("open to the network") == count,
+                read(place.path("log")))
 
 
 @test
