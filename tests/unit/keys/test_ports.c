@@ -1,5 +1,4 @@
 /* The clients' door and the peers' port with keys, over loopback, against libzmq's own CURVE. */
-#include <errno.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +24,8 @@ static char directory[64], path[128], problem[WIRE_KEYS_PROBLEM_BYTES], address[
 static struct roster *roster;
 static struct door *door;
 static void *context;
+static void *sockets[16]; /* of the context, which does not end while one is open */
+static size_t socket_count;
 static struct warden *warden;
 static struct wire_writer scratch;
 static int last_right; /* of the last message at the door; -1: none came */
@@ -58,6 +59,8 @@ static void setup(void)
 static void teardown(void)
 {
     door_close(&door);
+    while (socket_count > 0)
+        zmq_close(sockets[--socket_count]);
     zmq_ctx_term(context);
     warden_join(&warden);
     roster_close(&roster);
@@ -100,11 +103,19 @@ static void serve_until(const char *name)
         serve(&rounds);
 }
 
+/* Also a test that fails leaves it to teardown. */
+static void *kept(void *socket)
+{
+    ck_assert(socket != NULL && socket_count < sizeof sockets / sizeof sockets[0]);
+    sockets[socket_count++] = socket;
+    return socket;
+}
+
 /* A DEALER of libzmq that is not connected yet. keys NULL: plain. */
 static void *new_dealer(const struct wire_keys *keys)
 {
     const int none = 0;
-    void *dealer = zmq_socket(context, ZMQ_DEALER);
+    void *dealer = kept(zmq_socket(context, ZMQ_DEALER));
     zmq_setsockopt(dealer, ZMQ_LINGER, &none, sizeof none);
     warden_lock_socket(dealer, keys, false);
     return dealer;
@@ -147,10 +158,8 @@ START_TEST(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters)
     zmq_setsockopt(client, ZMQ_HEARTBEAT_IVL, &often, sizeof often);
     zmq_setsockopt(client, ZMQ_HEARTBEAT_TIMEOUT, &patience, sizeof patience);
     ck_assert_int_eq(echo(connected(client, address), 1), WIRE_RIGHT_ADMIN);
-    ck_assert_int_eq(echo(client, WIRE_VALUE_BYTES_MAX), WIRE_RIGHT_ADMIN);
+    ck_assert_int_eq(echo(client, (size_t)WIRE_VALUE_BYTES_MAX), WIRE_RIGHT_ADMIN);
     ck_assert_int_eq(echo(node, 300), WIRE_RIGHT_NODE);
-    zmq_close(client);
-    zmq_close(node);
 }
 END_TEST
 
@@ -159,10 +168,10 @@ START_TEST(test_libzmq_stays_out_with_a_fresh_key_and_without_one)
     void *dealer = connected(new_dealer(_i == 0 ? fresh : NULL), address);
     ask(dealer, 1);
     serve_until("clients.accepted");
-    for (int rounds = 0; figure_of("clients.connected") == figure_of("clients.accepted");)
+    for (int rounds = 0;
+         figure_of("clients.connected") == figure_of("clients.accepted") && last_right == -1;)
         serve(&rounds);
     ck_assert_int_eq(last_right, -1);
-    zmq_close(dealer);
 }
 END_TEST
 
@@ -172,7 +181,6 @@ START_TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
     void *dealer = connected(new_dealer(NULL), address);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_KEYLESS);
     ck_assert_uint_eq(figure_of("clients.without_key"), 1);
-    zmq_close(dealer);
 }
 END_TEST
 
@@ -190,9 +198,9 @@ START_TEST(test_open_connection_follows_the_list)
     roster_reload(roster);
     last_right = -1;
     ask(dealer, 1);
-    serve_until("clients.closed_as_revoked");
+    for (int rounds = 0; figure_of("clients.closed_as_revoked") == 0 && last_right == -1;)
+        serve(&rounds);
     ck_assert_int_eq(last_right, -1);
-    zmq_close(dealer);
 }
 END_TEST
 
@@ -255,14 +263,12 @@ END_TEST
 static int handshake_at(const char *port, const struct wire_keys *keys, const char *endpoint)
 {
     uint16_t event = 0;
-    void *dealer = new_dealer(keys), *monitor = zmq_socket(context, ZMQ_PAIR);
+    void *dealer = new_dealer(keys), *monitor = kept(zmq_socket(context, ZMQ_PAIR));
     zmq_socket_monitor(dealer, endpoint, ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED);
     ck_assert_int_eq(zmq_connect(monitor, endpoint), 0);
     connected(dealer, port);
     ck_assert_int_gt(zmq_recv(monitor, &event, sizeof event, 0), 0);
     zmq_socket_monitor(dealer, NULL, 0);
-    zmq_close(dealer);
-    zmq_close(monitor);
     return event;
 }
 
@@ -271,12 +277,11 @@ START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
     char port[SOCKET_ENDPOINT_BYTES];
     wire_keys_set_default(cluster);
     warden = warden_start(context, cluster, roster);
-    void *peers = socket_bind_peers(context, "--p2p_listen", "127.0.0.1:0", problem);
+    void *peers = kept(socket_bind_peers(context, "--p2p_listen", "127.0.0.1:0", problem));
     socket_bound_address(peers, port);
     int events[] = {
         handshake_at(port, cluster, "inproc://own"), handshake_at(port, listed, "inproc://admin"),
         handshake_at(port, fresh, "inproc://fresh"), handshake_at(port, NULL, "inproc://plain")};
-    zmq_close(peers);
     for (size_t i = 0; i < sizeof events / sizeof events[0]; i++)
         ck_assert_int_eq(events[i],
                          i == 0 ? ZMQ_EVENT_HANDSHAKE_SUCCEEDED : ZMQ_EVENT_DISCONNECTED);
