@@ -35,5 +35,5 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
     ("writer gives orders", "smr/api_orders.c", "WIRE_RIGHT_ADMIN", "WIRE_RIGHT_WRITE"),
     ("reader takes a snapshot", "smr/api_backup.c", "WIRE_RIGHT_ADMIN", "WIRE_RIGHT_READ"),
     ("pauses are not rationed", "smr/api.c", " || api_rations_pause(self, now, m)", ""),
-    ("short pause is charged in full", "smr/api_rights.c", "pauses->repaid_at -= ", "(void)"),
+    ("short pause is charged in full", "smr/api_rights.c", "pauses->repaid_at -= ", "pauses->repaid_at -= 0 * "),
 ]]
