@@ -10,6 +10,7 @@ import re
 import shutil
 import unittest.mock
 
+import releases
 import zmtp
 from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, figure, in_own_network, local, require,
                      run, test, wait_until)
@@ -226,7 +227,8 @@ def test_python_clients_have_a_key_each(place):
     """Two in one process."""
     directory = make_keys(place)
     with keyed_cluster(place, directory, managers=1, rf=1) as cluster:
-        said, _ = python(PYTHON, cluster.manager_addrs, f"{directory}/writer.key", f"{directory}/reader.key")
+        said, _ = python(PYTHON, cluster.manager_addrs, f"{directory}/writer.key", f"{directory}/reader.key",
+                         **releases.python("rel"))   # Python cannot load a library with a sanitizer
         require(re.fullmatch(r"b'python'\n.*reader.key' may only read.*\n'/no/such.key' does not exist.*\n", said),
                 said)
 
