@@ -10,7 +10,7 @@ static bool find_right(const struct door_keys *self, const struct wire_key *key,
                        enum wire_right *right)
 {
     if (!wire_keys_are_own(self->own, key))
-        return roster_find(self->roster, key, right);
+        return key_list_find(self->key_list, key, right);
     *right = WIRE_RIGHT_NODE;
     return true;
 }
@@ -43,7 +43,7 @@ bool door_keys_have_changed(struct door_keys *self, wire_time now)
     if (self->own == NULL)
         return false;
     uint64_t before = self->version;
-    self->version = roster_version(self->roster);
+    self->version = key_list_version(self->key_list);
     self->look_at = now + DOOR_KEYS_LOOK;
     return self->version != before;
 }
@@ -82,7 +82,7 @@ void door_keys_figures(const struct door_keys *self, struct door_client *const *
     wire_figure_text(out, "keys.cluster", wire_key_text(&self->own->ways[0].cluster, text));
     wire_figure_number(out, "keys.pairs", self->own->count);
     wire_figure_number(out, "keys.optional", self->own->is_optional);
-    roster_figures(self->roster, out);
+    key_list_figures(self->key_list, out);
     wire_figure_number(out, "clients.without_key", plain);
     wire_figure_number(out, "clients.with_old_key", old);
     wire_figure_number(out, "clients.refused_for_keys", self->refused);

@@ -4,7 +4,7 @@
 #define MADKV_ACTORS_DOOR_KEYS_H
 
 #include "actors/door_client.h"
-#include "actors/roster.h"
+#include "actors/key_list.h"
 #include "wire/say.h"
 
 #define DOOR_KEYS_LOOK (200 * WIRE_MS) /* an idle door looks for a new list so often */
@@ -12,7 +12,7 @@
 /* Zero-initialised: the door has none. */
 struct door_keys {
     const struct wire_keys *own; /* the cluster's; NULL: every connection is plain */
-    struct roster *roster;       /* the clients' */
+    struct key_list *key_list;   /* the clients' */
     uint64_t version;            /* of the list that open connections were judged by */
     wire_time look_at;           /* for a new list, if nothing else wakes the door */
     uint64_t refused;            /* handshakes, for a missing or wrong key */

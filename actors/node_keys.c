@@ -21,7 +21,7 @@ void node_keys_load(struct node_keys *self, const struct wire_program *program,
         snprintf(path, sizeof path, "%s/" KEY_FILES_CLUSTER, flags->directory);
     self->own = key_files_read(path, true, problem);
     snprintf(path, sizeof path, "%s/" KEY_FILES_LIST, flags->directory);
-    if (self->own == NULL || (self->roster = roster_open(path, problem)) == NULL)
+    if (self->own == NULL || (self->key_list = key_list_open(path, problem)) == NULL)
         wire_say_die(WIRE_EXIT_USAGE, "--keys: %s", problem);
     self->own->is_optional = flags->is_optional;
     wire_keys_set_default(self->own);
@@ -31,7 +31,7 @@ void node_keys_start(struct node_keys *self, void *context)
 {
     if (self->own == NULL)
         return;
-    self->warden = warden_start(context, self->own, self->roster);
+    self->warden = warden_start(context, self->own, self->key_list);
     if (self->warden == NULL)
         wire_say_die(WIRE_EXIT_FAILED, "cannot start the thread that checks keys: %s",
                      strerror(errno));
@@ -66,7 +66,7 @@ void node_keys_warn(const struct node_keys *self, const char *clients, const cha
 void node_keys_end(struct node_keys *self)
 {
     warden_join(&self->warden);
-    roster_close(&self->roster);
+    key_list_close(&self->key_list);
     wire_keys_set_default(NULL);
     wire_keys_free(&self->own);
 }

@@ -27,9 +27,9 @@ struct node_keys_flags {
 
 /* Zero: the node has none. */
 struct node_keys {
-    struct wire_keys *own; /* the cluster's */
-    struct roster *roster; /* the clients' */
-    struct warden *warden; /* once started */
+    struct wire_keys *own;     /* the cluster's */
+    struct key_list *key_list; /* the clients' */
+    struct warden *warden;     /* once started */
 };
 
 /* Reads the files, and makes the cluster's key that of every connection of this process. systemd's

@@ -16,7 +16,7 @@ enum { FRAME_BYTES = 256 };
 struct warden {
     void *socket;                 /* REP; the thread closes it */
     const struct wire_keys *keys; /* the cluster's */
-    struct roster *roster;        /* read again from here */
+    struct key_list *key_list;    /* read again from here */
     pthread_t thread;             /* runs until the context ends */
     struct wire_say_gate gate;    /* for lines about strangers */
 };
@@ -113,7 +113,7 @@ static void *run(void *argument)
         if (receive(self, &question))
             answer(self, &question);
         if (clock_now() >= due) {
-            roster_reload(self->roster);
+            key_list_reload(self->key_list);
             due = clock_now() + WARDEN_LOOK_MS * WIRE_MS / 2;
         }
     }
@@ -121,7 +121,7 @@ static void *run(void *argument)
     return NULL;
 }
 
-struct warden *warden_start(void *context, const struct wire_keys *keys, struct roster *roster)
+struct warden *warden_start(void *context, const struct wire_keys *keys, struct key_list *key_list)
 {
     const int linger = 0;
     void *socket = zmq_socket(context, ZMQ_REP);
@@ -129,7 +129,7 @@ struct warden *warden_start(void *context, const struct wire_keys *keys, struct 
         return NULL;
     set(socket, ZMQ_LINGER, &linger, sizeof linger);
     struct warden *self = wire_alloc(sizeof *self);
-    *self = (struct warden){.socket = socket, .keys = keys, .roster = roster};
+    *self = (struct warden){.socket = socket, .keys = keys, .key_list = key_list};
     int error = zmq_bind(socket, "inproc://zeromq.zap.01") != 0
                     ? errno
                     : thread_begin(&self->thread, run, self);

@@ -7,15 +7,15 @@
 #ifndef MADKV_ACTORS_WARDEN_H
 #define MADKV_ACTORS_WARDEN_H
 
-#include "actors/roster.h"
+#include "actors/key_list.h"
 
 #define WARDEN_LOOK_MS 200 /* between two readings of the list */
 
 struct warden;
 
-/* Before the peers' port is bound; one for a context. `keys` and `roster` outlive it. NULL: the
+/* Before the peers' port is bound; one for a context. `keys` and `key_list` outlive it. NULL: the
  * system gives no socket or thread, and errno says why. */
-struct warden *warden_start(void *context, const struct wire_keys *keys, struct roster *roster);
+struct warden *warden_start(void *context, const struct wire_keys *keys, struct key_list *key_list);
 /* The thread ends when the context is terminated; this waits for it. NULL is ignored. */
 void warden_join(struct warden **warden);
 

@@ -11,7 +11,7 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
      "    if (!is_vouched(self, span_of(plain.bytes + KEY, VOUCH)))\n        return false;\n", ""),
     ("peers port admits any key", "actors/warden.c", "return wire_keys_are_own(self->keys, &key);", "return true;"),
     ("peers port looks into the list of clients", "actors/warden.c", "return wire_keys_are_own(self->keys, &key);",
-     "return wire_keys_are_own(self->keys, &key) || roster_find(self->roster, &key, &(enum wire_right){0});"),
+     "return wire_keys_are_own(self->keys, &key) || key_list_find(self->key_list, &key, &(enum wire_right){0});"),
     ("peers port stays plain", "actors/socket.c", "    warden_lock_socket(socket, wire_keys_default(), true);\n", ""),
     ("door keeps its pair of a connection", "wire/curve.c",
      "    wire_key_pair_make(&self->brief);\n    randombytes_buf(",

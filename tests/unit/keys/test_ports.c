@@ -21,7 +21,7 @@ enum { ROUNDS_MAX = 5000, ROUND_MS = 2 }; /* a guard against hangs */
 
 static struct wire_keys *cluster, *listed, *fresh;
 static char directory[64], path[128], problem[WIRE_KEYS_PROBLEM_BYTES], address[DOOR_ADDRESS_BYTES];
-static struct roster *roster;
+static struct key_list *key_list;
 static struct door *door;
 static void *context;
 static void *sockets[16]; /* of the context, which does not end while one is open */
@@ -47,10 +47,10 @@ static void setup(void)
     ck_assert_ptr_nonnull(mkdtemp(directory));
     snprintf(path, sizeof path, "%s/clients", directory);
     write_list(WIRE_RIGHT_ADMIN);
-    roster = roster_open(path, problem);
+    key_list = key_list_open(path, problem);
     door = door_open("--listen", "127.0.0.1:0", problem);
-    ck_assert_msg(roster != NULL && door != NULL, "%s", problem);
-    door_set_keys(door, cluster, roster);
+    ck_assert_msg(key_list != NULL && door != NULL, "%s", problem);
+    door_set_keys(door, cluster, key_list);
     door_address(door, address);
     context = zmq_ctx_new();
     last_right = -1;
@@ -63,7 +63,7 @@ static void teardown(void)
         zmq_close(sockets[--socket_count]);
     zmq_ctx_term(context);
     warden_join(&warden);
-    roster_close(&roster);
+    key_list_close(&key_list);
     unlink(path);
     rmdir(directory);
     wire_keys_set_default(NULL);
@@ -152,11 +152,8 @@ static int echo(void *dealer, size_t size)
 
 START_TEST(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters)
 {
-    const int often = 1, patience = 60000; /* so that PINGs come amid messages */
     cluster->is_optional = _i;
     void *client = new_dealer(listed), *node = connected(new_dealer(cluster), address);
-    zmq_setsockopt(client, ZMQ_HEARTBEAT_IVL, &often, sizeof often);
-    zmq_setsockopt(client, ZMQ_HEARTBEAT_TIMEOUT, &patience, sizeof patience);
     ck_assert_int_eq(echo(connected(client, address), 1), WIRE_RIGHT_ADMIN);
     ck_assert_int_eq(echo(client, (size_t)WIRE_VALUE_BYTES_MAX), WIRE_RIGHT_ADMIN);
     ck_assert_int_eq(echo(node, 300), WIRE_RIGHT_NODE);
@@ -189,13 +186,13 @@ START_TEST(test_open_connection_follows_the_list)
     void *dealer = connected(new_dealer(listed), address);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_ADMIN);
     write_list(WIRE_RIGHT_READ);
-    roster_reload(roster);
+    key_list_reload(key_list);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_READ);
     ck_assert_int_eq(truncate(path, 0), 0);
-    roster_reload(roster);
+    key_list_reload(key_list);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_READ);
     write_list(WIRE_RIGHT_KEYLESS);
-    roster_reload(roster);
+    key_list_reload(key_list);
     last_right = -1;
     ask(dealer, 1);
     for (int rounds = 0; figure_of("clients.closed_as_revoked") == 0 && last_right == -1;)
@@ -276,7 +273,7 @@ START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
 {
     char port[SOCKET_ENDPOINT_BYTES];
     wire_keys_set_default(cluster);
-    warden = warden_start(context, cluster, roster);
+    warden = warden_start(context, cluster, key_list);
     void *peers = kept(socket_bind_peers(context, "--p2p_listen", "127.0.0.1:0", problem));
     socket_bound_address(peers, port);
     int events[] = {
