@@ -60,3 +60,14 @@ def test_failover_measures_how_long_clients_wait(place):
     found = json.loads(done.stdout.splitlines()[-1])["results"][0]["cases"]["cut"]
     require(found["changes"] >= 2 and len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 0, f"{found}")
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
+
+
+@test
+def test_watchers_refuses_what_it_cannot_take(place):
+    """In one line that names the parameter."""
+    tool = os.path.join(local.ROOT, "tools", "watchers")
+    for given, named in (("0", "seconds is '0'"), ("1 often", "runs is 'often'"), ("1 1 1", "too many: '1'")):
+        done = subprocess.run([tool, *given.split()], check=False, capture_output=True, text=True, timeout=60,
+                              cwd=place.directory)
+        require(done.returncode == 2 and done.stderr.count("\n") == 1 and named in done.stderr,
+                f"{given}: {done.returncode}, {done.stderr!r}")

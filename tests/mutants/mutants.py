@@ -299,13 +299,13 @@ MUTANTS = [
     ("answers forgotten before the client has them", "smr/session.c",
      "    raise_lowest(self, s, lowest);\n", "    raise_lowest(self, s, number);\n", "unit-smr"),
     ("call of a gone session applied", "smr/applier.c",
-     "    case SMR_CALL_GONE:\n        self->counters.sessions_unknown++;\n"
-     "        return WIRE_STATUS_GONE;\n",
-     "    case SMR_CALL_GONE:\n        self->counters.sessions_unknown++;\n"
+     "        applier_drop(self, command);\n        return WIRE_STATUS_GONE;\n",
      "        return run_machine(self, moment, command->body, answer);\n", "unit-smr"),
     ("refused call handed on", "smr/api.c",
-     "        reply(self, out, &m->client, m->request.tag, status, 0, NULL);\n        return;\n",
-     "        reply(self, out, &m->client, m->request.tag, status, 0, NULL);\n", "unit-smr"),
+     "        self->counters.requests_refused++;\n"
+     "        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);\n        return;\n",
+     "        self->counters.requests_refused++;\n"
+     "        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);\n", "unit-smr"),
     ("full cache drops the slot it was asked for", "smr/keeper/slots.c",
      "    *entry = &cache(self, read, 0)->entry;\n    return WIRE_OK;\n",
      "    *entry = &cache(self, read, 0)->entry;\n    evict(self, cached);\n    return WIRE_OK;\n",
@@ -474,11 +474,11 @@ MUTANTS = [
      "    if (self->cut_at != 0 && self->cut_least >= learner_wanted(self) &&\n",
      "    if (self->cut_at != 0 &&\n", "unit-smr"),
     ("sessions left out of a snapshot", "smr/applier.c",
-     "        restore(self);\n        drop_early(self);\n",
-     "        restore(self);\n        drop_early(self);\n        smr_sessions_free(self->sessions);\n"
+     "        applier_reach(self);\n        drop_early(self);\n",
+     "        applier_reach(self);\n        drop_early(self);\n        smr_sessions_free(self->sessions);\n"
      "        self->sessions = smr_sessions_new();\n"),
     ("slots that came early kept beside a snapshot", "smr/applier.c",
-     "        restore(self);\n        drop_early(self);\n", "        restore(self);\n", "unit-smr"),
+     "        applier_reach(self);\n        drop_early(self);\n", "        applier_reach(self);\n", "unit-smr"),
     ("older snapshot installed", "smr/applier.c",
      "    bool yes = slot > self->applied;\n", "    bool yes = true;\n"),
     ("install answered before it is durable", "smr/checkpointer.c",

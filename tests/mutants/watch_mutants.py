@@ -61,6 +61,8 @@ WATCH_MUTANTS: list[tuple[str, ...]] = [
      "unit-client-core"),
     ("watch: a page from before a sync makes it current", "client/core_watch.c",
      "part->is_current = part->is_page_current = false;", "part->is_current = false;"),
+    ("watch: the time-out counts the caller's time", "client/core_watch.c",
+     "watch->deadline += core->now - watch->told_at;", "", "unit-client-core"),
     ("watch: RESET although another replica has the place", "client/core_watch.c",
      "i = 0; group->spreads && i < group->replica_count; i++) {", "i = 0; false; i++) {", "unit-client-core"),
 ]
