@@ -805,7 +805,7 @@ class Client:
         the environment names the managers. `timeout`: seconds after which a call
         gives up; 0: never. `notice` is told when the service cannot be reached, and when it can be again; unless given,
         that goes to stderr, and None turns it off. `watched`: a descriptor; calls end when it hangs up.
-        `key_file`: this client's key, for a cluster with keys; unless given, MADKV_KEY_FILE in the environment names it.
+        `key_file`: this client's key, for a cluster with keys; by default MADKV_KEY_FILE in the environment names it.
         """
         self._settings = _Settings(manager_addrs, server_addrs, timeout, notice is not None, watched,
                                    None if key_file is None else os.fsencode(os.path.abspath(key_file)))
