@@ -69,7 +69,8 @@ def require_programs(cluster, build, release):
 
 def upgrade_all(place, release, protocol, managers_first, is_small=False):
     """Released clients call all the while; clients of both versions use the old cluster and the new one. In the end a
-    node goes back, if it can. Returns the load, and since when nodes were restarted."""
+    node goes back, if it can. Pauses count until then: a released server that waits to join its chain may leave reads
+    unanswered, and each costs a released client a second."""
     released, new = releases.programs(release), os.environ["MADKV_BUILD"]
     partitions, clients = (1, 2) if is_small else (2, 8)
     with place.cluster(protocol=protocol, partitions=partitions, build=released) as cluster:
@@ -81,6 +82,8 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
                 upgrade(cluster, name)
                 cluster.wait_healthy()
                 load.wait(CALLS_BETWEEN)
+            if not is_small:   # small ones run beside other tests
+                report_pause(load, began_ns)
             require_versions(cluster)
             if release != releases.FORMAT_3:   # which does not open its directory any more
                 end(cluster, "s0.0")
@@ -96,16 +99,15 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
             require_programs(cluster, build, release)
             if release != releases.FORMAT_3:   # which has no madkv-admin
                 require_backup(cluster, build, place.path(build))
-        return load, began_ns
 
 
 @test
 def test_released_cluster_is_upgraded_process_by_process_under_load(place):
     """Managers first. No answered write is lost, and no call takes longer than at a rolling restart."""
-    report_pause(*upgrade_all(place, releases.FORMAT_3, local.MULTIPAXOS, True))
+    upgrade_all(place, releases.FORMAT_3, local.MULTIPAXOS, True)
 
 
 @test
 def test_released_chain_is_upgraded_process_by_process_under_load(place):
     """Servers first."""
-    report_pause(*upgrade_all(place, releases.FORMAT_4, local.CHAIN, False))
+    upgrade_all(place, releases.FORMAT_4, local.CHAIN, False)
