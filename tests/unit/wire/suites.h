@@ -20,6 +20,7 @@
     X(pack)                                                                                        \
     X(record)                                                                                      \
     X(say)                                                                                         \
+    X(slots)                                                                                       \
     X(text)                                                                                        \
     X(zmtp)
 
