@@ -1,8 +1,6 @@
 #include "actors/door_keys.h"
 
-#include <netdb.h>
-#include <sys/socket.h>
-
+#include "actors/socket.h"
 #include "wire/figures.h"
 #include "wire/zmtp_keys.h"
 
@@ -56,12 +54,9 @@ void door_keys_note_refusal(struct door_keys *self, const struct door_client *cl
         [ZMTP_OTHER_CLUSTER] = "its key file is of another cluster, or from before a rotation",
         [ZMTP_UNLISTED] = "its key is not in the list of clients",
     };
-    struct sockaddr_storage name;
-    socklen_t size = sizeof name;
-    char host[NI_MAXHOST] = "an unknown address";
+    char host[WIRE_NUMBER_BYTES];
     self->refused++;
-    if (getpeername(client->file, (struct sockaddr *)&name, &size) == 0)
-        getnameinfo((struct sockaddr *)&name, size, host, sizeof host, NULL, 0, NI_NUMERICHOST);
+    socket_far_number(client->file, host);
     wire_say_gated(&self->gate, now, "refused a client at %s: %s", host,
                    reasons[client->zmtp.refusal]);
 }

@@ -83,6 +83,7 @@ struct node {
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */
     struct smr_overseer overseer;                      /* see smr/config.h */
+    struct door_gate gate;                             /* see actors/door.h */
     node_caller_fn *courier;                           /* NULL: it has none */
     node_caller_fn *conductor;                         /* likewise; if there are several partitions */
     node_outlet_fn *outlet;                            /* of a conductor */

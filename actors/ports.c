@@ -42,13 +42,13 @@ static int ms_until(wire_time end)
     return left <= 0 ? 0 : (int)(left / WIRE_MS) + 1;
 }
 
-static bool becomes(int file, short event, wire_time end)
+bool ports_becomes(int file, short event, wire_time end)
 {
     struct pollfd wait = {.fd = file, .events = event};
     return poll(&wait, 1, ms_until(end)) == 1;
 }
 
-static int connect_to(const char *address, wire_time end)
+int ports_connect(const char *address, wire_time end)
 {
     int file;
     while ((file = wire_dial_connect(address, ms_until(end))) < 0 && errno == EAGAIN &&
@@ -64,13 +64,13 @@ static bool arrives(int connection, int listener, wire_time end)
 {
     const uint64_t word = random_u64();
     bool arrived = false, sent = false;
-    while (!arrived && becomes(listener, POLLIN, end)) {
+    while (!arrived && ports_becomes(listener, POLLIN, end)) {
         uint64_t said = 0;
         int file = accept4(listener, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
         if (file < 0)
             continue;
         sent = sent || send(connection, &word, sizeof word, MSG_NOSIGNAL) == sizeof word;
-        arrived = becomes(file, POLLIN, clock_now() + SPEAKS) &&
+        arrived = ports_becomes(file, POLLIN, clock_now() + SPEAKS) &&
                   recv(file, &said, sizeof said, 0) == sizeof said && said == word;
         close(file);
     }
@@ -83,7 +83,7 @@ bool ports_lead_to(const char *listens, const char *address, int timeout_ms)
     wire_time end = clock_now() + timeout_ms * WIRE_MS;
     int files[2] = {socket_listen("", listens, problem), -1};
     if (files[0] >= 0)
-        files[1] = connect_to(address, end);
+        files[1] = ports_connect(address, end);
     bool leads = files[1] >= 0 && arrives(files[1], files[0], end);
     close_all(files, 2);
     return leads;

@@ -21,4 +21,9 @@ bool ports_are_free(const struct node *node, char problem[SOCKET_PROBLEM_BYTES])
  * process listens there. */
 bool ports_lead_to(const char *listens, const char *address, int timeout_ms);
 
+/* Whether the descriptor has that event of poll(2) before `end`. */
+bool ports_becomes(int file, short event, wire_time end);
+/* Connects to host:port before `end`: a descriptor that never blocks, or -1. */
+int ports_connect(const char *address, wire_time end);
+
 #endif

@@ -56,6 +56,7 @@ struct replica_config {
     const char *api_listen;  /* host:port for clients */
     const char *p2p_listen;  /* host:port for peers; NULL where r is 1 */
     struct key_list *key_list;       /* the listed clients, in a process with keys; outlives the replica */
+    struct door_gate gate;           /* of the clients' port; owned once that listens */
     struct smr_role roles[REPLICA_ACTORS]; /* owned by the replica from the call on; ops NULL: there
                                               is none */
     size_t manager_count;                  /* whom a courier speaks with; else 0 */

@@ -18,6 +18,7 @@
 #define MADKV_ACTORS_SOCKET_H
 
 #include "wire/message.h"
+#include "wire/names.h"
 
 /* Messages; past them a send is refused. Bounds of last resort: flow is governed by the roles. */
 #define SOCKET_PAIR_MESSAGES 20000  /* each way between two actors of a replica */
@@ -46,5 +47,8 @@ int socket_descriptor(void *socket);
 
 /* What a bound socket is bound to, as host:port: the chosen port if it was 0. */
 void socket_bound_address(void *socket, char address[SOCKET_ENDPOINT_BYTES]);
+
+/* The IP address at the other end of a plain TCP connection, an IPv4 one in its own form. */
+void socket_far_number(int file, char number[WIRE_NUMBER_BYTES]);
 
 #endif

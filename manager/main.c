@@ -9,6 +9,7 @@
 #include "actors/process.h"
 #include "actors/random.h"
 #include "client/ask.h"
+#include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
 #include "wire/map.h"
@@ -22,6 +23,7 @@ struct settings {
     uint64_t server_rf;       /* replicas of a partition */
     const char *server_addrs; /* the servers' client addresses */
     const char *protocol;     /* how the servers' replicas agree */
+    bool trust_new_disks;     /* no lookout */
 };
 
 static struct settings settings = {
@@ -109,6 +111,9 @@ static const struct wire_flag flags[] = {
     {.name = "allow_admin",
      .help = "take orders from clients without a key: move the leader, make a checkpoint",
      .on = &settings.node.allow_admin},
+    {.name = "trust_new_disks",
+     .help = "without keys, register a server's new disk without finding it at its address",
+     .on = &settings.trust_new_disks},
     {.name = "accept_data_loss",
      .help = node_accept_data_loss_help,
      .on = &settings.node.accept_data_loss},
@@ -294,6 +299,8 @@ int main(int argc, char **argv)
                                    .moved = note_move,
                                    .context = &node.replica_count,
                                    .base = node_base(&node)};
+    if (!settings.trust_new_disks)
+        node.gate = lookout_new(node.listen.text);
     struct buf *opening = founding_call(&node, &map, topology);
     int status = node_serve(&node, topology, map_machine_new(&told), buf_span(opening));
     buf_unref(&opening);

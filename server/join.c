@@ -277,7 +277,9 @@ static void register_birth(struct node *node, struct wire_map *map)
             .birth = node_identity(node)->birth,
         };
         struct wire_map next = {0};
+        struct placard *placard = reach_show_disk(node);
         verdict = call_managers(node, &call, &next);
+        placard_lower(&placard);
         if (verdict != WIRE_MAP_OK && verdict != WIRE_MAP_REBORN)
             wire_say_die(WIRE_EXIT_TOPOLOGY,
                          "the managers know no replica %u of partition %" PRIu32 " in cluster "

@@ -61,6 +61,16 @@ bool reach_is_here(const struct node *node)
     return ports_lead_to(node->listen.text, node->listed, ANSWER_MS);
 }
 
+struct placard *reach_show_disk(const struct node *node)
+{
+    const struct wire_birth birth = node_identity(node)->birth;
+    if (birth.generation == 1)
+        return NULL;
+    return placard_raise(node->listen.text, birth,
+                         "reborn: waiting for the managers to find this replica at its listed "
+                         "address; if they cannot reach it, give them --trust_new_disks");
+}
+
 void reach_check(const struct node *node, uint64_t cluster)
 {
     char problem[SOCKET_PROBLEM_BYTES];

@@ -5,6 +5,7 @@
 #define MADKV_SERVER_REACH_H
 
 #include "actors/node.h"
+#include "actors/placard.h"
 
 /* Ends the process if it cannot listen on its ports, if this replica runs already, or if its
  * clients would not find it: another node answers at the listed address, or that is this machine's
@@ -15,6 +16,10 @@ void reach_check(const struct node *node, uint64_t cluster);
 /* Whether a connection to the listed address arrives at --api_listen. Nothing may listen there yet.
  */
 bool reach_is_here(const struct node *node);
+
+/* Shows this replica's disk to managers that look for it at the listed address, until the caller
+ * lowers the placard. NULL: they will not look, since the disk is the first. */
+struct placard *reach_show_disk(const struct node *node);
 
 /* Ends the process: this replica answers at that address, so another process is it. */
 _Noreturn void reach_refuse_second(const struct node *node, const char *address);

@@ -161,6 +161,20 @@ static bool put_address(const char *number, const char *port, struct sockaddr_st
     return true;
 }
 
+bool wire_dial_has_number(const char *address, const char *number)
+{
+    char own[WIRE_NUMBER_BYTES];
+    struct sockaddr_storage wanted, found;
+    socklen_t wanted_size, size;
+    if (!put_address(number, "", &wanted, &wanted_size))
+        return false;
+    for (size_t i = 0; i < find_number(address, i, own); i++)
+        if (put_address(own, "", &found, &size) && size == wanted_size &&
+            memcmp(&found, &wanted, size) == 0)
+            return true;
+    return false;
+}
+
 bool wire_dial_ends(struct wire_dial *self, struct wire_ends *ends)
 {
     char number[WIRE_NUMBER_BYTES];

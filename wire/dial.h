@@ -47,6 +47,9 @@ void wire_dial_again(struct wire_dial *self, char old[WIRE_ENDPOINT_BYTES]);
  * than it should. */
 bool wire_dial_is_name(const char *address);
 
+/* Whether that IP address is one of the host's, as far as those are known by now. */
+bool wire_dial_has_number(const char *address, const char *number);
+
 /* A plain connection to that address: its descriptor, which never blocks, or -1 and errno. EAGAIN:
  * the number of the host is not known yet. ETIMEDOUT: nothing was heard in time. */
 int wire_dial_connect(const char *address, int timeout_ms);

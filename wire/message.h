@@ -463,6 +463,7 @@ struct wire_client {
     uint8_t size;                            /* bytes used; 0: no client */
     uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
     uint8_t right;                           /* enum wire_right of the connection's key */
+    bool is_held_back;                       /* by the door's gate: this call has to come again */
 };
 
 struct wire_message {

@@ -34,6 +34,11 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
      "RESUME:\n        return WIRE_RIGHT_WRITE;"),
     ("writer gives orders", "smr/api_orders.c", "WIRE_RIGHT_ADMIN", "WIRE_RIGHT_WRITE"),
     ("reader takes a snapshot", "smr/api_backup.c", "WIRE_RIGHT_ADMIN", "WIRE_RIGHT_READ"),
+    ("any machine registers a disk", "manager/claim.c", " && comes_from_there(from, server->address)", ""),
+    ("disk of a running server is replaced", "manager/claim.c", "sight == PLACARD_VACANT && ", ""),
+    ("lone server is moved", "manager/claim.c", "map->server_rf > 1 && ", ""),
+    ("placard shows any generation", "actors/placard.c", " + birth.generation", ""),
+    ("call that is held back is ordered", "smr/api.c", " && m->client.is_held_back)", " && false)"),
     ("pauses are not rationed", "smr/api.c", " || api_rations_pause(self, now, m)", ""),
     ("short pause is charged in full", "smr/api_rights.c", "pauses->repaid_at -= ", "pauses->repaid_at -= 0 * "),
 ]]

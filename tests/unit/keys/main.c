@@ -5,7 +5,7 @@
 int main(void)
 {
     Suite *suite = suite_create("keys");
-    TCase *cases[] = {handshake_case(), rights_case(), denied_case(), ports_case()};
+    TCase *cases[] = {handshake_case(), rights_case(), denied_case(), ports_case(), claims_case()};
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
         tcase_set_timeout(cases[i], 120);
         suite_add_tcase(suite, cases[i]);

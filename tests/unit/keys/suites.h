@@ -7,5 +7,6 @@ TCase *handshake_case(void);
 TCase *rights_case(void);
 TCase *denied_case(void);
 TCase *ports_case(void);
+TCase *claims_case(void);
 
 #endif

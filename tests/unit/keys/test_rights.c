@@ -82,6 +82,19 @@ START_TEST(test_calls_without_a_body_need_their_right)
 }
 END_TEST
 
+START_TEST(test_call_that_the_gate_holds_back_has_to_come_again)
+{
+    class = SMR_BODY_PLAIN;
+    stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
+                                            .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
+                                            .client = {.size = 1, .is_held_back = true},
+                                            .request.kind = WIRE_CALL_PLAIN,
+                                            .payload = buf_copy(span_text("claim"))});
+    ck_assert_int_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
+    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_BUSY);
+}
+END_TEST
+
 START_TEST(test_calls_of_servers_need_their_right)
 {
     static const enum wire_right table[WIRE_KV_OPS] = {
@@ -200,6 +213,7 @@ TCase *rights_case(void)
     TCase *tests = tcase_create("rights");
     tcase_add_checked_fixture(tests, setup, teardown);
     tcase_add_test(tests, test_calls_without_a_body_need_their_right);
+    tcase_add_test(tests, test_call_that_the_gate_holds_back_has_to_come_again);
     tcase_add_test(tests, test_calls_of_servers_need_their_right);
     tcase_add_test(tests, test_calls_of_managers_need_their_right);
     tcase_add_loop_test(tests, test_orders_and_snapshots_need_the_right_admin, WIRE_RIGHT_KEYLESS,
