@@ -87,13 +87,50 @@ static enum wire_error read_map(const char *const *addresses, size_t count, bool
     return error;
 }
 
+static enum wire_error read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
+{
+    struct wire_writer body = {0}, answer = {0};
+    struct wire_shape_answer said;
+    wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &body);
+    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
+    enum wire_error error = ask_managers(addresses, count, aloud, &ask, timeout_ms, &answer);
+    if (error == WIRE_OK)
+        error = wire_shape_answer_decode(wire_writer_span(&answer), &said, shape);
+    if (error == WIRE_OK)
+        *verdict = said.verdict == WIRE_SHAPE_NOT_FOUNDED ? WIRE_MAP_NOT_FOUNDED : WIRE_MAP_OK;
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return error;
+}
+
+/* Managers that know no SHAPE, or no SHOW, can have founded nothing that the older call hides. */
+enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
+{
+    struct wire_map map = {0};
+    enum wire_error error = read_shape(addresses, count, aloud, timeout_ms, verdict, shape);
+    if (error != WIRE_MALFORMED)
+        return error;
+    error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_SHOW, verdict, &map);
+    if (error == WIRE_MALFORMED)
+        error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_GET, verdict, &map);
+    if (error == WIRE_OK)
+        wire_shape_of_map(shape, &map);
+    return error;
+}
+
 enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
                                 enum wire_map_verdict *verdict, struct wire_map *map)
 {
-    enum wire_error error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_SHOW, verdict, map);
-    /* Older managers know no SHOW, and can have founded nothing that GET hides. */
-    return error == WIRE_MALFORMED ? read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_GET, verdict, map)
-                                   : error;
+    struct wire_shape shape;
+    enum wire_error error = client_read_shape(addresses, count, aloud, timeout_ms, verdict, &shape);
+    if (error != WIRE_OK)
+        return error;
+    *map = shape.map;
+    shape.map = (struct wire_map){0};
+    wire_shape_free(&shape);
+    return WIRE_OK;
 }
 
 struct wire_seats client_moved_seats(const char *const *addresses, size_t count, int64_t timeout_ms)

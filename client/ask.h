@@ -4,9 +4,8 @@
 #define MADKV_CLIENT_ASK_H
 
 #include "wire/error.h"
-#include "wire/map.h"
 #include "wire/message.h"
-#include "wire/seat.h"
+#include "wire/shape.h"
 
 /* Asks the managers, wherever their leader is, again and again until there is an answer or
  * timeout_ms are over (below 0: for ever). kind: WIRE_CALL_READ, or WIRE_CALL_PLAIN for a command
@@ -21,12 +20,15 @@ enum wire_error client_ask(const char *const *addresses, size_t count, enum wire
  * NULL: they were silent. A question without a time-out waits until they take the key. */
 const char *client_ask_refusal(void);
 
-/* Asks the managers for the cluster's map, likewise; without a word on stderr unless `aloud`. WIRE_OK: *verdict and
+/* Asks the managers for the cluster's present map, likewise; without a word on stderr unless `aloud`. WIRE_OK: *verdict and
  * *map are set, and wire_map_free *map. WIRE_FAILED: no answer in time. WIRE_MALFORMED: no answer of managers. */
 enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
                                 enum wire_map_verdict *verdict, struct wire_map *map);
+/* Likewise for the whole shape; wire_shape_free it. Of managers that know no SHAPE it is the founded one, without seats. */
+enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                  enum wire_map_verdict *verdict, struct wire_shape *shape);
 
-/* Which replicas were moved to other machines. None if the managers do not answer in time, or are of
+/* Which founded replicas were moved to other machines. None if the managers do not answer in time, or are of
  * a version that knows no such thing. wire_seats_free them. */
 struct wire_seats client_moved_seats(const char *const *addresses, size_t count,
                                      int64_t timeout_ms);

@@ -14,6 +14,8 @@
  *     connection lost, IN_DOUBT) leaves the write *in doubt* for good: it may have been proposed,
  * or may yet be, whatever becomes of later sends. Only what was never in doubt may fail as
  *     "definitely not applied" or go out again under another session.
+ *   - A partition whose slots have moved remembers its WRONG_GROUP like any answer. So that ends the doubt: the write was not applied there
+ *     and never will be, and goes to the key's new owner under a new number. It never goes there before that answer.
  *   - This relies on the transport delivering a send at most once, as TCP does. A simulator that
  *     doubles or resends messages must do so to answers only.
  *   - Redirects cannot loop: a leader hint is followed at once only if its ballot is newer than
@@ -36,8 +38,8 @@
 #define MADKV_CLIENT_CORE_H
 
 #include "wire/kv.h"
-#include "wire/map.h"
 #include "wire/message.h"
+#include "wire/shape.h"
 
 #define CLIENT_CALLS_MAX                                                                           \
     1024                  /* unfinished calls of one client; more: submit says 0, ask again later */
@@ -87,7 +89,7 @@ struct client_ask {
     struct span body;         /* the command or query; copied */
     wire_time timeout;        /* give up that long after submit; 0: never */
     bool of_partition;        /* it is not for the managers, but for ... */
-    uint32_t partition;       /* ... this one; one that the map does not have: FAILED, WRONG_GROUP */
+    uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
     void *context;            /* handed back with the end of the call */
 };
 
@@ -210,6 +212,10 @@ const char *client_core_address(const struct client_core *core, struct client_en
 size_t client_core_unfinished(const struct client_core *core);
 /* The map in use, or NULL: none yet, or a fixed server list. Good until the next event. */
 const struct wire_map *client_core_map(const struct client_core *core);
+/* Likewise the whole shape, with the table by which calls are routed. */
+const struct wire_shape *client_core_shape(const struct client_core *core);
+/* The caller has a sign that the shape has changed: the managers are asked for it soon. */
+void client_core_doubt_shape(struct client_core *core, wire_time now, struct client_out *out);
 
 /* --- how things stand, for people ------------------------------------------------------------- */
 

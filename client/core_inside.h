@@ -7,7 +7,8 @@
  *     core_leader.c   other replicas are asked who leads while the leader is silent
  *     core_seats.c    managers that were moved to other machines
  *     core_session.c  sessions: numbers, window, opening, losing, closing
- *     core_route.c    the map: asking for it, which group a call belongs to
+ *     core_route.c    which group a call belongs to
+ *     core_shape.c    the cluster's shape: asking for it, and living with another one
  *     core_turns.c    reads where every replica answers them
  *     core_scan.c     scans: pages of every partition merged into one result
  *     core_watch.c    watches: questions to every partition, and their events
@@ -181,17 +182,20 @@ struct client_core {
     struct client_out *out; /* effects of the event at hand */
 
     struct group managers;  /* unused if fixed */
-    struct group *servers;  /* by partition */
+    struct group **servers; /* by partition, also of those that are not in use any more */
     uint32_t server_groups; /* how many; 0: no map yet */
-    struct wire_map map;    /* as received; zero: none */
+    struct wire_shape shape; /* as received; zero: none */
 
     wire_time seats_due;         /* managers are not asked for moved ones before */
     struct request *map_request; /* the MAP on its way, or NULL */
     uint32_t homeless_count;     /* calls that wait for a map */
-    uint32_t wrong_groups;       /* WRONG_GROUP since the last useful answer of a server */
+    uint32_t wrong_groups;       /* rounds of WRONG_GROUP since the last useful answer of a server */
     wire_time wrong_since;       /* when the first came */
     wire_time map_not_before;    /* do not ask for the map again before */
-    bool moving;                 /* a map of another shape is being adopted: calls stay homeless */
+    wire_time map_time;          /* when the last one came */
+    uint64_t map_calls;          /* id of the newest call at that time */
+    bool doubts_map;             /* there is a sign that it is out of date */
+    bool moving;                 /* a map is being adopted: calls stay homeless */
 
     struct call_queue calls; /* all that are unfinished, oldest first */
     uint32_t call_count;     /* how many */
@@ -215,7 +219,7 @@ struct client_core {
 /* A call or a watch cannot go on without a map. */
 static inline bool core_needs_map(const struct client_core *core)
 {
-    return core->homeless_count > 0 || (core->watch_count > 0 && core->server_groups == 0);
+    return core->homeless_count > 0 || core->doubts_map || (core->watch_count > 0 && core->server_groups == 0);
 }
 
 /* Requests of it are to be sent, or wait for an answer. */
@@ -248,6 +252,8 @@ void group_init(struct client_core *core, struct group *group, uint32_t id, uint
 /* A read that was one of many replicas' turn got nothing from it, not even a refusal if `silent`: the next one is asked
  * at once, and that one rests. False: it was no such read. */
 bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent);
+/* The group has so many replicas from now on. Sends to those that are gone count as lost. */
+void group_resize(struct client_core *core, struct group *group, uint8_t replica_count);
 /* Drops its requests; calls must have let go of theirs before. */
 void group_clear(struct client_core *core, struct group *group);
 struct group *group_find(struct client_core *core, uint32_t id);
@@ -373,12 +379,28 @@ void turn_learn(const struct client_core *core, struct group *group, bool spread
 uint32_t route_group_of_key(const struct client_core *core, struct span key);
 /* Sends a call to where it belongs, or makes it homeless. */
 void route_call(struct client_core *core, struct call *call);
-/* The group that answered does not own the request's key. */
-void route_wrong_group(struct client_core *core, struct request *request);
+/* The answer was WRONG_GROUP. has_moved: its partition says that it has not applied the request, and never will. */
+void route_wrong_group(struct client_core *core, struct request *request, bool has_moved);
+/* Drops the call's request, which was not applied and never will be. */
+void route_drop_request(struct client_core *core, struct call *call);
+/* The call waits for a map. */
+void route_make_homeless(struct client_core *core, struct call *call);
+/* Routes all calls that waited for one. */
+void route_house_calls(struct client_core *core);
+
+/* --- core_shape.c --- */
+/* Asks for the shape if a call needs it, or if it may be out of date. */
+void shape_advance(struct client_core *core);
+/* There is a sign that it is. */
+void shape_doubt(struct client_core *core);
+/* A server has answered WRONG_GROUP: the shape is asked for after a pause, which grows with each round. */
+void shape_refused(struct client_core *core);
 /* The answer to the MAP request, which it frees or sends again. */
-void route_map_answer(struct client_core *core, struct request *request, struct span answer);
-/* Asks for the map if somebody needs it. */
-void route_advance(struct client_core *core);
+void shape_answered(struct client_core *core, struct request *request, struct span answer);
+/* A manager did not understand the MAP request. True: it is asked again, as an older one knows it. */
+bool shape_ask_plainly(struct client_core *core, struct request *request);
+/* Frees the groups of all partitions, which have no calls any more. */
+void shape_free_groups(struct client_core *core);
 
 /* --- core_scan.c --- */
 void scan_start(struct client_core *core, struct call *call);

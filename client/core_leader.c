@@ -21,8 +21,13 @@ static struct wire_ballot newest(const struct group *group)
     return ballot_less(group->ballot, group->served) ? group->served : group->ballot;
 }
 
-static void note_place(struct group *group, wire_replica from, const struct wire_message *message)
+/* A leader beyond the replicas that the client knows shows that the group has grown. */
+static void note_place(struct client_core *core, struct group *group, wire_replica from,
+                       const struct wire_message *message)
 {
+    wire_replica leader = message->reply.leader;
+    if (group != &core->managers && leader != WIRE_NO_REPLICA && leader >= group->replica_count)
+        shape_doubt(core);
     if (message->reply.status != WIRE_STATUS_WRONG_GROUP && message->sender.replica != from)
         group->misplaced = true;
 }
@@ -32,7 +37,7 @@ void leader_heard(struct client_core *core, struct group *group, wire_replica fr
 {
     wire_replica leader = message->reply.leader;
     struct wire_ballot ballot = message->reply.ballot;
-    note_place(group, from, message);
+    note_place(core, group, from, message);
     if (from == group->target) {
         group->heard = core->now;
         group->ask_gap = 0;
@@ -103,7 +108,7 @@ void leader_learn(struct client_core *core, struct group *group, wire_replica fr
 {
     wire_replica leader = answer->reply.leader;
     struct wire_ballot ballot = answer->reply.ballot;
-    note_place(group, from, answer);
+    note_place(core, group, from, answer);
     if (answer->reply.status == WIRE_STATUS_WRONG_GROUP || group->misplaced ||
         leader >= group->replica_count || ballot_is_none(ballot) ||
         ballot_less(ballot, newest(group)))

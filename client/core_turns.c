@@ -78,6 +78,6 @@ wire_time turn_patience(const struct client_core *core, const struct group *grou
 /* Chains always do, and the map has said so. */
 void turn_learn(const struct client_core *core, struct group *group, bool spread)
 {
-    if (core->map.protocol != WIRE_PROTOCOL_CHAIN)
+    if (core->shape.map.protocol != WIRE_PROTOCOL_CHAIN)
         group->spreads = spread;
 }

@@ -6,7 +6,6 @@
 #include "client/ask.h"
 #include "wire/address.h"
 #include "wire/figures.h"
-#include "wire/hash.h"
 
 /* The replicas of the partition that owns the key. */
 struct owners {
@@ -65,16 +64,18 @@ static uint32_t partition_of(const struct client_status *answers, size_t count)
 
 /* Asks the managers, which *owners names, and puts the key's servers in their place. Returns NULL,
  * or what is wrong. */
-static const char *find_owners(struct span key, int64_t wait_ms, struct wire_map *map,
+static const char *find_owners(struct span key, int64_t wait_ms, struct wire_shape *shape,
                                struct owners *owners)
 {
     enum wire_map_verdict verdict = WIRE_MAP_OK;
-    if (client_read_map(owners->addresses, owners->count, false, wait_ms, &verdict, map) != WIRE_OK)
+    const struct wire_map *map = &shape->map;
+    if (client_read_shape(owners->addresses, owners->count, false, wait_ms, &verdict, shape) !=
+        WIRE_OK)
         return "the managers do not answer, and only they know the partitions";
     if (verdict != WIRE_MAP_OK)
         return "the managers have founded no cluster yet";
     owners->cluster = map->cluster;
-    owners->partition = wire_map_partition(wire_hash_slot(key), wire_map_partition_count(map));
+    owners->partition = wire_shape_owner(shape, key);
     owners->count = map->server_rf;
     const struct wire_map_server *first = &map->servers[owners->partition * owners->count];
     for (size_t i = 0; i < owners->count; i++)
@@ -105,7 +106,7 @@ const char *where_find(const struct madkv_options *service, struct span key,
     const bool managed = service->manager_addrs != NULL;
     struct wire_address given[WIRE_REPLICA_COUNT_MAX];
     struct owners owners = {0};
-    struct wire_map map = {0};
+    struct wire_shape shape = {0};
     char bad_part[WIRE_ADDRESS_TEXT_MAX];
     const char *problem = NULL;
     if (wire_address_list_parse(managed ? service->manager_addrs : service->server_addrs, given,
@@ -114,9 +115,9 @@ const char *where_find(const struct madkv_options *service, struct span key,
         return problem;
     for (size_t i = 0; i < owners.count; i++)
         owners.addresses[i] = given[i].text;
-    problem = managed ? find_owners(key, wait_ms, &map, &owners) : NULL;
+    problem = managed ? find_owners(key, wait_ms, &shape, &owners) : NULL;
     if (problem == NULL)
         problem = ask_owners(&owners, wait_ms, managed, place);
-    wire_map_free(&map);
+    wire_shape_free(&shape);
     return problem;
 }

@@ -10,6 +10,15 @@ void chains_found(struct chains *self, uint32_t partitions)
         self->chains = wire_calloc(partitions, sizeof *self->chains);
 }
 
+void chains_grow(struct chains *self, uint32_t partitions)
+{
+    if (partitions <= self->count)
+        return;
+    self->chains = wire_realloc(self->chains, partitions * sizeof *self->chains);
+    while (self->count < partitions)
+        self->chains[self->count++] = (struct wire_chain){0};
+}
+
 void chains_free(struct chains *self)
 {
     free(self->chains);
@@ -75,12 +84,17 @@ static bool add_members(struct wire_chain *next, const struct wire_map *map, uin
     return true;
 }
 
+static bool has_one_seat(const struct chains *self, const struct wire_map *map)
+{
+    return self->replicas == 1 || map->server_rf == 1;
+}
+
 /* Alone in its chain there is nobody to bring a replica back, so its owner was asked before another disk
  * of it was registered (server/join.c): the chain begins anew with that. */
 static bool begins_anew(const struct wire_chain *chain, const struct wire_map *map,
                         const struct wire_chain_call *call)
 {
-    return map->server_rf == 1 && chain->count == 1 && call->drop == 1 && call->add == 1 &&
+    return chain->count == 1 && call->drop == 1 && call->add == 1 &&
            registered(map, call->partition, 0)->generation > chain->members[0].birth.generation;
 }
 
@@ -91,7 +105,7 @@ static enum wire_chain_verdict change(struct chains *self, const struct wire_map
     if (call->term != self->term || call->epoch != chain->epoch || (call->drop | call->add) == 0)
         return WIRE_CHAIN_REFUSED;
     struct wire_chain next = *chain;
-    bool anew = begins_anew(chain, map, call);
+    bool anew = has_one_seat(self, map) && begins_anew(chain, map, call);
     next.epoch++;
     if ((!drop_members(&next, map, call->partition, call->drop) && !anew) ||
         !add_members(&next, map, call->partition, call->add) || next.count == 0)
@@ -149,7 +163,7 @@ struct wire_chain_answer chains_run(struct chains *self, const struct wire_map *
 bool chains_spare(const struct chains *self, const struct wire_map *map, uint32_t partition,
                   wire_replica replica)
 {
-    return partition >= self->count || map->server_rf == 1 ||
+    return partition >= self->count || has_one_seat(self, map) ||
            holders(map, partition, &self->chains[partition]) != UINT64_C(1) << replica;
 }
 

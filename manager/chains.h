@@ -21,10 +21,13 @@ struct chains {
     uint64_t term;             /* newest taken; 0: none */
     uint32_t count;            /* partitions; 0: not founded, or servers that need no oracle */
     struct wire_chain *chains; /* by partition; owned */
+    uint8_t replicas;          /* seats in use, if the map has more; no part of a checkpoint */
 };
 
 /* As many empty chains. */
 void chains_found(struct chains *self, uint32_t partitions);
+/* Empty chains are added, until there are so many. */
+void chains_grow(struct chains *self, uint32_t partitions);
 void chains_free(struct chains *self);
 
 /* Runs a call. The map says which disks are registered. Returns what is to be answered. */

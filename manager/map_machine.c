@@ -2,6 +2,8 @@
 
 #include <stdlib.h>
 #include "manager/chains.h"
+#include "manager/claims.h"
+#include "manager/old_calls.h"
 #include "manager/seats.h"
 #include "wire/feature.h"
 #include "wire/figures.h"
@@ -12,9 +14,9 @@ enum {
 };
 
 struct map_machine {
-    struct wire_map map;       /* the state; cluster 0: not founded */
+    struct shape shape;        /* the state */
     struct chains chains;      /* likewise; none for servers that need no oracle */
-    struct wire_seats seats;   /* likewise: who was moved */
+    struct old_calls old_calls; /* this process has answered; no part of the state */
     struct wire_map flags;     /* what the command line said; no part of the state */
     bool compares;             /* flags were given */
     uint8_t manager_count;     /* of the command line */
@@ -27,18 +29,18 @@ struct map_machine {
 
 static bool is_founded(const struct map_machine *self)
 {
-    return self->map.cluster != 0;
+    return self->shape.all.map.cluster != 0;
 }
 
 /* The flags say how the cluster was founded, whoever was moved since. */
-static bool fits_flags(const struct map_machine *self)
+static bool fits_flags(const struct map_machine *self, const struct wire_map *map)
 {
-    const struct wire_map *map = &self->map, *flags = &self->flags;
+    const struct wire_map *flags = &self->flags;
     if (map->server_rf != flags->server_rf || map->protocol != flags->protocol ||
         map->server_count != flags->server_count)
         return false;
     for (uint32_t i = 0; i < map->server_count; i++) {
-        if (strcmp(seats_founded_at(&self->seats, map, i), flags->servers[i].address) != 0)
+        if (strcmp(seats_founded_at(&self->shape.all.seats, map, i), flags->servers[i].address) != 0)
             return false;
     }
     return true;
@@ -48,20 +50,36 @@ static bool fits_flags(const struct map_machine *self)
 
 static void compare_with_flags(const struct map_machine *self)
 {
-    if (is_founded(self) && self->conflict != NULL && self->compares && !fits_flags(self))
-        self->conflict(self->context, &self->map, &self->flags);
+    struct wire_map founded = shape_founded_map(&self->shape);
+    if (is_founded(self) && self->conflict != NULL && self->compares && !fits_flags(self, &founded))
+        self->conflict(self->context, &founded, &self->flags);
+    wire_map_free(&founded);
 }
 
 static void tell_moves(const struct map_machine *self)
 {
-    for (uint32_t i = 0; self->moved != NULL && i < self->seats.count; i++)
-        self->moved(self->context, &self->seats.seats[i]);
+    const struct wire_seats *seats = &self->shape.all.seats;
+    for (uint32_t i = 0; self->moved != NULL && i < seats->count; i++)
+        self->moved(self->context, &seats->seats[i]);
 }
 
-static enum wire_map_verdict found(struct map_machine *self, const struct wire_map *map)
+/* The moved seats that released programs know; wire_seats_free them. */
+static struct wire_seats founded_moves(const struct map_machine *self)
 {
+    const struct wire_seats *seats = &self->shape.all.seats;
+    struct wire_seats moves = {0};
+    for (uint32_t i = 0; i < seats->count; i++) {
+        if (shape_is_founded_seat(&self->shape, seats->seats[i].group, seats->seats[i].replica))
+            wire_seats_put(&moves, &seats->seats[i]);
+    }
+    return moves;
+}
+
+static enum wire_map_verdict found(struct map_machine *self, const struct wire_map_call *call)
+{
+    const struct wire_map *map = &call->map;
     if (!is_founded(self)) {
-        wire_map_copy(&self->map, map);
+        shape_found(&self->shape, map, call->has_tags);
         if (map->protocol == WIRE_PROTOCOL_CHAIN)
             chains_found(&self->chains, wire_map_partition_count(map));
     }
@@ -74,14 +92,14 @@ static enum wire_map_verdict register_birth(struct map_machine *self,
 {
     if (!is_founded(self))
         return WIRE_MAP_NOT_FOUNDED;
-    if (call->partition >= wire_map_partition_count(&self->map) ||
-        call->replica >= self->map.server_rf ||
-        (call->cluster != 0 && call->cluster != self->map.cluster))
+    const struct wire_map *map = &self->shape.all.map;
+    if (call->partition >= shape_partitions(&self->shape) || call->replica >= shape_replicas(&self->shape) ||
+        (call->cluster != 0 && call->cluster != map->cluster) || call->has_tags != self->shape.all.founded_tags)
         return WIRE_MAP_STRANGER;
-    uint32_t place = call->partition * self->map.server_rf + call->replica;
-    struct wire_birth *known = &self->map.servers[place].birth;
+    struct wire_birth *known = &map->servers[call->partition * map->server_rf + call->replica].birth;
+    self->chains.replicas = shape_replicas(&self->shape);
     if (call->birth.generation > known->generation &&
-        chains_spare(&self->chains, &self->map, call->partition, call->replica))
+        chains_spare(&self->chains, map, call->partition, call->replica))
         *known = call->birth;
     return birth_equal(*known, call->birth) ? WIRE_MAP_OK : WIRE_MAP_REBORN;
 }
@@ -90,12 +108,56 @@ static enum wire_map_verdict run_call(struct map_machine *self, const struct wir
 {
     switch (call->op) {
     case WIRE_MAP_FOUND:
-        return found(self, &call->map);
+        return found(self, call);
     case WIRE_MAP_REGISTER:
         return register_birth(self, call);
     default:
         return is_founded(self) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED;
     }
+}
+
+/* Each new partition of a cluster of chains gets an empty chain, also one that is founded anew. */
+static struct wire_shape_answer reshape(struct map_machine *self, const struct wire_shape_call *call)
+{
+    const struct wire_shape *all = &self->shape.all;
+    uint32_t bygone[WIRE_PARTITION_COUNT_MAX];
+    memcpy(bygone, all->bygone, sizeof bygone);
+    struct wire_shape_answer answer = shape_order(&self->shape, call);
+    if (all->map.protocol == WIRE_PROTOCOL_CHAIN)
+        chains_grow(&self->chains, wire_map_partition_count(&all->map));
+    for (uint32_t i = 0; i < self->chains.count; i++) {
+        if (all->bygone[i] != bygone[i])
+            self->chains.chains[i] = (struct wire_chain){0};
+    }
+    return answer;
+}
+
+static bool is_shape_query(enum wire_shape_op op)
+{
+    return op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
+}
+
+static void run_shape_call(struct map_machine *self, const struct wire_shape_call *call, struct wire_writer *out)
+{
+    struct wire_shape_answer answer = {.verdict = WIRE_SHAPE_OK};
+    struct wire_errand errand;
+    struct wire_shape shown;
+    self->changes += !is_shape_query(call->op);
+    if (!is_founded(self))
+        answer.verdict = WIRE_SHAPE_NOT_FOUNDED;
+    else if (call->op == WIRE_SHAPE_RESHAPE)
+        answer = reshape(self, call);
+    else if (call->op == WIRE_SHAPE_TAGS)
+        answer.verdict = shape_take_tags(&self->shape);
+    else if (wire_shape_op_has_errand(call->op))
+        answer.verdict = claims_run(&self->shape, call, &errand);
+    if (wire_shape_op_has_errand(call->op)) {
+        wire_errand_answer_encode(&answer, &errand, out);
+        return;
+    }
+    shape_show(&self->shape, &shown);
+    wire_shape_answer_encode(&answer, &shown, out);
+    wire_shape_free(&shown);
 }
 
 /* --- the machine ----------------------------------------------------------------------------- */
@@ -105,6 +167,9 @@ static enum smr_body map_classify(struct span body)
     struct wire_map_call call;
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
+    enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (of_shape != WIRE_SHAPE_OPS)
+        return is_shape_query(of_shape) ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return of_seat.op == WIRE_SEAT_LIST ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)
@@ -123,19 +188,24 @@ static uint64_t map_subject(struct span body)
     return SMR_SUBJECT_ALL;
 }
 
-/* The machine's map, as that call wants it. */
+/* The founded map, as that call wants it. A seat that was added gets the present one. */
 static void answer_call(const struct map_machine *self, const struct wire_map_call *call,
                         enum wire_map_verdict verdict, struct wire_writer *answer)
 {
-    struct wire_map shown = self->map;
+    bool is_added = call->op == WIRE_MAP_REGISTER && !shape_is_founded_seat(&self->shape, call->partition, call->replica);
+    struct wire_map shown = is_added ? shape_present_map(&self->shape) : shape_founded_map(&self->shape);
     if (shown.protocol == WIRE_PROTOCOL_RAFT && call->op != WIRE_MAP_SHOW)
         shown.protocol = WIRE_PROTOCOL_MULTIPAXOS;
     wire_map_answer_encode(verdict, &shown, answer);
+    wire_map_free(&shown);
 }
 
 static uint64_t map_needs(struct span body)
 {
     struct wire_seat_call call;
+    enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (of_shape != WIRE_SHAPE_OPS)
+        return is_shape_query(of_shape) ? 0 : WIRE_FEATURE_SHAPE;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
     return moves ? WIRE_FEATURE_SEATS : 0;
 }
@@ -145,11 +215,13 @@ static void run_seat_call(struct map_machine *self, const struct wire_seat_call 
 {
     enum wire_seat_verdict verdict = is_founded(self) ? WIRE_SEAT_OK : WIRE_SEAT_NOT_FOUNDED;
     if (call->op == WIRE_SEAT_MOVE) {
-        verdict = seats_move(&self->seats, &self->map, &call->seat);
+        verdict = shape_move_seat(&self->shape, &call->seat);
         self->changes++;
         tell_moves(self);
     }
-    wire_seat_answer_encode(verdict, &self->seats, answer);
+    struct wire_seats moves = founded_moves(self);
+    wire_seat_answer_encode(verdict, &moves, answer);
+    wire_seats_free(&moves);
 }
 
 /* moment: NULL of a query. */
@@ -160,15 +232,22 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
     struct wire_map_call call;
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
+    struct wire_shape_call of_shape;
     if (moment != NULL && (map_needs(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
+    if (wire_shape_call_decode(body, &of_shape) == WIRE_OK) {
+        run_shape_call(machine, &of_shape, answer);
+        wire_shape_call_free(&of_shape);
+        return WIRE_STATUS_OK;
+    }
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK) {
         run_seat_call(machine, &of_seat, answer);
         return WIRE_STATUS_OK;
     }
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK) {
+        machine->chains.replicas = shape_replicas(&machine->shape);
         struct wire_chain_answer answered =
-            chains_run(&machine->chains, &machine->map, &of_chain);
+            chains_run(&machine->chains, &machine->shape.all.map, &of_chain);
         machine->changes += of_chain.op != WIRE_CHAIN_PULSE;
         wire_chain_answer_encode(&answered, answer);
         return WIRE_STATUS_OK;
@@ -184,7 +263,7 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
 
 static enum wire_status map_query(void *self, uint64_t time_ms, struct span body, struct wire_writer *answer)
 {
-    (void)time_ms; /* nothing ends by itself */
+    old_calls_note(&((struct map_machine *)self)->old_calls, time_ms, body);
     if (map_classify(body) != SMR_BODY_QUERY)
         return WIRE_STATUS_MALFORMED;
     return map_apply(self, NULL, body, answer);
@@ -194,10 +273,11 @@ static uint64_t map_digest(const void *self)
 {
     const struct map_machine *machine = self;
     struct wire_writer text = {0};
-    wire_map_answer_encode(WIRE_MAP_OK, &machine->map, &text);
+    struct wire_map founded = shape_founded_map(&machine->shape);
+    wire_map_answer_encode(WIRE_MAP_OK, &founded, &text);
     chains_encode(&machine->chains, &text);
-    if (machine->seats.count > 0)
-        wire_seats_encode(&machine->seats, &text);
+    shape_encode(&machine->shape, &text);
+    wire_map_free(&founded);
     uint64_t hash = wire_hash(wire_writer_span(&text));
     wire_writer_free(&text);
     return hash;
@@ -206,27 +286,33 @@ static uint64_t map_digest(const void *self)
 static void map_figures(const void *self, struct wire_writer *out)
 {
     const struct map_machine *machine = self;
+    const struct wire_shape *all = &machine->shape.all;
+    struct wire_map map = shape_present_map(&machine->shape);
+    struct wire_seats moves = founded_moves(machine);
     uint32_t registered = 0;
-    for (uint32_t i = 0; i < machine->map.server_count; i++)
-        registered += machine->map.servers[i].birth.generation != 0;
-    wire_figure_number(out, "map.cluster", machine->map.cluster);
+    for (uint32_t i = 0; i < map.server_count; i++)
+        registered += map.servers[i].birth.generation > all->bygone[i / map.server_rf];
+    wire_figure_number(out, "map.cluster", map.cluster);
     wire_figure_number(out, "map.managers", machine->manager_count);
-    wire_figure_number(out, "map.server_rf", machine->map.server_rf);
-    wire_figure_number(out, "map.partitions", wire_map_partition_count(&machine->map));
+    wire_figure_number(out, "map.server_rf", map.server_rf);
+    wire_figure_number(out, "map.partitions", wire_map_partition_count(&map));
     wire_figure_number(out, "map.servers_registered", registered);
+    wire_figure_number(out, "map.orders", all->orders);
+    old_calls_figures(&machine->old_calls, out);
     if (machine->chains.count > 0)
-        wire_figure_number(out, "map.chains_lost", chains_lost(&machine->chains, &machine->map));
-    for (uint32_t i = 0; i < machine->seats.count; i++)
-        wire_seat_figure(&machine->seats.seats[i], out);
+        wire_figure_number(out, "map.chains_lost", chains_lost(&machine->chains, &all->map));
+    for (uint32_t i = 0; i < moves.count; i++)
+        wire_seat_figure(&moves.seats[i], out);
+    wire_seats_free(&moves);
+    wire_map_free(&map);
 }
 
 static void map_destroy(void *self)
 {
     struct map_machine *machine = self;
-    wire_map_free(&machine->map);
+    shape_free(&machine->shape);
     wire_map_free(&machine->flags);
     chains_free(&machine->chains);
-    wire_seats_free(&machine->seats);
     free(machine);
 }
 
@@ -241,13 +327,13 @@ static void map_freeze(void *self, struct wire_writer *part)
 {
     struct map_machine *machine = self;
     struct wire_writer map = {0};
+    struct wire_map founded = shape_founded_map(&machine->shape);
     machine->changes = 0;
-    wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &machine->map,
-                           &map);
+    wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
     wire_write_bin(part, wire_writer_span(&map));
     chains_encode(&machine->chains, part);
-    if (machine->seats.count > 0) /* the feature is in use, and older programs take no such image */
-        wire_seats_encode(&machine->seats, part);
+    shape_encode(&machine->shape, part);
+    wire_map_free(&founded);
     wire_writer_free(&map);
 }
 
@@ -265,16 +351,14 @@ static void map_thaw(void *self)
 
 /* Of a checkpoint. */
 struct part {
-    struct wire_map map;     /* as in the machine */
-    struct chains chains;    /* likewise */
-    struct wire_seats seats; /* likewise */
+    struct shape shape;   /* as in the machine */
+    struct chains chains; /* likewise */
 };
 
 static void free_part(struct part *part)
 {
-    wire_map_free(&part->map);
+    shape_free(&part->shape);
     chains_free(&part->chains);
-    wire_seats_free(&part->seats);
 }
 
 /* False: it is no part of such a machine, and nothing was allocated. */
@@ -283,11 +367,12 @@ static bool read_part(struct span bytes, struct part *part)
     enum wire_map_verdict verdict;
     struct wire_reader in = wire_reader_of(bytes);
     struct span text = wire_read_bin(&in, bytes.size);
+    struct wire_map founded = {0};
     *part = (struct part){0};
-    bool sound = chains_decode(&part->chains, &in) &&
-                 (!wire_read_more(&in) || wire_seats_read(&in, &part->seats)) &&
-                 wire_read_end(&in) == WIRE_OK &&
-                 wire_map_answer_decode(text, &verdict, &part->map) == WIRE_OK;
+    bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
+    shape_found(&part->shape, &founded, false);
+    sound = sound && shape_decode(&part->shape, &in);
+    wire_map_free(&founded);
     if (!sound)
         free_part(part);
     return sound;
@@ -299,11 +384,10 @@ static bool map_restore(void *self, struct span bytes)
     struct part part;
     if (!read_part(bytes, &part))
         return false;
-    struct part old = {.map = machine->map, .chains = machine->chains, .seats = machine->seats};
+    struct part old = {.shape = machine->shape, .chains = machine->chains};
     free_part(&old);
-    machine->map = part.map;
+    machine->shape = part.shape;
     machine->chains = part.chains;
-    machine->seats = part.seats;
     machine->changes = 0;
     compare_with_flags(machine); /* a snapshot may stand in for the FOUND that would have */
     tell_moves(machine);
@@ -325,7 +409,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
         .classify = map_classify,
         .subject = map_subject,
         .right = wire_right_of_map,
-        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER,
+        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE,
         .at_once = WIRE_FEATURE_SEATS, /* wanted when a manager is dead, and cannot say that it knows it */
         .needs = map_needs,
         .apply = map_apply,
@@ -357,7 +441,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 const struct wire_map *map_machine_map(struct smr_machine machine)
 {
     assert(machine.ops->apply == map_apply);
-    return &((const struct map_machine *)machine.self)->map;
+    return &((const struct map_machine *)machine.self)->shape.all.map;
 }
 
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition)

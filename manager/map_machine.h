@@ -1,6 +1,6 @@
 /* The cluster map as a state machine: what the managers replicate (smr/machine.h).
  *
- * Calls and answers are those of wire/map.h, chain.h and seat.h. FOUND and REGISTER are PLAIN: applying one twice is
+ * Calls and answers are those of wire/map.h, chain.h, seat.h and shape.h. FOUND and REGISTER are PLAIN: applying one twice is
  * the same as once, so they need no session. MAP is a query. Every answer carries the map as it
  * stands after the call.
  *
@@ -42,7 +42,7 @@ struct map_flags {
     const struct smr_base *base; /* where checkpoints go, must outlive the machine; NULL: nowhere */
 };
 
-/* The map as the machine has it now; cluster 0: not founded. For the simulator. */
+/* All seats that the machine ever had; cluster 0: not founded. For the simulator. */
 const struct wire_map *map_machine_map(struct smr_machine machine);
 /* The chain of a partition as the machine has it now; NULL: none. For the simulator. */
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition);

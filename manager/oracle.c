@@ -62,7 +62,7 @@ static void begin_term(struct oracle *self, wire_time now)
     self->taken = false;
     self->term = wire_random_next(&self->random) | 1;
     self->next_check = now;
-    for (uint32_t p = 0; p < self->partitions; p++) {
+    for (uint32_t p = 0; p < WIRE_PARTITION_COUNT_MAX; p++) {
         self->watches[p] = (struct chain_watch){.first_heard = WIRE_NEVER, .all_silent = NEVER_HEARD};
         for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
             self->watches[p].seen[i] = (struct seen){.heard = NEVER_HEARD, .asked = NEVER_HEARD,
@@ -180,7 +180,9 @@ static bool oracle_answered(void *role, wire_time now, struct span bytes)
         self->counters.answers_kept++;
         return false;
     }
-    if (answer.partition < self->partitions && answer.birth.generation > 0) {
+    if (answer.partition < WIRE_PARTITION_COUNT_MAX && answer.birth.generation > 0) {
+        if (answer.partition >= self->partitions)
+            self->partitions = answer.partition + 1; /* the cluster has grown */
         self->watches[answer.partition].chain = answer.chain;
         note_registered(&self->watches[answer.partition].seen[answer.replica], now, answer.birth);
     }
@@ -549,7 +551,7 @@ struct smr_overseer oracle_new(uint32_t partitions, uint8_t server_rf, uint64_t 
     self->random.state = seed;
     self->partitions = partitions;
     self->server_rf = server_rf;
-    self->watches = wire_calloc(partitions, sizeof *self->watches);
+    self->watches = wire_calloc(WIRE_PARTITION_COUNT_MAX, sizeof *self->watches);
     return (struct smr_overseer){.ops = &oracle_ops, .self = self};
 }
 

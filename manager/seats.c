@@ -25,8 +25,7 @@ static bool is_one_of(const char *address, const struct wire_seat *seat)
            (strcmp(address, seat->api) == 0 || strcmp(address, seat->p2p) == 0);
 }
 
-/* Whether another seat is known to be at one of its addresses. */
-static bool is_taken(const struct wire_seats *self, const struct wire_map *map,
+bool seats_are_taken(const struct wire_seats *self, const struct wire_map *map,
                      const struct wire_seat *seat)
 {
     uint32_t own = place_in(map, seat->group, seat->replica);
@@ -36,7 +35,7 @@ static bool is_taken(const struct wire_seats *self, const struct wire_map *map,
     }
     for (uint32_t i = 0; i < self->count; i++) {
         const struct wire_seat *other = &self->seats[i];
-        if (!is_same_seat(other, seat) &&
+        if (!is_same_seat(other, seat) && is_seat(map, other) &&
             (is_one_of(other->api, seat) || is_one_of(other->p2p, seat)))
             return true;
     }
@@ -50,11 +49,18 @@ enum wire_seat_verdict seats_move(struct wire_seats *self, struct wire_map *map,
         return WIRE_SEAT_NOT_FOUNDED;
     if (!is_seat(map, to))
         return WIRE_SEAT_UNKNOWN;
-    if (is_taken(self, map, to))
+    if (seats_are_taken(self, map, to))
         return WIRE_SEAT_TAKEN;
     const struct wire_seat *known = wire_seats_find(self, to->group, to->replica);
     if (known != NULL && strcmp(known->api, to->api) == 0 && strcmp(known->p2p, to->p2p) == 0)
         return WIRE_SEAT_OK;
+    seats_put(self, map, to);
+    return WIRE_SEAT_OK;
+}
+
+void seats_put(struct wire_seats *self, struct wire_map *map, const struct wire_seat *to)
+{
+    const struct wire_seat *known = wire_seats_find(self, to->group, to->replica);
     struct wire_seat seat = *to;
     seat.number = known == NULL ? 1 : known->number + 1;
     uint32_t place = place_in(map, to->group, to->replica);
@@ -63,7 +69,6 @@ enum wire_seat_verdict seats_move(struct wire_seats *self, struct wire_map *map,
         memcpy(map->servers[place].address, to->api, sizeof to->api);
     }
     wire_seats_put(self, &seat);
-    return WIRE_SEAT_OK;
 }
 
 const char *seats_founded_at(const struct wire_seats *self, const struct wire_map *map,

@@ -16,6 +16,12 @@
 enum wire_seat_verdict seats_move(struct wire_seats *self, struct wire_map *map,
                                   const struct wire_seat *to);
 
+/* Likewise, without any check. */
+void seats_put(struct wire_seats *self, struct wire_map *map, const struct wire_seat *to);
+/* Whether a manager, or another seat of the map, is known to be at one of that seat's addresses. */
+bool seats_are_taken(const struct wire_seats *self, const struct wire_map *map,
+                     const struct wire_seat *seat);
+
 /* Where clients found that server when the cluster was founded. */
 const char *seats_founded_at(const struct wire_seats *self, const struct wire_map *map,
                              uint32_t place);

@@ -25,59 +25,66 @@ static _Noreturn void die_of_answer(enum wire_error error)
     wire_say_die(WIRE_EXIT_FAILED, "the managers' answer is malformed: %s", wire_error_text(error));
 }
 
-/* For timeout_ms or, below 0, as long as it takes. False: no answer in time. *map is the caller's to free. */
-static bool read_map(const struct node *self, int64_t timeout_ms, enum wire_map_verdict *verdict,
-                     struct wire_map *map)
+/* For timeout_ms or, below 0, as long as it takes. False: no answer in time. *shape is the caller's to free. */
+static bool read_shape(const struct node *self, int64_t timeout_ms, enum wire_map_verdict *verdict,
+                       struct wire_shape *shape)
 {
     enum wire_error error =
-        client_read_map(self->managers, self->manager_count, true, timeout_ms, verdict, map);
+        client_read_shape(self->managers, self->manager_count, true, timeout_ms, verdict, shape);
     if (error != WIRE_OK && error != WIRE_FAILED)
         die_of_answer(error);
     return error == WIRE_OK;
 }
 
-/* However long it takes. *map is the caller's to free. */
-static enum wire_map_verdict call_managers(const struct node *self, const struct wire_map_call *call,
-                                           struct wire_map *map)
+/* However long it takes. */
+static enum wire_map_verdict call_managers(const struct node *self, const struct wire_map_call *call)
 {
+    struct wire_map map;
     struct wire_writer body = {0}, answer = {0};
     enum wire_map_verdict verdict;
     wire_map_call_encode(call, &body);
     enum wire_error error = client_ask(self->managers, self->manager_count, WIRE_CALL_PLAIN,
                                        wire_writer_span(&body), -1, &answer);
     if (error == WIRE_OK)
-        error = wire_map_answer_decode(wire_writer_span(&answer), &verdict, map);
+        error = wire_map_answer_decode(wire_writer_span(&answer), &verdict, &map);
     if (error != WIRE_OK)
         die_of_answer(error);
+    wire_map_free(&map);
     wire_writer_free(&body);
     wire_writer_free(&answer);
     return verdict;
 }
 
 /* Managers that are silent are no reason to wait: peers that were moved say so themselves. */
-static void learn_places(const struct node *self)
+static void learn_places(const struct node *self, const struct wire_shape *shape)
 {
-    struct wire_seats seats = client_moved_seats(self->managers, self->manager_count, CHECK_MS);
-    for (uint32_t i = 0; i < seats.count; i++)
-        places_put(&seats.seats[i]);
-    wire_seats_free(&seats);
+    struct wire_seats listed = {0};
+    if (shape->seats.count == 0) /* older managers tell them only so */
+        listed = client_moved_seats(self->managers, self->manager_count, CHECK_MS);
+    const struct wire_seats *seats = shape->seats.count == 0 ? &listed : &shape->seats;
+    for (uint32_t i = 0; i < seats->count; i++) {
+        if (seats->seats[i].number > 0)
+            places_put(&seats->seats[i]);
+    }
+    wire_seats_free(&listed);
 }
 
-static struct wire_map learn_map(const struct node *self)
+/* Takes the place of *shape. */
+static void learn_shape(const struct node *self, struct wire_shape *shape)
 {
+    const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
     enum wire_map_verdict verdict;
-    struct wire_map map = {0};
-    while (read_map(self, -1, &verdict, &map) && verdict == WIRE_MAP_NOT_FOUNDED) {
-        const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
-        wire_map_free(&map);
+    wire_shape_free(shape);
+    while (read_shape(self, -1, &verdict, shape) && verdict == WIRE_MAP_NOT_FOUNDED) {
+        wire_shape_free(shape);
         nanosleep(&pause, NULL);
     }
-    return map;
 }
 
 /* cluster: of the directory; 0: none yet. */
-static void check_topology(const struct node *node, uint64_t cluster, const struct wire_map *map)
+static void check_topology(const struct node *node, uint64_t cluster, const struct wire_shape *shape)
 {
+    const struct wire_map *map = &shape->map;
     if (cluster != 0 && cluster != map->cluster)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "backer_path '%s' belongs to cluster %016" PRIx64 ", these managers founded "
@@ -87,17 +94,21 @@ static void check_topology(const struct node *node, uint64_t cluster, const stru
         wire_say_die(WIRE_EXIT_TOPOLOGY,
                      "--protocol: given '%s', but the managers founded a cluster of --protocol %s",
                      wire_protocol_text(node->protocol), wire_protocol_text(map->protocol));
-    if (map->server_rf != node->replica_count)
+    if (map->server_rf != node->replica_count && shape->founded_replicas != node->replica_count)
         wire_say_die(
             WIRE_EXIT_TOPOLOGY,
             "--peer_addrs: names %u other replicas, but the managers founded groups of %u, "
             "so it must name %u",
             node->replica_count - 1u, map->server_rf, map->server_rf - 1u);
-    if (node->group >= wire_map_partition_count(map))
+    bool is_idle = cluster != 0 && wire_shape_address(shape, node->group, node->replica) != NULL;
+    if (node->group >= wire_map_partition_count(map) && !is_idle)
         wire_say_die(WIRE_EXIT_TOPOLOGY,
-                     "--partition_id: %" PRIu32 " is not one of the %" PRIu32
-                     " partitions that the managers founded",
-                     node->group, wire_map_partition_count(map));
+                     "--partition_id: %" PRIu32 " is not one of the %" PRIu32 " partitions that %s",
+                     node->group, wire_map_partition_count(map),
+                     shape->orders == 0 ? "the managers founded" : "the cluster has now; madkv-admin partitions adds one");
+    if (node->replica >= map->server_rf && !is_idle)
+        wire_say_die(WIRE_EXIT_TOPOLOGY, "--replica_id: %u is not one of the %u replicas that a partition has now",
+                     node->replica, map->server_rf);
 }
 
 /* The disk of this replica that the managers know. */
@@ -196,15 +207,14 @@ static void say_waiting(const struct node *node, wire_replica silent)
 static void look_again(struct node *node, struct wire_map *map)
 {
     enum wire_map_verdict verdict;
-    struct wire_map next = {0};
-    bool is_there = read_map(node, CHECK_MS, &verdict, &next) && next.cluster == map->cluster;
+    struct wire_shape next = {0};
+    bool is_there = read_shape(node, CHECK_MS, &verdict, &next) && next.map.cluster == map->cluster &&
+                    wire_map_has(&next.map, node->group, node->replica) && next.map.server_rf >= node->replica_count;
     if (is_there) {
-        const struct wire_map old = *map;
-        *map = next;
-        next = old;
+        wire_map_copy(map, &next.map);
         note_address(node, map);
     }
-    wire_map_free(&next);
+    wire_shape_free(&next);
 }
 
 /* A second cluster whose servers were given the managers of the first must not take the places of its replicas. */
@@ -243,15 +253,17 @@ static void wait_for_others(struct node *node, struct wire_map *map)
 }
 
 /* A directory whose birth is not known yet must have one of a later generation than all that are. */
-static void choose_birth(struct node *node, struct wire_map *map)
+static void choose_birth(struct node *node, struct wire_shape *shape)
 {
+    struct wire_map *map = &shape->map;
     struct wire_birth known = registered(node, map);
     struct wire_birth own = node_identity(node)->birth;
     if (own.generation > 0 && birth_equal(own, known))
         return;
-    if (known.generation > 0 && node->replica_count == 1)
+    bool had_disk = known.generation > shape->bygone[node->group];
+    if (had_disk && node->replica_count == 1)
         accept_loss(node);
-    else if (known.generation > 0) {
+    else if (had_disk) {
         wait_for_others(node, map);
         if (guest_catch_up(node, map))
             wait_for_others(node, map); /* that took a while */
@@ -260,42 +272,45 @@ static void choose_birth(struct node *node, struct wire_map *map)
         node_take_birth(node, known.generation + 1);
 }
 
-/* Until the managers have logged it; *map is as they know it last. */
-static void register_birth(struct node *node, struct wire_map *map)
+/* Until the managers have logged it. */
+static void register_birth(struct node *node, struct wire_shape *shape)
 {
     const struct timespec pause = {.tv_nsec = RETRY_MS * 1000000L};
-    enum wire_map_verdict verdict = WIRE_MAP_OK;
-    do {
-        if (verdict == WIRE_MAP_REBORN)
-            nanosleep(&pause, NULL);
-        choose_birth(node, map);
+    const uint64_t cluster = shape->map.cluster;
+    for (;;) {
+        choose_birth(node, shape);
         const struct wire_map_call call = {
             .op = WIRE_MAP_REGISTER,
-            .cluster = map->cluster,
+            .cluster = cluster,
             .partition = node->group,
             .replica = node->replica,
             .birth = node_identity(node)->birth,
+            .has_tags = shape->founded_tags,
         };
-        struct wire_map next = {0};
         struct placard *placard = reach_show_disk(node);
-        verdict = call_managers(node, &call, &next);
+        enum wire_map_verdict verdict = call_managers(node, &call);
         placard_lower(&placard);
-        if (verdict != WIRE_MAP_OK && verdict != WIRE_MAP_REBORN)
+        if (verdict == WIRE_MAP_OK)
+            return;
+        if (verdict == WIRE_MAP_REBORN) {
+            nanosleep(&pause, NULL);
+            learn_shape(node, shape);
+        }
+        if (verdict != WIRE_MAP_REBORN || shape->map.cluster != cluster ||
+            !wire_map_has(&shape->map, node->group, node->replica))
             wire_say_die(WIRE_EXIT_TOPOLOGY,
                          "the managers know no replica %u of partition %" PRIu32 " in cluster "
                          "%016" PRIx64,
-                         node->replica, node->group, map->cluster);
-        wire_map_free(map);
-        *map = next;
-    } while (verdict == WIRE_MAP_REBORN);
+                         node->replica, node->group, cluster);
+    }
 }
 
 /* The first disk may vote now, one that is alone too; a later one asks its peers once it serves, and in a
  * chain nobody votes: the managers say which disks are members. Admitted first: a first disk that knows its
  * cluster but may not vote would wait for ever. */
-static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions)
+static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions, uint32_t first_generation)
 {
-    if (node_identity(node)->birth.generation == 1 || node->replica_count == 1 || is_in_chain(node))
+    if (node_identity(node)->birth.generation == first_generation || node->replica_count == 1 || is_in_chain(node))
         node_admit(node);
     struct wire_identity identity = *node_identity(node);
     identity.cluster = cluster;
@@ -305,7 +320,6 @@ static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions)
 
 static void check_known(const struct node *node, const struct wire_identity *found, const struct wire_map *map)
 {
-    check_topology(node, found->cluster, map);
     uint32_t known = registered(node, map).generation;
     uint32_t own = found->birth.generation;
     if (known > own)
@@ -321,21 +335,26 @@ static void check_known(const struct node *node, const struct wire_identity *fou
 void server_check(struct node *node, const struct wire_identity *found)
 {
     enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
-    struct wire_map map = {0};
+    struct wire_shape shape = {0};
     if (found->cluster == 0)
         return; /* server_join checks all before it registers the directory */
-    node->is_unmanaged = !read_map(node, CHECK_MS, &verdict, &map);
+    node->is_unmanaged = !read_shape(node, CHECK_MS, &verdict, &shape);
     if (client_ask_refusal() != NULL)
         wire_warn("%s", client_ask_refusal());
-    if (verdict == WIRE_MAP_NOT_FOUNDED) {
-        node_check_ports(node);
-    } else {
-        check_known(node, found, &map);
-        note_address(node, &map);
-        reach_check(node, map.cluster);
-        learn_places(node);
+    if (verdict != WIRE_MAP_NOT_FOUNDED) {
+        check_topology(node, found->cluster, &shape);
+        learn_places(node, &shape);
     }
-    wire_map_free(&map);
+    if (wire_map_has(&shape.map, node->group, node->replica)) {
+        check_known(node, found, &shape.map);
+        note_address(node, &shape.map);
+        reach_check(node, shape.map.cluster);
+    } else {
+        node_check_ports(node);
+        if (verdict != WIRE_MAP_NOT_FOUNDED)
+            wire_warn("this replica is not in use any more; it can be stopped");
+    }
+    wire_shape_free(&shape);
 }
 
 void server_join(struct node *node)
@@ -348,21 +367,23 @@ void server_join(struct node *node)
                       node_identity(node)->cluster);
         return;
     }
-    struct wire_map map = learn_map(node);
-    check_topology(node, node_identity(node)->cluster, &map);
-    note_address(node, &map);
-    reach_check(node, map.cluster);
-    learn_places(node);
-    register_birth(node, &map);
-    settle_in(node, map.cluster, wire_map_partition_count(&map));
-    wire_map_free(&map);
+    struct wire_shape shape = {0};
+    learn_shape(node, &shape);
+    check_topology(node, node_identity(node)->cluster, &shape);
+    check_topology(node, 0, &shape); /* only a seat in use can register a disk */
+    note_address(node, &shape.map);
+    reach_check(node, shape.map.cluster);
+    learn_places(node, &shape);
+    register_birth(node, &shape);
+    settle_in(node, shape.map.cluster, shape.founded_partitions, shape.bygone[node->group] + 1);
+    wire_shape_free(&shape);
 }
 
 void server_stand_alone(struct node *node)
 {
     node_ensure_birth(node);
     if (!node_is_admitted(node) || node_identity(node)->cluster == 0)
-        settle_in(node, server_alone_cluster(), 1);
+        settle_in(node, server_alone_cluster(), 1, 1);
 }
 
 uint64_t server_alone_cluster(void)

@@ -10,6 +10,7 @@ enum {
     GET_VALUES = 1,      /* op */
     ANSWER_VALUES = 5,   /* verdict, cluster, server_rf, protocol, count; then the servers */
     SERVER_VALUES = 3,   /* address, generation, nonce */
+    TAGGED = 8,          /* added to the op of FOUND and REGISTER in a cluster that is founded with key tags */
 };
 
 const char *wire_protocol_text(enum wire_protocol protocol)
@@ -106,10 +107,10 @@ static struct wire_birth read_birth(struct wire_reader *in)
 
 /* --- calls ----------------------------------------------------------------------------------- */
 
-static void write_found(const struct wire_map *map, struct wire_writer *out)
+static void write_found(const struct wire_map *map, unsigned op, struct wire_writer *out)
 {
     wire_write_array(out, FOUND_VALUES + map->server_count);
-    wire_write_uint(out, WIRE_MAP_FOUND);
+    wire_write_uint(out, op);
     wire_write_uint(out, map->cluster);
     wire_write_uint(out, map->server_rf);
     wire_write_uint(out, map->protocol);
@@ -120,12 +121,13 @@ static void write_found(const struct wire_map *map, struct wire_writer *out)
 
 void wire_map_call_encode(const struct wire_map_call *call, struct wire_writer *out)
 {
+    unsigned op = call->op + (call->has_tags ? TAGGED : 0);
     if (call->op == WIRE_MAP_FOUND) {
-        write_found(&call->map, out);
+        write_found(&call->map, op, out);
         return;
     }
     wire_write_array(out, call->op == WIRE_MAP_REGISTER ? REGISTER_VALUES : GET_VALUES);
-    wire_write_uint(out, call->op);
+    wire_write_uint(out, op);
     if (call->op == WIRE_MAP_REGISTER) {
         wire_write_uint(out, call->cluster);
         wire_write_uint(out, call->partition);
@@ -159,12 +161,14 @@ enum wire_error wire_map_call_decode(struct span bytes, struct wire_map_call *ca
     struct wire_reader in = wire_reader_of(bytes);
     *call = (struct wire_map_call){0};
     uint32_t values = wire_read_array(&in);
-    call->op = (enum wire_map_op)wire_read_uint(&in, WIRE_MAP_OPS - 1);
+    uint64_t op = wire_read_uint(&in, TAGGED + WIRE_MAP_REGISTER);
+    call->op = (enum wire_map_op)(op % TAGGED);
+    call->has_tags = op >= TAGGED;
     if (call->op == WIRE_MAP_FOUND)
         read_found(&in, &call->map, values);
     else if (call->op == WIRE_MAP_REGISTER)
         read_register(&in, call, values);
-    else if (values != GET_VALUES)
+    else if (values != GET_VALUES || call->op >= WIRE_MAP_OPS)
         in.bad = true;
     if (wire_read_end(&in) == WIRE_OK)
         return WIRE_OK;

@@ -6,6 +6,9 @@
  *              [SHOW]                                             (likewise)
  *     answer   [verdict, cluster, server_rf, protocol, count, (address, generation, nonce) ...]
  *
+ * FOUND and REGISTER have other numbers in a cluster that is founded with key tags. So released programs, which do not know
+ * that rule, cannot take part in it. These calls show the founded shape for ever; wire/shape.h has the present one.
+ *
  * Addresses stand as the managers' --server_addrs gave them, partition by partition, replica by
  * replica. Partition p of n owns the hash slots h with h * n / WIRE_HASH_SLOT_COUNT == p. */
 #ifndef MADKV_WIRE_MAP_H
@@ -52,6 +55,7 @@ struct wire_map_call {
     uint32_t partition;      /* of REGISTER */
     wire_replica replica;    /* of REGISTER */
     struct wire_birth birth; /* of REGISTER */
+    bool has_tags;           /* of both: the cluster is founded with key tags */
 };
 
 /* The partition that owns a hash slot, out of `partitions`. */
@@ -62,6 +66,10 @@ static inline uint32_t wire_map_partition(uint32_t hash_slot, uint32_t partition
 static inline uint32_t wire_map_partition_count(const struct wire_map *map)
 {
     return map->server_rf == 0 ? 0 : map->server_count / map->server_rf;
+}
+static inline bool wire_map_has(const struct wire_map *map, uint32_t partition, wire_replica replica)
+{
+    return partition < wire_map_partition_count(map) && replica < map->server_rf;
 }
 
 void wire_map_free(struct wire_map *map);

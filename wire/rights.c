@@ -1,8 +1,7 @@
 #include "wire/rights.h"
 
 #include "wire/chain.h"
-#include "wire/map.h"
-#include "wire/seat.h"
+#include "wire/shape.h"
 
 /* No switch here has a default, so each new enumerator needs a case. */
 #pragma GCC diagnostic error "-Wswitch"
@@ -128,11 +127,31 @@ static enum wire_right right_of_map(enum wire_map_op op)
     return WIRE_RIGHT_NODE;
 }
 
+static enum wire_right right_of_shape(enum wire_shape_op op)
+{
+    switch (op) {
+    case WIRE_SHAPE_GET:
+        return WIRE_RIGHT_READ;
+    case WIRE_SHAPE_RESHAPE:
+    case WIRE_SHAPE_TAGS:
+        return WIRE_RIGHT_ADMIN;
+    case WIRE_SHAPE_ERRAND:
+    case WIRE_SHAPE_CLAIM:
+    case WIRE_SHAPE_MOVED:
+    case WIRE_SHAPE_OPS:
+        break;
+    }
+    return WIRE_RIGHT_NODE;
+}
+
 enum wire_right wire_right_of_map(struct span body)
 {
     struct wire_seat_call of_seat;
     struct wire_chain_call of_chain;
     struct wire_map_call call;
+    enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (of_shape != WIRE_SHAPE_OPS)
+        return right_of_shape(of_shape);
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return right_of_seat(of_seat.op);
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)

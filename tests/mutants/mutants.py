@@ -186,7 +186,7 @@ MUTANTS = [
      "    return member->whole && birth_equal(member->birth, *registered(map, partition, member->replica));",
      "    (void)map, (void)partition;\n    return member->whole;", "unit-manager"),
     ("chain: the last disk that holds everything gives its place away", "manager/map_machine.c",
-     " &&\n        chains_spare(&self->chains, &self->map, call->partition, call->replica))", ")", "unit-manager"),
+     " &&\n        chains_spare(&self->chains, map, call->partition, call->replica))", ")", "unit-manager"),
     ("session named as before a directory was put back", "smr/api.c",
      "smr_life(&config->self) + config->seed;", "smr_life(&config->self);", "unit-smr"),
     ("candidate never more patient", "smr/proposer/proposer.c",
@@ -731,7 +731,7 @@ MUTANTS = [
      "                                       .birth = *registered(map, partition, replica),",
      "                                       .birth = {1, 100},", "chains"),
     ("chain: lost chain begins anew", "manager/chains.c",
-     "    return map->server_rf == 1 && chain->count == 1", "    return chain->count == 1", "unit-manager"),
+     "has_one_seat(self, map) && begins_anew(", "begins_anew(", "unit-manager"),
     ("chain: another disk heard in place of the one that is registered", "manager/oracle.c",
      "    if (seen->known && !birth_equal(seen->birth, call.birth))", "    if (false)", "unit-manager"),
     ("store: the journal is not flushed", "actors/journal.c",
@@ -823,7 +823,7 @@ MUTANTS = [
 
     # --- long keys -------------------------------------------------------------------------------
     ("key of more than 255 bytes sent to another partition", "client/core_route.c",
-     "wire_hash_slot(key)", "wire_hash_slot(span_of(key.data, (uint8_t)key.size))"),
+     "wire_shape_owner(&core->shape, key)", "wire_shape_owner(&core->shape, span_of(key.data, (uint8_t)key.size))"),
     ("snapshot goes on behind the first 255 bytes of a key", "smr/fetch.c",
      "self->at.key_size = last.size > 0 ? last.size :", "self->at.key_size = last.size > 0 ? (uint8_t)last.size :"),
 
@@ -885,12 +885,12 @@ MUTANTS = [
      "    if (known != NULL && strcmp(known->api, to->api) == 0 && strcmp(known->p2p, to->p2p) == 0)\n"
      "        return WIRE_SEAT_OK;\n", "", "unit-manager"),
     ("two replicas at one address", "manager/seats.c",
-     "    if (is_taken(self, map, to))\n        return WIRE_SEAT_TAKEN;\n", "", "unit-manager"),
+     "    if (seats_are_taken(self, map, to))\n        return WIRE_SEAT_TAKEN;\n", "", "unit-manager"),
     ("flags held against where replicas are now", "manager/seats.c",
      "    return moved == NULL ? map->servers[place].address : moved->founded;\n",
      "    return map->servers[place].address;\n", "unit-manager"),
-    ("moves forgotten in a checkpoint", "manager/map_machine.c",
-     "    machine->seats = part.seats;\n", "", "unit-manager"),
+    ("moves forgotten in a checkpoint", "manager/shape.c",
+     "    if (self->all.seats.count > 0 || !is_plain)", "    if (!is_plain)", "unit-manager"),
     ("move put in use only once a manager is dead", "smr/api.c",
      "self->quest_for = self->machine->at_once | (", "self->quest_for = (", "unit-smr"),
     ("client keeps to the managers' old addresses", "client/core_seats.c",

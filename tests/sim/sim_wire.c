@@ -73,7 +73,7 @@ static bool call_is_refused(struct span body, const struct wire_message *sent)
         return wire_kv_call_decode(body, &kv) != WIRE_OK;
     struct wire_map_call map;
     struct wire_chain_call chain;
-    if (wire_chain_call_decode(body, &chain) == WIRE_OK)
+    if (wire_chain_call_decode(body, &chain) == WIRE_OK || wire_shape_op_of(body) != WIRE_SHAPE_OPS)
         return false;
     if (wire_map_call_decode(body, &map) != WIRE_OK)
         return true;

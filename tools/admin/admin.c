@@ -15,13 +15,13 @@ void admin_list_managers(const struct admin *admin, const char *addresses[WIRE_R
         addresses[i] = admin->managers[i].text;
 }
 
-bool admin_learn_map(const struct admin *admin, struct wire_map *map)
+bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
     enum wire_map_verdict verdict = WIRE_MAP_OK;
     admin_list_managers(admin, addresses);
-    enum wire_error error =
-        client_read_map(addresses, admin->manager_count, false, ADMIN_MANAGERS_MS, &verdict, map);
+    enum wire_error error = client_read_shape(addresses, admin->manager_count, false,
+                                              ADMIN_MANAGERS_MS, &verdict, shape);
     if (error == WIRE_FAILED && client_ask_refusal() != NULL)
         wire_say("%s", client_ask_refusal());
     else if (error == WIRE_FAILED)
@@ -33,4 +33,15 @@ bool admin_learn_map(const struct admin *admin, struct wire_map *map)
     else if (verdict == WIRE_MAP_NOT_FOUNDED)
         wire_say("the managers have founded no cluster yet: start all of them");
     return error == WIRE_OK && verdict == WIRE_MAP_OK;
+}
+
+bool admin_learn_map(const struct admin *admin, struct wire_map *map)
+{
+    struct wire_shape shape;
+    if (!admin_learn_shape(admin, &shape))
+        return false;
+    *map = shape.map;
+    shape.map = (struct wire_map){0};
+    wire_shape_free(&shape);
+    return true;
 }

@@ -5,7 +5,7 @@
 
 #include "wire/address.h"
 #include "wire/flags.h"
-#include "wire/map.h"
+#include "wire/shape.h"
 
 /* What the flags of every command said. */
 struct admin {
@@ -54,5 +54,7 @@ void admin_list_managers(const struct admin *admin, const char *addresses[WIRE_R
 /* The cluster map, as the managers have it. False: there is none, and a line said why.
  * wire_map_free it. */
 bool admin_learn_map(const struct admin *admin, struct wire_map *map);
+/* Likewise its whole shape; wire_shape_free it. */
+bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape);
 
 #endif

@@ -23,22 +23,38 @@ static void add(struct wire_writer *out, const char *format, ...)
     wire_write_raw(out, span_text(part));
 }
 
-/* Where the peers of a seat are for each other, by replica: they say it of each other. */
+static bool lacks_any(const struct cluster *cluster, const struct wire_seat *seat,
+                      char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX])
+{
+    for (wire_replica r = 0; r < cluster_group_size(cluster, seat->group); r++) {
+        if (r != seat->replica && peers[r][0] == '\0')
+            return true;
+    }
+    return false;
+}
+
+/* Where the peers of a seat are for each other, by replica: they say it of each other, and
+ * the managers know it of those that were moved or added. */
 static void learn_peers(const struct cluster *cluster, const struct wire_seat *seat,
                         char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX])
 {
     for (wire_replica r = 0; r < cluster_group_size(cluster, seat->group); r++) {
+        const struct wire_seat *known = wire_seats_find(&cluster->shape.seats, seat->group, r);
+        if (known != NULL)
+            memcpy(peers[r], known->p2p, WIRE_ADDRESS_TEXT_MAX);
+    }
+    for (wire_replica r = 0; r < cluster_group_size(cluster, seat->group); r++) {
         const struct wire_seat peer = {.group = seat->group, .replica = r};
         struct wire_writer figures = {0};
         struct wire_figure figure;
-        if (r == seat->replica ||
+        if (r == seat->replica || !lacks_any(cluster, seat, peers) ||
             client_status(cluster_address(cluster, &peer), ANSWER_MS, &figures) != WIRE_OK)
             continue;
         for (wire_replica of = 0; of < WIRE_REPLICA_COUNT_MAX; of++) {
             char name[WIRE_FIGURE_NAME_MAX];
             snprintf(name, sizeof name, "peer_%u.address", of);
             if (wire_figure_find(wire_writer_span(&figures), name, &figure) && figure.is_text &&
-                figure.text.size < WIRE_ADDRESS_TEXT_MAX)
+                peers[of][0] == '\0' && figure.text.size < WIRE_ADDRESS_TEXT_MAX)
                 snprintf(peers[of], WIRE_ADDRESS_TEXT_MAX, "%.*s", (int)figure.text.size,
                          (const char *)figure.text.data);
         }
@@ -51,6 +67,10 @@ static void add_peers(const struct cluster *cluster, const struct wire_seat *sea
 {
     char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX] = {{0}};
     const char *comma = "";
+    if (cluster_group_size(cluster, seat->group) == 1) {
+        add(out, " --peer_addrs none");
+        return;
+    }
     learn_peers(cluster, seat, peers);
     add(out, " --p2p_listen %s --peer_addrs ", seat->p2p);
     for (wire_replica r = 0; r < cluster_group_size(cluster, seat->group); r++) {
@@ -81,14 +101,18 @@ static void add_managers(const struct cluster *cluster, struct wire_writer *out)
 /* Managers are given what the cluster was founded with. */
 static void add_servers(const struct cluster *cluster, struct wire_writer *out)
 {
-    const struct wire_map *map = &cluster->map;
-    add(out, " --server_rf %u --server_addrs ", map->server_rf);
-    for (uint32_t i = 0; i < map->server_count; i++) {
-        const struct wire_seat *moved = wire_seats_find(&cluster->moved, i / map->server_rf,
-                                                        (wire_replica)(i % map->server_rf));
+    const struct wire_shape *shape = &cluster->shape;
+    add(out, " --server_rf %u --server_addrs ", shape->founded_replicas);
+    for (uint32_t i = 0; i < shape->founded_partitions * shape->founded_replicas; i++) {
+        uint32_t partition = i / shape->founded_replicas;
+        wire_replica replica = (wire_replica)(i % shape->founded_replicas);
+        const struct wire_seat *moved = wire_seats_find(&shape->seats, partition, replica);
+        bool is_moved = moved != NULL && moved->number > 0;
         add(out, "%s%s", i == 0 ? "" : ",",
-            moved == NULL ? map->servers[i].address : moved->founded);
+            is_moved ? moved->founded : wire_shape_address(shape, partition, replica));
     }
+    if (shape->founded_tags)
+        add(out, " --key_tags on");
 }
 
 void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
@@ -104,8 +128,8 @@ void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
         add_peers(cluster, seat, out);
         add_managers(cluster, out);
     }
-    if (cluster->map.protocol != WIRE_PROTOCOL_MULTIPAXOS)
-        add(out, " --protocol %s", wire_protocol_text(cluster->map.protocol));
+    if (cluster->shape.map.protocol != WIRE_PROTOCOL_MULTIPAXOS)
+        add(out, " --protocol %s", wire_protocol_text(cluster->shape.map.protocol));
     if (wire_keys_default() != NULL)
         add(out, " --keys DIRECTORY-OF-KEYS");
     add(out, " --backer_path EMPTY-DIRECTORY");

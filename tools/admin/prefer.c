@@ -33,7 +33,7 @@ static void name_group(uint32_t group, char name[GROUP_BYTES])
 static uint32_t take_group(const struct admin *admin, const struct cluster *cluster,
                            const char *given)
 {
-    uint32_t groups = wire_map_partition_count(&cluster->map);
+    uint32_t groups = wire_map_partition_count(&cluster->shape.map);
     char name[GROUP_BYTES];
     for (uint32_t i = 0; i <= groups; i++) {
         uint32_t group = i == groups ? WIRE_GROUP_MANAGERS : i;
@@ -95,7 +95,7 @@ static const char *order_patiently(const struct cluster *cluster, const struct w
 {
     wire_time begun = client_clock();
     enum wire_admin_outcome outcome;
-    if (wish->group != WIRE_GROUP_MANAGERS && cluster->map.protocol == WIRE_PROTOCOL_CHAIN)
+    if (wish->group != WIRE_GROUP_MANAGERS && cluster->shape.map.protocol == WIRE_PROTOCOL_CHAIN)
         return "a chain has no leader to prefer";
     const char *problem = order(cluster, wish, &outcome);
     while (problem != NULL && client_clock() - begun < patience(outcome)) {

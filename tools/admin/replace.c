@@ -23,27 +23,6 @@ static const struct wire_flag flags[] = {
 
 /* --- the addresses ---------------------------------------------------------------------------- */
 
-static void take_addresses(const struct admin *admin, const char *given, struct wire_seat *seat)
-{
-    struct wire_address listed[2];
-    const char *problem = "";
-    char bad_part[WIRE_ADDRESS_TEXT_MAX];
-    size_t count = 0;
-    if (wire_address_list_parse(given, listed, 2, &count, &problem, bad_part) != WIRE_OK)
-        wire_flags_fail(admin->program, NULL, bad_part, "%s", problem);
-    if (count != 2 || strcmp(listed[0].text, listed[1].text) == 0)
-        wire_flags_fail(admin->program, NULL, given,
-                        "two addresses that differ: where clients will find the node, then where "
-                        "its peers will");
-    for (int i = 0; i < 2; i++) {
-        if (wire_address_is_any(listed[i].text))
-            wire_flags_fail(admin->program, NULL, listed[i].text,
-                            "an address of the new machine: nobody finds a node at this one");
-    }
-    memcpy(seat->api, listed[0].text, WIRE_ADDRESS_TEXT_MAX);
-    memcpy(seat->p2p, listed[1].text, WIRE_ADDRESS_TEXT_MAX);
-}
-
 static bool is_there(const struct client_status *status, const struct wire_seat *seat)
 {
     return status->error == WIRE_OK && status->sender.group == seat->group &&
@@ -64,7 +43,8 @@ static bool is_alive(const struct cluster *cluster, const struct wire_seat *seat
 
 static bool is_moved_there(const struct cluster *cluster, const struct wire_seat *seat)
 {
-    const struct wire_seat *moved = wire_seats_find(&cluster->moved, seat->group, seat->replica);
+    const struct wire_seat *moved =
+        wire_seats_find(&cluster->shape.seats, seat->group, seat->replica);
     return moved != NULL && strcmp(moved->api, seat->api) == 0 &&
            strcmp(moved->p2p, seat->p2p) == 0;
 }
@@ -177,7 +157,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (!cluster_learn(admin, &cluster))
         return WIRE_EXIT_FAILED;
     cluster_take_seat(admin, &cluster, arguments[0], &seat);
-    take_addresses(admin, arguments[1], &seat);
+    cluster_take_addresses(admin, arguments[1], true, &seat);
     wire_node_text(seat.group, seat.replica, node);
     const char *problem = replace(admin, &cluster, &seat);
     if (problem == NULL)

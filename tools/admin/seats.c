@@ -31,8 +31,8 @@ static void learn_managers(const struct admin *admin, struct cluster *cluster)
     struct client_status answers[2 * WIRE_REPLICA_COUNT_MAX] = {{0}};
     size_t count = admin->manager_count;
     admin_list_managers(admin, addresses);
-    for (uint32_t i = 0; i < cluster->moved.count; i++) {
-        const struct wire_seat *seat = &cluster->moved.seats[i];
+    for (uint32_t i = 0; i < cluster->shape.seats.count; i++) {
+        const struct wire_seat *seat = &cluster->shape.seats.seats[i];
         if (seat->group != WIRE_GROUP_MANAGERS)
             continue;
         memcpy(cluster->managers[seat->replica], seat->api, WIRE_ADDRESS_TEXT_MAX);
@@ -54,31 +54,32 @@ bool cluster_learn(const struct admin *admin, struct cluster *cluster)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
     *cluster = (struct cluster){0};
-    if (!admin_learn_map(admin, &cluster->map))
+    if (!admin_learn_shape(admin, &cluster->shape))
         return false;
     admin_list_managers(admin, addresses);
-    cluster->moved = client_moved_seats(addresses, admin->manager_count, ADMIN_MANAGERS_MS);
+    if (cluster->shape.seats.count == 0) /* older managers tell them only so */
+        cluster->shape.seats =
+            client_moved_seats(addresses, admin->manager_count, ADMIN_MANAGERS_MS);
     learn_managers(admin, cluster);
     return true;
 }
 
 void cluster_free(struct cluster *cluster)
 {
-    wire_map_free(&cluster->map);
-    wire_seats_free(&cluster->moved);
+    wire_shape_free(&cluster->shape);
 }
 
 /* --- one of them ------------------------------------------------------------------------------ */
 
 uint8_t cluster_group_size(const struct cluster *cluster, uint32_t group)
 {
-    return group == WIRE_GROUP_MANAGERS ? cluster->manager_count : cluster->map.server_rf;
+    return group == WIRE_GROUP_MANAGERS ? cluster->manager_count : cluster->shape.map.server_rf;
 }
 
 void cluster_take_seat(const struct admin *admin, const struct cluster *cluster, const char *given,
                        struct wire_seat *seat)
 {
-    uint32_t groups = wire_map_partition_count(&cluster->map);
+    uint32_t groups = wire_map_partition_count(&cluster->shape.map);
     char name[WIRE_NODE_TEXT_MAX];
     for (uint32_t i = 0; i <= groups; i++) {
         uint32_t group = i == groups ? WIRE_GROUP_MANAGERS : i;
@@ -92,14 +93,37 @@ void cluster_take_seat(const struct admin *admin, const struct cluster *cluster,
     }
     wire_flags_fail(admin->program, NULL, given,
                     "a node of this cluster: m.0 to m.%u, or s0.0 to s%u.%u",
-                    cluster->manager_count - 1u, groups - 1, cluster->map.server_rf - 1u);
+                    cluster->manager_count - 1u, groups - 1, cluster->shape.map.server_rf - 1u);
+}
+
+void cluster_take_addresses(const struct admin *admin, const char *given, bool needs_p2p,
+                            struct wire_seat *seat)
+{
+    struct wire_address listed[2] = {0};
+    const char *problem = "";
+    char bad_part[WIRE_ADDRESS_TEXT_MAX];
+    size_t count = 0;
+    if (wire_address_list_parse(given, listed, 2, &count, &problem, bad_part) != WIRE_OK)
+        wire_flags_fail(admin->program, NULL, bad_part, "%s", problem);
+    if (count < (needs_p2p ? 2 : 1) || strcmp(listed[0].text, listed[1].text) == 0)
+        wire_flags_fail(admin->program, NULL, given,
+                        "two addresses that differ: where clients will find the node, then where "
+                        "its peers will");
+    for (size_t i = 0; i < count; i++) {
+        if (wire_address_is_any(listed[i].text))
+            wire_flags_fail(admin->program, NULL, listed[i].text,
+                            "an address of the new machine: nobody finds a node at this one");
+    }
+    memcpy(seat->api, listed[0].text, WIRE_ADDRESS_TEXT_MAX);
+    memcpy(seat->p2p, listed[1].text, WIRE_ADDRESS_TEXT_MAX);
 }
 
 const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat)
 {
     if (seat->group == WIRE_GROUP_MANAGERS)
         return cluster->managers[seat->replica];
-    return cluster->map.servers[seat->group * cluster->map.server_rf + seat->replica].address;
+    return cluster->shape.map.servers[seat->group * cluster->shape.map.server_rf + seat->replica]
+        .address;
 }
 
 /* --- who leads -------------------------------------------------------------------------------- */

@@ -7,9 +7,8 @@
 
 /* All that the managers know of a cluster's seats, and what they say of themselves. */
 struct cluster {
-    struct wire_map map;                                          /* servers, where they are now */
-    struct wire_seats moved;                                      /* who was moved */
-    uint8_t manager_count;                                        /* of the group */
+    struct wire_shape shape; /* servers, where they are now, and who was moved */
+    uint8_t manager_count;   /* of the group */
     char managers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX]; /* by replica, for clients;
                                                                      empty: nobody told */
 };
@@ -21,6 +20,10 @@ void cluster_free(struct cluster *cluster);
 /* "s0.1" or "m.2", in any letter case; ends the program if there is no such seat. */
 void cluster_take_seat(const struct admin *admin, const struct cluster *cluster, const char *given,
                        struct wire_seat *seat);
+/* "API,P2P" into the seat's addresses, or just "API" if `needs_p2p` is false; ends the program if
+ * they are none. */
+void cluster_take_addresses(const struct admin *admin, const char *given, bool needs_p2p,
+                            struct wire_seat *seat);
 /* Where its clients find it; empty: nobody told. */
 const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat);
 /* Replicas in its group. */

@@ -17,7 +17,7 @@ static const char *refusal(const struct cluster *cluster, const struct wire_seat
 {
     static char problem[PROBLEM_BYTES];
     char node[WIRE_NODE_TEXT_MAX];
-    if (leader->group != WIRE_GROUP_MANAGERS && cluster->map.protocol == WIRE_PROTOCOL_CHAIN)
+    if (leader->group != WIRE_GROUP_MANAGERS && cluster->shape.map.protocol == WIRE_PROTOCOL_CHAIN)
         return "a chain has no leader to move";
     snprintf(problem, sizeof problem, "%s, which leads, answers: %s",
              wire_node_text(leader->group, leader->replica, node),

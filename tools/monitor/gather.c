@@ -13,6 +13,7 @@ struct gather {
     size_t server_count;                    /* how many */
     uint8_t server_rf;                      /* as the map says; 0: there is none */
     uint64_t cluster;                       /* likewise */
+    uint64_t orders;                        /* likewise: changes of its shape so far */
     const char *map_problem;                /* why there is none; NULL: none wanted */
     wire_time map_deadline;                 /* ask again then; WIRE_NEVER: it is there */
     struct client_asker *asker;             /* of all; NULL: made anew each time */
@@ -55,26 +56,28 @@ void gather_free(struct gather **gather)
 /* --- the map ------------------------------------------------------------------------------------
  */
 
-static void take_map(struct gather *self, const struct wire_map *map)
+static void take_map(struct gather *self, const struct wire_shape *shape)
 {
+    const struct wire_map *map = &shape->map;
     set_servers(self, map->server_count);
     for (size_t i = 0; i < map->server_count; i++)
         memcpy(self->servers[i], map->servers[i].address, WIRE_ADDRESS_TEXT_MAX);
     self->server_rf = map->server_rf;
     self->cluster = map->cluster;
+    self->orders = shape->orders;
     self->map_deadline = WIRE_NEVER;
     self->map_problem = NULL;
 }
 
-/* NULL: *map is there. Else why not. */
-static const char *ask_map(const struct gather *self, struct wire_map *map)
+/* NULL: *shape is there. Else why not. */
+static const char *ask_map(const struct gather *self, struct wire_shape *shape)
 {
     const char *problem = NULL, *addresses[WIRE_REPLICA_COUNT_MAX];
     enum wire_map_verdict verdict = WIRE_MAP_OK;
     for (size_t i = 0; i < self->manager_count; i++)
         addresses[i] = self->managers[i].text;
     enum wire_error error =
-        client_read_map(addresses, self->manager_count, false, GATHER_MAP_MS, &verdict, map);
+        client_read_shape(addresses, self->manager_count, false, GATHER_MAP_MS, &verdict, shape);
     if (error == WIRE_FAILED)
         problem = client_ask_refusal() != NULL ? "they refuse this key, or require one" : "they do not name the servers";
     else if (error != WIRE_OK)
@@ -86,16 +89,16 @@ static const char *ask_map(const struct gather *self, struct wire_map *map)
 
 static void learn_map(struct gather *self)
 {
-    struct wire_map map = {0};
+    struct wire_shape shape = {0};
     if (client_clock() < self->map_deadline)
         return;
-    const char *problem = ask_map(self, &map);
+    const char *problem = ask_map(self, &shape);
     if (problem == NULL)
-        take_map(self, &map);
+        take_map(self, &shape);
     else
         self->map_deadline = client_clock() + GATHER_MAP_AGAIN_MS * WIRE_MS;
     self->map_problem = problem;
-    wire_map_free(&map);
+    wire_shape_free(&shape);
 }
 
 /* --- everybody ----------------------------------------------------------------------------------
@@ -117,12 +120,16 @@ static void ask_status(struct gather *self, const char *const *addresses, size_t
     }
 }
 
-/* The managers may have founded another cluster since they gave the map. */
+/* The managers may have founded another cluster since they gave the map, or this one has another shape. */
 static void doubt_map(struct gather *self, const struct picture *picture)
 {
     for (wire_replica r = 0; self->cluster != 0 && r < picture->groups[0].replica_count; r++) {
-        struct picture_number said = picture_figure(&picture->groups[0].replicas[r], "map.cluster");
-        if (said.value != 0 && said.value != self->cluster)
+        const struct picture_replica *manager = &picture->groups[0].replicas[r];
+        uint64_t cluster = picture_figure(manager, "map.cluster").value;
+        uint64_t orders = picture_figure(manager, "map.orders").value;
+        uint64_t seats = picture_figure(manager, "map.server_rf").value * picture_figure(manager, "map.partitions").value;
+        bool is_other = orders > self->orders || (orders > 0 && orders == self->orders && seats != self->server_count);
+        if (cluster != 0 && (cluster != self->cluster || is_other))
             self->map_deadline = 0;
     }
 }

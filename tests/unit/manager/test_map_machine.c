@@ -333,7 +333,10 @@ START_TEST(test_map_machine_figures_follow_the_map)
                     {"map.managers", 3},
                     {"map.server_rf", 3},
                     {"map.partitions", 2},
-                    {"map.servers_registered", 1}};
+                    {"map.servers_registered", 1},
+                    {"map.orders", 0},
+                    {"map.old_calls", 0},
+                    {"map.old_calls_hour", 0}};
     struct conflicts seen = {0};
     struct smr_machine machine = machine_with(map_of(0, 3, 6), &seen);
     struct wire_writer out = {0};

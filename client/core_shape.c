@@ -1,0 +1,271 @@
+/* The cluster's shape in the client core: asking for it, and living with another one. See
+ * core_inside.h.
+ *
+ * The client asks when the first call needs it. It asks again when a server says that a key is not
+ * its own, when a replica names a leader that the client does not know, and when a partition serves
+ * nothing for a moment: its replicas may have moved to other machines.
+ *
+ * A cluster that was resized keeps its sessions. The client also keeps the partitions that are not
+ * in use any more, since only they can end the doubt about the writes that they got. The map of
+ * another cluster ends all sessions: a write in doubt stays unknown, and all else starts over. */
+#include "client/core_watch_inside.h"
+
+#include <stdlib.h>
+
+/* A partition that serves nothing for so long may be elsewhere. */
+#define TROUBLE_MAX (1 * WIRE_SECOND)
+/* Between two questions for that. */
+#define MAP_AGAIN (5 * WIRE_SECOND)
+/* Between an answer and a question that another sign has caused. */
+#define DOUBT_AGAIN (200 * WIRE_MS)
+/* A partition that is not in use, and has served nothing for so long, was stopped. */
+#define GONE_AFTER (10 * WIRE_SECOND)
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+static bool is_in_trouble(const struct client_core *core, const struct group *group, wire_time time)
+{
+    return (group->trouble == CLIENT_TROUBLE_UNREACHABLE ||
+            group->trouble == CLIENT_TROUBLE_NO_LEADER ||
+            group->trouble == CLIENT_TROUBLE_WRONG_GROUP) &&
+           core->now - group->trouble_since >= time;
+}
+
+/* Whether a partition has kept a request waiting for long enough that its leader may have been
+ * moved: the replicas that still answer may name the leader's old address. */
+static bool may_have_moved(const struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->server_groups && !core->fixed; i++) {
+        const struct group *group = core->servers[i];
+        if (is_in_trouble(core, group, TROUBLE_MAX) && group_has_requests(group))
+            return true;
+    }
+    return false;
+}
+
+static struct buf *question(bool is_plain)
+{
+    struct wire_writer bytes = {0};
+    if (is_plain)
+        wire_map_call_encode(&(struct wire_map_call){.op = WIRE_MAP_GET}, &bytes);
+    else
+        wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &bytes);
+    struct buf *payload = wire_writer_take(&bytes);
+    wire_writer_free(&bytes);
+    return payload;
+}
+
+/* Returns whether it was the plain one before. */
+static bool set_question(struct request *request, bool is_plain)
+{
+    bool was_plain = wire_shape_op_of(buf_span(request->payload)) != WIRE_SHAPE_GET;
+    buf_unref(&request->payload);
+    request->payload = question(is_plain);
+    return was_plain;
+}
+
+void shape_advance(struct client_core *core)
+{
+    if (core->map_request != NULL || core->now < core->map_not_before ||
+        (!core_needs_map(core) && !may_have_moved(core)))
+        return;
+    core->map_request =
+        request_new(core, REQUEST_FOR_MAP, WIRE_CALL_READ, WIRE_GROUP_MANAGERS, question(false));
+    request_enqueue(core, core->map_request);
+}
+
+/* Once the shape has changed, a manager that knows no SHAPE is one that was left behind. */
+bool shape_ask_plainly(struct client_core *core, struct request *request)
+{
+    if (core->shape.orders > 0 || set_question(request, true)) {
+        set_question(request, false);
+        return false;
+    }
+    request_enqueue(core, request);
+    return true;
+}
+
+void shape_doubt(struct client_core *core)
+{
+    if (core->fixed)
+        return;
+    core->doubts_map = true;
+    if (core->map_time + DOUBT_AGAIN < core->map_not_before)
+        core->map_not_before = core->map_time + DOUBT_AGAIN;
+}
+
+void shape_refused(struct client_core *core)
+{
+    wire_time again = core->now + core_pause(core, core->wrong_groups);
+    if (core->wrong_groups == 0)
+        core->wrong_since = core->now;
+    if (core->homeless_count == 0)
+        core->map_not_before = again;
+    if (core->homeless_count == 0 || core->wrong_groups == 0)
+        core->wrong_groups++;
+    core->doubts_map = true;
+}
+
+/* --- groups ----------------------------------------------------------------------------------- */
+
+void shape_free_groups(struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        group_clear(core, core->servers[i]);
+        free(core->servers[i]);
+    }
+    free(core->servers);
+    core->servers = NULL;
+    core->server_groups = 0;
+}
+
+/* A partition that is not in use may have fewer seats than the others. 0: there is none. */
+static uint8_t count_seats(const struct wire_shape *shape, uint32_t partition)
+{
+    uint8_t count = 0;
+    while (count < shape->map.server_rf && wire_shape_address(shape, partition, count) != NULL)
+        count++;
+    return count;
+}
+
+static void fit_groups(struct client_core *core)
+{
+    const struct wire_shape *shape = &core->shape;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        uint8_t seats = count_seats(shape, i);
+        if (seats == 0)
+            return;
+        if (i < core->server_groups) {
+            group_resize(core, core->servers[i], seats);
+            continue;
+        }
+        core->servers = wire_realloc(core->servers, ++core->server_groups * sizeof(struct group *));
+        core->servers[i] = wire_calloc(1, sizeof(struct group));
+        group_init(core, core->servers[i], i, seats);
+        core->servers[i]->spreads = shape->map.protocol == WIRE_PROTOCOL_CHAIN;
+    }
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+/* Takes a call away from its groups, to be routed again. */
+static void evict(struct client_core *core, struct call *call)
+{
+    if (call->request != NULL && request_maybe_proposed(call->request)) {
+        call_fail(core, call, CLIENT_REASON_MOVED);
+        return;
+    }
+    if (call->request != NULL)
+        route_drop_request(core, call);
+    if (call->scan != NULL)
+        scan_stop(core, call);
+    route_make_homeless(core, call);
+}
+
+static bool is_gone(const struct client_core *core, uint32_t partition)
+{
+    return partition >= wire_map_partition_count(&core->shape.map) &&
+           is_in_trouble(core, core->servers[partition], GONE_AFTER);
+}
+
+/* Whether the new shape of the same cluster takes the call away from where it is. */
+static bool must_leave(const struct client_core *core, const struct call *call, bool slots_moved)
+{
+    const struct request *request = call->request;
+    if (call->scan != NULL)
+        return slots_moved;
+    if (request == NULL || call->is_ask || request->group == route_group_of_key(core, call->key))
+        return false;
+    return !request_maybe_proposed(request) || is_gone(core, request->group);
+}
+
+static void evict_calls(struct client_core *core, bool is_other_cluster, bool slots_moved)
+{
+    struct call *call = TAILQ_FIRST(&core->calls);
+    while (call != NULL) {
+        struct call *next = TAILQ_NEXT(call, link);
+        if (!call->blocked && !call_is_for_managers(call) &&
+            (is_other_cluster || must_leave(core, call, slots_moved)))
+            evict(core, call);
+        call = next;
+    }
+}
+
+/* An OPEN that no write waits for would ask a stopped partition for ever. */
+static void drop_idle_opens(struct client_core *core)
+{
+    for (uint32_t i = wire_map_partition_count(&core->shape.map); i < core->server_groups; i++) {
+        struct group *group = core->servers[i];
+        if (group->opening != NULL && TAILQ_EMPTY(&group->waiting))
+            request_free(core, &group->opening);
+    }
+}
+
+/* --- a shape comes ---------------------------------------------------------------------------- */
+
+/* Managers that keep nothing found a cluster with the same id again. */
+static bool is_same_cluster(const struct wire_shape *a, const struct wire_shape *b)
+{
+    return a->map.cluster == b->map.cluster &&
+           (a->map.protocol == WIRE_PROTOCOL_CHAIN) == (b->map.protocol == WIRE_PROTOCOL_CHAIN) &&
+           a->founded_replicas == b->founded_replicas &&
+           a->founded_partitions == b->founded_partitions;
+}
+
+/* Takes *shape. */
+static void adopt(struct client_core *core, struct wire_shape *shape)
+{
+    bool is_other = !is_same_cluster(&core->shape, shape);
+    bool slots_moved = !wire_table_equal(&core->shape.table, &shape->table) ||
+                       core->shape.has_tags != shape->has_tags;
+    core->counters.maps++;
+    request_free(core, &core->map_request);
+    wire_shape_free(&core->shape);
+    core->shape = *shape;
+    *shape = (struct wire_shape){0};
+    core->moving = true;
+    evict_calls(core, is_other, slots_moved);
+    core->moving = false;
+    if (is_other || slots_moved)
+        watches_evict(core);
+    if (is_other)
+        shape_free_groups(core);
+    fit_groups(core);
+    drop_idle_opens(core);
+    core->doubts_map = false;
+    core->map_time = core->now;
+    core->map_calls = core->last_call;
+    core->map_not_before = core->now + MAP_AGAIN; /* unless there is a sign that it is wrong */
+    route_house_calls(core);
+    watches_house(core);
+}
+
+/* The answer to either question. False: it is none. Without a cluster *shape stays empty. */
+static bool read_answer(struct span bytes, struct wire_shape *shape)
+{
+    struct wire_shape_answer answer;
+    enum wire_map_verdict verdict;
+    struct wire_map map;
+    if (wire_shape_answer_decode(bytes, &answer, shape) == WIRE_OK)
+        return answer.verdict == WIRE_SHAPE_OK || answer.verdict == WIRE_SHAPE_NOT_FOUNDED;
+    if (wire_map_answer_decode(bytes, &verdict, &map) != WIRE_OK)
+        return false;
+    wire_shape_of_map(shape, &map);
+    return verdict == WIRE_MAP_OK || verdict == WIRE_MAP_NOT_FOUNDED;
+}
+
+void shape_answered(struct client_core *core, struct request *request, struct span answer)
+{
+    struct wire_shape shape = {0};
+    bool sound = read_answer(answer, &shape);
+    core->counters.malformed += !sound;
+    if (sound && shape.map.cluster != 0) {
+        group_well(&core->managers);
+        adopt(core, &shape);
+    } else {
+        group_retreat(core, &core->managers, request->epoch, sound ? request->to : WIRE_NO_REPLICA,
+                      sound ? CLIENT_TROUBLE_NOT_FOUNDED : CLIENT_TROUBLE_STRANGE);
+        request_enqueue(core, request);
+    }
+    wire_shape_free(&shape);
+}

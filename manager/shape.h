@@ -1,0 +1,48 @@
+/* The shape of the cluster, as part of the managers' state (wire/shape.h).
+ *
+ * The managers keep every seat that ever existed, with its registered disk, so a seat that comes
+ * back into use gets a later generation. The seats in use are the first replicas of the first
+ * partitions. Pure bookkeeping; manager/claims.h has the moves of hash slots. */
+#ifndef MADKV_MANAGER_SHAPE_H
+#define MADKV_MANAGER_SHAPE_H
+
+#include "wire/shape.h"
+
+/* Zero-initialised: not founded. */
+struct shape {
+    /* Its map has all seats that ever existed; a place that no seat has had has no address. Its
+     * seats are those that were moved or added. */
+    struct wire_shape all;
+    uint64_t last_claim; /* id of the newest move */
+};
+
+void shape_found(struct shape *self, const struct wire_map *map, bool has_tags);
+void shape_free(struct shape *self);
+
+/* Seats in use in each partition, and partitions in use; 0: not founded. */
+uint8_t shape_replicas(const struct shape *self);
+uint32_t shape_partitions(const struct shape *self);
+/* Whether the flags name that seat. Managers' seats count as founded. */
+bool shape_is_founded_seat(const struct shape *self, uint32_t group, wire_replica replica);
+
+/* The founded seats where they are now, as released programs know the cluster; wire_map_free it. */
+struct wire_map shape_founded_map(const struct shape *self);
+/* The seats in use; likewise. */
+struct wire_map shape_present_map(const struct shape *self);
+/* As SHAPE answers; wire_shape_free it. */
+void shape_show(const struct shape *self, struct wire_shape *shown);
+
+/* Runs RESHAPE. A partition that was founded anew has a higher `bygone` afterwards. */
+struct wire_shape_answer shape_order(struct shape *self, const struct wire_shape_call *call);
+/* Runs TAGS. */
+enum wire_shape_verdict shape_take_tags(struct shape *self);
+/* Moves a seat in use to another machine (manager/seats.h). */
+enum wire_seat_verdict shape_move_seat(struct shape *self, const struct wire_seat *to);
+
+/* For a checkpoint: all that the founded map does not tell. Nothing if that is all. */
+void shape_encode(const struct shape *self, struct wire_writer *out);
+/* Reads it, up to the reader's end, into a shape that shape_found has just made of the founded map.
+ * False: it is none. */
+bool shape_decode(struct shape *self, struct wire_reader *in);
+
+#endif

@@ -1,0 +1,356 @@
+#include "wire/shape.h"
+
+#include <stdlib.h>
+
+enum {
+    SHAPE_VALUES = 14,   /* as wire_shape_encode writes them */
+    CLAIM_VALUES = 4,    /* id, source, target, slots */
+    ERRAND_VALUES = 5,   /* claim, is wanted, is due, has tags, rate_mb */
+    ANSWER_VALUES = 4,   /* ANSWER, verdict, group, replica */
+    RESHAPE_VALUES = 7,  /* op, orders, replicas, partitions, rate_mb, is fresh, seats */
+    CLAIMING_VALUES = 3, /* op, cluster, partition */
+    MOVED_VALUES = 5,    /* those, id, is owned */
+};
+
+void wire_shape_free(struct wire_shape *self)
+{
+    wire_map_free(&self->map);
+    wire_seats_free(&self->seats);
+    free(self->claims);
+    *self = (struct wire_shape){0};
+}
+
+void wire_shape_of_map(struct wire_shape *self, struct wire_map *map)
+{
+    *self = (struct wire_shape){.map = *map};
+    *map = (struct wire_map){0};
+    self->founded_replicas = self->wished_replicas = self->map.server_rf;
+    self->founded_partitions = self->wished_partitions = wire_map_partition_count(&self->map);
+    if (self->founded_partitions > 0)
+        wire_table_found(&self->table, self->founded_partitions);
+    self->goal = self->table;
+}
+
+uint32_t wire_shape_owner(const struct wire_shape *self, struct span key)
+{
+    return wire_table_partition(&self->table, key, self->has_tags);
+}
+
+bool wire_shape_is_moving(const struct wire_shape *self)
+{
+    return self->claim_count > 0 || !wire_table_equal(&self->table, &self->goal);
+}
+
+const char *wire_shape_address(const struct wire_shape *self, uint32_t partition,
+                               wire_replica replica)
+{
+    if (wire_map_has(&self->map, partition, replica))
+        return self->map.servers[partition * self->map.server_rf + replica].address;
+    const struct wire_seat *seat = wire_seats_find(&self->seats, partition, replica);
+    return seat == NULL || seat->api[0] == '\0' ? NULL : seat->api;
+}
+
+/* An array of at least so many values. Returns how many more it has. */
+static uint32_t read_at_least(struct wire_reader *in, uint32_t count)
+{
+    uint32_t values = wire_read_array(in);
+    if (values < count)
+        in->bad = true;
+    return in->bad ? 0 : values - count;
+}
+
+/* --- claims ----------------------------------------------------------------------------------- */
+
+static void write_claim(const struct wire_claim *claim, struct wire_writer *out)
+{
+    wire_write_array(out, CLAIM_VALUES);
+    wire_write_uint(out, claim->id);
+    wire_write_uint(out, claim->source);
+    wire_write_uint(out, claim->target);
+    wire_slots_write(&claim->slots, out);
+}
+
+static void read_claim(struct wire_reader *in, uint32_t partitions, struct wire_claim *claim)
+{
+    wire_read_array_of(in, CLAIM_VALUES);
+    claim->id = wire_read_uint(in, UINT64_MAX);
+    claim->source = (uint32_t)wire_read_uint(in, partitions - 1);
+    claim->target = (uint32_t)wire_read_uint(in, partitions - 1);
+    wire_slots_read(in, &claim->slots);
+    if (claim->id == 0 || claim->source == claim->target)
+        in->bad = true;
+}
+
+static void read_claims(struct wire_reader *in, uint32_t partitions, struct wire_shape *self)
+{
+    uint32_t count = wire_read_array(in);
+    if (count > partitions / 2)
+        in->bad = true;
+    if (count == 0 || in->bad)
+        return;
+    self->claims = wire_calloc(count, sizeof *self->claims);
+    self->claim_count = count;
+    for (uint32_t i = 0; i < count; i++)
+        read_claim(in, partitions, &self->claims[i]);
+}
+
+/* --- the shape -------------------------------------------------------------------------------- */
+
+/* Without the zeros at their end. */
+static void write_bygone(const struct wire_shape *self, struct wire_writer *out)
+{
+    uint32_t count = WIRE_PARTITION_COUNT_MAX;
+    while (count > 0 && self->bygone[count - 1] == 0)
+        count--;
+    wire_write_array(out, count);
+    for (uint32_t i = 0; i < count; i++)
+        wire_write_uint(out, self->bygone[i]);
+}
+
+static void read_bygone(struct wire_reader *in, struct wire_shape *self)
+{
+    uint32_t count = wire_read_array(in);
+    if (count > WIRE_PARTITION_COUNT_MAX)
+        in->bad = true;
+    for (uint32_t i = 0; i < count && !in->bad; i++)
+        self->bygone[i] = (uint32_t)wire_read_uint(in, UINT32_MAX);
+}
+
+void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
+{
+    struct wire_writer map = {0};
+    wire_map_answer_encode(WIRE_MAP_OK, &self->map, &map);
+    wire_write_array(out, SHAPE_VALUES);
+    wire_write_bin(out, wire_writer_span(&map));
+    wire_write_uint(out, self->orders);
+    wire_write_uint(out, self->founded_replicas);
+    wire_write_uint(out, self->founded_partitions);
+    wire_write_bool(out, self->founded_tags);
+    wire_write_uint(out, self->wished_replicas);
+    wire_write_uint(out, self->wished_partitions);
+    wire_write_uint(out, self->rate_mb);
+    wire_write_bool(out, self->has_tags);
+    wire_table_write(&self->table, out);
+    wire_table_write(&self->goal, out);
+    wire_write_array(out, self->claim_count);
+    for (uint32_t i = 0; i < self->claim_count; i++)
+        write_claim(&self->claims[i], out);
+    wire_seats_encode(&self->seats, out);
+    write_bygone(self, out);
+    wire_writer_free(&map);
+}
+
+/* Returns its number of partitions, or 1 if the reader is bad. */
+static uint32_t read_map(struct wire_reader *in, struct wire_map *map)
+{
+    enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
+    struct span bytes = wire_read_bin(in, UINT32_MAX);
+    if (in->bad || wire_map_answer_decode(bytes, &verdict, map) != WIRE_OK ||
+        verdict != WIRE_MAP_OK)
+        in->bad = true;
+    return in->bad ? 1 : wire_map_partition_count(map);
+}
+
+/* From 1 to max. */
+static uint32_t read_count(struct wire_reader *in, uint32_t max)
+{
+    uint32_t count = (uint32_t)wire_read_uint(in, max);
+    if (count == 0)
+        in->bad = true;
+    return count;
+}
+
+bool wire_shape_read(struct wire_reader *in, struct wire_shape *self)
+{
+    *self = (struct wire_shape){0};
+    uint32_t later = read_at_least(in, SHAPE_VALUES);
+    uint32_t partitions = read_map(in, &self->map);
+    self->orders = wire_read_uint(in, UINT64_MAX);
+    self->founded_replicas = (uint8_t)read_count(in, WIRE_REPLICA_COUNT_MAX);
+    self->founded_partitions = read_count(in, WIRE_PARTITION_COUNT_MAX);
+    self->founded_tags = wire_read_bool(in);
+    self->wished_replicas = (uint8_t)read_count(in, self->map.server_rf);
+    self->wished_partitions = read_count(in, partitions);
+    self->rate_mb = (uint32_t)wire_read_uint(in, UINT32_MAX);
+    self->has_tags = wire_read_bool(in);
+    wire_table_read(in, partitions, &self->table);
+    wire_table_read(in, partitions, &self->goal);
+    read_claims(in, partitions, self);
+    wire_seats_read(in, &self->seats);
+    read_bygone(in, self);
+    wire_read_skip(in, later);
+    if (in->bad)
+        wire_shape_free(self);
+    return !in->bad;
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+static uint32_t values_of(enum wire_shape_op op)
+{
+    if (op == WIRE_SHAPE_RESHAPE)
+        return RESHAPE_VALUES;
+    if (op == WIRE_SHAPE_MOVED)
+        return MOVED_VALUES;
+    return wire_shape_op_has_errand(op) ? CLAIMING_VALUES : 1;
+}
+
+void wire_shape_call_encode(const struct wire_shape_call *call, struct wire_writer *out)
+{
+    wire_write_array(out, values_of(call->op));
+    wire_write_uint(out, call->op);
+    if (call->op == WIRE_SHAPE_RESHAPE) {
+        wire_write_uint(out, call->orders);
+        wire_write_uint(out, call->replicas);
+        wire_write_uint(out, call->partitions);
+        wire_write_uint(out, call->rate_mb);
+        wire_write_bool(out, call->is_fresh);
+        wire_seats_encode(&call->seats, out);
+    }
+    if (wire_shape_op_has_errand(call->op)) {
+        wire_write_uint(out, call->cluster);
+        wire_write_uint(out, call->partition);
+    }
+    if (call->op == WIRE_SHAPE_MOVED) {
+        wire_write_uint(out, call->id);
+        wire_write_bool(out, call->is_owned);
+    }
+}
+
+enum wire_error wire_shape_call_decode(struct span bytes, struct wire_shape_call *call)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    uint32_t values = wire_read_array(&in);
+    *call =
+        (struct wire_shape_call){.op = (enum wire_shape_op)wire_read_uint(&in, WIRE_SHAPE_OPS - 1)};
+    if (call->op < WIRE_SHAPE_GET || values != values_of(call->op))
+        in.bad = true;
+    if (call->op == WIRE_SHAPE_RESHAPE) {
+        call->orders = wire_read_uint(&in, UINT64_MAX);
+        call->replicas = (uint8_t)wire_read_uint(&in, UINT8_MAX);
+        call->partitions = (uint32_t)wire_read_uint(&in, UINT32_MAX);
+        call->rate_mb = (uint32_t)wire_read_uint(&in, UINT32_MAX);
+        call->is_fresh = wire_read_bool(&in);
+        wire_seats_read(&in, &call->seats);
+    }
+    if (wire_shape_op_has_errand(call->op)) {
+        call->cluster = wire_read_uint(&in, UINT64_MAX);
+        call->partition = (uint32_t)wire_read_uint(&in, UINT32_MAX);
+    }
+    if (call->op == WIRE_SHAPE_MOVED) {
+        call->id = wire_read_uint(&in, UINT64_MAX);
+        call->is_owned = wire_read_bool(&in);
+    }
+    if (wire_read_end(&in) == WIRE_OK)
+        return WIRE_OK;
+    wire_shape_call_free(call);
+    return WIRE_MALFORMED;
+}
+
+void wire_shape_call_free(struct wire_shape_call *call)
+{
+    wire_seats_free(&call->seats);
+    *call = (struct wire_shape_call){0};
+}
+
+enum wire_shape_op wire_shape_op_of(struct span bytes)
+{
+    struct wire_shape_call call;
+    if (wire_shape_call_decode(bytes, &call) != WIRE_OK)
+        return WIRE_SHAPE_OPS;
+    enum wire_shape_op op = call.op;
+    wire_shape_call_free(&call);
+    return op;
+}
+
+/* --- answers ---------------------------------------------------------------------------------- */
+
+/* True: a shape or an errand is to follow. */
+static bool write_answer(const struct wire_shape_answer *answer, struct wire_writer *out)
+{
+    wire_write_array(out, ANSWER_VALUES);
+    wire_write_uint(out, WIRE_SHAPE_ANSWER);
+    wire_write_uint(out, answer->verdict);
+    wire_write_uint(out, answer->group);
+    wire_write_uint(out, answer->replica);
+    return answer->verdict != WIRE_SHAPE_NOT_FOUNDED;
+}
+
+/* Likewise. */
+static bool read_answer(struct wire_reader *in, struct wire_shape_answer *answer)
+{
+    wire_read_array_of(in, ANSWER_VALUES);
+    if (wire_read_uint(in, WIRE_SHAPE_ANSWER) != WIRE_SHAPE_ANSWER)
+        in->bad = true;
+    answer->verdict = (enum wire_shape_verdict)wire_read_uint(in, WIRE_SHAPE_VERDICTS - 1);
+    answer->group = (uint32_t)wire_read_uint(in, UINT32_MAX);
+    answer->replica = (wire_replica)wire_read_uint(in, UINT8_MAX);
+    return !in->bad && answer->verdict != WIRE_SHAPE_NOT_FOUNDED;
+}
+
+void wire_shape_answer_encode(const struct wire_shape_answer *answer,
+                              const struct wire_shape *shape, struct wire_writer *out)
+{
+    if (write_answer(answer, out))
+        wire_shape_encode(shape, out);
+}
+
+enum wire_error wire_shape_answer_decode(struct span bytes, struct wire_shape_answer *answer,
+                                         struct wire_shape *shape)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_shape_answer said;
+    struct wire_shape read = {0};
+    if (read_answer(&in, &said))
+        wire_shape_read(&in, &read);
+    if (wire_read_end(&in) != WIRE_OK) {
+        wire_shape_free(&read);
+        return WIRE_MALFORMED;
+    }
+    *answer = said;
+    *shape = read;
+    return WIRE_OK;
+}
+
+void wire_errand_answer_encode(const struct wire_shape_answer *answer,
+                               const struct wire_errand *errand, struct wire_writer *out)
+{
+    if (!write_answer(answer, out))
+        return;
+    wire_write_array(out, ERRAND_VALUES);
+    if (errand->claim.id == 0)
+        wire_write_nil(out);
+    else
+        write_claim(&errand->claim, out);
+    wire_write_bool(out, errand->is_wanted);
+    wire_write_bool(out, errand->is_due);
+    wire_write_bool(out, errand->has_tags);
+    wire_write_uint(out, errand->rate_mb);
+}
+
+static void read_errand(struct wire_reader *in, struct wire_errand *errand)
+{
+    uint32_t later = read_at_least(in, ERRAND_VALUES);
+    if (!wire_read_nil(in))
+        read_claim(in, WIRE_PARTITION_COUNT_MAX, &errand->claim);
+    errand->is_wanted = wire_read_bool(in);
+    errand->is_due = wire_read_bool(in);
+    errand->has_tags = wire_read_bool(in);
+    errand->rate_mb = (uint32_t)wire_read_uint(in, UINT32_MAX);
+    wire_read_skip(in, later);
+}
+
+enum wire_error wire_errand_answer_decode(struct span bytes, struct wire_shape_answer *answer,
+                                          struct wire_errand *errand)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_shape_answer said;
+    struct wire_errand read = {0};
+    if (read_answer(&in, &said))
+        read_errand(&in, &read);
+    if (wire_read_end(&in) != WIRE_OK)
+        return WIRE_MALFORMED;
+    *answer = said;
+    *errand = read;
+    return WIRE_OK;
+}
