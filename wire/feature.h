@@ -21,7 +21,8 @@
     X(SEATS, 3)     /* of managers: replicas move to other machines */                             \
     X(PREFER, 4)    /* PREFER: a replica that leads whenever it can */                             \
     X(DEALS, 5)     /* a CHECK over several partitions (wire/deal.h) */                            \
-    X(SHAPE, 6)     /* of managers: other numbers of replicas and partitions (wire/shape.h) */
+    X(SHAPE, 6)     /* of managers: other numbers of replicas and partitions (wire/shape.h) */     \
+    X(SLOTS, 7)     /* hash slots move between partitions (wire/move.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -42,6 +43,9 @@ enum {
  * A directory whose log notes one of these says so in its identity record
  * (WIRE_RECORD_FORMAT_NOTED), so that older programs leave it alone. Features that come later need
  * another format there. */
-enum { WIRE_FEATURES_ASKED_FOR = WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS | WIRE_FEATURE_SHAPE };
+enum {
+    WIRE_FEATURES_ASKED_FOR =
+        WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS | WIRE_FEATURE_SHAPE | WIRE_FEATURE_SLOTS
+};
 
 #endif

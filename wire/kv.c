@@ -4,6 +4,7 @@
 #include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/fill.h"
+#include "wire/move.h"
 #include "wire/watch.h"
 
 /* Looks at every byte, so that compilers make vectors of it: values are long, and almost all are fine. */
@@ -30,12 +31,12 @@ static uint32_t call_values(enum wire_kv_op op)
     }
 }
 
-/* SCAN has two more in its longer form. */
-enum { LONG_SCAN_VALUES = 6 };
+/* SCAN has two more in its longer form, and a third if it names a share. */
+enum { LONG_SCAN_VALUES = 6, SHARE_SCAN_VALUES = 7 };
 
 static bool is_long(const struct wire_kv_call *call)
 {
-    return call->op == WIRE_KV_SCAN && (call->limit != 0 || call->keys_only);
+    return call->op == WIRE_KV_SCAN && (call->limit != 0 || call->keys_only || call->share != 0);
 }
 
 static bool is_all_text(const struct wire_kv_call *call)
@@ -50,6 +51,9 @@ uint64_t wire_kv_needs(struct span body)
     enum wire_kv_op op = wire_kv_op_of(body);
     if ((wire_kv_is_any(body) && wire_kv_is_read(op)) || op == WIRE_KV_WATCH)
         return 0;
+    /* Pairs that move, and their calls, may need any feature that the source uses. */
+    if (wire_kv_is_of_moves(op))
+        return wire_kv_is_read(op) ? 0 : WIRE_FEATURE_ANY_BYTES | WIRE_FEATURE_VERSIONS | WIRE_FEATURE_DEALS | WIRE_FEATURE_SLOTS;
     if (op == WIRE_KV_FILL)
         return WIRE_FEATURE_VERSIONS | WIRE_FEATURE_BACKUP;
     if (wire_kv_is_of_deals(op))
@@ -61,7 +65,8 @@ uint64_t wire_kv_needs(struct span body)
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out)
 {
-    wire_write_array(out, is_long(call) ? LONG_SCAN_VALUES : call_values(call->op));
+    bool names_share = is_long(call) && call->share != 0;
+    wire_write_array(out, names_share ? SHARE_SCAN_VALUES : is_long(call) ? LONG_SCAN_VALUES : call_values(call->op));
     wire_write_uint(out, is_all_text(call) && !call->peeks ? call->op : call->op | WIRE_KV_ANY);
     wire_write_bin(out, wire_kv_has_form(call->op) ? call->value : call->key);
     if (call_values(call->op) >= 3)
@@ -72,6 +77,8 @@ void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *ou
         wire_write_uint(out, call->limit);
         wire_write_bool(out, call->keys_only);
     }
+    if (names_share)
+        wire_write_uint(out, call->share);
 }
 
 bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key)
@@ -97,21 +104,34 @@ static enum wire_error read_sweep(struct wire_reader *in, struct wire_kv_call *r
     return WIRE_OK;
 }
 
-static enum wire_error read_fill(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
+/* Of FILL, WATCH and moves. */
+static enum wire_error judge_body(enum wire_kv_op op, struct span body)
 {
     struct wire_fill fill;
-    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    if (wire_read_end(in) != WIRE_OK || wire_fill_decode(read->value, &fill) != WIRE_OK)
-        return WIRE_MALFORMED;
-    *call = *read;
-    return WIRE_OK;
+    struct wire_question question;
+    struct wire_move move;
+    struct wire_copy copy;
+    struct wire_page_ask ask;
+    switch (op) {
+    case WIRE_KV_FILL:
+        return wire_fill_decode(body, &fill);
+    case WIRE_KV_WATCH:
+        return wire_question_decode(body, &question);
+    case WIRE_KV_MOVE:
+        return wire_move_decode(body, &move);
+    case WIRE_KV_COPY:
+        return wire_copy_decode(body, &copy);
+    case WIRE_KV_PAGE:
+        return wire_page_ask_decode(body, &ask);
+    default:
+        return body.size == 0 ? WIRE_OK : WIRE_MALFORMED;
+    }
 }
 
-static enum wire_error read_watch(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
+static enum wire_error read_body(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
 {
-    struct wire_question question;
     read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    if (wire_read_end(in) != WIRE_OK || wire_question_decode(read->value, &question) != WIRE_OK)
+    if (wire_read_end(in) != WIRE_OK || judge_body(read->op, read->value) != WIRE_OK)
         return WIRE_MALFORMED;
     *call = *read;
     return WIRE_OK;
@@ -172,7 +192,7 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     uint32_t values = wire_read_array(&in);
     unsigned code = (unsigned)wire_read_uint(&in, WIRE_KV_ANY | (WIRE_KV_ANY - 1));
     read.op = (enum wire_kv_op)(code & ~(unsigned)WIRE_KV_ANY);
-    bool long_scan = read.op == WIRE_KV_SCAN && values == LONG_SCAN_VALUES;
+    bool long_scan = read.op == WIRE_KV_SCAN && (values == LONG_SCAN_VALUES || values == SHARE_SCAN_VALUES);
     if (in.bad || read.op >= WIRE_KV_OPS || (values != call_values(read.op) && !long_scan))
         return WIRE_MALFORMED;
     if (wire_kv_is_check(read.op)) {
@@ -190,10 +210,8 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     }
     if (read.op == WIRE_KV_SWEEP)
         return read_sweep(&in, &read, call);
-    if (read.op == WIRE_KV_FILL)
-        return read_fill(&in, &read, call);
-    if (read.op == WIRE_KV_WATCH)
-        return read_watch(&in, &read, call);
+    if (wire_kv_has_form(read.op))
+        return read_body(&in, &read, call);
     read.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     bool ok = wire_kv_key_ok(read.key);
     if (read.op == WIRE_KV_SCAN) {
@@ -201,6 +219,7 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
         read.after = wire_read_bool(&in);
         read.limit = long_scan ? wire_read_uint(&in, UINT64_MAX) : 0;
         read.keys_only = long_scan && wire_read_bool(&in);
+        read.share = values == SHARE_SCAN_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
         ok = ok && wire_kv_key_ok(read.value);
     } else if (values == 3) {
         read.value = wire_read_bin(&in, WIRE_VALUE_BYTES_MAX);

@@ -1,7 +1,7 @@
 /* The key-value calls: commands and queries of the servers' state machine, and their answers.
  *
  *     command  [op, key]  [op, key, value]  [SCAN, from, to, after]  [CHECK, LOOK, FILL or TRY ..., body]  [SWEEP, keys]
- *              [SCAN, from, to, after, limit, keys only]
+ *              [SCAN, from, to, after, limit, keys only]  [SCAN, from, to, after, limit, keys only, share]
  *     answer   PUT, DELETE, SWEEP: [found]    SWAP, GET, FILL: [nil] or [value]    SCAN: [more, key, value, ...]
  *
  * Older programs refuse the longer form of SCAN, which asks for less; who sent it asks in the shorter one then.
@@ -11,7 +11,7 @@
  * SWEEP follow each other as msgpack has them; there may be none.
  *
  * TRY up to DEALS are of deals, and their bodies and answers those of wire/deal.h. Servers send them to each other.
- * Body and answer of WATCH are those of wire/watch.h.
+ * Body and answer of WATCH are those of wire/watch.h; of MOVE up to SHARE those of wire/move.h.
  *
  * Keys and values are any bytes. A command whose keys and value are all text (wire_kv_is_text) is as programs of commit
  * d6bf024 have it; they refuse any other, so its op has a bit of its own, WIRE_KV_ANY, and to change something it needs
@@ -40,6 +40,10 @@ enum wire_kv_op {
     WIRE_KV_HOW,    /* what became of a deal */
     WIRE_KV_DEALS,  /* the deals that a partition knows */
     WIRE_KV_WATCH,  /* the changes of a key or a prefix since a place */
+    WIRE_KV_MOVE,   /* a step in a move of hash slots */
+    WIRE_KV_COPY,   /* pairs of the source, for the target of a move */
+    WIRE_KV_PAGE,   /* the next such pairs */
+    WIRE_KV_SHARE,  /* the hash slots that a partition owns */
     WIRE_KV_OPS
 };
 
@@ -48,10 +52,11 @@ struct wire_check;
 struct wire_kv_call {
     enum wire_kv_op op;
     struct span key;   /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys, told by the body; of FILL and deals: none */
-    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL, WATCH and deals: the body; of SWEEP: the keys */
+    struct span value; /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK, FILL, WATCH, deals and moves: the body; of SWEEP: the keys */
     bool after;        /* of SCAN: without `from` itself, to go on behind a page */
     uint64_t limit;    /* of SCAN: a page ends after so many pairs, too; 0: it does not */
     bool keys_only;    /* of SCAN: the values are left out, as if they were empty */
+    uint64_t share;    /* of SCAN: the hash slots that the client expects there (wire/move.h) */
     bool peeks;        /* of LOOK: it needs no feature */
 };
 
@@ -73,18 +78,23 @@ static inline bool wire_kv_is_any(struct span body)
 static inline bool wire_kv_is_read(enum wire_kv_op op)
 {
     return op == WIRE_KV_GET || op == WIRE_KV_SCAN || op == WIRE_KV_LOOK || op == WIRE_KV_HOW || op == WIRE_KV_DEALS ||
-           op == WIRE_KV_WATCH;
+           op == WIRE_KV_WATCH || op == WIRE_KV_PAGE || op == WIRE_KV_SHARE;
 }
 
 /* Applied twice it does no harm, so it needs no session. */
 static inline bool wire_kv_is_plain(enum wire_kv_op op)
 {
-    return op == WIRE_KV_SWEEP || op == WIRE_KV_END || op == WIRE_KV_BEGIN || op == WIRE_KV_FORGET;
+    return op == WIRE_KV_SWEEP || op == WIRE_KV_END || op == WIRE_KV_BEGIN || op == WIRE_KV_FORGET || op == WIRE_KV_MOVE;
 }
 
 static inline bool wire_kv_is_of_deals(enum wire_kv_op op)
 {
     return op >= WIRE_KV_TRY && op <= WIRE_KV_DEALS;
+}
+
+static inline bool wire_kv_is_of_moves(enum wire_kv_op op)
+{
+    return op >= WIRE_KV_MOVE && op <= WIRE_KV_SHARE;
 }
 
 static inline bool wire_kv_is_check(enum wire_kv_op op)

@@ -35,6 +35,12 @@
 #define WIRE_DEALS_LINE_MAX 2048 /* commands in line for kept keys; more wait without a place */
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
+/* --- moves of hash slots (wire/move.h) ----------------------------------------------------------- */
+#define WIRE_MOVE_PAGE_BYTES ((size_t)256 * 1024) /* of a page, unless it is one pair; the rest makes the next one */
+#define WIRE_MOVE_PAGE_COUNT 1000 /* pairs likewise */
+#define WIRE_NOTED_BYTES_MAX ((size_t)32 * 1024 * 1024) /* changed keys that a source notes; more: it breaks the move off */
+#define WIRE_HOLD_WRITES_MS_MAX 16000 /* that one NOTE holds writes; more: malformed */
+
 /* --- watches (wire/watch.h) --------------------------------------------------------------------- */
 /* Changes that a replica keeps, unless --history_mb says otherwise; a watcher that is further behind gets a new list. */
 #define WIRE_HISTORY_BYTES (64 * 1024 * 1024)
@@ -157,9 +163,9 @@ static_assert(2 * WIRE_COMPANY_SLOTS <= WIRE_WINDOW_SLOTS / 2 && 4 * WIRE_COMPAN
               "messages held for coalescing never fill a window");
 static_assert(WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX +
                       WIRE_SESSION_COUNT_MAX * (64 + WIRE_SESSION_WINDOW * 16) + WIRE_DEALS_KEPT_BYTES_MAX +
-                      1024 * 1024 <
+                      2 * WIRE_NOTED_BYTES_MAX + 1024 * 1024 <
                   WIRE_IMAGE_BYTES_MAX,
-              "an image holds one session that is all there may be, all heads, kept parts, and a map");
+              "an image holds one session that is all there may be, all heads, kept parts, noted keys, and a map");
 static_assert(WIRE_SESSION_BYTES_MAX <= WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX,
               "several sessions hold no more than that one");
 static_assert(WIRE_AHEAD_SLOTS >= 2 * WIRE_WINDOW_SLOTS, "the steady state never meets the bound");

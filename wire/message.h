@@ -220,6 +220,9 @@ struct wire_generations {
 #define WIRE_ORDERED_FIELDS(F) F(u64, tag) F(u8, status) F(flag, repeated) F(flag, open)
 /* A part of a call that another group conducts has come in. */
 #define WIRE_PART_FIELDS(F)
+/* Applier to API, and on to the conductor: this group's part of the state is not the one that it was founded with.
+ * Payload: as the machine describes it (smr/machine.h). */
+#define WIRE_DIVISION_FIELDS(F)
 /* --- clients <-> API ----------------------------------------------------------------------------- */
 /* kind: enum wire_call_kind. tag: the client's own, returned. lowest: the lowest number the client
  * has no answer to. number: of a watch, which of the client's. Payload: the machine's command or query. */
@@ -438,7 +441,8 @@ struct wire_generations {
     M(ORDERED, ordered, true)                                                                      \
     M(PART, part, false)                                                                           \
     M(PARK, park, true)                                                                            \
-    M(WOKEN, woken, true)
+    M(WOKEN, woken, true)                                                                          \
+    M(DIVISION, division, true)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */

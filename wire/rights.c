@@ -57,6 +57,7 @@ enum wire_right wire_right_of_op(enum wire_kv_op op)
     case WIRE_KV_SCAN:
     case WIRE_KV_LOOK:
     case WIRE_KV_WATCH:
+    case WIRE_KV_SHARE:
         return WIRE_RIGHT_READ;
     case WIRE_KV_PUT:
     case WIRE_KV_SWAP:
@@ -73,6 +74,9 @@ enum wire_right wire_right_of_op(enum wire_kv_op op)
     case WIRE_KV_FORGET:
     case WIRE_KV_HOW:
     case WIRE_KV_DEALS:
+    case WIRE_KV_MOVE:
+    case WIRE_KV_COPY:
+    case WIRE_KV_PAGE:
     case WIRE_KV_OPS:
         break;
     }

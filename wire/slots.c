@@ -56,8 +56,8 @@ bool wire_slots_cover(const struct wire_slots *self, const struct wire_slots *ot
 
 uint64_t wire_slots_hash(const struct wire_slots *self, bool tags)
 {
-    /* All slots hold all keys under either rule. */
-    bool tags_matter = tags && wire_slots_count(self) < SLOTS;
+    /* All slots hold all keys under either rule, and no slot holds none. */
+    bool tags_matter = tags && wire_slots_count(self) % SLOTS != 0;
     uint64_t hash = wire_hash_seeded(span_of(self->bits, sizeof self->bits), tags_matter);
     return hash == 0 ? 1 : hash;
 }

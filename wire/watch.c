@@ -42,12 +42,14 @@ struct wire_progress wire_progress_read(struct wire_reader *in)
 void wire_question_encode(const struct wire_question *question, struct wire_writer *out)
 {
     struct wire_writer body = {0};
-    wire_write_array(&body, QUESTION_VALUES);
+    wire_write_array(&body, QUESTION_VALUES + (question->share != 0));
     wire_write_bin(&body, question->topic.key);
     wire_write_bool(&body, question->topic.is_prefix);
     wire_write_bool(&body, question->keys_only);
     wire_write_uint(&body, question->mode);
     wire_progress_encode(&question->progress, &body);
+    if (question->share != 0)
+        wire_write_uint(&body, question->share);
     struct wire_kv_call call = {.op = WIRE_KV_WATCH, .value = wire_writer_span(&body)};
     wire_kv_call_encode(&call, out);
     wire_writer_free(&body);
@@ -57,12 +59,14 @@ enum wire_error wire_question_decode(struct span bytes, struct wire_question *qu
 {
     struct wire_reader in = wire_reader_of(bytes);
     struct wire_question read;
-    wire_read_array_of(&in, QUESTION_VALUES);
+    uint32_t values = wire_read_array(&in);
+    in.bad |= values != QUESTION_VALUES && values != QUESTION_VALUES + 1;
     read.topic.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     read.topic.is_prefix = wire_read_bool(&in);
     read.keys_only = wire_read_bool(&in);
     read.mode = (enum wire_watch_mode)wire_read_uint(&in, WIRE_WATCH_MODES - 1);
     read.progress = wire_progress_read(&in);
+    read.share = values > QUESTION_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
     struct span cursor = read.progress.cursor;
     if (wire_read_end(&in) != WIRE_OK || !wire_topic_ok(read.topic) ||
         (cursor.size > 0 && !wire_topic_has(read.topic, cursor)))

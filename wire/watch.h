@@ -2,7 +2,7 @@
  * changes since then. So a server remembers nothing between two questions, and any replica that
  * answers reads can go on where another one died.
  *
- *     question  [key, is prefix, keys only, mode, progress]
+ *     question  [key, is prefix, keys only, mode, progress], or with a share behind it
  *     answer    event ... nil, outcome, progress
  *     event     kind, key, value, version, life; of a change also: continues, place
  *     progress  place, listed, cursor
@@ -69,6 +69,7 @@ struct wire_question {
     bool keys_only;                /* values are left out, as if they were empty */
     enum wire_watch_mode mode;     /* when to answer */
     struct wire_progress progress; /* listed without a place: the changes from now on */
+    uint64_t share; /* of a prefix: the hash slots that the client expects there (wire/move.h) */
 };
 
 enum wire_event_kind {

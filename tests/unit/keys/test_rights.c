@@ -102,7 +102,8 @@ START_TEST(test_calls_of_servers_need_their_right)
         [WIRE_KV_PUT] = W,   [WIRE_KV_SWAP] = W,  [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
         [WIRE_KV_FILL] = A,  [WIRE_KV_SWEEP] = N, [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
         [WIRE_KV_END] = N,   [WIRE_KV_BEGIN] = N, [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
-        [WIRE_KV_DEALS] = N};
+        [WIRE_KV_DEALS] = N, [WIRE_KV_MOVE] = N,  [WIRE_KV_COPY] = N,   [WIRE_KV_PAGE] = N,
+        [WIRE_KV_SHARE] = R};
     struct wire_writer body = {0};
     for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++)
         ck_assert_msg(wire_right_of_op(op) == table[op], "op %d", op);

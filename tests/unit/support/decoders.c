@@ -5,6 +5,7 @@
 #include "client/redis/resp.h"
 #include "smr/image.h"
 #include "smr/session.h"
+#include "tests/unit/support/moves.h"
 #include "tests/unit/support/seeds.h"
 #include "wire/batch.h"
 #include "wire/check.h"

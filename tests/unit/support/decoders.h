@@ -28,6 +28,8 @@
     X(checked)                                                                                     \
     X(tried)                                                                                       \
     X(deals)                                                                                       \
+    X(share)                                                                                       \
+    X(moved_page)                                                                                  \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

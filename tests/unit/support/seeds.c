@@ -5,6 +5,7 @@
 #include "client/redis/resp.h"
 #include "smr/image.h"
 #include "smr/session.h"
+#include "tests/unit/support/moves.h"
 #include "wire/batch.h"
 #include "wire/check.h"
 #include "wire/deal.h"
@@ -422,6 +423,7 @@ static void encode_question(struct wire_random *random, struct wire_writer *out)
     struct wire_question question = {.topic.key = short_text(random, key)};
     question.topic.is_prefix = random_flag(random);
     question.keys_only = random_flag(random);
+    question.share = wire_random_below(random, 2);
     question.mode = (enum wire_watch_mode)wire_random_below(random, WIRE_WATCH_MODES);
     question.progress.place.position = random_u64(random) | 1;
     question.progress.place.hash = random_u64(random);
@@ -469,6 +471,10 @@ void seed_kv_call(struct wire_random *random, struct wire_writer *out)
         seed_kv_deal(random, call.op, out);
         return;
     }
+    if (wire_kv_is_of_moves(call.op)) {
+        seed_kv_move(random, call.op, out);
+        return;
+    }
     if (call.op == WIRE_KV_SWEEP) {
         seed_kv_sweep(random, out);
         return;
@@ -484,6 +490,7 @@ void seed_kv_call(struct wire_random *random, struct wire_writer *out)
     call.key = short_text(random, key);
     call.value = short_text(random, value);
     call.after = random_flag(random);
+    call.share = wire_random_below(random, 2);
     wire_kv_call_encode(&call, out);
 }
 
