@@ -36,9 +36,9 @@
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
 /* --- moves of hash slots (wire/move.h) ----------------------------------------------------------- */
-#define WIRE_MOVE_PAGE_BYTES ((size_t)256 * 1024) /* of a page, unless it is one pair; the rest makes the next one */
+#define WIRE_MOVE_PAGE_BYTES (256ul * 1024) /* of a page, unless it is one pair; the rest makes the next one */
 #define WIRE_MOVE_PAGE_COUNT 1000 /* pairs likewise */
-#define WIRE_NOTED_BYTES_MAX ((size_t)32 * 1024 * 1024) /* changed keys that a source notes; more: it breaks the move off */
+#define WIRE_NOTED_BYTES_MAX (32ul * 1024 * 1024) /* changed keys that a source notes; more: it breaks the move off */
 #define WIRE_HOLD_WRITES_MS_MAX 16000 /* that one NOTE holds writes; more: malformed */
 
 /* --- watches (wire/watch.h) --------------------------------------------------------------------- */
