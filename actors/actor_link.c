@@ -523,6 +523,7 @@ static void note_identity(struct actor *self, const struct wire_message *message
     if (sender->role == WIRE_ROLE_CLIENT || !is_of_group(self, sender))
         return;
     self->routes[sender->role][sender->replica].to = message->client;
+    link_note_peer(sender, clock_now());
     if (sender->role != WIRE_ROLE_PROPOSER)
         return;
     struct wire_client *streamer = &self->routes[WIRE_ROLE_STREAMER][sender->replica].to;

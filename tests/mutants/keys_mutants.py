@@ -39,6 +39,7 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
     ("claim: lone server is moved", "manager/claim.c", "map->server_rf > 1 && ", ""),
     ("claim: placard shows any generation", "actors/placard.c", " + birth.generation", ""),
     ("claim: call that is held back is ordered", "smr/api.c", " && m->client.is_held_back)", " && false)"),
+    ("link stays given up", "actors/link.c", "        move(self, self->dial.endpoint);\n", ""),
     ("pauses are not rationed", "smr/api.c", " || api_rations_pause(self, now, m)", ""),
     ("short pause is charged in full", "smr/api_rights.c", "pauses->repaid_at -= ", "pauses->repaid_at -= 0 * "),
 ]]

@@ -25,7 +25,7 @@ start file='' *rest:
 keys file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote keys "$@"
 
-# restart the nodes one by one; behind the file, none, optional or required says whether they ask for keys from now on
+# restart the nodes, one replica of a group at a time; behind the file, none, optional or required says whether they ask for keys from now on
 [no-exit-message]
 restart file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote restart "$@"

@@ -8,6 +8,7 @@
 #include <zmq.h>
 
 #include "actors/door.h"
+#include "actors/link.h"
 #include "actors/socket.h"
 #include "actors/warden.h"
 #include "tests/unit/keys/suites.h"
@@ -296,6 +297,27 @@ START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
 }
 END_TEST
 
+/* The door stands in for a peer with keys; libzmq alone would never connect to it again. */
+START_TEST(test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks)
+{
+    const wire_time began = WIRE_SECOND, met = 2 * WIRE_SECOND;
+    int rounds = 0;
+    struct link *link = link_new(new_dealer(NULL), address, began);
+    link_seat(link, 0, 1, PLACES_P2P);
+    while (figure_of("clients.accepted") == 0 || figure_of("clients.connected") > 0)
+        serve(&rounds);
+    link_note_peer(&(struct wire_sender){.replica = 1, .start = 2}, met);
+    link_refused(link, met + LINK_RETURN - 1);
+    ck_assert_int_eq(link->dial.down_since, began);
+    link_refused(link, met + LINK_RETURN);
+    while (figure_of("clients.accepted") < 2)
+        serve(&rounds);
+    link_refused(link, met + 2 * LINK_RETURN);
+    ck_assert_int_eq(link->dial.down_since, met + LINK_RETURN);
+    link_free(&link);
+}
+END_TEST
+
 START_TEST(test_secret_file_is_private_and_must_stay_so)
 {
     mode_t before = umask(0);
@@ -322,6 +344,7 @@ TCase *ports_case(void)
     tcase_add_test(tests, test_round_has_time_for_few_handshakes);
     tcase_add_test(tests, test_only_a_node_with_optional_keys_goes_on_without_them);
     tcase_add_test(tests, test_peers_port_takes_the_clusters_key_and_no_clients);
+    tcase_add_test(tests, test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks);
     tcase_add_test(tests, test_secret_file_is_private_and_must_stay_so);
     return tests;
 }
