@@ -202,8 +202,10 @@ void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
     assert((unsigned)to < WIRE_ROLE_COUNT && to_replica < WIRE_REPLICA_COUNT_MAX);
     bool is_one = to == WIRE_ROLE_CLIENT || to == WIRE_ROLE_GROUP; /* for all of them */
     struct actor_route *route = &self->routes[to][is_one ? 0 : to_replica];
-    assert(route->handle != NULL);
-    if (to == WIRE_ROLE_GROUP)
+    assert(route->handle != NULL || (self->reach.context != NULL && to_replica != self->self.replica));
+    if (route->handle == NULL && !actor_reach_peer(self, to, to_replica))
+        route->refused++;
+    else if (to == WIRE_ROLE_GROUP)
         send_to_group(self, route, to_replica, message);
     else if (route->is_sibling)
         pack(self, route, 0, message);
@@ -583,9 +585,9 @@ void actor_look_at_links(struct actor *self, wire_time now)
     if (now < self->links_due)
         return;
     follow_moves(self, now);
-    for (wire_replica peer = 0; self->asks_peers && peer < self->replica_count; peer++) {
+    for (wire_replica peer = 0; self->asks_peers && peer < self->seats; peer++) {
         struct actor_route *route = &self->routes[WIRE_ROLE_ACCEPTOR][peer];
-        if (route->link == NULL)
+        if (!actor_reach_peer(self, WIRE_ROLE_ACCEPTOR, peer) || route->link == NULL)
             continue;
         if (link_look(route->link, now, &self->self, peer, &question))
             send_outside(self, route, &question);

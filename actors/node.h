@@ -56,7 +56,7 @@ struct node_flags {
     bool accept_data_loss;   /* --accept_data_loss */
 };
 
-/* Makes a role that speaks with other groups: the courier of a replica of a chain (server/courier.h), or a conductor. */
+/* Makes a role that speaks with other groups: a courier (server/courier.h), or a conductor. */
 typedef struct smr_role node_caller_fn(const struct smr_config *config,
                                        const char *const *managers, size_t manager_count);
 /* Makes the connections of that conductor. */
@@ -67,10 +67,11 @@ struct node {
     void *context;                                     /* of ZeroMQ */
     uint32_t group;                                    /* partition, or WIRE_GROUP_MANAGERS */
     wire_replica replica;                              /* own place in the group */
-    uint8_t replica_count;                             /* r: peers and this one */
+    uint8_t replica_count;                             /* peers and this one, as the flags say */
+    uint8_t seats;                                     /* of its group: those that it asks while it joins, then all */
     const char *listen_flag;                           /* as in node_flags */
     struct wire_address listen;                        /* for clients */
-    struct wire_address p2p_listen;                    /* for peers, where r is above 1 */
+    struct wire_address p2p_listen;                    /* for peers; empty: it has no such port */
     struct wire_address peers[WIRE_REPLICA_COUNT_MAX]; /* by replica; the own one is empty */
     const char *backer_path;                           /* NULL: memory only */
     const struct replica_placement *placement;         /* which actor on which thread */
@@ -129,6 +130,10 @@ void node_put_identity(struct node *self, const struct wire_identity *identity);
 void node_ensure_birth(struct node *self);
 /* Gives it a birth of that generation, likewise. */
 void node_take_birth(struct node *self, uint32_t generation);
+/* Whether no other replica is certain to hold its data. The directory must be open. */
+bool node_is_alone(const struct node *self);
+/* Notes durably which seats vote, as the managers say, unless the flags say the same. */
+void node_put_electorate(struct node *self, const struct wire_electorate *electorate);
 /* Whether this disk may vote. */
 bool node_is_admitted(struct node *self);
 /* Makes it so, durably. */

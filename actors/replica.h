@@ -52,9 +52,11 @@ struct replica_config {
     void *context;           /* the process's ZeroMQ context; must live longer */
     struct wire_sender self; /* cluster, group, replica, birth, start; the role is filled in */
     uint8_t replica_count;   /* r of the group */
+    bool is_elastic;         /* r may change: its actors connect to peers by themselves, ... */
+    const char *peers[WIRE_REPLICA_COUNT_MAX]; /* ... at these addresses unless they know better; must live longer */
     const char *api_flag;    /* the flag api_listen came from, for messages */
     const char *api_listen;  /* host:port for clients */
-    const char *p2p_listen;  /* host:port for peers; NULL where r is 1 */
+    const char *p2p_listen;  /* host:port for peers, or NULL; a replica that is alone listens once it is not */
     struct key_list *key_list;       /* the listed clients, in a process with keys; outlives the replica */
     struct door_gate gate;           /* of the clients' port; owned once that listens */
     struct smr_role roles[REPLICA_ACTORS]; /* owned by the replica from the call on; ops NULL: there
@@ -75,7 +77,7 @@ struct replica;
  * (SOCKET_PROBLEM_BYTES) says which; the roles are destroyed. */
 struct replica *replica_new(const struct replica_config *config, char *problem);
 
-/* Connects to a peer's p2p address, once per peer. */
+/* Connects to a peer's p2p address, once per peer; not if r may change. */
 void replica_connect(struct replica *self, wire_replica peer, const char *address);
 
 /* The same to a manager's port for clients, once per manager of a courier. */

@@ -111,11 +111,21 @@ static nfds_t fill_items(const struct runtime_thread *self, struct pollfd items[
     return count;
 }
 
+/* An actor connects to new peers while it runs. */
+static nfds_t refill_items(const struct runtime_thread *self, struct pollfd items[ITEMS_MAX], nfds_t count)
+{
+    nfds_t now = 1;
+    for (size_t i = 0; i < self->actor_count; i++)
+        now += actor_socket_count(self->actors[i]);
+    return now == count ? count : fill_items(self, items);
+}
+
 static void run_rounds(struct runtime_thread *self, const struct pollfd *items)
 {
     for (size_t i = 0; i < self->actor_count; i++) {
+        size_t count = actor_socket_count(self->actors[i]);
         actor_round(self->actors[i], items);
-        items += actor_socket_count(self->actors[i]);
+        items += count;
     }
 }
 
@@ -222,7 +232,9 @@ static void run_loop(struct runtime_thread *self)
     for (;;) {
         if ((look || items[0].revents != 0) && !take_words(self))
             return;
+        count = refill_items(self, items, count);
         run_rounds(self, items + 1);
+        count = refill_items(self, items, count);
         if (self->knows_load)
             note_load(self);
         look = say_left(self);

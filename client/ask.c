@@ -133,6 +133,23 @@ enum wire_error client_read_map(const char *const *addresses, size_t count, bool
     return WIRE_OK;
 }
 
+enum wire_error client_read_plan(const char *const *addresses, size_t count, uint64_t cluster, uint32_t partition,
+                                 int64_t timeout_ms, struct wire_plan *plan)
+{
+    const struct wire_electorate_call call = {.op = WIRE_ELECTORATE_ASK, .cluster = cluster, .partition = partition};
+    struct wire_writer body = {0}, bytes = {0};
+    struct wire_plan_answer answer;
+    wire_electorate_call_encode(&call, &body);
+    enum wire_error error = client_ask(addresses, count, WIRE_CALL_READ, wire_writer_span(&body), timeout_ms, &bytes);
+    if (error == WIRE_OK && (wire_plan_answer_decode(wire_writer_span(&bytes), &answer) != WIRE_OK || answer.cluster == 0))
+        error = WIRE_NOT_FOUND;
+    if (error == WIRE_OK)
+        *plan = answer.plan;
+    wire_writer_free(&body);
+    wire_writer_free(&bytes);
+    return error;
+}
+
 struct wire_seats client_moved_seats(const char *const *addresses, size_t count, int64_t timeout_ms)
 {
     const struct wire_seat_call call = {.op = WIRE_SEAT_LIST};

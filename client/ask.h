@@ -28,6 +28,11 @@ enum wire_error client_read_map(const char *const *addresses, size_t count, bool
 enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
                                   enum wire_map_verdict *verdict, struct wire_shape *shape);
 
+/* Likewise for their plan for a partition of that cluster. WIRE_MALFORMED: they are of a version that has none.
+ * WIRE_NOT_FOUND: they know no such partition. *plan is set only with WIRE_OK. */
+enum wire_error client_read_plan(const char *const *addresses, size_t count, uint64_t cluster, uint32_t partition,
+                                 int64_t timeout_ms, struct wire_plan *plan);
+
 /* Which founded replicas were moved to other machines. None if the managers do not answer in time, or are of
  * a version that knows no such thing. wire_seats_free them. */
 struct wire_seats client_moved_seats(const char *const *addresses, size_t count,

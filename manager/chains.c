@@ -104,6 +104,8 @@ static enum wire_chain_verdict change(struct chains *self, const struct wire_map
     struct wire_chain *chain = &self->chains[call->partition];
     if (call->term != self->term || call->epoch != chain->epoch || (call->drop | call->add) == 0)
         return WIRE_CHAIN_REFUSED;
+    if (self->wish != 0 && call->add >> self->wish != 0)
+        return WIRE_CHAIN_REFUSED;
     struct wire_chain next = *chain;
     bool anew = has_one_seat(self, map) && begins_anew(chain, map, call);
     next.epoch++;

@@ -22,6 +22,7 @@ struct chains {
     uint32_t count;            /* partitions; 0: not founded, or servers that need no oracle */
     struct wire_chain *chains; /* by partition; owned */
     uint8_t replicas;          /* seats in use, if the map has more; no part of a checkpoint */
+    uint8_t wish;              /* no seat from here on joins the chain of the call; 0: any may. Likewise */
 };
 
 /* As many empty chains. */

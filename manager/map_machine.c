@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include "manager/chains.h"
 #include "manager/claims.h"
+#include "manager/electorates.h"
 #include "manager/old_calls.h"
 #include "manager/seats.h"
 #include "wire/feature.h"
@@ -99,8 +100,11 @@ static enum wire_map_verdict register_birth(struct map_machine *self,
     struct wire_birth *known = &map->servers[call->partition * map->server_rf + call->replica].birth;
     self->chains.replicas = shape_replicas(&self->shape);
     if (call->birth.generation > known->generation &&
-        chains_spare(&self->chains, map, call->partition, call->replica))
+        electorates_spare(&self->shape, call->partition, call->replica) &&
+        chains_spare(&self->chains, map, call->partition, call->replica)) {
         *known = call->birth;
+        electorates_note_new_disk(&self->shape, call->partition, call->replica);
+    }
     return birth_equal(*known, call->birth) ? WIRE_MAP_OK : WIRE_MAP_REBORN;
 }
 
@@ -129,6 +133,7 @@ static struct wire_shape_answer reshape(struct map_machine *self, const struct w
         if (all->bygone[i] != bygone[i])
             self->chains.chains[i] = (struct wire_chain){0};
     }
+    electorates_follow_chains(&self->shape, &self->chains);
     return answer;
 }
 
@@ -167,7 +172,10 @@ static enum smr_body map_classify(struct span body)
     struct wire_map_call call;
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
+    struct wire_electorate_call of_electorate;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
+        return of_electorate.op == WIRE_ELECTORATE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (of_shape != WIRE_SHAPE_OPS)
         return is_shape_query(of_shape) ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
@@ -203,7 +211,10 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
 static uint64_t map_needs(struct span body)
 {
     struct wire_seat_call call;
+    struct wire_electorate_call of_electorate;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
+        return of_electorate.op == WIRE_ELECTORATE_ASK ? 0 : WIRE_FEATURE_SHAPE;
     if (of_shape != WIRE_SHAPE_OPS)
         return is_shape_query(of_shape) ? 0 : WIRE_FEATURE_SHAPE;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
@@ -224,6 +235,18 @@ static void run_seat_call(struct map_machine *self, const struct wire_seat_call 
     wire_seats_free(&moves);
 }
 
+static void run_chain_call(struct map_machine *self, const struct wire_chain_call *call, struct wire_writer *answer)
+{
+    self->chains.replicas = shape_replicas(&self->shape);
+    self->chains.wish = call->partition < self->chains.count ? shape_plan(&self->shape, call->partition).wish : 0;
+    struct wire_chain_answer answered = chains_run(&self->chains, &self->shape.all.map, call);
+    if (call->op != WIRE_CHAIN_PULSE) {
+        self->changes++;
+        electorates_follow_chains(&self->shape, &self->chains);
+    }
+    wire_chain_answer_encode(&answered, answer);
+}
+
 /* moment: NULL of a query. */
 static enum wire_status map_apply(void *self, const struct smr_moment *moment, struct span body,
                                   struct wire_writer *answer)
@@ -233,8 +256,15 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
     struct wire_shape_call of_shape;
+    struct wire_electorate_call of_electorate;
     if (moment != NULL && (map_needs(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
+    if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK) {
+        struct wire_plan_answer answered = electorates_run(&machine->shape, &of_electorate);
+        machine->changes += of_electorate.op != WIRE_ELECTORATE_ASK;
+        wire_plan_answer_encode(&answered, answer);
+        return WIRE_STATUS_OK;
+    }
     if (wire_shape_call_decode(body, &of_shape) == WIRE_OK) {
         run_shape_call(machine, &of_shape, answer);
         wire_shape_call_free(&of_shape);
@@ -245,11 +275,7 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
         return WIRE_STATUS_OK;
     }
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK) {
-        machine->chains.replicas = shape_replicas(&machine->shape);
-        struct wire_chain_answer answered =
-            chains_run(&machine->chains, &machine->shape.all.map, &of_chain);
-        machine->changes += of_chain.op != WIRE_CHAIN_PULSE;
-        wire_chain_answer_encode(&answered, answer);
+        run_chain_call(machine, &of_chain, answer);
         return WIRE_STATUS_OK;
     }
     if (wire_map_call_decode(body, &call) != WIRE_OK)
@@ -295,6 +321,7 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.cluster", map.cluster);
     wire_figure_number(out, "map.managers", machine->manager_count);
     wire_figure_number(out, "map.server_rf", map.server_rf);
+    wire_figure_number(out, "map.wished_replicas", all->wished_replicas);
     wire_figure_number(out, "map.partitions", wire_map_partition_count(&map));
     wire_figure_number(out, "map.servers_registered", registered);
     wire_figure_number(out, "map.orders", all->orders);
@@ -442,6 +469,12 @@ const struct wire_map *map_machine_map(struct smr_machine machine)
 {
     assert(machine.ops->apply == map_apply);
     return &((const struct map_machine *)machine.self)->shape.all.map;
+}
+
+const struct shape *map_machine_shape(struct smr_machine machine)
+{
+    assert(machine.ops->apply == map_apply);
+    return &((const struct map_machine *)machine.self)->shape;
 }
 
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition)

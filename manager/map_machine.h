@@ -44,6 +44,9 @@ struct map_flags {
 
 /* All seats that the machine ever had; cluster 0: not founded. For the simulator. */
 const struct wire_map *map_machine_map(struct smr_machine machine);
+/* Likewise all of its shape (manager/shape.h). */
+struct shape;
+const struct shape *map_machine_shape(struct smr_machine machine);
 /* The chain of a partition as the machine has it now; NULL: none. For the simulator. */
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition);
 

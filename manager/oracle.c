@@ -42,7 +42,7 @@ struct chain_watch {
 struct oracle {
     struct wire_random random;  /* for terms */
     uint32_t partitions;        /* chains */
-    uint8_t server_rf;          /* replicas of each */
+    uint8_t server_rf;          /* replicas of each, as founded */
     bool leading;               /* this manager leads */
     bool taken;                 /* the term is in the managers' state */
     uint64_t term;              /* of this leadership */
@@ -92,7 +92,7 @@ static bool is_late(const struct seen *seen, wire_time now, uint64_t start)
 /* The chain is looked at as soon as the lease is over. */
 static void note_ended(struct oracle *self, struct chain_watch *watch, wire_time now, uint64_t replicas)
 {
-    for (int i = 0; i < self->server_rf; i++) {
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
         if ((replicas >> i & 1) == 0)
             continue;
         struct seen *seen = &watch->seen[i];
@@ -114,7 +114,7 @@ static void oracle_asked(void *role, wire_time now, struct span query)
     struct oracle *self = role;
     struct wire_chain_call call;
     if (wire_chain_call_decode(query, &call) != WIRE_OK || call.op != WIRE_CHAIN_PULSE ||
-        call.partition >= self->partitions || call.replica >= self->server_rf)
+        call.partition >= self->partitions || call.replica >= WIRE_REPLICA_COUNT_MAX)
         return;
     if (call.flags == WIRE_PULSE_ENDED)
         note_ended(self, &self->watches[call.partition], now, call.reached);
@@ -307,7 +307,7 @@ static bool renew(const struct oracle *self, uint32_t partition, wire_time now,
     const struct chain_watch *watch = &self->watches[partition];
     const struct seen *seen = &watch->seen[0];
     const struct wire_chain_member *member = &watch->chain.members[0];
-    if (self->server_rf > 1 || !is_fresh(seen, now) || !seen->known ||
+    if (watch->chain.count > 1 || member->replica != 0 || !is_fresh(seen, now) || !seen->known ||
         birth_equal(seen->birth, member->birth) || !is_silent(self, watch, member, now))
         return false;
     *call = change_of(partition, &watch->chain, 1, 1);
@@ -411,7 +411,7 @@ static bool join(const struct oracle *self, uint32_t partition, wire_time now,
         if (!watch->chain.members[i].whole)
             return false;
     }
-    for (wire_replica i = 0; i < self->server_rf; i++) {
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
         const struct seen *seen = &watch->seen[i];
         if (wire_chain_place(&watch->chain, i) >= 0 || !is_fresh(seen, now) ||
             !seen->known || (seen->flags & WIRE_PULSE_READY) == 0 ||

@@ -15,7 +15,7 @@ void shape_found(struct shape *self, const struct wire_map *map, bool has_tags)
 void shape_free(struct shape *self)
 {
     wire_shape_free(&self->all);
-    self->last_claim = 0;
+    *self = (struct shape){0};
 }
 
 static uint32_t larger(uint32_t a, uint32_t b)
@@ -25,14 +25,39 @@ static uint32_t larger(uint32_t a, uint32_t b)
 
 /* --- seats in use ----------------------------------------------------------------------------- */
 
+/* A partition that is not in use stays as it is. */
+struct wire_plan shape_plan(const struct shape *self, uint32_t partition)
+{
+    const struct wire_shape *all = &self->all;
+    const struct seating *seating = &self->seatings[partition];
+    struct wire_plan plan = {.electorate = seating->electorate};
+    if (plan.electorate.voters == 0)
+        plan.electorate.voters = all->founded_replicas;
+    plan.wish = partition < shape_partitions(self) ? all->wished_replicas : plan.electorate.voters;
+    plan.seats = (uint8_t)larger(larger(plan.wish, seating->retiring),
+                                 wire_electorate_seats(&plan.electorate));
+    plan.founders =
+        partition < all->founded_partitions ? all->founded_replicas : WIRE_REPLICA_COUNT_MAX;
+    return plan;
+}
+
 uint8_t shape_replicas(const struct shape *self)
 {
-    return (uint8_t)larger(self->all.wished_replicas, self->all.founded_replicas);
+    uint32_t seats = 0;
+    for (uint32_t i = 0, count = shape_partitions(self); i < count; i++)
+        seats = larger(seats, shape_plan(self, i).seats);
+    return (uint8_t)seats;
 }
 
 static bool replicas_are_changing(const struct shape *self)
 {
-    return shape_replicas(self) != self->all.wished_replicas;
+    for (uint32_t i = 0, count = shape_partitions(self); i < count; i++) {
+        struct wire_plan plan = shape_plan(self, i);
+        if (plan.electorate.before != 0 || plan.seats != plan.electorate.voters ||
+            plan.seats != plan.wish)
+            return true;
+    }
+    return false;
 }
 
 uint32_t shape_partitions(const struct shape *self)
@@ -254,6 +279,16 @@ static void found_anew(struct shape *self, uint32_t partition)
         server_in(map, partition, i)->birth = (struct wire_birth){.generation = newest + 1};
 }
 
+static bool has_disks(const struct shape *self, uint32_t partition)
+{
+    const struct wire_map *map = &self->all.map;
+    for (wire_replica i = 0; i < map->server_rf; i++) {
+        if (server_in(map, partition, i)->birth.generation > self->all.bygone[partition])
+            return true;
+    }
+    return false;
+}
+
 static void take_order(struct shape *self, struct draft *draft, const struct wire_shape_call *call)
 {
     struct wire_shape *all = &self->all;
@@ -265,6 +300,10 @@ static void take_order(struct shape *self, struct draft *draft, const struct wir
     for (uint32_t i = in_use; call->is_fresh && i < draft->partitions; i++) {
         if (wire_seats_find(&call->seats, i, 0) != NULL)
             found_anew(self, i);
+    }
+    for (uint32_t i = in_use; i < draft->partitions; i++) {
+        if (!has_disks(self, i))
+            self->seatings[i] = (struct seating){.electorate = {.voters = draft->replicas}};
     }
     if (draft->partitions != all->wished_partitions)
         wire_table_fair(&all->goal, &all->table, draft->partitions);
@@ -331,7 +370,8 @@ enum wire_shape_verdict shape_take_tags(struct shape *self)
 /* --- checkpoints ------------------------------------------------------------------------------ */
 
 /*     seats that were moved or added
- *     the present shape, the id of the last move, replicas, partitions, (generation, nonce) ...
+ *     the present shape, the id of the last move, replicas, partitions, (generation, nonce) ...,
+ *         (electorate, retiring) ...
  *
  * The first line is missing until a seat is moved, and the second until the shape is another one
  * than released programs can found. They take no image with a feature that they do not know. */
@@ -354,6 +394,10 @@ void shape_encode(const struct shape *self, struct wire_writer *out)
     for (uint32_t i = 0; i < map->server_count; i++) {
         wire_write_uint(out, map->servers[i].birth.generation);
         wire_write_uint(out, map->servers[i].birth.nonce);
+    }
+    for (uint32_t i = 0; i < wire_map_partition_count(map); i++) {
+        wire_electorate_write(out, &self->seatings[i].electorate);
+        wire_write_uint(out, self->seatings[i].retiring);
     }
 }
 
@@ -385,6 +429,11 @@ bool shape_decode(struct shape *self, struct wire_reader *in)
         return wire_read_end(in) == WIRE_OK;
     self->last_claim = wire_read_uint(in, UINT64_MAX);
     struct wire_map map = read_all_seats(&self->all, in);
+    for (uint32_t i = 0; i < wire_map_partition_count(&map); i++) {
+        self->seatings[i].electorate = wire_electorate_read(in);
+        self->seatings[i].retiring = (uint8_t)wire_read_uint(in, map.server_rf);
+        in->bad |= wire_electorate_seats(&self->seatings[i].electorate) > map.server_rf;
+    }
     bool fits = self->all.map.cluster != 0 && map.server_rf >= read.map.server_rf &&
                 wire_map_partition_count(&map) >= wire_map_partition_count(&read.map);
     wire_map_free(&read.map);

@@ -6,14 +6,22 @@
 #ifndef MADKV_MANAGER_SHAPE_H
 #define MADKV_MANAGER_SHAPE_H
 
+#include "wire/electorate.h"
 #include "wire/shape.h"
+
+/* Which seats of a partition vote (manager/electorates.h). */
+struct seating {
+    struct wire_electorate electorate; /* without voters: the founded seats do */
+    uint8_t retiring;                  /* so many seats stay in use until RETIRE; 0: no more */
+};
 
 /* Zero-initialised: not founded. */
 struct shape {
     /* Its map has all seats that ever existed; a place that no seat has had has no address. Its
      * seats are those that were moved or added. */
     struct wire_shape all;
-    uint64_t last_claim; /* id of the newest move */
+    uint64_t last_claim;                               /* id of the newest move */
+    struct seating seatings[WIRE_PARTITION_COUNT_MAX]; /* by partition */
 };
 
 void shape_found(struct shape *self, const struct wire_map *map, bool has_tags);
@@ -22,6 +30,8 @@ void shape_free(struct shape *self);
 /* Seats in use in each partition, and partitions in use; 0: not founded. */
 uint8_t shape_replicas(const struct shape *self);
 uint32_t shape_partitions(const struct shape *self);
+/* Of a partition that exists, or did. */
+struct wire_plan shape_plan(const struct shape *self, uint32_t partition);
 /* Whether the flags name that seat. Managers' seats count as founded. */
 bool shape_is_founded_seat(const struct shape *self, uint32_t group, wire_replica replica);
 

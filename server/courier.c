@@ -15,10 +15,25 @@ struct courier {
     wire_time patience;      /* with a question */
     struct {
         uint64_t call;       /* the caller's name for it; 0: free place */
-        uint64_t number;     /* the forwarder's */
+        uint64_t number;     /* of a PULSE; 0: it is a CONSULT */
     } open[COURIER_OPEN_MAX];
     uint64_t questions, answers, dropped; /* so far */
 };
+
+/* Managers of another cluster, or of a released version, have no plan. */
+static void pass_plan(struct courier *self, struct span result, struct smr_out *out)
+{
+    struct wire_plan_answer answer;
+    if (wire_plan_answer_decode(result, &answer) != WIRE_OK || answer.cluster != self->self.cluster ||
+        answer.partition != self->self.group)
+        return;
+    struct wire_message *m =
+        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_PLAN, WIRE_ROLE_PROPOSER, self->self.replica);
+    m->plan = (struct wire_plan_body){.newest = answer.plan.electorate,
+                                      .wish = answer.plan.wish,
+                                      .seats = answer.plan.seats,
+                                      .founders = answer.plan.founders};
+}
 
 static void answer(struct courier *self, const struct client_done *done, struct smr_out *out)
 {
@@ -31,6 +46,10 @@ static void answer(struct courier *self, const struct client_done *done, struct 
             return;
         }
         self->answers++;
+        if (self->open[i].number == 0) {
+            pass_plan(self, buf_span(done->result), out);
+            return;
+        }
         struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_VIEW,
                                               WIRE_ROLE_PROPOSER, self->self.replica);
         m->view.number = self->open[i].number;
@@ -46,7 +65,7 @@ static void carry_out(struct courier *self, struct smr_out *out)
         answer(self, &done, out);
 }
 
-static void ask(struct courier *self, wire_time now, const struct wire_message *m)
+static void ask(struct courier *self, wire_time now, enum wire_call_kind kind, struct span body, uint64_t number)
 {
     int place = 0;
     while (place < COURIER_OPEN_MAX && self->open[place].call != 0)
@@ -56,12 +75,23 @@ static void ask(struct courier *self, wire_time now, const struct wire_message *
         self->dropped++;
         return;
     }
-    struct client_ask question = {
-        .kind = WIRE_CALL_READ, .body = buf_span(m->payload), .timeout = self->patience};
+    struct client_ask question = {.kind = kind, .body = body, .timeout = self->patience};
     uint64_t call = caller_ask(&self->caller, now, &question);
     assert(call != 0);
     self->open[place].call = call;
-    self->open[place].number = m->pulse.number;
+    self->open[place].number = number;
+}
+
+static void consult(struct courier *self, wire_time now, const struct wire_consult_body *wanted)
+{
+    struct wire_writer body = {0};
+    const struct wire_electorate_call call = {.op = (enum wire_electorate_op)wanted->op,
+                                              .cluster = self->self.cluster,
+                                              .partition = self->self.group,
+                                              .electorate = wanted->about};
+    wire_electorate_call_encode(&call, &body);
+    ask(self, now, call.op == WIRE_ELECTORATE_ASK ? WIRE_CALL_READ : WIRE_CALL_PLAIN, wire_writer_span(&body), 0);
+    wire_writer_free(&body);
 }
 
 static void courier_receive(void *role, wire_time now, const struct wire_message *m,
@@ -70,7 +100,9 @@ static void courier_receive(void *role, wire_time now, const struct wire_message
     struct courier *self = role;
     struct client_endpoint from = {WIRE_GROUP_MANAGERS, m->sender.replica};
     if (m->type == WIRE_MESSAGE_PULSE && m->sender.role == WIRE_ROLE_PROPOSER)
-        ask(self, now, m);
+        ask(self, now, WIRE_CALL_READ, buf_span(m->payload), m->pulse.number);
+    else if (m->type == WIRE_MESSAGE_CONSULT && m->sender.role == WIRE_ROLE_PROPOSER)
+        consult(self, now, &m->consult);
     else
         caller_receive(&self->caller, now, from, m);
     carry_out(self, out);

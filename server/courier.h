@@ -1,7 +1,7 @@
-/* The courier of a replica of a chain: carries its forwarder's questions to the managers and their answers
+/* The courier of a server: carries the calls of its proposer or forwarder to the managers and their answers
  * back, by the client's own way of finding who leads them (client/core.h).
  *
- * Takes PULSE from the forwarder, REPLY from managers; sends REQUEST to managers, VIEW to the forwarder.
+ * Takes PULSE and CONSULT from the proposer, REPLY from managers; sends REQUEST to managers, VIEW and PLAN to the proposer.
  * A question that gets no answer in time is dropped: the next one is on its way by then. */
 #ifndef MADKV_SERVER_COURIER_H
 #define MADKV_SERVER_COURIER_H

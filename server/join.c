@@ -55,6 +55,25 @@ static enum wire_map_verdict call_managers(const struct node *self, const struct
     return verdict;
 }
 
+/* Which seats of its group vote: as the flags say, if the managers are of a released version. Sets node->seats to those that a new disk has to ask. */
+static struct wire_plan learn_plan(struct node *node, uint64_t cluster, int64_t timeout_ms)
+{
+    struct wire_plan plan = {.electorate = {.voters = node->replica_count}, .seats = node->replica_count};
+    enum wire_error error = client_read_plan(node->managers, node->manager_count, cluster, node->group, timeout_ms, &plan);
+    if (error == WIRE_NOT_FOUND)
+        die_of_answer(error);
+    if (error == WIRE_FAILED)
+        return plan;
+    bool asks_before = plan.electorate.before != 0 && node->protocol != WIRE_PROTOCOL_CHAIN;
+    node->seats = asks_before ? plan.electorate.before : wire_electorate_seats(&plan.electorate);
+    return plan;
+}
+
+static bool is_only_voter(const struct node *node, const struct wire_plan *plan)
+{
+    return node->replica == 0 && wire_electorate_seats(&plan->electorate) == 1;
+}
+
 /* Managers that are silent are no reason to wait: peers that were moved say so themselves. */
 static void learn_places(const struct node *self, const struct wire_shape *shape)
 {
@@ -94,7 +113,8 @@ static void check_topology(const struct node *node, uint64_t cluster, const stru
         wire_say_die(WIRE_EXIT_TOPOLOGY,
                      "--protocol: given '%s', but the managers founded a cluster of --protocol %s",
                      wire_protocol_text(node->protocol), wire_protocol_text(map->protocol));
-    if (map->server_rf != node->replica_count && shape->founded_replicas != node->replica_count)
+    bool has_joined = cluster != 0 && shape->orders > 0; /* its directory knows which seats vote */
+    if (map->server_rf != node->replica_count && shape->founded_replicas != node->replica_count && !has_joined)
         wire_say_die(
             WIRE_EXIT_TOPOLOGY,
             "--peer_addrs: names %u other replicas, but the managers founded groups of %u, "
@@ -124,9 +144,14 @@ static void note_address(struct node *node, const struct wire_map *map)
 
 /* Alone in its group there is nobody to ask for what the disk before held. A replica without a directory
  * forgets everything at each end on purpose. */
-static void accept_loss(const struct node *node)
+static void accept_loss(const struct node *node, const struct wire_plan *plan)
 {
-    if (node->backer_path == NULL)
+    if (plan->seats > 1)
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "this replica is the only voter of its group, and served before from another directory than '%s'; "
+                     "set --backer_path to that directory, or save what the other replicas hold with madkv-admin salvage",
+                     node->backer_path == NULL ? "none" : node->backer_path);
+    else if (node->backer_path == NULL)
         wire_warn("started before; its data were in memory only and are lost");
     else if (node->accept_data_loss)
         wire_warn("started before from another directory; its data are lost, as --accept_data_loss "
@@ -150,7 +175,7 @@ static bool is_in_chain(const struct node *node)
  * chain one that holds everything, which is who answers reads. */
 static unsigned others_needed(const struct node *node)
 {
-    return is_in_chain(node) ? 1 : smr_quorum(node->replica_count);
+    return is_in_chain(node) ? 1 : smr_quorum(node->seats);
 }
 
 static bool says_it_remembers(const struct node *node, const struct client_status *answer)
@@ -170,13 +195,14 @@ struct others {
 /* One round of STATUS. A process that serves as this replica ends this one. */
 static struct others ask_others(const struct node *node, const struct wire_map *map)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
+    const char *addresses[WIRE_REPLICA_COUNT_MAX] = {NULL};
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
     struct others others = {.silent = WIRE_NO_REPLICA};
-    for (wire_replica i = 0; i < node->replica_count; i++)
+    uint8_t count = node->seats < map->server_rf ? node->seats : map->server_rf;
+    for (wire_replica i = 0; i < count; i++)
         addresses[i] = map->servers[node->group * map->server_rf + i].address;
-    client_status_many(addresses, node->replica_count, STATUS_MS, answers);
-    for (wire_replica i = 0; i < node->replica_count; i++) {
+    client_status_many(addresses, count, STATUS_MS, answers);
+    for (wire_replica i = 0; i < count; i++) {
         bool there = answers[i].error == WIRE_OK && answers[i].sender.group == node->group &&
                      answers[i].sender.replica == i && answers[i].sender.cluster == map->cluster;
         bool remembers = there && says_it_remembers(node, &answers[i]);
@@ -200,17 +226,18 @@ static void say_waiting(const struct node *node, wire_replica silent)
     else
         wire_warn("reborn: this replica lost its disk, and returns once %u of the %u others are up and "
                   "vote; waiting for replica %u first",
-                  others_needed(node), node->replica_count - 1u, silent);
+                  others_needed(node), node->seats - (node->replica < node->seats), silent);
 }
 
-/* The replica may have been moved in the meantime. */
+/* The replica may have been moved in the meantime, and other seats may vote. */
 static void look_again(struct node *node, struct wire_map *map)
 {
     enum wire_map_verdict verdict;
     struct wire_shape next = {0};
     bool is_there = read_shape(node, CHECK_MS, &verdict, &next) && next.map.cluster == map->cluster &&
-                    wire_map_has(&next.map, node->group, node->replica) && next.map.server_rf >= node->replica_count;
+                    wire_map_has(&next.map, node->group, node->replica);
     if (is_there) {
+        learn_plan(node, map->cluster, CHECK_MS);
         wire_map_copy(map, &next.map);
         note_address(node, map);
     }
@@ -247,8 +274,7 @@ static void wait_for_others(struct node *node, struct wire_map *map)
         said_waiting |= !are_there;
         said_not_found |= !is_found;
         nanosleep(&pause, NULL);
-        if (!is_found)
-            look_again(node, map);
+        look_again(node, map);
     }
 }
 
@@ -261,8 +287,9 @@ static void choose_birth(struct node *node, struct wire_shape *shape)
     if (own.generation > 0 && birth_equal(own, known))
         return;
     bool had_disk = known.generation > shape->bygone[node->group];
-    if (had_disk && node->replica_count == 1)
-        accept_loss(node);
+    struct wire_plan plan = learn_plan(node, map->cluster, -1);
+    if (had_disk && is_only_voter(node, &plan))
+        accept_loss(node, &plan);
     else if (had_disk) {
         wait_for_others(node, map);
         if (guest_catch_up(node, map))
@@ -308,9 +335,9 @@ static void register_birth(struct node *node, struct wire_shape *shape)
 /* The first disk may vote now, one that is alone too; a later one asks its peers once it serves, and in a
  * chain nobody votes: the managers say which disks are members. Admitted first: a first disk that knows its
  * cluster but may not vote would wait for ever. */
-static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions, uint32_t first_generation)
+static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions, bool may_vote)
 {
-    if (node_identity(node)->birth.generation == first_generation || node->replica_count == 1 || is_in_chain(node))
+    if (may_vote || is_in_chain(node))
         node_admit(node);
     struct wire_identity identity = *node_identity(node);
     identity.cluster = cluster;
@@ -375,7 +402,10 @@ void server_join(struct node *node)
     reach_check(node, shape.map.cluster);
     learn_places(node, &shape);
     register_birth(node, &shape);
-    settle_in(node, shape.map.cluster, shape.founded_partitions, shape.bygone[node->group] + 1);
+    struct wire_plan plan = learn_plan(node, shape.map.cluster, -1);
+    node_put_electorate(node, &plan.electorate);
+    bool is_first = node_identity(node)->birth.generation <= shape.bygone[node->group] + 1;
+    settle_in(node, shape.map.cluster, shape.founded_partitions, is_first || is_only_voter(node, &plan));
     wire_shape_free(&shape);
 }
 
@@ -383,7 +413,7 @@ void server_stand_alone(struct node *node)
 {
     node_ensure_birth(node);
     if (!node_is_admitted(node) || node_identity(node)->cluster == 0)
-        settle_in(node, server_alone_cluster(), 1, 1);
+        settle_in(node, server_alone_cluster(), 1, true);
 }
 
 uint64_t server_alone_cluster(void)

@@ -104,7 +104,7 @@ void reach_check_peers(const struct node *node, uint64_t cluster, unsigned up)
 {
     const struct wire_sender own = {
         .cluster = cluster, .group = node->group, .replica = node->replica};
-    for (wire_replica peer = 0; peer < node->replica_count; peer++) {
+    for (wire_replica peer = 0; peer < node->replica_count && peer < node->seats; peer++) {
         char address[WIRE_ADDRESS_TEXT_MAX], line[LINK_LINE_BYTES];
         struct wire_sender found;
         if (peer == node->replica || (up >> peer & 1) != 0)

@@ -6,7 +6,7 @@
 
 enum wire_status applier_prefer(struct applier *self, const struct wire_command *command)
 {
-    if ((self->features & WIRE_FEATURE_PREFER) == 0 || command->number > self->replica_count)
+    if ((self->features & WIRE_FEATURE_PREFER) == 0 || command->number > WIRE_REPLICA_COUNT_MAX)
         return WIRE_STATUS_MALFORMED;
     self->preferred = (uint8_t)command->number;
     return WIRE_STATUS_OK;

@@ -22,6 +22,8 @@
     X(full_leaders)       /* of them for a disk of their own without room */                       \
     X(hand_overs_done)    /* of them, those that ended with another leader's first word */        \
     X(successions)        /* campaigns begun because a leader asked for it */                      \
+    X(fall_backs)         /* attempts in the electorate before the newest one */                   \
+    X(returns_to_founders) /* hand-overs to a seat that released clients know */                   \
     X(recovered_slots)    /* values of earlier ballots proposed again */                           \
     X(noop_fills)         /* gaps a new leader filled with a no-op */                              \
     X(promise_chunks)     /* Promises that were not the last chunk */                              \
@@ -67,6 +69,8 @@
     X(refused_epochs)     /* messages of another epoch, turned down by forwarder or keeper */      \
     /* counted by the acceptor and learner */                                                      \
     X(promises)           /* Promises given for a new ballot */                                    \
+    X(electorates)        /* records of electorates made durable */                                \
+    X(foreign_ballots)    /* messages dropped for the electorate of their ballot */                \
     X(leases_kept)        /* Prepares turned down for the sake of a lease */                       \
     X(leases_released)    /* leases let go of because their leader went */                         \
     X(nacks)              /* requests of a lower ballot turned down */                             \

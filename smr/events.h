@@ -23,6 +23,7 @@
     X(UNFIT, "leader", "stepped down: its own log is damaged; ballot %b")                         \
     X(ORDERED, "leader", "stepped down: ordered to hand over; ballot %b")                         \
     X(PREFERRED, "leader", "stepped down: another replica is preferred; ballot %b")               \
+    X(ELECTORATE, "leader", "stepped down: the number of replicas changes; ballot %b")            \
     X(ENDING, "leader", "stepped down: this process is ending; ballot %b")                        \
     X(STALLED, "alarm", "stepped down: its own disk stalls; ballot %b")                           \
     X(FULL, "alarm", "stepped down: its own disk is full; ballot %b")                             \

@@ -249,7 +249,9 @@ static void begin(struct smr_fetch *self, wire_time now, struct smr_out *out)
 void smr_fetch_want(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out)
 {
-    if (base_of(self) == NULL || self->replica_count == 1)
+    if (m->fetch.seats != 0)
+        self->replica_count = m->fetch.seats;
+    if (base_of(self) == NULL || (self->replica_count == 1 && self->self.replica == 0))
         return;
     if (m->fetch.from == 0) {
         if (self->state != SMR_FETCH_IDLE && self->state != SMR_FETCH_WHOLE)

@@ -4,7 +4,8 @@ void smr_peers_init(struct smr_peers *self, const struct smr_config *config)
 {
     assert(config->replica_count >= 1 && config->replica_count <= WIRE_REPLICA_COUNT_MAX);
     assert(config->self.replica < config->replica_count);
-    *self = (struct smr_peers){.self = config->self, .replica_count = config->replica_count};
+    *self = (struct smr_peers){.self = config->self,
+                               .replica_count = config->is_elastic ? WIRE_REPLICA_COUNT_MAX : config->replica_count};
     self->known[config->self.replica] =
         (struct smr_peer){.birth = config->self.birth, .start = config->self.start};
 }

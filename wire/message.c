@@ -14,6 +14,7 @@
 #define write_ballot(out, value) wire_write_ballot(out, value)
 #define write_births(out, value) write_all_births(out, &(value))
 #define write_generations(out, value) write_all_generations(out, &(value))
+#define write_electorate(out, value) wire_electorate_write(out, &(value))
 
 #define read_u8(in) (uint8_t)wire_read_uint(in, UINT8_MAX)
 #define read_u64(in) wire_read_uint(in, UINT64_MAX)
@@ -24,6 +25,7 @@
 #define read_ballot(in) wire_read_ballot(in)
 #define read_births(in) read_all_births(in)
 #define read_generations(in) read_all_generations(in)
+#define read_electorate(in) wire_electorate_read(in)
 
 /* How many msgpack values a field takes. */
 #define count_u8 1
@@ -34,6 +36,7 @@
 #define count_ballot 2
 #define count_births (2 * WIRE_REPLICA_COUNT_MAX)
 #define count_generations WIRE_REPLICA_COUNT_MAX
+#define count_electorate WIRE_ELECTORATE_VALUES
 
 enum {
     HEAD_FIELDS = 9 /* type, format and the sender */
@@ -97,6 +100,7 @@ static void add(struct text *text, const char *format, ...)
 #define print_ballot(text, value) add(text, "%" PRIu64 ".%u", (value).round, (value).replica)
 #define print_births(text, value) print_all_births(text, &(value))
 #define print_generations(text, value) print_all_generations(text, &(value))
+#define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
 
 static void print_all_births(struct text *text, const struct wire_births *births)
 {
@@ -241,7 +245,7 @@ static uint32_t value_count(enum wire_type type)
 void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
 {
     assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
-    wire_write_array(out, HEAD_FIELDS + value_count(message->type));
+    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + (message->sender.stamp != 0));
     wire_write_uint(out, message->type);
     wire_write_uint(out, WIRE_FORMAT);
     wire_write_uint(out, message->sender.cluster);
@@ -261,6 +265,8 @@ void wire_message_encode(const struct wire_message *message, struct wire_writer 
     default:
         break;
     }
+    if (message->sender.stamp != 0)
+        wire_write_uint(out, message->sender.stamp);
 }
 
 static void decode_sender(struct wire_reader *in, struct wire_sender *sender)
@@ -272,6 +278,15 @@ static void decode_sender(struct wire_reader *in, struct wire_sender *sender)
     sender->birth.generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
     sender->birth.nonce = wire_read_uint(in, UINT64_MAX);
     sender->start = wire_read_uint(in, UINT64_MAX);
+}
+
+/* The first of the `count` values behind the fields, if that is a number. The others are a later version's. */
+static uint32_t decode_stamp(struct wire_reader *in, uint32_t count)
+{
+    struct wire_reader first = *in;
+    uint32_t stamp = count == 0 ? 0 : (uint32_t)wire_read_uint(&first, UINT32_MAX);
+    wire_read_skip(in, count);
+    return first.bad ? 0 : stamp;
 }
 
 enum wire_error wire_message_decode(struct span head, struct wire_message *message)
@@ -295,7 +310,7 @@ enum wire_error wire_message_decode(struct span head, struct wire_message *messa
     default:
         break;
     }
-    wire_read_skip(&in, values - HEAD_FIELDS - value_count(read.type));
+    read.sender.stamp = decode_stamp(&in, values - HEAD_FIELDS - value_count(read.type));
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
     *message = read;

@@ -3,7 +3,7 @@
  * A message is one frame of msgpack, the head, and for some types a second frame of bytes, the
  * payload. The payload is a `struct buf`: it travels by reference, encoded once.
  *
- *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ...]
+ *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ..., stamp]
  *     payload a batch (wire/batch.h), a list of log entries (wire/entry.h), a command or its result
  *
  * The sender part of the head names the sender (group, role, replica), its disk (birth) and the start of
@@ -11,7 +11,8 @@
  * messages are harmless.
  *
  * Programs of commit d6bf024 refuse a head with more fields than they know. Those since then pass over them, so that a
- * later version may add fields at the end, once no older program is in a group.
+ * later version may add fields at the end, once no older program is in a group. The stamp is such a field: it is left
+ * out while it is 0.
  *
  * To add a message, add a line to WIRE_MESSAGES and its fields: struct, encoder, decoder, printer
  * and the fuzzer's generator follow from it. */
@@ -19,6 +20,7 @@
 #define MADKV_WIRE_MESSAGE_H
 
 #include "wire/buf.h"
+#include "wire/electorate.h"
 #include "wire/error.h"
 #include "wire/limits.h"
 #include "wire/pack.h"
@@ -36,7 +38,7 @@
     X(APPLIER, "applier")   /* runs the state machine */                                           \
     X(CHECKPOINTER, "checkpointer") /* writes state to the disk, beside the applier */             \
     X(STREAMER, "streamer") /* sends snapshots of that state to peers */                           \
-    X(COURIER, "courier")   /* speaks with the managers for a replica of a chain */                \
+    X(COURIER, "courier")   /* speaks with the managers for a server's proposer */                 \
     X(MANAGER, "manager")   /* a manager's API, as the courier sees it; never a sender */          \
     X(CONDUCTOR, "conductor") /* sees to calls that concern several groups */                      \
     X(GROUP, "group")       /* the API of any group, as the conductor sees it; never a sender */
@@ -53,6 +55,7 @@ struct wire_sender {
     uint32_t group;          /* partition, or WIRE_GROUP_MANAGERS */
     enum wire_role role;     /* which actor */
     wire_replica replica;    /* which replica of the group */
+    uint32_t stamp;          /* of the newest electorate on its disk (wire/electorate.h) */
     struct wire_birth birth; /* which disk */
     uint64_t start;          /* number of the process's start on that disk, from 1 */
 };
@@ -78,6 +81,7 @@ struct wire_generations {
 #define WIRE_TYPE_ballot struct wire_ballot
 #define WIRE_TYPE_births struct wire_births
 #define WIRE_TYPE_generations struct wire_generations
+#define WIRE_TYPE_electorate struct wire_electorate
 
 /* `births` of an acceptor's answers: the disks its peers are known to speak from. A vote of an older
  * disk than any vote beside it names must not count. */
@@ -149,10 +153,10 @@ struct wire_generations {
  * many microseconds before it said so; leased: for so many more it gives nobody else its vote; fit: it
  * votes and can read all that is chosen, so that its proposer may lead; standing: enum wire_standing, and
  * wanted: the slot up to which a reborn replica must know what was chosen; full: its disk has no room for
- * more. Sent when asked (ATTACH) and when anything but the time has changed. */
+ * more; known: its electorate. Sent when asked (ATTACH) and when anything but the time has changed. */
 #define WIRE_HEARD_FIELDS(F)                                                                       \
     F(ballot, leader) F(ballot, promised) F(slot, chosen) F(u64, heard_ago) F(u64, leased)         \
-    F(flag, fit) F(u8, standing) F(slot, wanted) F(flag, full)
+    F(flag, fit) F(u8, standing) F(slot, wanted) F(flag, full) F(electorate, known)
 /* "Slots up to `upto` are chosen and `peer` has them." Makes the acceptor fetch. */
 #define WIRE_CATCH_UP_FIELDS(F) F(slot, upto) F(replica, peer)
 /* --- learning: learner <-> acceptor of a peer ----------------------------------------------------- */
@@ -261,8 +265,8 @@ struct wire_generations {
 /* --- snapshots (smr/snapshot.h): learner -> own checkpointer <-> own acceptor <-> streamer of a peer -- */
 /* Slot `from` is wanted and peers have cut it: fetch a snapshot that holds it. Said again and again while
  * that is so. from 0: no longer. leader: to be spared where another peer will do. heard: what the group has
- * chosen; held: as the peer that sends one says it in LEARNED. */
-#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held)
+ * chosen; held: as the peer that sends one says it in LEARNED. seats: the first so many may be asked; 0: as configured. */
+#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
  * the piece will say it. peer: who is asked. */
@@ -360,6 +364,15 @@ struct wire_generations {
 /* Where the sender is, and who was moved: between connections of replicas (actors/places.h); no role sees it. */
 #define WIRE_HERE_FIELDS(F)
 
+/* --- electorates (smr/proposer/electorate.c) --------------------------------------------------------- */
+/* The newest electorate that the sender knows; an acceptor has it on its disk. Between proposers and acceptors, and from an
+ * acceptor to learners and to its own API. asks: answer, even if it is no news. */
+#define WIRE_ELECTORATE_FIELDS(F) F(electorate, known) F(flag, asks)
+/* Proposer to courier: make this call of the managers. op: enum wire_electorate_op. */
+#define WIRE_CONSULT_FIELDS(F) F(u8, op) F(electorate, about)
+/* And back: their answer, a struct wire_plan. */
+#define WIRE_PLAN_FIELDS(F) F(electorate, newest) F(u8, wish) F(u8, seats) F(u8, founders)
+
 /*  (NAME, name, has payload) */
 #define WIRE_MESSAGES(M)                                                                           \
     M(ASK, ask, false)                                                                             \
@@ -442,7 +455,10 @@ struct wire_generations {
     M(PART, part, false)                                                                           \
     M(PARK, park, true)                                                                            \
     M(WOKEN, woken, true)                                                                          \
-    M(DIVISION, division, true)
+    M(DIVISION, division, true)                                                                    \
+    M(ELECTORATE, electorate, false)                                                               \
+    M(CONSULT, consult, false)                                                                     \
+    M(PLAN, plan, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -552,7 +568,8 @@ enum wire_status {
     X(ENDING, "this process is ending")                                                            \
     X(STALLED, "its disk stalls: a commit takes too long")                                         \
     X(FULL, "its disk is full, and those of others are not")                                       \
-    X(PREFERRED, "another replica is preferred")
+    X(PREFERRED, "another replica is preferred")                                                   \
+    X(ELECTORATE, "the number of replicas changes")
 
 enum wire_loss {
 #define X(name, text) WIRE_LOSS_##name,

@@ -106,7 +106,7 @@ static struct wire_reader seal_open(struct span bytes, unsigned oldest, unsigned
 unsigned wire_record_format(struct span bytes)
 {
     unsigned format = seal_checks(bytes) ? bytes.data[0] : 0;
-    return format == WIRE_RECORD_FORMAT_NOTED ? WIRE_RECORD_FORMAT : format;
+    return format == WIRE_RECORD_FORMAT_NOTED || format == WIRE_RECORD_FORMAT_ELECTORATE ? WIRE_RECORD_FORMAT : format;
 }
 
 void wire_hard_state_encode(const struct wire_hard_state *state, struct wire_writer *out)
@@ -120,13 +120,19 @@ void wire_hard_state_encode(const struct wire_hard_state *state, struct wire_wri
         wire_write_uint(out, state->births[i].generation);
         wire_write_uint(out, state->births[i].nonce);
     }
+    if (state->electorate.voters != 0)
+        wire_electorate_write(out, &state->electorate);
     seal_end(out, begin);
+    if (state->electorate.voters != 0)
+        out->data[begin] = WIRE_RECORD_FORMAT_ELECTORATE;
 }
 
 enum wire_error wire_hard_state_decode(struct span bytes, struct wire_hard_state *state)
 {
-    struct wire_reader in = seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, WIRE_RECORD_FORMAT);
-    struct wire_hard_state read;
+    bool has_electorate = bytes.size > 0 && bytes.data[0] == WIRE_RECORD_FORMAT_ELECTORATE;
+    struct wire_reader in =
+        seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, has_electorate ? WIRE_RECORD_FORMAT_ELECTORATE : WIRE_RECORD_FORMAT);
+    struct wire_hard_state read = {0};
     read.promised = wire_read_ballot(&in);
     read.chosen = wire_read_uint(&in, UINT64_MAX / 2);
     read.cut = wire_read_uint(&in, UINT64_MAX / 2);
@@ -135,6 +141,8 @@ enum wire_error wire_hard_state_decode(struct span bytes, struct wire_hard_state
         read.births[i].generation = (uint32_t)wire_read_uint(&in, UINT32_MAX);
         read.births[i].nonce = wire_read_uint(&in, UINT64_MAX);
     }
+    if (has_electorate)
+        read.electorate = wire_electorate_read(&in);
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_DAMAGED;
     *state = read;
@@ -226,18 +234,22 @@ void wire_identity_encode(const struct wire_identity *identity, struct wire_writ
     wire_write_uint(out, identity->birth.generation);
     wire_write_uint(out, identity->birth.nonce);
     wire_write_uint(out, identity->start);
-    if (identity->protocol != WIRE_PROTOCOL_MULTIPAXOS)
+    if (identity->protocol != WIRE_PROTOCOL_MULTIPAXOS || identity->keepers != 0)
         wire_write_uint(out, identity->protocol);
+    if (identity->keepers != 0)
+        wire_write_uint(out, identity->keepers);
     seal_end(out, begin);
-    if (identity->noted)
+    if (identity->keepers != 0)
+        out->data[begin] = WIRE_RECORD_FORMAT_ELECTORATE;
+    else if (identity->noted)
         out->data[begin] = WIRE_RECORD_FORMAT_NOTED;
 }
 
 enum wire_error wire_identity_decode(struct span bytes, struct wire_identity *identity)
 {
-    struct wire_reader in = seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, WIRE_RECORD_FORMAT_NOTED);
+    struct wire_reader in = seal_open(bytes, WIRE_RECORD_FORMAT_BEFORE, WIRE_RECORD_FORMAT_ELECTORATE);
     struct wire_identity read;
-    read.noted = !in.bad && bytes.data[0] == WIRE_RECORD_FORMAT_NOTED;
+    read.noted = !in.bad && bytes.data[0] >= WIRE_RECORD_FORMAT_NOTED;
     read.cluster = wire_read_uint(&in, UINT64_MAX);
     read.topology = wire_read_uint(&in, UINT64_MAX);
     read.group = (uint32_t)wire_read_uint(&in, UINT32_MAX);
@@ -250,6 +262,8 @@ enum wire_error wire_identity_decode(struct span bytes, struct wire_identity *id
     read.protocol = wire_read_more(&in)
                         ? (enum wire_protocol)wire_read_uint(&in, WIRE_PROTOCOLS - 1)
                         : WIRE_PROTOCOL_MULTIPAXOS;
+    bool has_keepers = !in.bad && bytes.data[0] == WIRE_RECORD_FORMAT_ELECTORATE;
+    read.keepers = has_keepers ? (uint8_t)wire_read_uint(&in, WIRE_REPLICA_COUNT_MAX) : 0;
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_DAMAGED;
     *identity = read;

@@ -23,6 +23,7 @@
 #ifndef MADKV_WIRE_RECORD_H
 #define MADKV_WIRE_RECORD_H
 
+#include "wire/electorate.h"
 #include "wire/limits.h"
 #include "wire/pack.h"
 
@@ -35,6 +36,8 @@
 /* The identity record alone has this one from before a log holds a note of a feature that programs of commit c9a539e do
  * not know (wire/feature.h): they would take that note for damage, and now refuse the directory as it is. */
 #define WIRE_RECORD_FORMAT_NOTED 5
+/* The hard state has this one once it holds an electorate, and the identity record from before that. It implies NOTED. */
+#define WIRE_RECORD_FORMAT_ELECTORATE 6
 
 struct wire_slot_record {
     wire_slot slot;            /* where in the log */
@@ -63,6 +66,7 @@ struct wire_hard_state {
                                     the ones before it may have voted for */
     struct wire_birth births[WIRE_REPLICA_COUNT_MAX]; /* newest of each replica, as far as known here;
                                     the own one only if it was taken since the directory was formatted */
+    struct wire_electorate electorate; /* the newest known; without voters: the flags say how many vote */
 };
 
 void wire_hard_state_encode(const struct wire_hard_state *state, struct wire_writer *out);
@@ -89,8 +93,8 @@ struct wire_journal_head {
 void wire_journal_head_encode(const struct wire_journal_head *head, struct wire_writer *out);
 enum wire_error wire_journal_head_decode(struct span bytes, struct wire_journal_head *head);
 
-/* The format of a small record, whether this program knows it or not, where NOTED counts as WIRE_RECORD_FORMAT; 0: the
- * record is damaged. */
+/* The format of a small record, whether this program knows it or not, where NOTED and ELECTORATE count as
+ * WIRE_RECORD_FORMAT; 0: the record is damaged. */
 unsigned wire_record_format(struct span bytes);
 
 /* What format 3 has and this one does not. Its journal was in segments, records of the table `meta` called "journal",
@@ -117,7 +121,8 @@ struct wire_identity {
     uint64_t topology;       /* managers: checksum of the topology flags */
     uint32_t group;          /* partition, or WIRE_GROUP_MANAGERS */
     wire_replica replica;    /* which replica */
-    uint8_t replica_count;   /* r of the group */
+    uint8_t replica_count;   /* r of the group, as the flags say */
+    uint8_t keepers;         /* wire_electorate_keepers of the hard state, known even if that is damaged; 0: as the flags say */
     bool noted;              /* see WIRE_RECORD_FORMAT_NOTED */
     enum wire_protocol protocol; /* how the group agrees: what its slots and promises mean */
     uint32_t partitions;     /* servers: how many partitions share the hash slots; 0: not known */

@@ -1,6 +1,7 @@
 #include "wire/rights.h"
 
 #include "wire/chain.h"
+#include "wire/electorate.h"
 #include "wire/shape.h"
 
 /* No switch here has a default, so each new enumerator needs a case. */
@@ -148,14 +149,31 @@ static enum wire_right right_of_shape(enum wire_shape_op op)
     return WIRE_RIGHT_NODE;
 }
 
+static enum wire_right right_of_electorate(enum wire_electorate_op op)
+{
+    switch (op) {
+    case WIRE_ELECTORATE_ASK:
+        return WIRE_RIGHT_READ;
+    case WIRE_ELECTORATE_BEGIN:
+    case WIRE_ELECTORATE_SETTLE:
+    case WIRE_ELECTORATE_RETIRE:
+    case WIRE_ELECTORATE_OPS:
+        break;
+    }
+    return WIRE_RIGHT_NODE;
+}
+
 enum wire_right wire_right_of_map(struct span body)
 {
+    struct wire_electorate_call of_electorate;
     struct wire_seat_call of_seat;
     struct wire_chain_call of_chain;
     struct wire_map_call call;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
     if (of_shape != WIRE_SHAPE_OPS)
         return right_of_shape(of_shape);
+    if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
+        return right_of_electorate(of_electorate.op);
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return right_of_seat(of_seat.op);
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)

@@ -85,6 +85,7 @@ static void receive_heard(struct forwarder *self, wire_time now, const struct wi
         chain_epoch_pulse(self, now, out);
     }
     self->fit = m->heard.fit;
+    self->stored_stamp = m->sender.stamp;
     self->full = m->heard.full;
     chain_epoch_note_chosen(self, now, m->heard.chosen, out);
     if (self->state == FORWARDER_ACTIVE) {
@@ -177,6 +178,8 @@ static void receive_from_keeper(struct forwarder *self, wire_time now,
     case WIRE_MESSAGE_STORED:
         chain_slots_receive_stored(self, m);
         break;
+    case WIRE_MESSAGE_ELECTORATE: /* HEARD says so too */
+        break;
     case WIRE_MESSAGE_LINK:
     case WIRE_MESSAGE_LINKED:
     case WIRE_MESSAGE_TAIL_ASK:
@@ -221,6 +224,9 @@ static void receive(struct forwarder *self, wire_time now, const struct wire_mes
         return;
     case WIRE_MESSAGE_VIEW:
         chain_epoch_receive_view(self, now, m, out);
+        return;
+    case WIRE_MESSAGE_PLAN:
+        chain_plan_receive(self, m, out);
         return;
     default:
         break;
@@ -320,6 +326,7 @@ static void forwarder_wake(void *role, wire_time now, struct smr_out *out)
     if (now >= self->pulse_deadline) {
         chain_epoch_pulse(self, now, out);
         greet(self, now, out);
+        chain_plan_ask(self, now, out);
         if (now - self->told_at >= WIRE_SECOND)
             forwarder_tell_api(self, now, out);
     }
@@ -420,6 +427,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     self->self = config->self;
     self->self.role = WIRE_ROLE_PROPOSER;
     self->replica_count = config->replica_count;
+    self->is_elastic = config->is_elastic;
     self->timing = config->timing;
     self->subject = subject;
     self->place = -1;

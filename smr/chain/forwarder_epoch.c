@@ -23,19 +23,19 @@ static uint64_t pulse_flags(const struct forwarder *self, wire_time now, bool lo
         return WIRE_PULSE_LEAVING;
     if (self->state == FORWARDER_ACTIVE && self->whole && chain_epoch_holds_lease(self, now))
         return WIRE_PULSE_WHOLE;
-    bool near = self->state == FORWARDER_OUTSIDE && self->fenced && self->fit &&
+    bool near = self->state == FORWARDER_OUTSIDE && self->fenced && self->fit && !chain_plan_is_surplus(self) &&
                 self->tail_heard && self->own_chosen + WIRE_WINDOW_SLOTS >= self->tail_acked;
     return near ? WIRE_PULSE_READY : 0;
 }
 
 /* A member whose disk takes nothing, or that lost what it held, or the state that this led to, gives no sign
- * of life, and is cut out if another one holds everything. */
+ * of life, and is cut out if another one holds everything. Nor does one that the chain is to do without. */
 static bool is_lost(struct forwarder *self, wire_time now)
 {
     bool member = self->state >= FORWARDER_ADOPTING;
     bool stuck = member && now - self->keeper_heard >= SMR_CHAIN_LEASE_MAX;
     self->counters.stuck_silences += stuck;
-    return stuck || (member && (self->broken || !self->fit));
+    return stuck || (member && (self->broken || !self->fit || chain_plan_lets_go(self)));
 }
 
 bool chain_epoch_is_lost(const struct forwarder *self)

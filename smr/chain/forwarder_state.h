@@ -44,7 +44,11 @@ struct forwarder_slot {
 
 struct forwarder {
     struct wire_sender self;           /* how it signs */
-    uint8_t replica_count;             /* r */
+    uint8_t replica_count;             /* seats in use */
+    bool is_elastic;                   /* their number may change */
+    struct wire_plan plan;             /* as the managers said last; wish 0: they have not */
+    wire_time consult_at;              /* they are not asked for it again before */
+    uint32_t stored_stamp;             /* of the electorate that the own keeper has */
     struct smr_timing timing;          /* see smr/config.h */
     struct smr_peers peers;            /* whom it lets in */
     uint64_t (*subject)(struct span);  /* what a body is about; the machine's */
@@ -232,5 +236,15 @@ void chain_reads_ask_tail(struct forwarder *self, wire_time now, struct smr_out 
 void chain_reads_drop(struct forwarder *self, struct smr_out *out);
 /* The commands of the batch concern these subjects; by +1 or -1. */
 void chain_reads_touch(struct forwarder *self, struct span batch, int by);
+
+/* --- forwarder_plan.c ---------------------------------------------------------------------------- */
+
+/* Asks the managers for their plan, if it is time. */
+void chain_plan_ask(struct forwarder *self, wire_time now, struct smr_out *out);
+void chain_plan_receive(struct forwarder *self, const struct wire_message *m, struct smr_out *out);
+/* The wished chain is without this seat ... */
+bool chain_plan_is_surplus(const struct forwarder *self);
+/* ... and all its members hold everything. */
+bool chain_plan_lets_go(const struct forwarder *self);
 
 #endif

@@ -34,14 +34,29 @@
  * may push out another one of its generation (that one was wiped half reborn): it shows itself to each
  * peer at each start, and whenever it is told that it is not known.
  *
+ * Where the number of replicas changes, "the others" are the voters of the newest settled electorate. The next one must
+ * name the new disk, or be settled itself before anybody is asked: else the old disk may have voted among seats that are
+ * not asked.
+ *
  * Answers are collected in memory: a process that dies before it may vote begins anew. */
 #include "smr/keeper/keeper_state.h"
 
 enum { UNSOUGHT_MAX = 10 }; /* looks, some seconds: then people are told why nothing happens */
 
+/* The first so many seats are asked. */
+static uint8_t witnesses(const struct keeper *self)
+{
+    return self->electorate.before != 0 ? self->electorate.before : self->electorate.voters;
+}
+
 static unsigned others_needed(const struct keeper *self)
 {
-    return smr_quorum(self->replica_count);
+    return smr_quorum(witnesses(self));
+}
+
+static bool may_ask(const struct keeper *self)
+{
+    return self->electorate.before == 0 || self->electorate.disks[self->self.replica] >= self->self.birth.generation;
 }
 
 enum wire_standing birth_standing(const struct keeper *self)
@@ -88,10 +103,18 @@ void birth_load(struct keeper *self)
         speak_from(self, self->hard.births[own]);
     if (!self->votes && self->self.birth.generation > 1)
         self->counters.rebirths_begun++;
-    for (int i = 0; i < self->replica_count; i++) {
+    for (int i = 0; i < self->peers.replica_count; i++) {
         if (i != own && self->hard.births[i].generation > 0)
             self->peers.known[i].birth = self->hard.births[i];
     }
+}
+
+void birth_ask_anew(struct keeper *self, wire_time now)
+{
+    if (self->hard.admitted || self->adopted)
+        return;
+    forget_answers(self);
+    self->birth_deadline = now;
 }
 
 /* A manager learned that another disk was here before. */
@@ -175,7 +198,7 @@ static bool counts(const struct keeper *self, wire_replica peer)
 static unsigned count_answers(const struct keeper *self, bool of_voters)
 {
     unsigned count = 0;
-    for (wire_replica i = 0; i < self->replica_count; i++)
+    for (wire_replica i = 0; i < witnesses(self); i++)
         count += counts(self, i) && (self->answers[i].votes || !of_voters);
     return count;
 }
@@ -258,7 +281,7 @@ void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
             admit(self, out);
         return;
     }
-    if (!self->adopted && count_answers(self, true) >= others_needed(self))
+    if (!self->adopted && may_ask(self) && count_answers(self, true) >= others_needed(self))
         adopt(self, now, out);
     if (self->adopted && self->hard.chosen >= self->wanted && now >= self->helps_after)
         admit(self, out);
@@ -326,7 +349,7 @@ void birth_wake(struct keeper *self, wire_time now, struct smr_out *out)
 static void take_over_births(struct keeper *self, const struct wire_births *births,
                              struct smr_out *out)
 {
-    for (wire_replica i = 0; i < self->replica_count; i++) {
+    for (wire_replica i = 0; i < self->peers.replica_count; i++) {
         struct wire_birth named = births->of[i];
         struct wire_birth *known = &self->hard.births[i];
         if (i == self->self.replica || named.generation < known->generation ||

@@ -66,7 +66,9 @@ struct keeper_protocol {
 struct keeper {
     struct wire_sender self;      /* how it signs as an acceptor */
     struct wire_sender learner;   /* how it signs as a learner */
-    uint8_t replica_count;        /* r */
+    struct wire_electorate electorate; /* the newest that is durable */
+    uint8_t replica_count;        /* its seats */
+    bool is_elastic;              /* it may change */
     const struct keeper_protocol *protocol; /* what it leaves to the protocol */
     void *own;                    /* what the protocol keeps of its own; NULL: nothing */
     wire_slot told_chosen;        /* of a chain: the bar the own proposer was told last */
@@ -228,6 +230,8 @@ const char *birth_standing_text(enum wire_standing standing);
 struct wire_generations birth_generations(const struct keeper *self);
 /* The hard state was read. */
 void birth_load(struct keeper *self);
+/* The electorate has changed, and with it the seats whose answers count. */
+void birth_ask_anew(struct keeper *self, wire_time now);
 /* A peer shows its disk. */
 void birth_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* A peer of this group, whose message was turned away at the door, is told if its disk is the reason. */
@@ -268,6 +272,21 @@ bool leader_fits(const struct wire_message *m);
 /* What leaders of every protocol with elections say. */
 void leader_receive(struct keeper *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out);
+
+/* --- electorate.c --------------------------------------------------------------------------------- */
+
+/* No other replica holds the log. */
+bool keeper_is_alone(const struct keeper *self);
+/* The hard state was read; and all that was put is durable. */
+void electorate_load(struct keeper *self, struct smr_out *out);
+void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out);
+void electorate_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Whether a proposer's message, or a BIRTH, is to be answered. A sender with another stamp is told the electorate. */
+bool electorate_admits(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Unless it is the one of the flags. */
+void electorate_tell_api(const struct keeper *self, struct smr_out *out);
+void electorate_figures(const struct keeper *self, struct wire_writer *out);
 
 /* --- learner.c ------------------------------------------------------------------------------------ */
 

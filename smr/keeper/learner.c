@@ -44,7 +44,7 @@ static void ask(struct keeper *self, wire_time now, struct smr_out *out)
 {
     wire_slot from = learner_wanted(self);
     self->gives_way = false;
-    if (self->replica_count == 1) {
+    if (keeper_is_alone(self)) {
         if (self->damaged != 0)
             smr_out_die(out, WIRE_DAMAGED,
                         "a chosen record of the log is damaged and there is no peer to repair it "
@@ -306,7 +306,7 @@ void learner_receive_applied(struct keeper *self, wire_time now, const struct wi
 {
     wire_slot applied = m->applied.slot;
     assert(applied >= self->applied && m->applied.saved <= applied);
-    if (applied < self->hard.cut && self->replica_count == 1) {
+    if (applied < self->hard.cut && keeper_is_alone(self)) {
         smr_out_die(out, WIRE_DAMAGED,
                     "the state is older than the log, which is cut behind a newer one: restore the "
                     "whole directory from one copy");

@@ -21,6 +21,7 @@ static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
     m->fetch.leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica;
     m->fetch.heard = self->bar_heard;
     m->fetch.held = self->held_there;
+    m->fetch.seats = self->replica_count;
     self->fetching = from != 0;
 }
 
@@ -127,7 +128,7 @@ void learner_note_stateless(struct keeper *self, wire_time now, bool stateless,
 void learner_relay_ask(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica peer = m->snapshot_ask.peer;
-    assert(peer < self->replica_count && peer != self->self.replica);
+    assert(peer < self->peers.replica_count && peer != self->self.replica);
     struct wire_message *n = smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_SNAPSHOT_ASK,
                                           WIRE_ROLE_STREAMER, peer);
     n->snapshot_ask = m->snapshot_ask;

@@ -32,7 +32,7 @@ void vote_with_log(struct keeper *self, wire_time now, const struct wire_message
     bool damaged;
     wire_slot through = keeper_list(self, from, self->highest, false, &damaged, out);
     if (damaged) { /* a damaged vote was a vote: without it the log cannot be told in full */
-        if (self->replica_count == 1)
+        if (keeper_is_alone(self))
             smr_out_die(out, WIRE_DAMAGED,
                         "the last records of the log are damaged and there is no peer to repair "
                         "them from: restore the directory from a copy");

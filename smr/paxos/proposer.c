@@ -59,8 +59,10 @@ static void receive(struct proposer *self, wire_time now, const struct wire_mess
         self->counters.senseless_messages++;
         return;
     }
-    struct proposer_vote vote = {
-        .from = m->sender.replica, .ballot = m->accepted.ballot, .slot = m->accepted.slot};
+    struct proposer_vote vote = {.from = m->sender.replica,
+                                 .ballot = m->accepted.ballot,
+                                 .slot = m->accepted.slot,
+                                 .chosen = m->accepted.chosen};
     leading_receive_vote(self, now, &vote, out);
 }
 

@@ -41,7 +41,8 @@ static void forget_votes(struct proposer *self, wire_replica of)
     self->acceptors[of].promised = false;
     self->acceptors[of].prepare_next = self->base;
     self->acceptors[of].leased = PROPOSER_NO_LEASE;
-    self->acceptors[of].stored = 0;
+    self->acceptors[of].stored = self->acceptors[of].held = 0;
+    self->acceptors[of].stamp = 0;
     self->acceptors[of].ready = false;
     self->hand.released &= ~bit;
     self->hand.current &= ~bit;
@@ -58,6 +59,12 @@ static void learn(struct proposer *self, wire_time now, wire_replica of, uint32_
         proposer_give_up(self, now, WIRE_LOSS_DISK, out); /* this one is the old disk */
 }
 
+void births_name(struct proposer *self, wire_time now, const uint32_t *generations, struct smr_out *out)
+{
+    for (wire_replica i = 0; i < self->peers.replica_count; i++)
+        learn(self, now, i, generations[i], out);
+}
+
 bool births_admit(struct proposer *self, wire_time now, const struct wire_message *m,
                   struct smr_out *out)
 {
@@ -66,8 +73,8 @@ bool births_admit(struct proposer *self, wire_time now, const struct wire_messag
         self->self.birth = m->sender.birth; /* the own acceptor decides which disk this is */
     const struct wire_generations *named = named_by(m);
     learn(self, now, from, m->sender.birth.generation, out);
-    for (wire_replica i = 0; named != NULL && i < self->replica_count; i++)
-        learn(self, now, i, named->of[i], out);
+    if (named != NULL)
+        births_name(self, now, named->of, out);
     if (m->sender.birth.generation >= self->births.of[from])
         return true;
     self->counters.old_votes++;

@@ -66,9 +66,9 @@ static unsigned place(const struct proposer *self)
 
 void evidence_stand(struct proposer *self, wire_time now, struct smr_out *out)
 {
-    wire_time due = self->leased_until + SLACK + (wire_time)place(self) * self->timing.step;
-    if (self->leaving || !self->fit)
+    if (self->leaving || !self->fit || self->self.replica >= wire_electorate_seats(&self->known))
         return;
+    wire_time due = self->leased_until + SLACK + (wire_time)place(self) * self->timing.step;
     if (now >= due) {
         election_begin(self, now, out);
         return;
@@ -79,7 +79,6 @@ void evidence_stand(struct proposer *self, wire_time now, struct smr_out *out)
 
 bool evidence_is_refused(const struct proposer *self, wire_time now)
 {
-    unsigned lost = proposer_count_bits(self->no | self->refusing);
     return evidence_holds(self, now) &&
-           self->replica_count - lost < smr_quorum(self->replica_count);
+           !electorate_elects(&self->electorate, ~(self->no | self->refusing));
 }

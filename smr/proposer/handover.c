@@ -1,5 +1,5 @@
 /* Handing leadership over on purpose (Ongaro's thesis, 3.10), because an operator orders it or prefers another replica,
- * the process is about to end, or its disk is in trouble. Nobody waits for a silence: clients notice a pause of some
+ * the process is about to end, its disk is in trouble, or the electorate changes. Nobody waits for a silence: clients notice a pause of some
  * round trips.
  *
  *   probing    leading as ever. Which acceptors answer a heartbeat sent from now on, and are ready?
@@ -53,16 +53,30 @@ static bool is_near(const struct proposer *self, wire_replica i)
 
 bool hand_over_suits(const struct proposer *self, wire_replica i)
 {
-    return self->acceptors[i].ready && is_near(self, i);
+    return self->acceptors[i].ready && self->acceptors[i].keeps_up;
 }
 
-/* The others that are ready and not far behind, and among the wanted; whoever must go takes any rather than none. */
+/* In a new electorate a leader may succeed itself. */
+static bool stays(const struct proposer *self)
+{
+    return self->hand.wanted == self->self.replica && !self->hand.must;
+}
+
+/* Whether these seats could elect the successor. */
+static bool could_elect(const struct proposer *self, unsigned bits)
+{
+    if (self->hand.why == WIRE_LOSS_ELECTORATE && !self->hand.must)
+        return electorate_elects(&self->known, bits & plan_versed_bits(self));
+    return proposer_is_majority(self, bits);
+}
+
+/* The other voters that are ready and not far behind, and among the wanted; whoever must go takes any rather than none. */
 static unsigned fit_bits(const struct proposer *self)
 {
-    unsigned bits = answered_bits(self, true);
+    unsigned bits = answered_bits(self, true) & proposer_seat_bits(self->known.voters);
     for (wire_replica i = 0; i < self->replica_count; i++) {
         bool wanted = self->hand.must || self->hand.wanted == WIRE_NO_REPLICA || self->hand.wanted == i;
-        if (i == self->self.replica || !wanted || !is_near(self, i))
+        if ((i == self->self.replica && !stays(self)) || !wanted || !is_near(self, i))
             bits &= ~(1u << i);
     }
     return bits;
@@ -71,7 +85,7 @@ static unsigned fit_bits(const struct proposer *self)
 /* A majority could vote at once, and somebody it could vote for is there. */
 static bool somebody_is_fit(const struct proposer *self)
 {
-    return proposer_is_majority(self, answered_bits(self, true)) && fit_bits(self) != 0;
+    return could_elect(self, answered_bits(self, true)) && fit_bits(self) != 0;
 }
 
 /* --- steps ----------------------------------------------------------------------------------------- */
@@ -137,8 +151,8 @@ static void send_succeed(struct proposer *self, struct smr_out *out)
     m->succeed.chosen = self->chosen;
 }
 
-/* The wanted one if it is among them, else one with room on its disk. Of several the next in turn, so that a replica
- * which goes down after the other does not lead again at once. */
+/* The wanted one if it is among them, else one with room on its disk, and one that released clients know. Of several the
+ * next in turn, so that a replica which goes down after the other does not lead again at once. */
 static wire_replica pick(const struct proposer *self, unsigned bits)
 {
     wire_replica i = self->self.replica;
@@ -149,6 +163,8 @@ static wire_replica pick(const struct proposer *self, unsigned bits)
         roomy |= (unsigned)!self->acceptors[k].full << k;
     if ((bits & roomy) != 0)
         bits &= roomy;
+    if ((bits & proposer_seat_bits(self->plan.founders)) != 0)
+        bits &= proposer_seat_bits(self->plan.founders);
     do {
         i = (wire_replica)((i + 1) % self->replica_count);
     } while ((bits >> i & 1) == 0);
@@ -158,10 +174,15 @@ static wire_replica pick(const struct proposer *self, unsigned bits)
 static void tell_successor(struct proposer *self, wire_time now, struct smr_out *out)
 {
     unsigned fit = self->hand.current & fit_bits(self);
-    if (!proposer_is_majority(self, self->hand.released) || fit == 0)
+    if (!could_elect(self, self->hand.released) || fit == 0)
         return;
     self->hand.step = HAND_OVER_WAITING;
     self->hand.successor = pick(self, fit);
+    if (self->hand.successor == self->self.replica) {
+        proposer_become_following(self, now, out);
+        election_begin(self, now, out);
+        return;
+    }
     /* The own acceptor, which would hear of the new leader, cannot speak while its disk stalls. */
     self->hand.deadline = now + (self->hand.why == WIRE_LOSS_STALLED ? self->timing.ask / 4
                                                                      : 2 * self->timing.ask);
@@ -233,7 +254,7 @@ static void go_without(struct proposer *self, wire_time now, struct smr_out *out
 static bool may_wait(const struct proposer *self, wire_time now)
 {
     return self->hand.must && proposer_is_majority(self, answered_bits(self, false)) &&
-           self->replica_count > 1 && now < self->hand.began + SMR_LEASE_MAX + self->timing.ask;
+           !electorate_is_alone(self) && now < self->hand.began + SMR_LEASE_MAX + self->timing.ask;
 }
 
 void hand_over_wake(struct proposer *self, wire_time now, struct smr_out *out)
@@ -271,8 +292,8 @@ void hand_over_receive_order(struct proposer *self, wire_time now, const struct 
                                       : self->hand.step != HAND_OVER_NONE ? WIRE_ADMIN_BUSY
                                       : move && m->admin.replica == self->self.replica
                                           ? WIRE_ADMIN_DONE
-                                      : self->replica_count == 1 ||
-                                              (move && m->admin.replica >= self->replica_count)
+                                      : electorate_is_alone(self) ||
+                                              (move && m->admin.replica >= self->known.voters)
                                           ? WIRE_ADMIN_UNFIT
                                           : WIRE_ADMIN_OUTCOME_COUNT;
     if (refusal == WIRE_ADMIN_OUTCOME_COUNT) {
@@ -298,10 +319,16 @@ void hand_over_to(struct proposer *self, wire_time now, wire_replica wanted, str
     begin(self, now, (struct hand_over){.why = WIRE_LOSS_PREFERRED, .wanted = wanted}, out);
 }
 
+void hand_over_for_electorate(struct proposer *self, wire_time now, struct smr_out *out)
+{
+    wire_replica wanted = self->self.replica < self->known.voters ? self->self.replica : WIRE_NO_REPLICA;
+    begin(self, now, (struct hand_over){.why = WIRE_LOSS_ELECTORATE, .wanted = wanted}, out);
+}
+
 void hand_over_leave(struct proposer *self, wire_time now, struct smr_out *out)
 {
     self->leaving = true;
-    bool alone = self->replica_count == 1;
+    bool alone = electorate_is_alone(self);
     if (self->state == PROPOSER_LEADING && self->hand.step == HAND_OVER_NONE && !alone) {
         struct hand_over hand = {
             .why = WIRE_LOSS_ENDING, .must = true, .wanted = WIRE_NO_REPLICA};
@@ -348,8 +375,7 @@ void hand_over_receive_succeed(struct proposer *self, wire_time now, const struc
     }
     if (self->state != PROPOSER_FOLLOWING || !self->attached || !self->fit || self->leaving)
         return;
-    if (m->succeed.ballot.round > self->round_seen)
-        self->round_seen = m->succeed.ballot.round;
+    electorate_see_round(self, m->succeed.ballot.round);
     self->counters.successions++;
     election_begin(self, now, out);
 }

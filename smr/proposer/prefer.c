@@ -40,7 +40,7 @@ static bool could_lead(const struct proposer *self, wire_time now, wire_replica 
 void prefer_watch(struct proposer *self, wire_time now, struct smr_out *out)
 {
     wire_replica to = self->preferred;
-    if (to >= self->replica_count || to == self->self.replica)
+    if (to >= self->known.voters || to == self->self.replica)
         return;
     if (!could_lead(self, now, to))
         self->preferred_since = WIRE_NEVER;

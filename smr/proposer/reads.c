@@ -49,22 +49,22 @@ bool reads_holds_lease(const struct proposer *self, wire_time now)
     if (self->state != PROPOSER_LEADING)
         return false; /* and never again in this ballot */
     for (wire_replica i = 0; i < self->replica_count; i++)
-        covered += now < self->acceptors[i].leased + held;
-    return covered >= smr_quorum(self->replica_count);
+        covered |= (unsigned)(now < self->acceptors[i].leased + held) << i;
+    return proposer_is_majority(self, covered);
 }
 
 wire_time reads_lease_end(const struct proposer *self)
 {
     wire_time ends[WIRE_REPLICA_COUNT_MAX];
     unsigned count = 0;
-    for (wire_replica i = 0; i < self->replica_count; i++) {
+    for (wire_replica i = 0; i < self->electorate.voters; i++) {
         wire_time end = self->acceptors[i].leased + smr_lease_held(self->timing.lease);
         unsigned at = count++;
         for (; at > 0 && ends[at - 1] < end; at--)
             ends[at] = ends[at - 1];
         ends[at] = end;
     }
-    return ends[smr_quorum(self->replica_count) - 1];
+    return ends[smr_quorum(self->electorate.voters) - 1];
 }
 
 void reads_tell_lease(struct proposer *self, wire_time now, struct smr_out *out)

@@ -21,12 +21,12 @@ static const struct speech {
     const char *name;            /* of whom people are told; NULL: of nothing */
 } speeches[] = {
     {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1},
+     {1, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      NULL},
     /* Left of a connection that its peer has replaced since. */
-    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, {0}, 1}, {0}, FRAMES_STALE, NULL},
+    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1}, {0}, FRAMES_STALE, NULL},
     /* A peer that has heard nothing from here yet, or a node that wants to know who is here. */
     {WIRE_MESSAGE_STATUS_ASK,
      {.role = WIRE_ROLE_CLIENT},
@@ -34,24 +34,24 @@ static const struct speech {
      FRAMES_MESSAGE,
      NULL},
     {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 4, {0}, 1},
+     {1, 0, WIRE_ROLE_LEARNER, 4, 0, {0}, 1},
      {.size = 2, .bytes = "L\5"},
      FRAMES_BAD_SENDER,
      "s0.4"},
     {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, {0}, 1},
+     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
      {0},
      FRAMES_BAD_SENDER,
      "s0.1 of another cluster"},
     /* Under the routing id of a peer it reaches the role, which answers questions and drops the
        rest. */
     {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, {0}, 1},
+     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s0.1 of another cluster"},
     {WIRE_MESSAGE_LEARN,
-     {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, {0}, 1},
+     {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s3.1"},

@@ -219,7 +219,7 @@ static void raise_format(MDB_txn *txn, MDB_dbi table, MDB_val *key)
 {
     MDB_val value;
     uint8_t *copy = copy_of(txn, table, key, &value);
-    copy[0] = WIRE_RECORD_FORMAT_NOTED + 1;
+    copy[0] = WIRE_RECORD_FORMAT_ELECTORATE + 1;
     ck_assert_int_eq(mdb_put(txn, table, key, &value, 0), 0);
     free(copy);
 }
@@ -448,7 +448,7 @@ static void refuse_format(const char *expected)
 START_TEST(test_directory_of_another_format_is_refused_by_name)
 {
     char expected[32];
-    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_NOTED + 1);
+    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_ELECTORATE + 1);
     change_log("meta", name_of("identity"), raise_format);
     refuse_format(expected);
 }

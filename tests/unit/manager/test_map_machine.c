@@ -332,6 +332,7 @@ START_TEST(test_map_machine_figures_follow_the_map)
     } expected[] = {{"map.cluster", 11},
                     {"map.managers", 3},
                     {"map.server_rf", 3},
+                    {"map.wished_replicas", 3},
                     {"map.partitions", 2},
                     {"map.servers_registered", 1},
                     {"map.orders", 0},

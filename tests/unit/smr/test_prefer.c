@@ -237,7 +237,7 @@ START_TEST(test_applier_tells_the_proposer_which_replica_is_preferred)
     stand_forget(stand);
     stand_until(stand, WIRE_MESSAGE_PREFERRED); /* that may have been refused */
     ck_assert_uint_eq(told(), 2);
-    ck_assert_int_eq(apply(WIRE_CALL_PREFER, REPLICAS + 1), WIRE_STATUS_MALFORMED);
+    ck_assert_int_eq(apply(WIRE_CALL_PREFER, WIRE_REPLICA_COUNT_MAX + 1), WIRE_STATUS_MALFORMED);
     ck_assert_int_eq(apply(WIRE_CALL_PREFER, 0), WIRE_STATUS_OK);
     ck_assert_uint_eq(told(), WIRE_NO_REPLICA);
 }

@@ -63,6 +63,15 @@ static struct wire_generations random_generations(struct wire_random *random)
     return births;
 }
 
+static struct wire_electorate random_electorate(struct wire_random *random)
+{
+    struct wire_electorate electorate = {.number = 1 + (uint32_t)random_value(random, WIRE_ELECTORATE_NUMBER_MAX - 1)};
+    electorate.voters = (uint8_t)(1 + 2 * wire_random_below(random, 5));
+    electorate.before = (uint8_t)(wire_random_below(random, 2) * (1 + 2 * wire_random_below(random, 5)));
+    memcpy(electorate.disks, random_generations(random).of, sizeof electorate.disks);
+    return electorate;
+}
+
 static struct wire_sender random_sender(struct wire_random *random)
 {
     struct wire_sender sender = {.cluster = random_u64(random)};

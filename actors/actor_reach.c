@@ -1,0 +1,61 @@
+/* Connections that a running replica makes because its group has grown: to a seat that its flags do
+ * not name, and the port for peers of a replica that was alone. A new seat connects to the others
+ * first and tells them its address (actors/places.h). */
+#include "actors/actor_private.h"
+
+#include "actors/clock.h"
+#include "actors/socket.h"
+
+#define LISTEN_AGAIN (1 * WIRE_SECOND)
+
+bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer)
+{
+    char address[WIRE_ADDRESS_TEXT_MAX], problem[SOCKET_PROBLEM_BYTES];
+    const struct actor_reach *reach = &self->reach;
+    if (self->routes[role][peer].handle != NULL)
+        return true;
+    if (reach->identity.size == 0 || role != reach->there || peer == self->self.replica)
+        return false;
+    const char *listed = reach->listed[peer];
+    bool is_listed = listed != NULL && listed[0] != '\0';
+    if (!is_listed && !places_find(self->self.group, peer, PLACES_P2P, address))
+        return false;
+    void *socket = socket_new_peer(reach->context, &reach->identity, problem);
+    if (socket == NULL) {
+        wire_say_gated(&self->gate, clock_now(), "%s", problem);
+        return false;
+    }
+    actor_add_socket(self, socket, ACTOR_LINK_PEER, role, peer);
+    actor_connect(self, role, peer, is_listed ? listed : address);
+    return true;
+}
+
+void actor_reach_note(struct actor *self, const struct wire_message *message)
+{
+    if (message->type == WIRE_MESSAGE_ELECTORATE && self->reach.p2p_listen != NULL)
+        self->wants_peers = true;
+    if (message->type != WIRE_MESSAGE_HEARD || message->heard.known.voters == 0)
+        return;
+    uint8_t seats = wire_electorate_seats(&message->heard.known);
+    if (seats > self->seats)
+        self->links_due = 0;
+    self->seats = seats;
+}
+
+void actor_reach_listen(struct actor *self, wire_time now)
+{
+    char problem[SOCKET_PROBLEM_BYTES];
+    if (!self->wants_peers || now < self->listen_again)
+        return;
+    self->listen_again = now + LISTEN_AGAIN;
+    const char *address = self->reach.p2p_listen;
+    void *socket = socket_bind_peers(self->reach.context, "--p2p_listen", address, problem);
+    if (socket == NULL) {
+        wire_say_gated(&self->gate, now, "the group cannot grow: %s", problem);
+        return;
+    }
+    actor_add_socket(self, socket, ACTOR_LINK_PEERS, WIRE_ROLE_PROPOSER, 0);
+    wire_say("listening on %s for peers: the group grows", address);
+    self->reach.p2p_listen = NULL;
+    self->wants_peers = false;
+}

@@ -1,0 +1,47 @@
+/* A chain whose length the operator changes. A new seat catches up outside and joins at the tail,
+ * like a replica that returns. A seat that is to go stops asking for leases once all that stay hold
+ * everything, and the managers cut it out as they do any silent member.
+ *
+ * The electorate decides nothing here. The keeper stores it to know how many peers it has. */
+#include "smr/chain/forwarder_state.h"
+
+#include "smr/plan.h"
+
+#define ASK_EVERY (1 * WIRE_SECOND)
+
+void chain_plan_ask(struct forwarder *self, wire_time now, struct smr_out *out)
+{
+    if (!self->is_elastic || now < self->consult_at)
+        return;
+    self->consult_at = now + ASK_EVERY;
+    struct wire_message *m =
+        forwarder_send(self, out, WIRE_MESSAGE_CONSULT, WIRE_ROLE_COURIER, self->self.replica);
+    m->consult.op = WIRE_ELECTORATE_ASK;
+}
+
+void chain_plan_receive(struct forwarder *self, const struct wire_message *m, struct smr_out *out)
+{
+    uint32_t stamp = wire_electorate_stamp(&m->plan.newest);
+    if (stamp < wire_electorate_stamp(&self->plan.electorate))
+        return;
+    smr_plan_take(&self->plan, &m->plan, self->self.replica, out);
+    self->replica_count = self->plan.seats;
+    if (stamp <= self->stored_stamp)
+        return;
+    struct wire_message *n =
+        forwarder_send(self, out, WIRE_MESSAGE_ELECTORATE, WIRE_ROLE_ACCEPTOR, self->self.replica);
+    n->electorate.known = self->plan.electorate;
+}
+
+bool chain_plan_is_surplus(const struct forwarder *self)
+{
+    return self->plan.wish != 0 && self->self.replica >= self->plan.wish;
+}
+
+bool chain_plan_lets_go(const struct forwarder *self)
+{
+    int staying = 0;
+    for (int i = 0; i < self->view.count; i++)
+        staying += self->view.members[i].replica < self->plan.wish && self->view.members[i].whole;
+    return chain_plan_is_surplus(self) && staying == self->plan.wish;
+}
