@@ -32,7 +32,7 @@ bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer
 
 void actor_reach_note(struct actor *self, const struct wire_message *message)
 {
-    if (message->type == WIRE_MESSAGE_ELECTORATE && self->reach.p2p_listen != NULL)
+    if (message->type == WIRE_MESSAGE_ELECTORATE && self->reach.opens_port)
         self->wants_peers = true;
     if (message->type != WIRE_MESSAGE_HEARD || message->heard.known.voters == 0)
         return;
@@ -56,6 +56,6 @@ void actor_reach_listen(struct actor *self, wire_time now)
     }
     actor_add_socket(self, socket, ACTOR_LINK_PEERS, WIRE_ROLE_PROPOSER, 0);
     wire_say("listening on %s for peers: the group grows", address);
-    self->reach.p2p_listen = NULL;
+    self->reach.opens_port = false;
     self->wants_peers = false;
 }

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -212,18 +213,51 @@ static bool is_chain(const struct picture_group *group)
     return chain;
 }
 
-static void count_voters(struct picture_group *group)
+static void find_electorate(struct picture_group *group)
 {
-    unsigned majority = group->replica_count / 2u + 1;
-    unsigned voters = 0, unknown = 0;
+    struct wire_electorate newest = {0};
     for (wire_replica r = 0; r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
-        group->up_count += replica->state == PICTURE_UP;
+        struct wire_electorate known = {.number = (uint32_t)picture_figure(replica, "acceptor.electorate").value,
+                                        .voters = (uint8_t)picture_figure(replica, "acceptor.voters").value,
+                                        .before = (uint8_t)picture_figure(replica, "acceptor.voters_before").value};
+        bool is_newer = newest.voters == 0 || wire_electorate_stamp(&known) > wire_electorate_stamp(&newest);
+        if (known.voters != 0 && wire_electorate_seats(&known) <= WIRE_REPLICA_COUNT_MAX && is_newer)
+            newest = known;
+    }
+    group->electorate = newest.voters != 0 ? newest : (struct wire_electorate){.voters = group->replica_count};
+    if (group->wish == 0 || newest.voters == 0)
+        group->wish = group->electorate.voters;
+    group->needed = is_chain(group) ? wire_electorate_keepers(&group->electorate) : wire_electorate_seats(&group->electorate);
+}
+
+/* Among the first `count` seats. */
+static void count_voters(struct picture_group *group, uint8_t count)
+{
+    unsigned majority = count / 2u + 1;
+    unsigned voters = 0, unknown = 0;
+    for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
+        const struct picture_replica *replica = &group->replicas[r];
         voters += replica->state == PICTURE_UP && replica->votes;
         unknown += replica->state == PICTURE_UNKNOWN;
     }
     group->can_lose = voters > majority ? voters - majority : 0;
     group->majority_lost = voters + unknown < majority;
+}
+
+/* Until a change is settled, an election needs a majority of the voters before, too. */
+static void count_spares(struct picture_group *group)
+{
+    unsigned before = UINT_MAX;
+    for (wire_replica r = 0; r < group->replica_count; r++)
+        group->up_count += group->replicas[r].state == PICTURE_UP;
+    if (group->electorate.before != 0) {
+        count_voters(group, group->electorate.before);
+        before = group->can_lose;
+    }
+    count_voters(group, group->electorate.voters);
+    if (before < group->can_lose)
+        group->can_lose = before;
     if (is_chain(group))
         count_members(group);
 }
@@ -243,7 +277,8 @@ static void fill_group(struct picture_group *group, const char **addresses,
     }
     find_leader(group);
     find_bars(group);
-    count_voters(group);
+    find_electorate(group);
+    count_spares(group);
 }
 
 /* --- the whole ----------------------------------------------------------------------------- */
@@ -288,13 +323,14 @@ static uint64_t said_cluster(const struct picture *self, const struct picture_pl
 }
 
 static void add_servers(struct picture *self, const struct picture_plan *plan,
-                        const struct client_status *answers, uint8_t rf)
+                        const struct client_status *answers, uint8_t rf, uint8_t wish)
 {
     for (size_t first = 0; first < plan->server_count; first += rf) {
         struct picture_group *group = &self->groups[self->group_count++];
         size_t left = plan->server_count - first;
         group->id = (uint32_t)(first / rf);
         group->replica_count = rf;
+        group->wish = wish;
         fill_group(group, plan->addresses + plan->manager_count + first, answers + first,
                    left < rf ? left : rf, self->cluster);
     }
@@ -332,7 +368,7 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     self->cluster = plan->cluster != 0 ? plan->cluster : said_cluster(self, plan, servers);
     self->servers_known = plan->map_problem == NULL;
     self->map_problem = plan->map_problem;
-    add_servers(self, plan, servers, rf);
+    add_servers(self, plan, servers, rf, said_replica_count(answers, plan->manager_count, "map.wished_replicas"));
     assert(self->group_count <= groups);
     trouble_find(self);
     return self;

@@ -72,7 +72,10 @@ struct picture_replica {
 
 struct picture_group {
     uint32_t id;                   /* partition, or WIRE_GROUP_MANAGERS */
-    uint8_t replica_count;         /* r */
+    uint8_t replica_count;         /* seats in use */
+    struct wire_electorate electorate; /* the newest that a replica knows, without its disks */
+    uint8_t wish;                  /* voters that it is to have */
+    uint8_t needed;                /* the first so many seats count; the others join or leave */
     unsigned up_count;             /* replicas that are UP */
     unsigned can_lose;             /* replicas that may fail before the group stops */
     bool majority_lost;            /* too few are up to go on, however those not asked are; of a

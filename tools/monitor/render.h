@@ -10,7 +10,8 @@
  *        {"group":"m" or "s<partition>",
  *         "leader":replica id, "leader_round":n,             leader_round: of the newest ballot known
  *         "can_lose":n, "majority_lost":bool,                failures until the group stops
- *         "up_count":n, "replica_count":n,
+ *         "up_count":n, "replica_count":n,                   of all seats in use
+ *         "voter_count":n, "wished_count":n, "change":"...", change: null unless their number changes
  *         "chosen_slot":n, "applied_slot":n, "lag_slots":n,  lag: the greatest
  *         "replicas":[
  *           {"node":"s0.1", "addr":"host:port" or "", "up":bool,

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 #include "wire/json.h"
 
@@ -36,7 +37,7 @@ static void figures_member(struct json *json, const struct picture_replica *repl
     json_close(json, '}');
 }
 
-static void write_replica(struct json *json, const struct picture_replica *replica)
+static void write_replica(struct json *json, const struct picture_group *group, const struct picture_replica *replica)
 {
     char node[PICTURE_NAME_BYTES];
     json_open(json, '{');
@@ -46,7 +47,7 @@ static void write_replica(struct json *json, const struct picture_replica *repli
     json_bool(json, replica->state == PICTURE_UP);
     json_text_member(json, "state", picture_state_text(replica->state));
     name(json, "votes");
-    json_bool(json, replica->state == PICTURE_UP && replica->votes);
+    json_bool(json, replica->state == PICTURE_UP && replica->votes && replica->id < group->needed);
     number_member(json, "pid", replica->pid);
     json_text_member(json, "role", picture_role_text(replica->role));
     number_member(json, "chosen_slot", replica->chosen);
@@ -58,7 +59,7 @@ static void write_replica(struct json *json, const struct picture_replica *repli
 
 static void write_group(struct json *json, const struct picture_group *group)
 {
-    char text[PICTURE_NAME_BYTES];
+    char text[PICTURE_NAME_BYTES], change[CHANGE_TEXT_BYTES];
     struct picture_number leader = {.known = group->has_leader, .value = group->leader};
     json_open(json, '{');
     json_text_member(json, "group", picture_group_name(group->id, text));
@@ -73,13 +74,18 @@ static void write_group(struct json *json, const struct picture_group *group)
     json_number(json, group->up_count);
     name(json, "replica_count");
     json_number(json, group->replica_count);
+    name(json, "voter_count");
+    json_number(json, group->electorate.voters);
+    name(json, "wished_count");
+    json_number(json, group->wish);
+    json_text_member(json, "change", change_is_under_way(group) ? change_text(group, change) : NULL);
     number_member(json, "chosen_slot", group->chosen);
     number_member(json, "applied_slot", group->applied);
     number_member(json, "lag_slots", group->lag);
     name(json, "replicas");
     json_open(json, '[');
     for (wire_replica r = 0; r < group->replica_count; r++)
-        write_replica(json, &group->replicas[r]);
+        write_replica(json, group, &group->replicas[r]);
     json_close(json, ']');
     json_close(json, '}');
 }

@@ -75,6 +75,16 @@ static double group_replicas(const struct picture_group *group)
     return group->replica_count;
 }
 
+static double group_voters(const struct picture_group *group)
+{
+    return group->electorate.voters;
+}
+
+static double group_wish(const struct picture_group *group)
+{
+    return group->wish;
+}
+
 static double group_lag(const struct picture_group *group)
 {
     return (double)group->lag.value;
@@ -91,6 +101,8 @@ static const struct group_metric {
     {"madkv_group_stopped", "1: too few replicas are up to go on.", group_stopped},
     {"madkv_group_up_replicas", "Replicas that are up.", group_up},
     {"madkv_group_replicas", "Replicas of the group.", group_replicas},
+    {"madkv_group_voters", "Of them, those that vote; the others join or leave.", group_voters},
+    {"madkv_group_wished_voters", "Voters that the group is to have.", group_wish},
     {"madkv_group_lag_slots", "Slots that the last replica is behind what is chosen.", group_lag},
 };
 

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
 
@@ -140,7 +141,7 @@ static void lose_cell(struct page *page, const struct picture_group *group)
     char text[CELL_BYTES] = "stopped";
     if (!group->majority_lost)
         snprintf(text, sizeof text, "%u more", group->can_lose);
-    cell(page, group->can_lose == 0 && group->replica_count > 1 ? BAD : PLAIN, LOSE_WIDTH, text);
+    cell(page, group->can_lose == 0 && group->needed > 1 ? BAD : PLAIN, LOSE_WIDTH, text);
 }
 
 static void add_group(struct page *page, const struct picture_group *group)
@@ -148,7 +149,7 @@ static void add_group(struct page *page, const struct picture_group *group)
     char name[PICTURE_NAME_BYTES];
     bool managers = group->id == WIRE_GROUP_MANAGERS;
     struct picture_number ballot = {.known = group->leader_round != 0,
-                                    .value = group->leader_round};
+                                    .value = group->leader_round % WIRE_ELECTORATE_ROUNDS};
     cell(page, PLAIN, -GROUP_WIDTH, managers ? "managers" : picture_group_name(group->id, name));
     leader_cell(page, group);
     count_cell(page, BALLOT_WIDTH, ballot);
@@ -192,6 +193,8 @@ static void role_cell(struct page *page, const struct picture_group *group,
                       const struct picture_replica *replica)
 {
     const char *word = picture_role_text(replica->role);
+    if (replica->role == PICTURE_ROLE_FOLLOWER && replica->id >= group->needed)
+        word = replica->id < group->wish ? "joins" : "leaves";
     if (replica->role == PICTURE_ROLE_LEADER && replica->id != group->leader)
         word = "deposed"; /* it has not noticed yet */
     cell(page, PLAIN, -ROLE_WIDTH, word == NULL ? "-" : word);
@@ -220,8 +223,13 @@ static void add_replica(struct page *page, const struct picture_group *group,
 static void add_verdict(struct page *page, const struct picture *picture)
 {
     add_mood(page, picture->healthy ? GOOD : BAD, picture->healthy ? "HEALTHY" : "NOT HEALTHY");
+    bool all_up = true;
+    for (size_t g = 0; g < picture->group_count; g++)
+        all_up = all_up && picture->groups[g].up_count == picture->groups[g].replica_count;
     add(page, ": %s\n",
-        picture->healthy ? "every group has a leader, every replica is up" : picture->reason);
+        !picture->healthy ? picture->reason
+        : all_up          ? "every group has a leader, every replica is up"
+                          : "every group has a leader, every voter is up");
 }
 
 /* Of all nodes together; a client is connected to several. Nothing of nodes that do not count them. */
@@ -285,6 +293,14 @@ static void add_deals(struct page *page, const struct picture *picture)
         }
 }
 
+static void add_changes(struct page *page, const struct picture *picture)
+{
+    char text[CHANGE_TEXT_BYTES];
+    for (size_t g = 0; g < picture->group_count; g++)
+        if (change_is_under_way(&picture->groups[g]))
+            add(page, "%s\n", change_text(&picture->groups[g], text));
+}
+
 /* What is wrong, with what to do about it and where the node's log is. */
 static void add_troubles(struct page *page, const struct picture *picture, const char *log_dir)
 {
@@ -311,6 +327,7 @@ void render_text(const struct picture *picture, bool colour, const char *log_dir
     struct page page = {.out = out, .colour = colour};
     add_verdict(&page, picture);
     add_size(&page, picture);
+    add_changes(&page, picture);
     add(&page, "\n");
     add_group_heads(&page);
     for (size_t g = 0; g < picture->group_count; g++)

@@ -1,5 +1,7 @@
 #include "tools/monitor/screen.h"
 
+#include "tools/monitor/change.h"
+
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -279,9 +281,11 @@ static void draw_verdict(const struct watch *watch, struct grid *grid)
     view_clock(watch_wall(watch), at);
     int column = grid_put(grid, 0, 0, picture->healthy ? GRID_GOOD : GRID_BAD,
                           picture->healthy ? "HEALTHY" : "NOT HEALTHY");
-    grid_printf(grid, 0, column, GRID_PLAIN, ": %s",
-                picture->healthy ? "every group has a leader, every replica is up"
-                                 : picture->reason);
+    char change[CHANGE_TEXT_BYTES] = "every group has a leader, every replica is up";
+    for (size_t g = picture->group_count; g-- > 0;)
+        if (change_is_under_way(&picture->groups[g]))
+            change_text(&picture->groups[g], change);
+    grid_printf(grid, 0, column, GRID_PLAIN, ": %s", picture->healthy ? change : picture->reason);
     grid_printf(grid, 0, grid->columns - (int)strlen(at) - 1, GRID_FAINT, " %s", at);
 }
 

@@ -62,7 +62,7 @@ static bool group_refuses_writes(const struct subject *of, char text[PICTURE_REA
         full += of->group->replicas[r].is_full;
         able += of->group->replicas[r].is_full || of->group->replicas[r].votes;
     }
-    bool stops = of->group->majority_lost && full > 0 && able > of->group->replica_count / 2u;
+    bool stops = of->group->majority_lost && full > 0 && able > of->group->electorate.voters / 2u;
     return (stops || any_says(of->group, "proposer.full")) &&
            say(text, "%s: writes are refused, the disks are full", of->name);
 }
@@ -201,7 +201,8 @@ static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE
 static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char other[PICTURE_NAME_BYTES], figure[WIRE_FIGURE_NAME_MAX];
-    for (wire_replica peer = 0; peer < of->group->replica_count; peer++) {
+    for (wire_replica peer = 0; peer < of->group->replica_count && peer < of->group->needed;
+         peer++) {
         snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);
         if (of->group->replicas[peer].state == PICTURE_UP &&
             picture_figure(of->replica, figure).value >= PICTURE_SILENCE_MS)
@@ -254,8 +255,8 @@ static void check_group(struct picture *picture, enum trouble_kind kind,
     const struct check *check = &checks[kind];
     struct picture_trouble trouble = {
         .kind = kind, .group = group->id, .of_replica = check->of_replica};
-    wire_replica count = check->of_replica ? group->replica_count : 1;
-    for (wire_replica r = 0; r < count; r++) {
+    wire_replica count = check->of_replica ? group->needed : 1;
+    for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
         char name[PICTURE_NAME_BYTES];
         trouble.replica = r;
         trouble_name(&trouble, name);
