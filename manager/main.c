@@ -12,6 +12,7 @@
 #include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
+#include "wire/hash.h"
 #include "wire/map.h"
 #include "wire/say.h"
 
@@ -23,6 +24,7 @@ struct settings {
     uint64_t server_rf;       /* replicas of a partition */
     const char *server_addrs; /* the servers' client addresses */
     const char *protocol;     /* how the servers' replicas agree */
+    const char *key_tags;     /* "on" or "off" */
     bool trust_new_disks;     /* no lookout */
 };
 
@@ -32,6 +34,7 @@ static struct settings settings = {
              .checkpoint_mb = NODE_CHECKPOINT_MB,
              .log_tail_mb = NODE_LOG_TAIL_MB},
     .protocol = "multipaxos",
+    .key_tags = "off",
 };
 
 static const struct wire_flag flags[] = {
@@ -75,6 +78,10 @@ static const struct wire_flag flags[] = {
      .argument = "multipaxos|chain|raft",
      .help = node_protocol_help,
      .text = &settings.protocol},
+    {.name = "key_tags",
+     .argument = "on|off",
+     .help = "found a cluster in which keys with the same {tag} share a partition",
+     .text = &settings.key_tags},
     {.name = "threads",
      .argument = "role|fused",
      .help = "a thread per role, or one for all but the log (default role)",
@@ -156,6 +163,20 @@ static void check_distinct(const struct wire_map *map)
                                 "each address once");
 }
 
+static bool has_tags(void)
+{
+    if (strcmp(settings.key_tags, "on") != 0 && strcmp(settings.key_tags, "off") != 0)
+        wire_flags_fail(&program, "key_tags", settings.key_tags, "on or off");
+    return strcmp(settings.key_tags, "on") == 0;
+}
+
+/* Managers that differ in their rule for tags are of different clusters. Never 0. */
+static uint64_t topology_of(const struct node *node, const struct wire_map *map)
+{
+    uint64_t topology = wire_map_topology(node->replica_count, map);
+    return has_tags() ? wire_hash_seeded(span_text("key_tags"), topology) | 1 : topology;
+}
+
 static struct wire_map take_map(void)
 {
     static struct wire_address listed[WIRE_SERVER_COUNT_MAX];
@@ -190,6 +211,7 @@ static struct buf *describe(uint8_t manager_count, const struct wire_map *map)
         wire_write_raw(&text, span_text(i == 0 ? "" : ","));
         wire_write_raw(&text, span_text(map->servers[i].address));
     }
+    wire_write_raw(&text, span_text(has_tags() ? " --key_tags on" : ""));
     wire_write_raw(&text, span_of("", 1));
     struct buf *description = wire_writer_take(&text);
     wire_writer_free(&text);
@@ -220,7 +242,7 @@ static struct buf *founding_call(const struct node *node, const struct wire_map 
                                  uint64_t topology)
 {
     struct wire_writer out = {0};
-    struct wire_map_call call = {.op = WIRE_MAP_FOUND, .map = *map};
+    struct wire_map_call call = {.op = WIRE_MAP_FOUND, .map = *map, .has_tags = has_tags()};
     call.map.cluster = node->backer_path == NULL ? topology : random_u64();
     wire_map_call_encode(&call, &out);
     struct buf *opening = wire_writer_take(&out);
@@ -284,7 +306,7 @@ int main(int argc, char **argv)
     node.check = check_start;
     node.context = process_begin();
 
-    const uint64_t topology = wire_map_topology(node.replica_count, &map);
+    const uint64_t topology = topology_of(&node, &map);
     const struct wire_identity known = {.topology = topology};
     struct buf *description = describe(node.replica_count, &map);
     node_open(&node, &known, (const char *)description->data);

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 #include "manager/chains.h"
-#include "manager/claims.h"
 #include "manager/electorates.h"
+#include "manager/errands.h"
 #include "manager/old_calls.h"
 #include "manager/seats.h"
 #include "wire/feature.h"
@@ -155,7 +155,7 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
     else if (call->op == WIRE_SHAPE_TAGS)
         answer.verdict = shape_take_tags(&self->shape);
     else if (wire_shape_op_has_errand(call->op))
-        answer.verdict = claims_run(&self->shape, call, &errand);
+        answer.verdict = errands_run(&self->shape, call, &errand);
     if (wire_shape_op_has_errand(call->op)) {
         wire_errand_answer_encode(&answer, &errand, out);
         return;

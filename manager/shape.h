@@ -2,7 +2,7 @@
  *
  * The managers keep every seat that ever existed, with its registered disk, so a seat that comes
  * back into use gets a later generation. The seats in use are the first replicas of the first
- * partitions. Pure bookkeeping; manager/claims.h has the moves of hash slots. */
+ * partitions. Pure bookkeeping; manager/errands.h has the moves of hash slots. */
 #ifndef MADKV_MANAGER_SHAPE_H
 #define MADKV_MANAGER_SHAPE_H
 

@@ -17,6 +17,7 @@ enum {
 static const struct admin_command *const commands[] = {
     &admin_status, &admin_replace,    &admin_transfer, &admin_prefer,  &admin_backup, &admin_check,
     &admin_prune,  &admin_checkpoint, &admin_restore,  &admin_salvage, &admin_dump,   &admin_keys,
+    &admin_partitions, &admin_tags,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -42,12 +43,17 @@ static const char exit_statuses[] =
 static struct wire_flag flags[FLAGS_MAX];
 static size_t flag_count;
 
+/* Several commands may have a flag of the same name: the first one stands for all. */
 static void add_flags(const struct wire_flag *more, size_t count)
 {
-    assert(flag_count + count <= FLAGS_MAX);
-    if (count > 0)
-        memcpy(flags + flag_count, more, count * sizeof *more);
-    flag_count += count;
+    for (size_t i = 0; i < count; i++) {
+        size_t place = 0;
+        while (place < flag_count && strcmp(flags[place].name, more[i].name) != 0)
+            place++;
+        assert(place < FLAGS_MAX);
+        if (place == flag_count)
+            flags[flag_count++] = more[i];
+    }
 }
 
 /* The program as a whole, with the flags of all commands: manual page and completions are made of
@@ -66,7 +72,7 @@ static const struct wire_program *describe_all(void)
     for (size_t i = 0; i < COMMAND_COUNT; i++) {
         const struct admin_command *command = commands[i];
         add_flags(command->flags, command->flag_count);
-        int width = 22 - (int)strlen(command->name);
+        int width = 29 - (int)strlen(command->name);
         size += (size_t)snprintf(more + size, sizeof more - size, "  madkv-admin %s %-*s %s\n",
                                  command->name, width, command->arguments, command->purpose);
         assert(size < sizeof more);

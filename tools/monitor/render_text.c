@@ -301,6 +301,21 @@ static void add_changes(struct page *page, const struct picture *picture)
             add(page, "%s\n", change_text(&picture->groups[g], text));
 }
 
+/* Of each partition that is the target of a move. */
+static void add_moves(struct page *page, const struct picture *picture)
+{
+    for (size_t g = 0; g < picture->group_count; g++) {
+        const struct picture_replica *best = picture_best(&picture->groups[g]);
+        if (best == NULL || !wire_figure_says(wire_writer_span(&best->figures), "move.phase", "takes"))
+            continue;
+        uint64_t read = picture_figure(best, "move.read_bytes").value;
+        uint64_t total = picture_figure(best, "move.total_bytes").value;
+        add(page, "s%" PRIu32 " takes %" PRIu64 " hash slots from s%" PRIu64 ": %" PRIu64 " %%\n", best->group,
+            picture_figure(best, "move.slots").value, picture_figure(best, "move.partition").value,
+            total == 0 ? 0 : read >= total ? 100 : 100 * read / total);
+    }
+}
+
 /* What is wrong, with what to do about it and where the node's log is. */
 static void add_troubles(struct page *page, const struct picture *picture, const char *log_dir)
 {
@@ -341,5 +356,6 @@ void render_text(const struct picture *picture, bool colour, const char *log_dir
     }
     add(&page, "* 99 of 100 commits to the log took at most that long\n");
     add_deals(&page, picture);
+    add_moves(&page, picture);
     add_troubles(&page, picture, log_dir);
 }

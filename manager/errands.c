@@ -1,4 +1,4 @@
-#include "manager/claims.h"
+#include "manager/errands.h"
 
 /* The move whose source or target that partition is, or NULL. */
 static struct wire_claim *claim_of(const struct wire_shape *all, uint32_t partition)
@@ -66,7 +66,7 @@ static void find_errand(const struct wire_shape *all, uint32_t partition,
     errand->is_wanted = wire_slots_cover(&wanted, &claim->slots);
 }
 
-enum wire_shape_verdict claims_run(struct shape *shape, const struct wire_shape_call *call,
+enum wire_shape_verdict errands_run(struct shape *shape, const struct wire_shape_call *call,
                                    struct wire_errand *errand)
 {
     struct wire_shape *all = &shape->all;
