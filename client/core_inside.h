@@ -55,6 +55,7 @@ struct request {
     struct call *call;            /* of CALL and PAGE: whose */
     struct watch *watch;          /* of WATCH: whose */
     uint32_t part;                /* of PAGE and WATCH: which part */
+    uint64_t share;               /* likewise: that it names */
     uint32_t group;               /* where it goes */
     uint32_t place;               /* index in core->requests; part of every tag */
     struct buf *payload;          /* the machine's command or query; one reference */
@@ -77,6 +78,8 @@ TAILQ_HEAD(request_queue, request);
 struct group {
     uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
     uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX */
+    bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
+    uint64_t share;            /* that scans and watches expect of it (wire/move.h) */
     wire_replica target;       /* whom to ask now */
     wire_replica turn;         /* whose turn it was last, hints apart */
     bool spreads;              /* every replica answers reads */
@@ -129,10 +132,11 @@ struct part {
 };
 
 struct scan {
-    uint32_t part_count;       /* partitions when it began */
+    uint32_t part_count;       /* partitions that own slots, up to the last one; 0: it is halted */
     struct part *parts;        /* by partition */
     struct wire_writer result; /* the pairs merged so far */
     uint64_t count;            /* how many */
+    size_t last_at;            /* where in `result` the last of them begins */
     bool is_cut;               /* they are enough */
 };
 
@@ -184,6 +188,7 @@ struct client_core {
     struct group managers;  /* unused if fixed */
     struct group **servers; /* by partition, also of those that are not in use any more */
     uint32_t server_groups; /* how many; 0: no map yet */
+    uint32_t owner_reach;   /* one more than the highest partition that owns hash slots */
     struct wire_shape shape; /* as received; zero: none */
 
     wire_time seats_due;         /* managers are not asked for moved ones before */
@@ -194,6 +199,7 @@ struct client_core {
     wire_time map_not_before;    /* do not ask for the map again before */
     wire_time map_time;          /* when the last one came */
     uint64_t map_calls;          /* id of the newest call at that time */
+    bool is_refused;             /* a server has answered WRONG_GROUP since then */
     bool doubts_map;             /* there is a sign that it is out of date */
     bool moving;                 /* a map is being adopted: calls stay homeless */
 
@@ -403,6 +409,7 @@ bool shape_ask_plainly(struct client_core *core, struct request *request);
 void shape_free_groups(struct client_core *core);
 
 /* --- core_scan.c --- */
+/* Begins a scan, or lets a halted one go on behind the last key that it has merged. */
 void scan_start(struct client_core *core, struct call *call);
 /* A page came, the bytes of payload, as the answer to that request, which it frees. False, and
  * nothing changed: it makes no sense. May end the call. */
@@ -410,6 +417,8 @@ bool scan_page(struct client_core *core, struct request *request, struct span pa
                struct buf *payload);
 /* A server did not understand the question for a page. True: it is asked again, as an older one knows it. */
 bool scan_ask_plainly(struct client_core *core, struct request *request);
+/* Drops the scan's requests, and the pages that are not merged yet: hash slots have moved. */
+void scan_halt(struct client_core *core, struct call *call);
 /* Drops the scan's state and requests. */
 void scan_stop(struct client_core *core, struct call *call);
 

@@ -6,6 +6,9 @@
  * so besides the result there is one page per partition in memory. The next page begins behind the
  * last key of the one before, so however often a page is asked for no key comes twice.
  *
+ * Each question names the hash slots that the client expects of the partition. If they have moved, the scan drops the
+ * pages that it has not merged, and goes on behind its last key by the new table.
+ *
  * A scan that is to end early asks for no more than it needs. Servers of older versions do not understand that, and
  * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. */
 #include "client/core_inside.h"
@@ -26,6 +29,7 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
         body.key = span_text("\1");
     }
     if (part->refusals == 0) {
+        body.share = core->servers[index]->share;
         body.keys_only = call->keys_only;
         body.limit = call->limit != 0 && left < WIRE_SCAN_PAGE_COUNT ? left : 0;
     }
@@ -36,6 +40,7 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
     wire_writer_free(&bytes);
     part->request->call = call;
     part->request->part = index;
+    part->request->share = core->servers[index]->share;
     request_enqueue(core, part->request);
 }
 
@@ -57,33 +62,55 @@ static bool has_one_key(const struct call *call)
     return span_compare(span_of(first, size), call->value) >= 0;
 }
 
+/* No bytes: none was merged yet. */
+static struct span last_merged(const struct scan *scan)
+{
+    struct span key = span_text(""), value;
+    if (scan->count > 0) {
+        struct wire_reader in = wire_reader_of(span_of(scan->result.data + scan->last_at, scan->result.size - scan->last_at));
+        wire_kv_page_next(&in, &key, &value);
+    }
+    return key;
+}
+
 void scan_start(struct client_core *core, struct call *call)
 {
-    assert(call->scan == NULL);
-    struct scan *scan = wire_calloc(1, sizeof *scan);
-    scan->part_count = core->server_groups;
+    if (call->scan == NULL)
+        call->scan = wire_calloc(1, sizeof *call->scan);
+    struct scan *scan = call->scan;
+    struct span last = last_merged(scan);
+    assert(scan->part_count == 0);
+    scan->part_count = core->owner_reach;
     scan->parts = wire_calloc(scan->part_count, sizeof *scan->parts);
-    call->scan = scan;
     bool asks_one = has_one_key(call);
     uint32_t owner = route_group_of_key(core, call->value);
     for (uint32_t i = 0; i < scan->part_count; i++) {
-        if (!asks_one || i == owner)
+        memcpy(scan->parts[i].last, last.data, last.size);
+        scan->parts[i].last_size = (uint16_t)last.size;
+        if (asks_one ? i == owner : !core->servers[i]->is_empty)
             ask_page(core, call, i);
     }
 }
 
-void scan_stop(struct client_core *core, struct call *call)
+void scan_halt(struct client_core *core, struct call *call)
 {
     struct scan *scan = call->scan;
-    call->scan = NULL;
     for (uint32_t i = 0; i < scan->part_count; i++) {
         if (scan->parts[i].request != NULL)
             request_free(core, &scan->parts[i].request);
         buf_unref(&scan->parts[i].page);
     }
-    wire_writer_free(&scan->result);
     free(scan->parts);
-    free(scan);
+    scan->parts = NULL;
+    scan->part_count = 0;
+}
+
+void scan_stop(struct client_core *core, struct call *call)
+{
+    scan_halt(core, call);
+    wire_writer_free(&call->scan->result);
+    free(call->scan);
+    call->scan = NULL;
 }
 
 /* --- pages ------------------------------------------------------------------------------------ */
@@ -188,6 +215,7 @@ static void merge(struct client_core *core, struct call *call)
     uint32_t index;
     while (!scan->is_cut && (index = smallest(scan)) < scan->part_count) {
         struct span value = call->keys_only ? span_of(NULL, 0) : scan->parts[index].value;
+        scan->last_at = scan->result.size;
         wire_kv_page_add(&scan->result, scan->parts[index].key, value);
         scan->count++;
         part_next(core, call, index);

@@ -87,7 +87,7 @@ bool shape_ask_plainly(struct client_core *core, struct request *request)
 
 void shape_doubt(struct client_core *core)
 {
-    if (core->fixed)
+    if (core->fixed || core->is_refused)
         return;
     core->doubts_map = true;
     if (core->map_time + DOUBT_AGAIN < core->map_not_before)
@@ -96,14 +96,12 @@ void shape_doubt(struct client_core *core)
 
 void shape_refused(struct client_core *core)
 {
-    wire_time again = core->now + core_pause(core, core->wrong_groups);
+    if (core->is_refused)
+        return; /* another answer of the same round */
     if (core->wrong_groups == 0)
         core->wrong_since = core->now;
-    if (core->homeless_count == 0)
-        core->map_not_before = again;
-    if (core->homeless_count == 0 || core->wrong_groups == 0)
-        core->wrong_groups++;
-    core->doubts_map = true;
+    core->map_not_before = core->now + core_pause(core, core->wrong_groups++);
+    core->is_refused = core->doubts_map = true;
 }
 
 /* --- groups ----------------------------------------------------------------------------------- */
@@ -146,10 +144,25 @@ static void fit_groups(struct client_core *core)
     }
 }
 
+/* Until the first order, questions name no share: older servers would not understand them. */
+static void name_shares(struct client_core *core)
+{
+    const struct wire_shape *shape = &core->shape;
+    bool is_as_founded =
+        shape->orders == 0 || (core->server_groups == 1 && shape->founded_partitions == 1);
+    struct wire_slots slots;
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        wire_table_slots(&shape->table, i, &slots);
+        core->servers[i]->is_empty = wire_slots_count(&slots) == 0;
+        core->servers[i]->share = is_as_founded ? 0 : wire_slots_hash(&slots, shape->has_tags);
+    }
+    core->owner_reach = wire_table_reach(&shape->table);
+}
+
 /* --- calls ------------------------------------------------------------------------------------ */
 
 /* Takes a call away from its groups, to be routed again. */
-static void evict(struct client_core *core, struct call *call)
+static void evict(struct client_core *core, struct call *call, bool is_other_cluster)
 {
     if (call->request != NULL && request_maybe_proposed(call->request)) {
         call_fail(core, call, CLIENT_REASON_MOVED);
@@ -157,8 +170,10 @@ static void evict(struct client_core *core, struct call *call)
     }
     if (call->request != NULL)
         route_drop_request(core, call);
-    if (call->scan != NULL)
+    if (call->scan != NULL && is_other_cluster)
         scan_stop(core, call);
+    else if (call->scan != NULL)
+        scan_halt(core, call);
     route_make_homeless(core, call);
 }
 
@@ -186,7 +201,7 @@ static void evict_calls(struct client_core *core, bool is_other_cluster, bool sl
         struct call *next = TAILQ_NEXT(call, link);
         if (!call->blocked && !call_is_for_managers(call) &&
             (is_other_cluster || must_leave(core, call, slots_moved)))
-            evict(core, call);
+            evict(core, call, is_other_cluster);
         call = next;
     }
 }
@@ -216,8 +231,9 @@ static bool is_same_cluster(const struct wire_shape *a, const struct wire_shape 
 static void adopt(struct client_core *core, struct wire_shape *shape)
 {
     bool is_other = !is_same_cluster(&core->shape, shape);
-    bool slots_moved = !wire_table_equal(&core->shape.table, &shape->table) ||
-                       core->shape.has_tags != shape->has_tags;
+    bool slots_moved =
+        !wire_table_equal(&core->shape.table, &shape->table) ||
+        (core->shape.has_tags != shape->has_tags && wire_table_reach(&shape->table) > 1);
     core->counters.maps++;
     request_free(core, &core->map_request);
     wire_shape_free(&core->shape);
@@ -226,13 +242,16 @@ static void adopt(struct client_core *core, struct wire_shape *shape)
     core->moving = true;
     evict_calls(core, is_other, slots_moved);
     core->moving = false;
-    if (is_other || slots_moved)
+    if (is_other) {
         watches_evict(core);
-    if (is_other)
         shape_free_groups(core);
+    } else if (slots_moved) {
+        watches_reroute(core);
+    }
     fit_groups(core);
+    name_shares(core);
     drop_idle_opens(core);
-    core->doubts_map = false;
+    core->is_refused = core->doubts_map = false;
     core->map_time = core->now;
     core->map_calls = core->last_call;
     core->map_not_before = core->now + MAP_AGAIN; /* unless there is a sign that it is wrong */

@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#include "wire/move.h"
+
 struct watch *watch_find(const struct client_core *core, uint64_t id)
 {
     for (uint32_t i = 0; i < core->watch_room; i++)
@@ -67,6 +69,7 @@ static void ask(struct client_core *core, struct watch *watch, uint32_t index)
 {
     uint32_t group = watch->topic.is_prefix ? index : route_group_of_key(core, watch->topic.key);
     struct request *request = request_new(core, REQUEST_FOR_WATCH, WIRE_CALL_READ, group, NULL);
+    watch->owner = group;
     request->watch = watch;
     request->part = index;
     request->number = watch->index;
@@ -89,9 +92,11 @@ void watch_aim(struct client_core *core, struct group *group, struct request *re
     struct wire_question question = {.topic = watch->topic,
                                      .keys_only = watch->keys_only,
                                      .mode = mode_of(part),
-                                     .progress = watch_progress(part)};
+                                     .progress = watch_progress(part),
+                                     .share = watch->topic.is_prefix ? group->share : 0};
     struct wire_writer bytes = {0};
     wire_question_encode(&question, &bytes);
+    request->share = question.share;
     buf_unref(&request->payload);
     request->payload = wire_writer_take(&bytes);
     wire_writer_free(&bytes);
@@ -139,14 +144,18 @@ static void advance(struct client_core *core, struct watch *watch)
 {
     if (watch->has_failed || core->server_groups == 0)
         return;
-    uint32_t count = watch->topic.is_prefix ? core->server_groups : 1;
+    uint32_t count = watch->topic.is_prefix ? core->owner_reach : 1;
     if (watch->part_count == 0)
         watch_make_parts(watch, count);
     if (watch->part_count != count)
         lose(core, watch);
-    for (uint32_t i = 0; i < count && !watch->is_lost && !watch->is_told; i++)
-        if (watch->parts[i].request == NULL && watch->parts[i].page == NULL)
+    for (uint32_t i = 0; i < count && !watch->is_lost && !watch->is_told; i++) {
+        struct watch_part *part = &watch->parts[i];
+        if (watch->topic.is_prefix && core->servers[i]->is_empty)
+            part->is_current = part->has_answered = true;
+        else if (part->request == NULL && part->page == NULL)
             ask(core, watch, i);
+    }
     if (!watch->is_told && has_events(watch))
         tell(core, watch, CLIENT_REASON_NONE);
 }
@@ -244,6 +253,22 @@ void watch_answered(struct client_core *core, struct request *request, wire_repl
         lose(core, watch);
     }
     advance(core, watch);
+}
+
+/* The next shape has it asked again, or ends in RESET. Without managers none comes: the client takes
+ * whatever its servers own. */
+void watch_moved(struct client_core *core, struct request *request)
+{
+    struct watch *watch = request->watch;
+    if (!core->fixed) {
+        drop_question(core, &watch->parts[request->part]);
+        shape_refused(core);
+    } else if (watch->topic.is_prefix && request->share == 0) {
+        core->servers[0]->share = WIRE_SHARE_ANY;
+        request_enqueue(core, request);
+    } else {
+        watch_fail(core, watch, CLIENT_REASON_WRONG_GROUP);
+    }
 }
 
 /* --- events ----------------------------------------------------------------------------------- */
@@ -423,6 +448,17 @@ void watches_evict(struct client_core *core)
     for (uint32_t i = 0; i < core->watch_room; i++)
         if (core->watches[i] != NULL)
             stop_parts(core, core->watches[i]);
+}
+
+void watches_reroute(struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->watch_room; i++) {
+        struct watch *watch = core->watches[i];
+        if (watch == NULL || watch->has_failed || watch->part_count == 0)
+            continue;
+        if (watch->topic.is_prefix || watch->owner != route_group_of_key(core, watch->topic.key))
+            lose(core, watch);
+    }
 }
 
 void watches_house(struct client_core *core)

@@ -165,9 +165,13 @@ static void check_distinct(const struct wire_map *map)
 
 static bool has_tags(void)
 {
-    if (strcmp(settings.key_tags, "on") != 0 && strcmp(settings.key_tags, "off") != 0)
-        wire_flags_fail(&program, "key_tags", settings.key_tags, "on or off");
     return strcmp(settings.key_tags, "on") == 0;
+}
+
+static void check_tags(void)
+{
+    if (!has_tags() && strcmp(settings.key_tags, "off") != 0)
+        wire_flags_fail(&program, "key_tags", settings.key_tags, "on or off");
 }
 
 /* Managers that differ in their rule for tags are of different clusters. Never 0. */
@@ -298,6 +302,7 @@ int main(int argc, char **argv)
     static struct node node;
     wire_flags_parse(&program, argc, argv);
     struct wire_map map = take_map();
+    check_tags();
     node_init(&node, &program, WIRE_GROUP_MANAGERS, &settings.node);
     require_memory(&node, &map);
     node.protocol = map.protocol == WIRE_PROTOCOL_RAFT ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;

@@ -17,12 +17,12 @@ struct census_count {
 };
 
 struct census *census_new(void);
-/* Waits for a count under way, a second at most. */
+/* Waits for a count under way, a few seconds at most. */
 void census_free(struct census **self);
 /* Readable when a count has ended. */
 int census_descriptor(const struct census *self);
 /* Begins a count, unless one is under way: of the servers in the map, or of those that `core` has
- * in its place. False: there is no map yet. */
+ * in its place; `core` must stay. If hash slots have moved, the managers are asked for the map. False: there is no map yet. */
 bool census_begin(struct census *self, const struct client_core_config *core,
                   const struct wire_map *map);
 /* A count has ended; false: none has. */

@@ -68,9 +68,7 @@ void gather_add(struct gather *self, const struct work_place *place, const struc
 {
     assert(get->op == WIRE_KV_GET);
     bool is_alone = place->partitions == 0 || place->now < self->alone_until;
-    add(self,
-        is_alone ? ALONE : 1 + wire_map_partition(wire_hash_slot(get->key), place->partitions),
-        get->context);
+    add(self, is_alone ? ALONE : 1 + work_place_owner(place, get->key), get->context);
 }
 
 /* What comes while calls are under way waits for company: a call costs much more than a key. */

@@ -194,6 +194,11 @@ void lanes_arm(struct lanes *self)
     }
 }
 
+const struct wire_shape *lanes_shape(const struct lanes *self)
+{
+    return client_core_shape(client_net_core(self->all[0].net));
+}
+
 const struct wire_map *lanes_map(const struct lanes *self)
 {
     return map_of(&self->all[0]);

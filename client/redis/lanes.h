@@ -37,5 +37,7 @@ void lanes_arm(struct lanes *self);
 
 /* NULL: not known yet, or there are no managers. */
 const struct wire_map *lanes_map(const struct lanes *self);
+/* Likewise the whole shape. */
+const struct wire_shape *lanes_shape(const struct lanes *self);
 
 #endif

@@ -11,7 +11,10 @@ static struct work_place place_of(struct loop *self)
     uint32_t partitions = self->config.net.core.server_count > 0 ? 1
                           : map == NULL                          ? 0
                                                                  : wire_map_partition_count(map);
-    return (struct work_place){.partitions = partitions, .now = self->now, .room = &self->room};
+    return (struct work_place){.partitions = partitions,
+                               .shape = lanes_shape(self->lanes),
+                               .now = self->now,
+                               .room = &self->room};
 }
 
 static void wait_in(struct job_queue *queue, struct job *job)

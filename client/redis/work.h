@@ -26,6 +26,7 @@
 #include "client/redis/statement.h"
 #include "client/redis/walk.h"
 #include "wire/check.h"
+#include "wire/hash.h"
 
 #define WORK_VALUES_MAX                                                                            \
     ((size_t)64 * 1024 * 1024) /* bytes that the store answers to one; more: an error */
@@ -156,10 +157,18 @@ struct work {
 
 /* What the machine needs from outside at each step. */
 struct work_place {
-    uint32_t partitions;      /* by the cluster map; 0: there is none yet */
-    wire_time now;            /* as deadlines count */
-    struct wire_writer *room; /* scratch, for the body of a call */
+    uint32_t partitions;            /* by the cluster map; 0: there is none yet */
+    const struct wire_shape *shape; /* of the cluster; NULL: its table is the founded one */
+    wire_time now;                  /* as deadlines count */
+    struct wire_writer *room;       /* scratch, for the body of a call */
 };
+
+/* The partition of a key, below place->partitions, which is not 0. */
+static inline uint32_t work_place_owner(const struct work_place *place, struct span key)
+{
+    return place->shape != NULL ? wire_shape_owner(place->shape, key)
+                                : wire_map_partition(wire_hash_slot(key), place->partitions);
+}
 
 /* Takes a statement. */
 struct work *work_new(struct statement *said, bool is_3, uint64_t unix_ms);

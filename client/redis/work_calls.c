@@ -4,7 +4,6 @@
 #include <stdlib.h>
 
 #include "client/redis/work_inside.h"
-#include "wire/hash.h"
 
 /* --- parts ------------------------------------------------------------------------------------ */
 
@@ -43,8 +42,7 @@ void work_split(struct work *self, const struct work_place *place, bool whole)
         struct pair *pair = &self->pairs[i];
         if (!pair->ask.has_guard && effects_of(&pair->ask) == 0)
             continue;
-        uint32_t *at =
-            &open[partitions == 1 ? 0 : wire_map_partition(wire_hash_slot(pair->key), partitions)];
+        uint32_t *at = &open[partitions == 1 ? 0 : work_place_owner(place, pair->key)];
         struct part *part = *at == 0 ? NULL : &self->parts[*at - 1];
         if (part == NULL || (!whole && !fits(self, part, pair))) {
             part = new_part(self, i);

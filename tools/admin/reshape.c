@@ -80,6 +80,27 @@ static bool is_free(const struct cluster *cluster, const struct wire_seat *seat,
     return false;
 }
 
+/* Managers without a directory found the cluster anew at each start. */
+static bool managers_remember(const struct admin *admin, char problem[RESHAPE_PROBLEM_BYTES])
+{
+    const char *addresses[WIRE_REPLICA_COUNT_MAX];
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
+    struct wire_figure figure;
+    bool remember = true;
+    admin_list_managers(admin, addresses);
+    client_status_many(addresses, admin->manager_count, ANSWER_MS, answers);
+    for (size_t i = 0; i < admin->manager_count; i++) {
+        struct span figures = wire_writer_span(&answers[i].figures);
+        remember = remember && (!wire_figure_find(figures, "applier.applied_slot", &figure) ||
+                                wire_figure_find(figures, "checkpoint.under_way", &figure));
+        wire_writer_free(&answers[i].figures);
+    }
+    if (!remember)
+        snprintf(problem, RESHAPE_PROBLEM_BYTES,
+                 "a manager keeps its data in memory only, and would forget the change");
+    return remember;
+}
+
 static void explain(const struct wire_shape_answer *answer, const struct wire_shape *shape,
                     char problem[RESHAPE_PROBLEM_BYTES])
 {
@@ -141,6 +162,8 @@ bool reshape_order(const struct admin *admin, struct cluster *cluster,
             !is_free(cluster, seat, seat->p2p, problem))
             return false;
     }
+    if (!managers_remember(admin, problem))
+        return false;
     order.orders = cluster->shape.orders;
     const char *unheard = call_managers(admin, &order, &answer, &shape);
     if (unheard != NULL) {

@@ -14,6 +14,7 @@ int main(void)
     suite_add_tcase(suite, core_watch_case());
     suite_add_tcase(suite, core_route_case());
     suite_add_tcase(suite, core_seats_case());
+    suite_add_tcase(suite, core_shape_case());
     suite_add_tcase(suite, core_scan_case());
     suite_add_tcase(suite, core_random_case());
     suite_add_tcase(suite, line_case());

@@ -89,6 +89,7 @@ TCase *core_turns_case(void);
 TCase *core_watch_case(void);
 TCase *core_route_case(void);
 TCase *core_seats_case(void);
+TCase *core_shape_case(void);
 TCase *core_scan_case(void);
 TCase *core_random_case(void);
 TCase *line_case(void);

@@ -5,6 +5,7 @@
 #include <check.h>
 
 Suite *chains_suite(void);
+Suite *shape_suite(void);
 Suite *oracle_suite(void);
 Suite *seats_suite(void);
 

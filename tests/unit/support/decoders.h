@@ -30,6 +30,9 @@
     X(deals)                                                                                       \
     X(share)                                                                                       \
     X(moved_page)                                                                                  \
+    X(shape_call) \
+    X(shape_answer) \
+    X(errand) \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

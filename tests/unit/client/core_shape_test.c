@@ -1,0 +1,336 @@
+/* The client core in a cluster that gets more or fewer replicas and partitions. */
+#include <stdio.h>
+
+#include "client/core_watch.h"
+#include "tests/unit/client/world.h"
+#include "wire/move.h"
+
+static struct world *world;
+static struct sent sent; /* the last send that was looked at */
+
+static void setup(void)
+{
+    world = world_new(1, 3);
+}
+
+static void teardown(void)
+{
+    sent_free(&sent);
+    world_forget(world);
+    world_free(world);
+}
+
+static void expect(enum wire_call_kind kind, uint32_t group)
+{
+    sent_free(&sent);
+    if (world->send_count == 0)
+        world_until_send(world);
+    sent = world_sent_kind(world, kind, group);
+}
+
+/* A cluster that was founded with one partition of three replicas. With two partitions, the second
+ * one owns the upper half of the slots. With one again, it keeps its seats. */
+static void give_shape(uint64_t orders, uint32_t partitions, uint8_t rf)
+{
+    struct wire_map map = {
+        .cluster = WORLD_CLUSTER, .server_rf = rf, .server_count = partitions * rf};
+    struct wire_shape shape;
+    struct wire_writer bytes = {0};
+    map.servers = wire_calloc(map.server_count, sizeof *map.servers);
+    for (uint32_t i = 0; i < map.server_count; i++)
+        snprintf(map.servers[i].address, WIRE_ADDRESS_TEXT_MAX, "s%u:%u", i / rf, i % rf + 1);
+    wire_shape_of_map(&shape, &map);
+    shape.orders = orders;
+    shape.founded_partitions = 1;
+    shape.founded_replicas = 3;
+    for (wire_replica i = 0; i < rf && partitions == 1 && orders > 1; i++) {
+        struct wire_seat seat = {.group = 1, .replica = i, .number = 1};
+        snprintf(seat.api, sizeof seat.api, "s1:%u", i + 1);
+        wire_seats_put(&shape.seats, &seat);
+    }
+    wire_shape_answer_encode(&(struct wire_shape_answer){0}, &shape, &bytes);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    ck_assert_int_eq(wire_shape_op_of(buf_span(sent.message.payload)), WIRE_SHAPE_GET);
+    world_reply_bytes(world, &sent, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+    wire_shape_free(&shape);
+}
+
+/* WRONG_GROUP for good, from a server of that partition. */
+static void refuse(const struct sent *send, uint32_t group)
+{
+    struct wire_message reply = {.type = WIRE_MESSAGE_REPLY,
+                                 .sender = {.cluster = WORLD_CLUSTER, .group = group},
+                                 .reply = {.tag = send->message.request.tag,
+                                           .status = WIRE_STATUS_WRONG_GROUP,
+                                           .leader = WIRE_NO_REPLICA},
+                                 .payload = buf_copy(WIRE_MOVED)};
+    client_core_receive(world->core, world->now, send->to, &reply, &world->out);
+    wire_message_clear(&reply);
+    world_carry_out(world);
+}
+
+/* A key of that half of the slots. */
+static const char *key_in(uint32_t half)
+{
+    static char keys[2][16];
+    for (unsigned i = 0;; i++) {
+        snprintf(keys[half], sizeof keys[half], "k%u", i);
+        if (wire_key_slot(span_text(keys[half]), false) / (WIRE_HASH_SLOT_COUNT / 2) == half)
+            return keys[half];
+    }
+}
+
+static uint64_t share_of(uint32_t partition, uint32_t partitions)
+{
+    struct wire_table table;
+    struct wire_slots slots;
+    wire_table_found(&table, partitions);
+    wire_table_slots(&table, partition, &slots);
+    return wire_slots_hash(&slots, false);
+}
+
+/* A put on a key of the upper half is in doubt at that partition, and was sent again. */
+static uint64_t put_in_doubt(uint32_t partitions)
+{
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    give_shape(partitions - 1, partitions, 3);
+    world_give_session(world, partitions - 1, 9);
+    expect(WIRE_CALL_WRITE, partitions - 1);
+    world_reply(world, &sent, WIRE_STATUS_IN_DOUBT);
+    expect(WIRE_CALL_WRITE, partitions - 1);
+    return call;
+}
+
+static void doubt_shape(void)
+{
+    client_core_doubt_shape(world->core, world->now, &world->out);
+    world_carry_out(world);
+}
+
+static void finish_put(uint64_t call, uint32_t group, uint64_t session, uint64_t number)
+{
+    expect(WIRE_CALL_WRITE, group);
+    ck_assert_uint_eq(sent.message.request.session, session);
+    ck_assert_uint_eq(sent.message.request.number, number);
+    world_reply_value(world, &sent, WIRE_KV_PUT, NULL);
+    world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
+}
+
+START_TEST(test_shape_is_asked_by_the_older_call_of_older_managers)
+{
+    struct wire_map_call call;
+    world_call(world, WIRE_KV_GET, "k", NULL);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    world_reply(world, &sent, WIRE_STATUS_MALFORMED);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    ck_assert_int_eq(wire_map_call_decode(buf_span(sent.message.payload), &call), WIRE_OK);
+    ck_assert_int_eq(call.op, WIRE_MAP_GET);
+    world_reply_map(world, &sent, WORLD_CLUSTER, 1, 3);
+    expect(WIRE_CALL_READ, 0);
+}
+END_TEST
+
+START_TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner)
+{
+    uint64_t call = put_in_doubt(1);
+    refuse(&sent, 0);
+    give_shape(1, 2, 3);
+    world_give_session(world, 1, 10);
+    finish_put(call, 1, 10, 1);
+    finish_put(world_call(world, WIRE_KV_PUT, key_in(0), "v"), 0, 9, 2); /* the session was kept */
+}
+END_TEST
+
+START_TEST(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers)
+{
+    uint64_t call = put_in_doubt(1);
+    if (_i == 0)
+        refuse(&sent, 1); /* another server at that address */
+    else if (_i == 1)
+        world_reply(world, &sent, WIRE_STATUS_WRONG_GROUP); /* not for good */
+    else
+        doubt_shape();
+    give_shape(1, 2, 3);
+    finish_put(call, 0, 9, 1);
+}
+END_TEST
+
+START_TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
+{
+    uint64_t call = put_in_doubt(2);
+    doubt_shape();
+    give_shape(2, 1, 3);
+    expect(WIRE_CALL_WRITE, 1);
+    ck_assert_ptr_nonnull(client_core_address(world->core, sent.to));
+    refuse(&sent, 1);
+    give_shape(2, 1, 3);
+    world_give_session(world, 0, 10);
+    finish_put(call, 0, 10, 1);
+}
+END_TEST
+
+/* Refuses all sends to servers, and answers the managers' with a single partition. */
+static void stop_second_partition(void)
+{
+    for (int i = 0; i < 1000 && world->done_count == 0; i++) {
+        if (world->send_count == 0)
+            world_until_send(world);
+        uint32_t group = world->sends[0].to.group;
+        if (group == 0)
+            return;
+        if (group == WIRE_GROUP_MANAGERS) {
+            give_shape(2, 1, 3);
+            continue;
+        }
+        expect((enum wire_call_kind)world->sends[0].message.request.kind, 1);
+        world_unsent(world, &sent);
+    }
+}
+
+START_TEST(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped)
+{
+    uint64_t call = put_in_doubt(2);
+    world_unsent(world, &sent);
+    stop_second_partition();
+    world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_MOVED);
+}
+END_TEST
+
+START_TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
+{
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    give_shape(1, 2, 3);
+    stop_second_partition();
+    world_give_session(world, 0, 10);
+    finish_put(call, 0, 10, 1);
+    world_pass(world, 60 * WIRE_SECOND);
+    world_expect_nothing(world); /* nor does it ask for a session there */
+}
+END_TEST
+
+START_TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)
+{
+    uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
+    give_shape(0, 1, 3);
+    wire_time begun = world->now;
+    do {
+        expect(WIRE_CALL_READ, 0);
+        world_hint(world, &sent, 4, 7);
+        world_until_send(world);
+    } while (world->sends[0].to.group == 0);
+    ck_assert_int_lt(world->now - begun, WIRE_SECOND);
+    give_shape(1, 1, 5);
+    for (int i = 0; i < 2 && (i == 0 || sent.to.replica != 4); i++) {
+        expect(WIRE_CALL_READ, 0);
+        if (sent.to.replica != 4)
+            world_hint(world, &sent, 4, 7);
+    }
+    ck_assert_str_eq(client_core_address(world->core, sent.to), "s0:5");
+    doubt_shape(); /* the leader is silent, and the group has three replicas again */
+    give_shape(1, 1, 3);
+    expect(WIRE_CALL_READ, 0);
+    ck_assert_uint_lt(sent.to.replica, 3);
+    world_reply_value(world, &sent, WIRE_KV_GET, NULL);
+    world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
+}
+END_TEST
+
+/* --- scans and watches ------------------------------------------------------------------------ */
+
+static struct wire_kv_call expect_read(uint32_t group)
+{
+    struct wire_kv_call call;
+    expect(WIRE_CALL_READ, group);
+    ck_assert_int_eq(wire_kv_call_decode(buf_span(sent.message.payload), &call), WIRE_OK);
+    return call;
+}
+
+static void give_page(const char *key, bool more)
+{
+    struct wire_writer page = {0};
+    wire_kv_page_begin(&page, more, 1);
+    wire_kv_page_add(&page, span_text(key), span_text("v"));
+    world_reply_bytes(world, &sent, wire_writer_span(&page));
+    wire_writer_free(&page);
+}
+
+START_TEST(test_shape_scan_goes_on_behind_its_last_key_after_a_move)
+{
+    struct span key, value;
+    uint64_t scan = world_call(world, WIRE_KV_SCAN, "a", "z");
+    give_shape(0, 1, 3);
+    ck_assert_uint_eq(expect_read(0).share, 0);
+    give_page("b", true);
+    expect_read(0);
+    refuse(&sent, 0);
+    give_shape(1, 2, 3);
+    for (uint32_t i = 0; i < 2; i++) {
+        struct wire_kv_call call = expect_read(i);
+        ck_assert(call.after && span_equal(call.key, span_text("b")));
+        ck_assert_uint_eq(call.share, share_of(i, 2));
+        give_page(i == 0 ? "d" : "c", false);
+    }
+    struct client_done done = world_done(world, scan, CLIENT_OK, CLIENT_REASON_NONE);
+    struct wire_reader in = wire_reader_of(buf_span(done.result));
+    for (const char *next = "bcd"; *next != '\0'; next++)
+        ck_assert(wire_kv_page_next(&in, &key, &value) && span_equal(key, span_of(next, 1)));
+    ck_assert(!wire_kv_page_next(&in, &key, &value));
+    buf_unref(&done.result);
+}
+END_TEST
+
+START_TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
+{
+    world_free(world);
+    world = world_new(0, 3);
+    world_call(world, WIRE_KV_SCAN, "a", "z");
+    ck_assert_uint_eq(expect_read(0).share, 0);
+    refuse(&sent, 0);
+    ck_assert_uint_eq(expect_read(0).share, WIRE_SHARE_ANY);
+}
+END_TEST
+
+START_TEST(test_shape_watch_begins_anew_when_its_keys_have_moved)
+{
+    bool is_prefix = _i == 0;
+    const struct client_watching what = {.topic = {span_text(key_in(1)), is_prefix}};
+    struct wire_question question;
+    struct client_event event;
+    uint64_t watch = client_core_watch(world->core, world->now, &what, &world->out);
+    world_carry_out(world);
+    give_shape(0, 1, 3);
+    expect_read(0);
+    refuse(&sent, 0);
+    give_shape(1, 2, 3);
+    world_expect_done(world, watch, CLIENT_OK, CLIENT_REASON_NONE);
+    ck_assert(client_core_next_event(world->core, watch, &event));
+    ck_assert_int_eq(event.kind, CLIENT_EVENT_RESET);
+    client_core_resume(world->core, world->now, watch, &world->out);
+    world_carry_out(world);
+    for (uint32_t i = is_prefix ? 0 : 1; i < 2; i++) {
+        ck_assert_int_eq(wire_question_decode(expect_read(i).value, &question), WIRE_OK);
+        ck_assert_uint_eq(question.share, is_prefix ? share_of(i, 2) : 0);
+    }
+}
+END_TEST
+
+TCase *core_shape_case(void)
+{
+    TCase *tcase = tcase_create("core_shape");
+    tcase_add_checked_fixture(tcase, setup, teardown);
+    tcase_add_test(tcase, test_shape_is_asked_by_the_older_call_of_older_managers);
+    tcase_add_test(tcase,
+                   test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner);
+    tcase_add_loop_test(
+        tcase, test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers, 0, 3);
+    tcase_add_test(tcase, test_shape_lets_an_emptied_partition_end_the_doubt);
+    tcase_add_test(tcase,
+                   test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped);
+    tcase_add_test(tcase, test_shape_takes_other_writes_away_from_a_stopped_partition);
+    tcase_add_test(tcase, test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas);
+    tcase_add_test(tcase, test_shape_scan_goes_on_behind_its_last_key_after_a_move);
+    tcase_add_test(tcase, test_shape_scan_without_managers_takes_what_its_servers_own);
+    tcase_add_loop_test(tcase, test_shape_watch_begins_anew_when_its_keys_have_moved, 0, 2);
+    return tcase;
+}

@@ -1,0 +1,89 @@
+/* Good inputs of the decoders of wire/shape.h, and how each is run. */
+#include "tests/unit/support/shapes.h"
+
+#include <stdio.h>
+
+#include "tests/unit/support/seeds.h"
+#include "wire/shape.h"
+
+static struct wire_seats some_seats(struct wire_random *random)
+{
+    struct wire_seats seats = {0};
+    for (uint64_t i = wire_random_below(random, 3); i > 0; i--) {
+        struct wire_seat seat = {.group = (uint32_t)i, .number = 1, .api = "a:1", .p2p = "b:2"};
+        wire_seats_put(&seats, &seat);
+    }
+    return seats;
+}
+
+void seed_shape_call(struct wire_random *random, struct wire_writer *out)
+{
+    struct wire_shape_call call = {.seats = some_seats(random)};
+    call.op = WIRE_SHAPE_GET + wire_random_below(random, WIRE_SHAPE_OPS - WIRE_SHAPE_GET);
+    call.partition = call.partitions = (uint32_t)wire_random_below(random, 5);
+    call.id = wire_random_below(random, UINT64_MAX);
+    wire_shape_call_encode(&call, out);
+    wire_shape_call_free(&call);
+}
+
+void seed_shape_answer(struct wire_random *random, struct wire_writer *out)
+{
+    struct wire_shape_answer answer = {.verdict = wire_random_below(random, WIRE_SHAPE_VERDICTS)};
+    struct wire_map map = {.cluster = 1, .server_rf = 1, .server_count = 2};
+    struct wire_shape shape;
+    map.servers = wire_calloc(map.server_count, sizeof *map.servers);
+    for (uint32_t i = 0; i < map.server_count; i++)
+        snprintf(map.servers[i].address, WIRE_ADDRESS_TEXT_MAX, "s%u:1", (unsigned)i);
+    wire_shape_of_map(&shape, &map);
+    shape.seats = some_seats(random);
+    shape.bygone[1] = (uint32_t)wire_random_below(random, 3);
+    shape.claims = wire_calloc(1, sizeof *shape.claims);
+    shape.claims[0] = (struct wire_claim){.id = 1, .target = 1};
+    shape.claim_count = (uint32_t)wire_random_below(random, 2);
+    wire_shape_answer_encode(&answer, &shape, out);
+    wire_shape_free(&shape);
+}
+
+void seed_errand(struct wire_random *random, struct wire_writer *out)
+{
+    struct wire_shape_answer answer = {.verdict = wire_random_below(random, WIRE_SHAPE_VERDICTS)};
+    struct wire_errand errand = {.claim = {.id = wire_random_below(random, 2), .target = 1}};
+    wire_errand_answer_encode(&answer, &errand, out);
+}
+
+enum wire_error run_shape_call(struct span input)
+{
+    struct wire_shape_call call;
+    struct wire_writer out = {0};
+    if (wire_shape_call_decode(input, &call) != WIRE_OK)
+        return WIRE_MALFORMED;
+    wire_shape_call_encode(&call, &out);
+    enum wire_shape_op again = wire_shape_op_of(wire_writer_span(&out));
+    assert(again == call.op);
+    wire_writer_free(&out);
+    wire_shape_call_free(&call);
+    return WIRE_OK;
+}
+
+/* A client relies on finding the servers of every key. */
+enum wire_error run_shape_answer(struct span input)
+{
+    struct wire_shape_answer answer;
+    struct wire_shape shape;
+    if (wire_shape_answer_decode(input, &answer, &shape) != WIRE_OK)
+        return WIRE_MALFORMED;
+    assert(answer.verdict == WIRE_SHAPE_NOT_FOUNDED ||
+           wire_map_has(&shape.map, wire_table_reach(&shape.table) - 1, 0));
+    wire_shape_free(&shape);
+    return WIRE_OK;
+}
+
+enum wire_error run_errand(struct span input)
+{
+    struct wire_shape_answer answer;
+    struct wire_errand errand;
+    if (wire_errand_answer_decode(input, &answer, &errand) != WIRE_OK)
+        return WIRE_MALFORMED;
+    assert(errand.claim.id == 0 || errand.claim.source != errand.claim.target);
+    return WIRE_OK;
+}

@@ -1,0 +1,13 @@
+/* The cluster's shape (wire/shape.h) among the decoders of decoders.h. */
+#ifndef MADKV_TESTS_SHAPES_H
+#define MADKV_TESTS_SHAPES_H
+
+#include "wire/error.h"
+#include "wire/span.h"
+
+/* As decoder_run. */
+enum wire_error run_shape_call(struct span input);
+enum wire_error run_shape_answer(struct span input);
+enum wire_error run_errand(struct span input);
+
+#endif
