@@ -22,6 +22,11 @@ void caller_receive(struct caller *self, wire_time now, struct client_endpoint f
     client_core_receive(self->core, now, from, message, &self->effects);
 }
 
+void caller_doubt_shape(struct caller *self, wire_time now)
+{
+    client_core_doubt_shape(self->core, now, &self->effects);
+}
+
 void caller_wake(struct caller *self, wire_time now)
 {
     client_core_wake(self->core, now, &self->effects);

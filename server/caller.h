@@ -22,6 +22,8 @@ uint64_t caller_ask(struct caller *self, wire_time now, const struct client_ask 
 /* A message came over the connection to that endpoint. */
 void caller_receive(struct caller *self, wire_time now, struct client_endpoint from,
                     const struct wire_message *message);
+/* See client_core_doubt_shape. */
+void caller_doubt_shape(struct caller *self, wire_time now);
 void caller_wake(struct caller *self, wire_time now);
 wire_time caller_deadline(const struct caller *self);
 

@@ -1,6 +1,7 @@
 #include "server/conductor_inside.h"
 
 #include <stdlib.h>
+#include "server/kv_reach.h"
 #include "wire/figures.h"
 
 /* A partition that does not answer is asked elsewhere soon: its leader may be another one by now.
@@ -35,6 +36,16 @@ bool conductor_ask(struct conductor *self, struct talk *talk, enum wire_call_kin
     return true;
 }
 
+void conductor_doubt_table(struct conductor *self)
+{
+    caller_doubt_shape(&self->caller, self->now);
+}
+
+bool conductor_has_moved(const struct client_done *done)
+{
+    return done->outcome == CLIENT_FAILED && done->reason == CLIENT_REASON_WRONG_GROUP;
+}
+
 bool conductor_is_silent(const struct conductor *self, uint32_t partition)
 {
     const struct line *line = &self->lines[partition];
@@ -61,6 +72,8 @@ static void note_answer(struct conductor *self, const struct talk *talk,
 
 static void hear(struct conductor *self, const struct client_done *done)
 {
+    if (mover_hear(self->mover, self->now, done))
+        return;
     struct talk *talk = done->context;
     talk->open = false;
     note_answer(self, talk, done);
@@ -136,7 +149,7 @@ static void receive_call(struct conductor *self, const struct wire_message *m)
     errand->tag = m->conduct.tag;
     errand->reads = m->conduct.reads;
     errand->since = errand->due = self->now;
-    parts_init(&errand->parts, m->payload, self->partitions);
+    parts_init(&errand->parts, m->payload);
     TAILQ_INSERT_TAIL(&self->errands, errand, link);
     self->errand_count++;
 }
@@ -146,6 +159,8 @@ static void receive_result(struct conductor *self, const struct wire_message *m)
     struct errand *errand;
     if (m->ordered.tag == 0)
         known_begun(self, m);
+    if (m->ordered.status == WIRE_STATUS_WRONG_GROUP)
+        conductor_doubt_table(self);
     TAILQ_FOREACH(errand, &self->errands, link)
     {
         if (errand->tag == m->ordered.tag)
@@ -171,6 +186,7 @@ static void receive_leadership(struct conductor *self, const struct wire_message
 {
     self->leads = m->leadership.leading;
     known_lead(self);
+    mover_lead(self->mover, self->now, self->leads);
     struct errand *errand = TAILQ_FIRST(&self->errands);
     while (errand != NULL) {
         struct errand *next = TAILQ_NEXT(errand, link);
@@ -183,6 +199,14 @@ static void receive_leadership(struct conductor *self, const struct wire_message
         }
         errand = next;
     }
+}
+
+static void receive_division(struct conductor *self, const struct wire_message *m)
+{
+    mover_note_taking(self->mover, kv_division_decode(buf_span(m->payload)).taking);
+    if (!self->is_divided && self->leads)
+        known_look_within(self, 0);
+    self->is_divided = true;
 }
 
 /* --- what is due --------------------------------------------------------------------------------
@@ -201,6 +225,9 @@ static void begin_errand(struct conductor *self, struct errand *errand)
         conductor_answer(self, errand, WIRE_STATUS_BUSY, span_of(NULL, 0));
         return;
     }
+    const struct wire_shape *shape = client_core_shape(self->caller.core);
+    parts_divide(&errand->parts, shape == NULL ? &self->founded : &shape->table,
+                 shape != NULL && shape->has_tags);
     if (errand->reads && !errand->looked && look_begin(self, errand))
         return;
     errand->waits = false;
@@ -223,8 +250,11 @@ static void pump(struct conductor *self)
         errand = next;
     }
     known_pump(self);
-    while (caller_next(&self->caller, &done, self->out))
+    mover_pump(self->mover, self->now);
+    while (caller_next(&self->caller, &done, self->out)) {
         hear(self, &done);
+        mover_pump(self->mover, self->now);
+    }
 }
 
 /* Calls that found no place. */
@@ -295,6 +325,8 @@ static void conductor_receive(void *role, wire_time now, const struct wire_messa
         receive_leadership(self, m);
     else if (m->type == WIRE_MESSAGE_PART)
         known_part(self);
+    else if (m->type == WIRE_MESSAGE_DIVISION)
+        receive_division(self, m);
     pump(self);
 }
 
@@ -316,6 +348,7 @@ static wire_time conductor_deadline(const void *role)
     deadline = self->retry < deadline ? self->retry : deadline;
     deadline = self->watch_due < deadline ? self->watch_due : deadline;
     deadline = known_deadline(self) < deadline ? known_deadline(self) : deadline;
+    deadline = mover_deadline(self->mover) < deadline ? mover_deadline(self->mover) : deadline;
     TAILQ_FOREACH(errand, &self->errands, link)
     {
         if (errand->deal == NULL && errand->due < deadline)
@@ -335,6 +368,7 @@ static void conductor_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "deals.looked", self->looked);
     wire_figure_number(out, "deals.settled", self->settled);
     wire_histogram_figures(&self->call_us, "stage.deal_us", out);
+    mover_figures(self->mover, out);
 }
 
 static void conductor_destroy(void *role)
@@ -352,6 +386,7 @@ static void conductor_destroy(void *role)
         deal_free(self, deal);
         deal = next;
     }
+    mover_free(&self->mover);
     caller_free(&self->caller);
     wire_writer_free(&self->body);
     wire_writer_free(&self->inner);
@@ -380,25 +415,26 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
                                             .manager_count = manager_count,
                                             .seed = config->seed ^ 1,
                                             .try_timeout = TRY_TIMEOUT + 2 * config->timing.far};
-    assert(config->conducts > 1 && config->self.group < config->conducts);
     self->self = config->self;
     self->self.role = WIRE_ROLE_CONDUCTOR;
     self->partition = config->self.group;
-    self->partitions = config->conducts;
+    wire_table_found(&self->founded, config->conducts);
+    self->is_divided = config->conducts > 1;
     self->random.state = config->seed ^ 2;
     self->life = smr_life(&config->self) + config->seed;
     self->silence = SILENCE + 2 * config->timing.far;
     self->retry = self->watch_due = self->known_due = WIRE_NEVER;
     for (int i = 0; i < TALK_KINDS; i++)
         self->talks[i] = (struct talk){.kind = (enum talk_kind)i, .partition = self->partition};
-    self->lines = wire_calloc(self->partitions, sizeof *self->lines);
-    for (uint32_t i = 0; i < self->partitions; i++)
+    self->lines = wire_calloc(WIRE_PARTITION_COUNT_MAX, sizeof *self->lines);
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)
         self->lines[i].patience = self->silence;
     self->seen = wire_calloc(SEEN_MAX, sizeof *self->seen);
     self->fresh = wire_calloc(SEEN_MAX, sizeof *self->fresh);
     TAILQ_INIT(&self->errands);
     TAILQ_INIT(&self->deals);
     caller_init(&self->caller, &core, WIRE_ROLE_GROUP);
+    self->mover = mover_new(config, &self->caller);
     return (struct smr_role){.ops = &conductor_ops, .self = self};
 }
 
@@ -406,6 +442,12 @@ const char *conductor_address(struct smr_role conductor, struct client_endpoint 
 {
     assert(conductor.ops == &conductor_ops);
     return client_core_address(((const struct conductor *)conductor.self)->caller.core, endpoint);
+}
+
+void conductor_bound_pages(struct smr_role conductor, size_t bytes)
+{
+    assert(conductor.ops == &conductor_ops);
+    mover_bound_pages(((struct conductor *)conductor.self)->mover, bytes);
 }
 
 size_t conductor_open(struct smr_role conductor)

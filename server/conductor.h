@@ -28,7 +28,10 @@
  * does not tell whether it came and went, it is a deal that only reads: all keys are kept at one
  * moment, and each partition confirms that when it ends its part.
  *
- * Takes CONDUCT, ORDERED, PART and LEADERSHIP from the API, and REPLY from other groups, over
+ * It divides a call by the managers' table. A partition that no longer owns its part refuses it,
+ * and the call is divided again. The mover (server/mover.h) lives in this role, too.
+ *
+ * Takes CONDUCT, ORDERED, PART, DIVISION and LEADERSHIP from the API, and REPLY from other groups, over
  * connections of its own. Sends CONDUCTED, and REQUEST to other groups. Pure. */
 #ifndef MADKV_SERVER_CONDUCTOR_H
 #define MADKV_SERVER_CONDUCTOR_H
@@ -37,7 +40,7 @@
 #include "smr/config.h"
 #include "smr/role.h"
 
-/* managers: their addresses by replica; copied. config->conducts: partitions of the cluster. */
+/* managers: their addresses by replica; copied. config->conducts: founded partitions. */
 struct smr_role conductor_new(const struct smr_config *config, const char *const *managers,
                               size_t manager_count);
 
@@ -47,6 +50,8 @@ const char *conductor_address(struct smr_role conductor, struct client_endpoint 
 /* The name of the connection to an endpoint, in `client` of what came over it. */
 struct wire_client conductor_connection(struct client_endpoint endpoint);
 
+/* For tests: see mover_bound_pages. */
+void conductor_bound_pages(struct smr_role conductor, size_t bytes);
 /* For tests: deals and calls under way. */
 size_t conductor_open(struct smr_role conductor);
 

@@ -21,14 +21,14 @@ struct deal *deal_new(struct conductor *self, const struct wire_deal *name, enum
                       const struct wire_partitions *parts)
 {
     size_t count = 0;
-    for (uint32_t i = 0; i < self->partitions; i++)
-        count += wire_partitions_has(parts, i);
+    for (size_t i = 0; i < sizeof parts->bits / sizeof *parts->bits; i++)
+        count += (size_t)__builtin_popcountll(parts->bits[i]);
     if (self->deal_count == DEALS_MAX)
         return NULL;
     struct deal *deal = wire_calloc(1, sizeof *deal + count * sizeof deal->parts[0]);
     deal->name = *name;
     deal->phase = phase;
-    for (uint32_t i = 0; i < self->partitions; i++) {
+    for (uint32_t i = 0; deal->part_count < count; i++) {
         if (!wire_partitions_has(parts, i))
             continue;
         struct part *part = &deal->parts[deal->part_count++];
@@ -272,9 +272,9 @@ static void hear_try(struct conductor *self, struct part *part, const struct cli
         part->said = said;
         part->keeps = said == WIRE_TRIED_YES;
     } else {
-        /* Of an older version; or it may have been applied, and never will be again. */
+        /* Of an older version, or not the owner; or it may have been applied, and never will be again. */
         part->said = WIRE_TRIED_BUSY;
-        deal->failed = deal->failed || done->outcome == CLIENT_FAILED;
+        deal->failed |= done->outcome == CLIENT_FAILED && !conductor_has_moved(done);
         part->keeps = done->outcome != CLIENT_FAILED;
         if (self->leads && may_come_late(done))
             known_renew(self);
@@ -350,6 +350,7 @@ static void ping(struct conductor *self, uint32_t partition)
 static void give_up_silent(struct conductor *self, struct deal *deal)
 {
     self->silent++;
+    conductor_doubt_table(self);
     conductor_answer(self, deal->errand, WIRE_STATUS_BUSY, span_of(NULL, 0));
     deal_drop(self, deal);
 }

@@ -12,6 +12,7 @@
 
 #include "server/caller.h"
 #include "server/conductor.h"
+#include "server/mover.h"
 #include "server/parts.h"
 #include "wire/histogram.h"
 #include "wire/random.h"
@@ -117,7 +118,9 @@ struct line {
 struct conductor {
     struct wire_sender self;   /* how it signs towards the API */
     uint32_t partition;        /* own one */
-    uint32_t partitions;       /* how many there are */
+    struct wire_table founded; /* stands in for the managers' table until the caller has that */
+    bool is_divided;           /* there are other partitions, or there were */
+    struct mover *mover;       /* shares the caller */
     struct caller caller;      /* speaks with all groups, the own one included */
     struct wire_random random; /* for pauses */
     struct smr_out *out;       /* of the event at hand ... */
@@ -170,6 +173,10 @@ void conductor_try_again(struct conductor *self, struct errand *errand);
 void conductor_drop_errand(struct conductor *self, struct errand *errand);
 /* Has that ordered in the client's name; errand NULL: in nobody's, and once. */
 void conductor_order(struct conductor *self, const struct errand *errand, struct span command);
+/* A partition has refused keys, or is silent: its hash slots may have moved. */
+void conductor_doubt_table(struct conductor *self);
+/* Whether a call ended because the partition does not own its keys any more. */
+bool conductor_has_moved(const struct client_done *done);
 /* Whether calls on it have been waiting for too long. */
 bool conductor_is_silent(const struct conductor *self, uint32_t partition);
 

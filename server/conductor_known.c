@@ -23,7 +23,7 @@ void known_lead(struct conductor *self)
     self->wants_reign = false;
     self->begin_due = self->now;
     self->seen_count = self->ended_count = self->forgetting = 0;
-    self->known_due = self->leads ? self->now : WIRE_NEVER;
+    self->known_due = self->leads && self->is_divided ? self->now : WIRE_NEVER;
 }
 
 void known_renew(struct conductor *self)
@@ -149,7 +149,7 @@ static void ask_home(struct conductor *self, const struct wire_deal *name)
 {
     struct wire_partitions home = {0};
     struct wire_writer bytes = {0};
-    if (is_under_way(self, name) || name->home >= self->partitions)
+    if (is_under_way(self, name))
         return;
     wire_partitions_add(&home, name->home);
     struct deal *deal = deal_new(self, name, DEAL_ASKS, &home);

@@ -135,6 +135,11 @@ void look_hear(struct conductor *self, struct part *part, const struct client_do
     struct deal *look = part->deal;
     if (look->errand == NULL) {
         end(self, look);
+    } else if (conductor_has_moved(done)) {
+        look->errand->looked = false;
+        look->errand->tries++;
+        conductor_try_again(self, look->errand);
+        end(self, look);
     } else if (!is_whole(done)) {
         /* Silent, or of a version that knows no LOOK; or more than one answer may have. */
         bool is_old = done->reason == CLIENT_REASON_REFUSED || done->reason == CLIENT_REASON_OLDER;
@@ -142,6 +147,7 @@ void look_hear(struct conductor *self, struct part *part, const struct client_do
             keep(self, look);
             return;
         }
+        conductor_doubt_table(self);
         conductor_answer(self, look->errand, is_old ? WIRE_STATUS_WRONG_GROUP : WIRE_STATUS_BUSY,
                          span_of(NULL, 0));
         end(self, look);

@@ -19,6 +19,7 @@ struct kv_dealing {
     struct wire_check *part;    /* the own part of the call at hand, as it was decoded */
     uint32_t partition;         /* which this is */
     uint64_t version;           /* of what the call writes */
+    bool is_held;               /* a key of the part is being handed to another partition */
 };
 
 /* Each appends the answer to a call that decodes. Where the status is not OK nothing has changed

@@ -49,6 +49,7 @@ bool kv_frees_room(struct span body)
     case WIRE_KV_END:
     case WIRE_KV_BEGIN:
     case WIRE_KV_FORGET:
+    case WIRE_KV_MOVE:
         return true;
     case WIRE_KV_CHECK:
         return check_frees(body);

@@ -104,6 +104,23 @@ void kv_history_reach(struct kv_history *self, uint64_t position, uint64_t hash)
         self->begin = self->end;
 }
 
+/* Later places differ from all that were told before. */
+void kv_history_part(struct kv_history *self, uint64_t position, const struct wire_slots *slots)
+{
+    self->moved_before = self->moved_at;
+    self->moved_at = position;
+    self->moved = *slots;
+    kv_history_reach(self, position + 1, self->end.hash);
+}
+
+bool kv_history_is_parted(const struct kv_history *self, struct wire_place place,
+                          struct wire_topic topic, bool tags)
+{
+    return place.position <= self->moved_at &&
+           (topic.is_prefix || place.position <= self->moved_before ||
+            wire_slots_has(&self->moved, wire_key_slot(topic.key, tags)));
+}
+
 static void grow_ring(struct kv_history *self)
 {
     size_t size = self->ring_size == 0 ? RING_SIZE_MIN : 2 * self->ring_size;

@@ -14,6 +14,7 @@
 #define MADKV_SERVER_KV_HISTORY_H
 
 #include <sys/queue.h>
+#include "wire/slots.h"
 #include "wire/watch.h"
 
 struct kv_change {
@@ -46,6 +47,9 @@ struct kv_history {
     uint64_t next;           /* number of the next one */
     struct wire_place begin; /* all changes behind it are here; position 0: not known yet */
     struct wire_place end;   /* the present */
+    uint64_t moved_at; /* position of the last command that gave or took hash slots; 0: none */
+    struct wire_slots moved; /* which */
+    uint64_t moved_before;   /* position of the one before it; 0: none */
 };
 
 /* Empty, of WIRE_HISTORY_BYTES. */
@@ -61,6 +65,12 @@ void kv_history_reach(struct kv_history *self, uint64_t position, uint64_t hash)
 /* The command at that position changes a pair. Copies both. hash: of all pairs afterwards. */
 void kv_history_note(struct kv_history *self, enum wire_event_kind kind, struct span key,
                      struct span stored, uint64_t hash);
+
+/* The command at that position gives or takes these slots. Their pairs come or go without a change. */
+void kv_history_part(struct kv_history *self, uint64_t position, const struct wire_slots *slots);
+/* Whether keys of the topic may have come or gone that way behind the place. tags: the rule. */
+bool kv_history_is_parted(const struct kv_history *self, struct wire_place place,
+                          struct wire_topic topic, bool tags);
 
 /* Of a number from first up to before next. */
 static inline const struct kv_change *kv_history_at(const struct kv_history *self, uint64_t number)

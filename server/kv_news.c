@@ -108,6 +108,9 @@ static enum wire_watch_outcome tell_changes(struct page *page)
     uint64_t number;
     if (asked->place.position == 0 || (!asked->listed && asked->cursor.size == 0))
         return WIRE_WATCH_CURRENT;
+    if (kv_history_is_parted(history, asked->place, page->question->topic,
+                             page->store->share.now.tags))
+        return WIRE_WATCH_CUT;
     if (wire_place_less(history->end, asked->place))
         return asked->place.hash == history->end.hash ? WIRE_WATCH_CURRENT : WIRE_WATCH_CUT;
     if (!kv_history_find(history, asked->place, &number))
@@ -121,6 +124,10 @@ static bool add_pair(void *context, struct span key, struct span stored)
 {
     struct page *page = context;
     struct kv_head head;
+    if (kv_share_hides(&page->store->share, key)) {
+        page->looked += key.size + stored.size;
+        return true;
+    }
     if (page->pairs > 0 && (is_full(page, false) || page->pairs == WIRE_SCAN_PAGE_COUNT)) {
         page->progress.listed = false;
         return false;
@@ -150,8 +157,9 @@ static enum wire_watch_outcome tell_pairs(struct page *page)
     if (key.size > 0)
         memcpy(last, key.data, key.size);
     page->progress.listed = true;
-    kv_store_walk(page->store, cursor.size > 0 ? cursor : key, cursor.size > 0,
-                  question->topic.is_prefix ? span_of(last, sizeof last) : key, add_pair, page);
+    if (wire_slots_count(&page->store->share.now.owned) > 0)
+        kv_store_walk(page->store, cursor.size > 0 ? cursor : key, cursor.size > 0,
+                      question->topic.is_prefix ? span_of(last, sizeof last) : key, add_pair, page);
     if (!page->progress.listed)
         return WIRE_WATCH_MORE;
     page->progress.cursor = span_of(NULL, 0);

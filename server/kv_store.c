@@ -13,6 +13,7 @@ void kv_store_init(struct kv_store *self, const struct smr_base *base)
 {
     *self = (struct kv_store){.base = base, .active.is_brief = base != NULL};
     kv_deals_init(&self->deals);
+    kv_share_init(&self->share, &(struct kv_founding){.partitions = 1});
     kv_history_init(&self->history);
 }
 
@@ -22,6 +23,7 @@ void kv_store_clear(struct kv_store *self)
     kv_tree_clear(&self->frozen);
     kv_due_clear(&self->due);
     kv_deals_clear(&self->deals);
+    kv_share_forget_notes(&self->share);
     kv_history_clear(&self->history);
     buf_unref(&self->lent);
 }
@@ -83,8 +85,8 @@ static void note_expiry(struct kv_store *self, struct span key, uint64_t from, u
     kv_due_move(&self->due, key, from, to);
 }
 
-void kv_store_replace(struct kv_store *self, const struct kv_found *found, struct span key,
-                      struct span value)
+/* is_own: watchers hear of it. */
+static void replace(struct kv_store *self, const struct kv_found *found, struct span key, struct span value, bool is_own)
 {
     bool was_there = found->bytes > 0;
     uint64_t expiry = kv_value_expiry(value);
@@ -95,15 +97,16 @@ void kv_store_replace(struct kv_store *self, const struct kv_found *found, struc
         self->bytes -= key.size + found->bytes;
         self->hash_sum -= found->hash;
     }
-    if (was_there && (!found->is_there || value.size == 0))
+    if (is_own && was_there && (!found->is_there || value.size == 0))
         kv_history_note(&self->history, found->is_there ? WIRE_EVENT_REMOVED : WIRE_EVENT_EXPIRED, key,
-                        span_of(NULL, 0), self->hash_sum);
+                        span_of(NULL, 0), kv_store_watched_hash(self));
     if (value.size > 0) {
         self->records++;
         self->bytes += key.size + value.size;
         const struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
         self->hash_sum += record->hash;
-        kv_history_note(&self->history, WIRE_EVENT_PUT, record->key, record->value, self->hash_sum);
+        if (is_own)
+            kv_history_note(&self->history, WIRE_EVENT_PUT, record->key, record->value, kv_store_watched_hash(self));
     } else if (was_there && self->base != NULL) {
         kv_tree_put(&self->active, found->active, key, value);
     } else if (was_there) {
@@ -111,10 +114,41 @@ void kv_store_replace(struct kv_store *self, const struct kv_found *found, struc
     }
 }
 
-bool kv_store_get(struct kv_store *self, struct span key, struct span *value)
+static struct wire_tally tally_of(struct span key, size_t bytes, uint64_t expiry)
+{
+    return bytes == 0 ? (struct wire_tally){0} : (struct wire_tally){1, key.size + bytes, expiry != 0};
+}
+
+static void replace_foreign(struct kv_store *self, const struct kv_found *found, struct span key, struct span value)
+{
+    const struct wire_tally before = tally_of(key, found->bytes, found->expiry);
+    const struct wire_tally after = tally_of(key, value.size, kv_value_expiry(value));
+    uint64_t hash_sum = self->hash_sum;
+    replace(self, found, key, value, false);
+    kv_share_recount(&self->share, &before, &after);
+    self->share.foreign_hash += self->hash_sum - hash_sum;
+}
+
+void kv_store_replace(struct kv_store *self, const struct kv_found *found, struct span key,
+                      struct span value)
+{
+    if (self->share.now.phase == WIRE_PHASE_OFFERS && (found->bytes > 0 || value.size > 0))
+        kv_share_note(&self->share, key, value.size);
+    if (kv_share_hides(&self->share, key))
+        replace_foreign(self, found, key, value);
+    else
+        replace(self, found, key, value, true);
+}
+
+struct span kv_store_stored(struct kv_store *self, struct span key)
 {
     const struct kv_record *change = find_change(self, key, kv_tree_find(&self->active, key));
-    *value = change != NULL ? change->value : read_base(self, key);
+    return change != NULL ? change->value : read_base(self, key);
+}
+
+bool kv_store_get(struct kv_store *self, struct span key, struct span *value)
+{
+    *value = kv_store_stored(self, key);
     if (is_gone(self, *value))
         *value = span_of(NULL, 0);
     return value->size > 0;
@@ -137,6 +171,8 @@ uint64_t kv_store_digest(const struct kv_store *self)
     wire_put_u64(text + 40, self->fill_id);
     wire_put_u64(text + 48, self->fill_is_over);
     uint64_t digest = wire_hash(span_of(text, self->fill_id != 0 ? sizeof text : self->expiring != 0 ? 32 : 16));
+    if (self->share.now.id != 0)
+        digest = kv_share_digest(&self->share, digest + self->era);
     return kv_deals_are_unused(&self->deals) ? digest : kv_deals_digest(&self->deals, digest);
 }
 
@@ -170,7 +206,7 @@ static void step(struct changes *changes)
 /* The three levels while a scan goes over them. */
 struct merge {
     struct kv_store *store;  /* whose they are */
-    bool all;                /* those that have expired are wanted, too */
+    bool all;                /* foreign pairs and those that have expired are wanted, too */
     struct changes changes;  /* not yet visited */
     struct span to;          /* the last key wanted; no bytes: any */
     smr_base_visit *visit;   /* the caller's */
@@ -186,6 +222,8 @@ static bool is_past(const struct merge *merge, struct span key)
 
 static void hand_on(struct merge *merge, struct span key, struct span value)
 {
+    if (!merge->all && kv_share_hides(&merge->store->share, key))
+        return;
     if (merge->all || !is_gone(merge->store, value))
         merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
 }
@@ -256,13 +294,24 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
 }
 
 /* How many values a part of an image has: those of older programs, as long as it needs no more. */
-enum { PART_VALUES = 3, PART_VALUES_TIME = 5, PART_VALUES_FILL = 8, PART_VALUES_DEALS = 9 };
+enum { PART_VALUES = 3, PART_VALUES_TIME = 5, PART_VALUES_FILL = 8, PART_VALUES_DEALS = 9, PART_VALUES_SHARE = 10 };
 
 static uint32_t part_values(const struct kv_store *self)
 {
+    if (self->share.now.id != 0)
+        return PART_VALUES_SHARE;
     if (!kv_deals_are_unused(&self->deals))
         return PART_VALUES_DEALS;
     return self->fill_id != 0 ? PART_VALUES_FILL : self->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
+}
+
+/* As bytes, so that a reader can pass over it. */
+static void write_share(const struct kv_store *self, struct wire_writer *part)
+{
+    struct wire_writer bytes = {0};
+    kv_share_encode(&self->share, &bytes);
+    wire_write_bin(part, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
 }
 
 void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
@@ -285,7 +334,9 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
         wire_write_uint(part, self->fill_id);
         wire_write_bool(part, self->fill_is_over);
     }
-    if (values == PART_VALUES_DEALS)
+    if (values == PART_VALUES_SHARE)
+        write_share(self, part);
+    if (values >= PART_VALUES_DEALS)
         kv_deals_encode(&self->deals, part);
 }
 
@@ -341,6 +392,7 @@ struct part {
     uint64_t era;             /* likewise */
     uint64_t fill_id;         /* likewise; 0: there was no restore, and no era */
     bool fill_is_over;        /* likewise */
+    struct span share;        /* as kv_share_encode wrote it; no bytes: there was no move */
     struct span deals;        /* as kv_deals_encode wrote them; no bytes: there were none */
 };
 
@@ -361,7 +413,9 @@ static bool read_part(struct span bytes, struct part *part)
         part->fill_id = wire_read_uint(&in, UINT64_MAX);
         part->fill_is_over = wire_read_bool(&in);
     }
-    if (values == PART_VALUES_DEALS) {
+    if (values == PART_VALUES_SHARE)
+        part->share = wire_read_bin(&in, (size_t)WIRE_IMAGE_BYTES_MAX);
+    if (values == PART_VALUES_DEALS || part->share.size > 0) {
         part->deals = span_of(in.at, (size_t)(in.end - in.at));
         return !in.bad;
     }
@@ -373,6 +427,18 @@ uint64_t kv_store_era(struct span part)
 {
     struct part said;
     return read_part(part, &said) ? said.era : 0;
+}
+
+bool kv_store_share(struct span part, struct wire_share *share)
+{
+    struct part said;
+    struct kv_share read;
+    kv_share_init(&read, &(struct kv_founding){.partitions = 1});
+    bool has_one = read_part(part, &said) && said.share.size > 0 && kv_share_decode(&read, said.share);
+    if (has_one)
+        *share = read.now;
+    kv_share_forget_notes(&read);
+    return has_one;
 }
 
 bool kv_store_restore(struct kv_store *self, struct span part)
@@ -390,7 +456,7 @@ bool kv_store_restore(struct kv_store *self, struct span part)
     self->era = read.era;
     self->fill_id = read.fill_id;
     self->fill_is_over = read.fill_is_over;
-    return kv_deals_decode(&self->deals, read.deals);
+    return kv_share_decode(&self->share, read.share) && kv_deals_decode(&self->deals, read.deals);
 }
 
 bool kv_store_fits(struct span part, const struct smr_totals *totals)

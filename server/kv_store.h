@@ -12,7 +12,10 @@
  * A pair whose expiry has come by log time is not there, for every call but kv_store_walk, and yet takes room
  * until it is removed (server/kv_sweep.h). So log time belongs to the state while there are pairs with an expiry,
  * and is in the image then, with their number. What a restore leaves behind (wire/fill.h) is in the image, too, once there was
- * one, and so are deals (server/kv_deals.h).
+ * one, and so are deals (server/kv_deals.h) and the share (server/kv_share.h).
+ *
+ * Foreign pairs, of slots that the partition does not own, count in the totals like all others. kv_store_scan and the
+ * history leave them out.
  *
  * The applier's thread, but for kv_store_save: the checkpointer's, while something is frozen. */
 #ifndef MADKV_SERVER_KV_STORE_H
@@ -21,9 +24,10 @@
 #include "server/kv_deals.h"
 #include "server/kv_due.h"
 #include "server/kv_history.h"
+#include "server/kv_share.h"
 #include "server/kv_tree.h"
 #include "smr/machine.h"
-#include "wire/pack.h"
+#include "wire/fill.h"
 
 struct kv_store {
     const struct smr_base *base; /* NULL: memory only, nothing is ever frozen */
@@ -42,10 +46,12 @@ struct kv_store {
     bool fill_is_over;           /* and it was completed */
     struct kv_due due;           /* of those, all that are known in this life */
     struct kv_deals deals;       /* that concern other partitions, too */
+    struct kv_share share;       /* the hash slots that it owns */
     struct kv_history history;   /* the latest changes; no part of the state */
     struct buf *lent;            /* last value read from the base */
 };
 
+/* Empty, and the owner of all slots. */
 void kv_store_init(struct kv_store *self, const struct smr_base *base);
 void kv_store_clear(struct kv_store *self);
 
@@ -54,6 +60,18 @@ static inline void kv_store_ask(struct kv_store *self, uint64_t time_ms)
 {
     self->asked_ms = time_ms > self->now_ms ? time_ms : self->now_ms;
     self->meets_end = false;
+}
+
+/* The version of the pairs that the command at that place in the log writes. */
+static inline uint64_t kv_store_version(const struct kv_store *self, uint64_t place)
+{
+    return wire_era_begin(self->era) + self->share.version_offset + place;
+}
+
+/* The hash of the pairs as watchers know it: changes of foreign pairs leave it as it is. */
+static inline uint64_t kv_store_watched_hash(const struct kv_store *self)
+{
+    return self->hash_sum - self->share.foreign_hash;
 }
 
 /* What is under a key that is to be changed; good until the next change, and the value until the next call, too. */
@@ -74,13 +92,15 @@ void kv_store_replace(struct kv_store *self, const struct kv_found *found, struc
                       struct span value);
 /* False: there is none. The value is good until the next call. */
 bool kv_store_get(struct kv_store *self, struct span key, struct span *value);
+/* Likewise, but also of a pair that has expired. No bytes: there is none. */
+struct span kv_store_stored(struct kv_store *self, struct span key);
 /* Copies both. A value of no bytes removes the key. */
 void kv_store_set(struct kv_store *self, struct span key, struct span value);
 /* Visits the pairs from `from` (without it, if `after`) up to `to` (no bytes: to the end) in byte order until visit
  * says false. */
 void kv_store_scan(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
-/* Likewise, but with the pairs that have expired. */
+/* Likewise, but with the pairs that have expired, and foreign ones. */
 void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
                    smr_base_visit *visit, void *context);
 /* Equal for stores with the same pairs and deals and, if some pairs have an expiry, the same log time. */
@@ -95,6 +115,9 @@ bool kv_store_unfreeze(struct kv_store *self);
 bool kv_store_restore(struct kv_store *self, struct span part);
 /* The era in `part`, which is one of a checkpoint. */
 uint64_t kv_store_era(struct span part);
+/* The share in `part`. False: the partition has never taken part in a move, so it has no foreign pairs; or `part` is
+ * malformed. */
+bool kv_store_share(struct span part, struct wire_share *share);
 bool kv_store_fits(struct span part, const struct smr_totals *totals);
 
 #endif

@@ -26,7 +26,7 @@ enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *
 /* Appends a SWEEP of the keys that are due, as far as the index knows; which learns of some more,
  * if it lacks any since a restart. */
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command);
-/* Applies a SWEEP of these keys, but for those that a deal keeps. Was a pair removed. */
+/* Applies a SWEEP of these keys, but for those that a deal keeps or a move spares. Was a pair removed. */
 bool kv_sweep_run(struct kv_sweep *self, struct kv_store *store, struct span keys);
 
 #endif

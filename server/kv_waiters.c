@@ -97,6 +97,12 @@ void kv_waiters_catch_up(struct kv_waiters *self)
     self->seen_place = history->end;
 }
 
+void kv_waiters_wake_all(struct kv_waiters *self)
+{
+    kv_waiters_catch_up(self);
+    wake_until(self, WIRE_NEVER);
+}
+
 size_t kv_waiters_due(struct kv_waiters *self, wire_time now)
 {
     wake_until(self, now);
@@ -140,6 +146,7 @@ static bool has_to_wait(const struct kv_waiters *self, const struct kv_topic *to
 {
     uint64_t number;
     return question->mode == WIRE_WATCH_WAIT && question->progress.listed &&
+           question->progress.place.position > self->topics.history->moved_at &&
            kv_history_find(self->topics.history, question->progress.place, &number) &&
            number >= topic->since && kv_topic_seek(topic, number) == UINT64_MAX;
 }

@@ -30,6 +30,8 @@ void kv_waiters_free(struct kv_waiters *self);
 
 /* Takes note of the history's new changes. Between two commands only. */
 void kv_waiters_catch_up(struct kv_waiters *self);
+/* All that are parked are due, at the present place. Likewise. */
+void kv_waiters_wake_all(struct kv_waiters *self);
 
 /* As in struct smr_watch_ops; the query decodes. */
 void kv_waiters_park(struct kv_waiters *self, wire_time now, uint32_t seat, uint64_t tag,

@@ -1,28 +1,37 @@
 #include "server/parts.h"
 
 #include <assert.h>
-#include "wire/hash.h"
 #include "wire/kv.h"
-#include "wire/map.h"
 
 /* Beside items and part, of a DECIDE. */
 #define HEAD_BYTES 1024
 
-static uint32_t owner(const struct parts *self, struct span key)
+/* index: as in wire_check_key. */
+static uint32_t owner_at(const struct parts *self, size_t index)
 {
-    return wire_map_partition(wire_hash_slot(key), self->partitions);
+    size_t guards = self->check.guard_count;
+    return index < guards ? self->guard_owners[index] : self->effect_owners[index - guards];
 }
 
-void parts_init(struct parts *self, struct buf *body, uint32_t partitions)
+void parts_init(struct parts *self, struct buf *body)
 {
     struct wire_kv_call call;
-    struct span key;
-    *self = (struct parts){.body = buf_ref(body), .partitions = partitions};
+    *self = (struct parts){.body = buf_ref(body)};
     enum wire_error error = wire_kv_call_decode_with(buf_span(body), &call, &self->check);
     assert(error == WIRE_OK && wire_kv_is_check(call.op)); /* the API has judged it */
     (void)error;
-    for (size_t i = 0; wire_check_key(&self->check, i, &key); i++)
-        wire_partitions_add(&self->all, owner(self, key));
+}
+
+void parts_divide(struct parts *self, const struct wire_table *table, bool tags)
+{
+    const struct wire_check *check = &self->check;
+    for (size_t i = 0; i < check->guard_count; i++)
+        self->guard_owners[i] = (uint8_t)wire_table_partition(table, check->guards[i].key, tags);
+    for (size_t i = 0; i < check->effect_count; i++)
+        self->effect_owners[i] = (uint8_t)wire_table_partition(table, check->effects[i].key, tags);
+    self->all = (struct wire_partitions){0};
+    for (size_t i = 0; i < check->guard_count + check->effect_count; i++)
+        wire_partitions_add(&self->all, owner_at(self, i));
 }
 
 void parts_free(struct parts *self)
@@ -37,10 +46,10 @@ void parts_write(const struct parts *self, uint32_t partition, struct wire_write
     struct wire_check part;
     part.guard_count = part.effect_count = 0;
     for (size_t i = 0; i < self->check.guard_count; i++)
-        if (owner(self, self->check.guards[i].key) == partition)
+        if (self->guard_owners[i] == partition)
             part.guards[part.guard_count++] = self->check.guards[i];
     for (size_t i = 0; i < self->check.effect_count; i++)
-        if (owner(self, self->check.effects[i].key) == partition)
+        if (self->effect_owners[i] == partition)
             part.effects[part.effect_count++] = self->check.effects[i];
     wire_check_encode(&part, out);
 }
@@ -51,7 +60,7 @@ bool parts_write_look(const struct parts *self, uint32_t partition, struct wire_
     struct span key;
     look.guard_count = look.effect_count = 0;
     for (size_t i = 0; wire_check_key(&self->check, i, &key); i++) {
-        if (owner(self, key) != partition)
+        if (owner_at(self, i) != partition)
             continue;
         if (look.effect_count == WIRE_CHECK_KEYS_MAX)
             return false;
@@ -83,13 +92,11 @@ static size_t place_of(const struct parts *self, const struct parts_answer *answ
 {
     const struct wire_check *check = &self->check;
     size_t count = is_of_guard(answer->outcome) ? check->guard_count : check->effect_count;
+    const uint8_t *owners = is_of_guard(answer->outcome) ? self->guard_owners : self->effect_owners;
     size_t left = answer->which;
-    for (size_t i = 0; i < count; i++) {
-        struct span key =
-            is_of_guard(answer->outcome) ? check->guards[i].key : check->effects[i].key;
-        if (owner(self, key) == answer->partition && left-- == 0)
+    for (size_t i = 0; i < count; i++)
+        if (owners[i] == answer->partition && left-- == 0)
             return i;
-    }
     return 0; /* it makes no sense */
 }
 
@@ -115,12 +122,11 @@ static void judge(const struct parts *self, const struct parts_answer *answers, 
     }
 }
 
-/* The next item of the owner of that key, or NULL: its answer is not among these. */
-static struct wire_item *next_item(const struct parts *self, struct span key,
-                                   struct parts_answer *answers, size_t count,
+/* The next item of that partition, or NULL: its answer is not among these. */
+static struct wire_item *next_item(uint32_t partition, struct parts_answer *answers, size_t count,
                                    struct wire_item *item)
 {
-    struct parts_answer *answer = answer_of(answers, count, owner(self, key));
+    struct parts_answer *answer = answer_of(answers, count, partition);
     *item = (struct wire_item){0};
     if (answer != NULL)
         wire_checked_next(&answer->items, item);
@@ -142,13 +148,13 @@ static void add_items(const struct parts *self, struct parts_answer *answers, si
     const struct wire_check *check = &self->check;
     struct wire_item item;
     for (size_t i = 0; i < check->guard_count; i++) {
-        bool is_there = next_item(self, check->guards[i].key, answers, count, &item) != NULL;
+        bool is_there = next_item(self->guard_owners[i], answers, count, &item) != NULL;
         item.has_value = item.has_value && is_of_guard(whole->outcome) && i == whole->which;
         if (is_there && whole->guards != NULL)
             wire_checked_add(whole->guards, &item);
     }
     for (size_t i = 0; i < check->effect_count && whole->outcome == WIRE_CHECK_HELD; i++) {
-        if (next_item(self, check->effects[i].key, answers, count, &item) != NULL)
+        if (next_item(self->effect_owners[i], answers, count, &item) != NULL)
             wire_checked_add(whole->effects, &item);
         if (whole->effects->size > whole->room) {
             whole->outcome = WIRE_CHECK_TOO_LARGE;
@@ -170,10 +176,10 @@ void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *a
     wire_writer_clear(&room->items);
     wire_writer_clear(&room->part);
     for (size_t i = 0; i < check->guard_count; i++)
-        room->guards[i] = owner(self, check->guards[i].key) == own;
+        room->guards[i] = self->guard_owners[i] == own;
     for (size_t i = 0; i < check->effect_count; i++)
-        room->effects[i] = owner(self, check->effects[i].key) == own;
-    if (own < self->partitions && wire_partitions_has(&self->all, own))
+        room->effects[i] = self->effect_owners[i] == own;
+    if (own < WIRE_PARTITION_COUNT_MAX && wire_partitions_has(&self->all, own))
         parts_write(self, own, &room->part);
     struct whole whole = {.guards = &room->items, .effects = &room->items};
     whole.room = room->part.size + HEAD_BYTES < WIRE_COMMAND_BYTES_MAX
@@ -230,7 +236,7 @@ void parts_answer_looks(const struct parts *self, struct parts_answer *answers, 
     memcpy(seen, answers, count * sizeof *answers);
     for (size_t i = 0; i < self->check.guard_count && whole.outcome == WIRE_CHECK_HELD; i++) {
         const struct wire_guard *guard = &self->check.guards[i];
-        next_item(self, guard->key, seen, count, &item);
+        next_item(self->guard_owners[i], seen, count, &item);
         if (wire_guard_holds(guard, &item))
             continue;
         whole.outcome = WIRE_CHECK_NOT_HELD;

@@ -8,17 +8,21 @@
 
 #include "wire/buf.h"
 #include "wire/deal.h"
+#include "wire/slots.h"
 
 /* What a client asks for, and whose its keys are. */
 struct parts {
-    struct buf *body;           /* the client's; one reference */
-    struct wire_check check;    /* what it says; points into body */
-    uint32_t partitions;        /* of the cluster */
-    struct wire_partitions all; /* that have keys of it */
+    struct buf *body;                           /* the client's; one reference */
+    struct wire_check check;                    /* what it says; points into body */
+    uint8_t guard_owners[WIRE_CHECK_KEYS_MAX];  /* the partition of each guard's key */
+    uint8_t effect_owners[WIRE_CHECK_KEYS_MAX]; /* likewise */
+    struct wire_partitions all;                 /* that have keys of it */
 };
 
 /* body: a CHECK or LOOK that decodes. Takes a reference. */
-void parts_init(struct parts *self, struct buf *body, uint32_t partitions);
+void parts_init(struct parts *self, struct buf *body);
+/* Finds the owners of its keys by that table and rule, anew for each attempt. */
+void parts_divide(struct parts *self, const struct wire_table *table, bool tags);
 void parts_free(struct parts *self);
 
 /* Appends the part of one partition (wire_check_encode). */

@@ -35,7 +35,8 @@ enum smr_reach api_reach(const struct api *self, const struct wire_message *m)
     bool has_body = m->request.kind == WIRE_CALL_WRITE || m->request.kind == WIRE_CALL_READ ||
                     m->request.kind == WIRE_CALL_PLAIN;
     return has_body && self->machine->reach != NULL
-               ? self->machine->reach(buf_span(m->payload), self->conducts)
+               ? self->machine->reach(buf_span(m->payload), self->conducts,
+                                      buf_span(self->division))
                : SMR_REACH_OWN;
 }
 
@@ -139,9 +140,17 @@ bool api_tell_ordered(struct api *self, const struct wire_ordered_body *result, 
     return told.open;
 }
 
+void api_take_division(struct api *self, const struct wire_message *m, struct smr_out *out)
+{
+    buf_unref(&self->division);
+    self->division = buf_ref(m->payload);
+    if (self->conducts > 0)
+        tell(self, WIRE_MESSAGE_DIVISION, out)->payload = buf_ref(m->payload);
+}
+
 void api_tell_conductor(struct api *self, struct smr_out *out)
 {
-    if (self->conducts <= 1)
+    if (self->conducts == 0)
         return;
     struct wire_message *s = tell(self, WIRE_MESSAGE_LEADERSHIP, out);
     s->leadership.leading = self->leading;

@@ -65,7 +65,7 @@ static const enum wire_role siblings[SIBLINGS] = {
 static bool has_sibling(const struct api *self, enum wire_role role)
 {
     return role == WIRE_ROLE_COURIER     ? self->protocol == WIRE_PROTOCOL_CHAIN
-           : role == WIRE_ROLE_CONDUCTOR ? self->conducts > 1
+           : role == WIRE_ROLE_CONDUCTOR ? self->conducts > 0
                                          : true;
 }
 

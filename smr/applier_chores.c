@@ -1,5 +1,5 @@
 /* Chores: commands that the machine itself wants ordered (smr/machine.h). The API of the leader has
- * them ordered. */
+ * them ordered. And the other thing that the machine has to tell the API: its division. */
 #include "smr/applier_state.h"
 
 #define CHORE_EVERY (500 * WIRE_MS) /* a chore that is wanted soon */
@@ -32,5 +32,21 @@ void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out)
     if (for_reads || !self->starved) /* else only log time goes on */
         ops->chore(self->machine.self, for_reads, &self->answer);
     smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API, self->self.replica)
+        ->payload = wire_writer_take(&self->answer);
+}
+
+/* Again each second, as the edge may have refused it. */
+void applier_tell_division(struct applier *self, wire_time now, struct smr_out *out)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    uint64_t divisions = ops->divisions == NULL ? 0 : ops->divisions(self->machine.self);
+    if (divisions == 0 || (divisions == self->divisions && now < self->divided_at + WIRE_SECOND))
+        return;
+    self->divisions = divisions;
+    self->divided_at = now;
+    wire_writer_clear(&self->answer);
+    ops->divide(self->machine.self, &self->answer);
+    smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_DIVISION, WIRE_ROLE_API,
+                 self->self.replica)
         ->payload = wire_writer_take(&self->answer);
 }

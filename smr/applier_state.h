@@ -86,6 +86,8 @@ struct applier {
     bool starved;               /* ... because the disk has no room for more in a checkpoint ... */
     wire_time pressed_at;       /* ... last then */
     wire_time chore_due;        /* the machine's next chore is; WIRE_NEVER: it has none */
+    uint64_t divisions;         /* the machine's when the API was told last ... */
+    wire_time divided_at;       /* ... which was then */
     wire_slot chore_slot;       /* applied when the last one was wanted */
     size_t session_count_max;   /* see smr/config.h */
     const char *broken;         /* why this life cannot begin; NULL: all well */
@@ -141,6 +143,8 @@ void applier_tick(struct applier *self, wire_time now, struct smr_out *out);
 
 /* Asks the API for the machine's next chore, if one is due. */
 void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out);
+/* Tells the API which part of the state this group has, if that is news. */
+void applier_tell_division(struct applier *self, wire_time now, struct smr_out *out);
 
 /* --- applier_prefer.c: a preferred leader (smr/proposer/prefer.c) ----------------------------- */
 

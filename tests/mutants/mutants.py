@@ -917,7 +917,7 @@ MUTANTS = [
     ("restore that is over brings pairs back", "server/kv_fill.c",
      "    if (goes_on && store->fill_is_over)\n        return WIRE_FILL_OVER;\n", "", "unit-kv"),
     ("versions fall after a restore", "server/kv_machine.c",
-     "wire_era_begin(machine->store.era) + place", "place", "unit-kv"),
+     "version = kv_store_version(&machine->store, place);", "version = place;", "unit-kv"),
     ("restore forgotten by a checkpoint", "server/kv_store.c",
      "    self->fill_id = read.fill_id;\n", "", "unit-kv"),
 

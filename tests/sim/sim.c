@@ -336,7 +336,7 @@ static void check_convergence(const struct sim *sim)
         if (!smr_keeper_votes(node->roles.acceptor))
             sim_fail(sim, "node %d does not vote, long after healing", i);
         wire_slot applied = smr_applier_applied(node->roles.applier);
-        if (sim->chain && node->group == WIRE_GROUP_MANAGERS)
+        if (node->group == WIRE_GROUP_MANAGERS)
             continue; /* servers never cease to ask, which may go through the log */
         if (applied != smr_applier_applied(first->roles.applier))
             sim_fail(sim, "node %d has applied %" PRIu64 " slots, its peer %" PRIu64, i, applied,
