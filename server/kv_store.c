@@ -417,7 +417,7 @@ static bool read_part(struct span bytes, struct part *part)
         part->share = wire_read_bin(&in, (size_t)WIRE_IMAGE_BYTES_MAX);
     if (values == PART_VALUES_DEALS || part->share.size > 0) {
         part->deals = span_of(in.at, (size_t)(in.end - in.at));
-        return !in.bad;
+        return wire_read_more(&in);
     }
     uint32_t needed = part->fill_id != 0 ? PART_VALUES_FILL : part->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
     return wire_read_end(&in) == WIRE_OK && values == needed;

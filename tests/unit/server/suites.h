@@ -15,6 +15,8 @@ Suite *kv_expiry_suite(void);
 Suite *kv_fill_suite(void);
 Suite *kv_watch_suite(void);
 Suite *kv_frees_suite(void);
+Suite *kv_move_suite(void);
+Suite *mover_suite(void);
 Suite *kv_threads_suite(void);
 Suite *conductor_suite(void);
 Suite *courier_suite(void);
