@@ -8,3 +8,7 @@ test('unit-server', unit_server, timeout: 120, suite: 'threads')
 # Every order of events of a few deals: an exhaustive search over what partitions apply.
 deal_model = executable('deal-model', 'deal_model.c', dependencies: [server_dep])
 test('deal-model', deal_model, timeout: 120)
+
+# Likewise of one move of hash slots, on a model.
+move_model = executable('move-model', 'move_model.c', dependencies: [wire_dep])
+test('move-model', move_model, timeout: 300)
