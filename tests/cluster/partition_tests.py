@@ -1,0 +1,302 @@
+"""A cluster gets more partitions, and fewer, while it serves."""
+
+import contextlib
+import os
+import shutil
+import subprocess
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import partitioning
+import releases
+from backup_tests import admin, dump
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
+from harness import figure, kill, local, require, run, say, test, wait_until
+from load import Load
+from programs import Guest, Programs
+from resp import Speaker, madkv_redis
+from torment_guests import GUESTS, Bank
+from torment_mirror import Mirrored, mirrored
+
+CALLS = 100
+PAIRS = 300
+BALLAST = 4000    # pairs of 1 KB: at --rate_mb 1 a move of them lasts for seconds
+PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
+
+
+def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
+    """Puts so many pairs; returns the dump."""
+    pairs = "".join(f"PUT pair{number} {number:0{size}}\n" for number in range(count))
+    done = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"], stdin=pairs + "STOP\n", timeout_s=120)
+    require(done.status == EXIT_OK, f"load: {done.stderr}")
+    return str(dump(cluster.manager_addrs))
+
+
+def operate(cluster: local.Cluster, *words: str) -> Ended:
+    """A command of madkv-admin, however it ends."""
+    done: Ended = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, *words], timeout_s=120)
+    return done
+
+
+def shares(cluster: local.Cluster) -> list[int]:
+    """How many hash slots each partition of the healthy cluster owns."""
+    groups = [group["group"] for group in cluster.wait_healthy()["groups"][1:]]
+    return [figure(cluster, cluster.leader(group), "kv.slots") for group in groups]
+
+
+def wait_copying(cluster: local.Cluster, target: str) -> None:
+    """Until that partition holds copies, or owns slots already."""
+    def has_some(status: dict[str, Any]) -> bool:
+        return any(replica["up"] and replica["figures"].get("kv.foreign_records", 0) + replica["figures"].get("kv.slots", 0)
+                   for group in status["groups"] if group["group"] == target for replica in group["replicas"])
+    cluster.wait_for(f"copying ({target})", has_some)
+
+
+def kill_leader(cluster: local.Cluster, group: str) -> None:
+    """And starts it again."""
+    victim = cluster.leader(group)
+    kill(cluster, victim)
+    cluster.restart(victim)
+
+
+def with_pauses(guest: Guest) -> Guest:
+    """The guest rests after each use."""
+    def resting(use: Callable[[], None]) -> Callable[[], None]:
+        def use_and_rest() -> None:
+            use()
+            guest.stopped.wait(PAUSE_S)
+        return use_and_rest
+    uses = [resting(use) for use in guest.uses()]
+    setattr(guest, "uses", lambda: uses)
+    return guest
+
+
+@contextlib.contextmanager
+def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
+    """A counter, a lock, a queue, transfers with audits and backups, and a mirror; judged in the end."""
+    visitors = [with_pauses(kind(cluster.manager_addrs, "guest-", place.directory))
+                for kind in (Programs, Bank, Mirrored) if kind in GUESTS]
+    try:
+        with contextlib.ExitStack() as stack:
+            for visitor in visitors:
+                stack.enter_context(visitor)
+            yield
+        for visitor in visitors:
+            say(visitor.judge())
+    finally:
+        if Mirrored in GUESTS:
+            mirrored(cluster.manager_addrs)[0].close()
+
+
+@test
+def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
+    """The leaders of a target, of a source and of the managers are killed amid moves."""
+    with place.cluster(3, 1, 3) as cluster:
+        fill(cluster, BALLAST // 2, 1000)
+        with Load(cluster, place.path("history"), clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
+            for count, victims in ((2, ["s1"]), (4, ["s0", "m"]), (1, ["s0"])):
+                partitioning.start(cluster, partitioning.order(cluster, count, "--without_tags", "--rate_mb", "1"))
+                wait_copying(cluster, f"s{count - 1}")
+                for group in victims:
+                    kill_leader(cluster, group)
+                partitioning.run(cluster, count, "--rate_mb", "0")
+                partitioning.stop_emptied(cluster, count)
+                require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
+                load.wait(CALLS)
+        load.read_back()
+        load.judge()
+
+
+@test
+def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place: Place) -> None:
+    """The second partition of the founders is emptied and begins anew; its old directories are refused then."""
+    for protocol in (local.RAFT, local.CHAIN):
+        with place.cluster(1, 2, 3, protocol=protocol) as cluster:
+            before = fill(cluster)
+            old_flags = cluster.topology.flags("s1.0", place.path(f"old-{protocol}"))
+            with Load(cluster, place.path(f"history.{protocol}"), clients=2, keys=20, prefix="z") as load:
+                for count in (1, 3):
+                    partitioning.change(cluster, count, "--without_tags")
+                    load.wait(CALLS)
+                    if count == 1:
+                        shutil.copytree(cluster.data_path("s1.0"), place.path(f"old-{protocol}"))
+            load.judge()
+            require(sorted(shares(cluster)) == [1365, 1365, 1366], f"three partitions own {shares(cluster)}")
+            require(dump(cluster.manager_addrs).startswith(before.removesuffix("STOP\n")), "pairs have changed")
+            run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
+
+
+@test
+def test_partitions_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -> None:
+    """Nothing changes by a refused command, or by one whose servers never start."""
+    with place.cluster(1, 1, 3) as cluster:
+        before = fill(cluster)
+        free = [f"{local.HOST}:{port}" for port in local.free_ports(6)]
+        seats = [word for i in range(3) for word in (f"s1.{i}", f"{free[2 * i]},{free[2 * i + 1]}")]
+        grow = ("partitions", "2", "--no_wait", "--without_tags")
+        operate(cluster, "partitions", "0").refused(EXIT_USAGE, "'0'", "1 to 256")
+        operate(cluster, *grow, "x1.0", free[0]).refused(EXIT_USAGE, "'x1.0'", "s2.0")
+        operate(cluster, *grow, "s1.0", free[0]).refused(EXIT_USAGE, "two addresses")
+        operate(cluster, "tags", "off").refused(EXIT_USAGE, "'off'")
+        operate(cluster, "partitions", "2", *seats).refused(EXIT_FAILED, "tags on", "--without_tags", "0 calls")
+        operate(cluster, *grow, *seats[:4]).refused(EXIT_FAILED, "s1.2 has no addresses")
+        operate(cluster, *grow, *seats[:5], f"{free[4]},{cluster.topology.p2p_address('s0.1')}") \
+            .refused(EXIT_FAILED, "s1.2 cannot be at", "s0.1 answers")
+        run("madkv-server", ["--partition_id", "1", "--replica_id", "0", "--api_listen", free[0], "--p2p_listen", free[1],
+                             "--peer_addrs", f"{free[3]},{free[5]}", "--manager_addrs", cluster.manager_addrs,
+                             "--protocol", cluster.topology.protocol, "--backer_path", place.path("early")]) \
+            .refused(EXIT_TOPOLOGY, "--partition_id")
+        kill(cluster, "s0.2")
+        operate(cluster, *grow, *seats).refused(EXIT_FAILED, "s0.2 at", "does not answer")
+        cluster.restart("s0.2")
+        require(shares(cluster) == [4096], "a refused command has changed the cluster")
+        require(operate(cluster, *grow, *seats).stdout.count("madkv-server --partition_id 1") == 3, "no start lines")
+        with local.start_with_parent(partitioning.command(cluster, 2), stdout=subprocess.PIPE, text=True,
+                                     stderr=subprocess.PIPE) as watcher:
+            require("s1 waits for s1.0, s1.1, s1.2" in watcher.stdout.readline(), "the command names no missing server")
+            require(dump(cluster.manager_addrs) == before, "a scan misses pairs while the new servers are not started")
+            admin(cluster.manager_addrs, "backup", place.path("backup"))
+            operate(cluster, "restore", place.path("backup")).refused(EXIT_FAILED, "is changing")
+            partitioning.run(cluster, 1)
+            require("another order" in watcher.communicate()[1] and watcher.returncode == EXIT_FAILED, "no such line")
+        require(shares(cluster) == [4096] and dump(cluster.manager_addrs) == before, "the change was not taken back")
+
+
+def restored(place: Place, backup: str) -> str:
+    """The dump of a new cluster with that backup."""
+    with place.cluster(1, 1, 1) as other:
+        admin(other.manager_addrs, "restore", backup)
+        return str(dump(other.manager_addrs))
+
+
+@test
+def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Place) -> None:
+    """The target holds copies, and after the move the source holds pairs that it has given away."""
+    with place.cluster(1, 1, 1) as cluster:
+        before = fill(cluster, BALLAST, 1000)
+        partitioning.start(cluster, partitioning.order(cluster, 2, "--without_tags", "--rate_mb", "1"))
+        wait_copying(cluster, "s1")
+        said = admin(cluster.manager_addrs, "backup", place.path("amid"))
+        require(sum(part["pairs"] for part in said["partitions"]) == BALLAST, f"the backup holds {said}")
+        require(operate(cluster, "dump").stdout == before, "a dump amid the move differs")
+        kill(cluster, "s0.0", "s1.0")
+        shutil.copytree(cluster.data_path("s0.0"), place.path("stale"))
+        admin(cluster.manager_addrs, "salvage", "--into", place.path("saved"), *map(cluster.data_path, ["s0.0", "s1.0"]))
+        for name in ("s0.0", "s1.0"):
+            cluster.restart(name)
+        cluster.wait_healthy()
+        partitioning.run(cluster, 1)
+        require(shares(cluster) == [4096], "the move was not taken back")
+        partitioning.run(cluster, 2, "--without_tags")  # its server has run all the time
+        require(shares(cluster) == [2048, 2048], "the second move did not end")
+        cluster.client().call("PUT pair0 later")
+        after = dump(cluster.manager_addrs)
+        admin(cluster.manager_addrs, "backup", place.path("moved"))
+        kill(cluster, "s0.0", "s1.0")
+        operate(cluster, "salvage", "--into", place.path("half"), cluster.data_path("s0.0")) \
+            .refused(EXIT_USAGE, "have moved to a partition")
+        said = admin(cluster.manager_addrs, "salvage", "--into", place.path("mixed"), place.path("stale"),
+                     cluster.data_path("s1.0"))
+        pairs = [part["pairs"] for part in said["partitions"]]
+        require(sum(pairs) == BALLAST and min(pairs) > 0, f"of a stale source and its target {pairs} pairs were saved")
+    for backup, expected in (("amid", before), ("saved", before), ("moved", after)):
+        require(restored(place, place.path(backup)) == expected, f"the backup '{backup}' differs")
+
+
+def partitions_of(cluster: local.Cluster, keys: list[str]) -> set[str]:
+    """Those that have these keys, after each was put."""
+    found = set()
+    for key in keys:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        require(run("madkv-client", [*flags, "put", key, "v"]).status == EXIT_OK, f"no put of {key}")
+        found.add(run("madkv-client", [*flags, "where", key]).stdout.split()[0])
+    return found
+
+
+@test
+def test_partitions_keep_keys_with_one_tag_together(place: Place) -> None:
+    """In a cluster that took tags on while it had one partition, and in one that was founded with them."""
+    tagged, plain = [f"{{user7}}/{number}" for number in range(12)], [f"user7/{number}" for number in range(12)]
+    with place.cluster(1, 1, 1) as cluster:
+        partitions_of(cluster, tagged)
+        admin(cluster.manager_addrs, "tags", "on")
+        partitioning.change(cluster, 2)
+        counts = sorted(figure(cluster, name, "kv.records") for name in ("s0.0", "s1.0"))
+        require(counts == [0, len(tagged)] and len(partitions_of(cluster, tagged)) == 1, f"the keys lie {counts}")
+        require(len(partitions_of(cluster, plain)) == 2, "keys without tags lie together")
+        before = dump(cluster.manager_addrs)
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+    with place.cluster(1, 2, 1, manager_args=["--key_tags", "on"]) as cluster:
+        admin(cluster.manager_addrs, "restore", place.path("backup"))
+        cluster.kill_all()
+        run("madkv-manager", cluster.topology.flags("m.0", cluster.data_path("m.0"))).refused(EXIT_TOPOLOGY, "key_tags")
+        for name in cluster.names:
+            cluster.restart(name)
+        cluster.wait_healthy()
+        partitioning.change(cluster, 3)
+        require(dump(cluster.manager_addrs) == before and len(partitions_of(cluster, tagged)) == 1, "the keys have parted")
+    with place.cluster(1, 2, 1) as cluster:
+        operate(cluster, "tags", "on").refused(EXIT_FAILED, "one partition")
+
+
+@test
+def test_partitions_change_behind_the_redis_door(place: Place) -> None:
+    """The door has the table of before, and its first command afterwards counts the keys."""
+    keys = [f"key{number}" for number in range(40)]
+    with place.cluster(1, 1, 1) as cluster, \
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
+            Speaker(port) as speaker, Speaker(port) as watcher:
+        speaker.call("MSET", *(word for key in keys for word in (key, 0)))
+        for turn, count in enumerate((3, 2), 1):
+            watcher.call("WATCH", *keys)
+            partitioning.change(cluster, count, "--without_tags")
+            require(speaker.call("DBSIZE") == len(keys), f"DBSIZE is wrong with {count} partitions")
+            for words in (["MULTI"], *(["INCR", key] for key in keys)):
+                watcher.call(*words)
+            require(watcher.call("EXEC") == [turn] * len(keys), "a WATCH did not hold across the move")
+            require(speaker.call("MGET", *keys) == [b"%d" % turn] * len(keys), "MGET is wrong")
+            require(sorted(speaker.call("KEYS", "*")) == sorted(key.encode() for key in keys), "KEYS is wrong")
+
+
+@test
+def test_partitions_never_answer_a_released_client_wrongly(place: Place) -> None:
+    """Its calls for keys that stayed go on; the others, and its scans, wait. A released server prevents the change."""
+    old = releases.programs(releases.FORMAT_4)
+    with place.cluster(1, 1, 1) as cluster:
+        fill(cluster)
+        flags = ["--manager_addrs", cluster.manager_addrs, "--timeout"]
+        require(run("madkv-client", [*flags, "60", "get", "pair0"], build=old).status == EXIT_OK, "no answer before")
+        kill(cluster, "s0.0")
+        cluster.restart("s0.0", build=old)
+        cluster.wait_healthy()
+        operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED, "s0.0", "upgrade")
+        kill(cluster, "s0.0")
+        cluster.restart("s0.0", build=os.environ["MADKV_BUILD"])
+        cluster.wait_healthy()
+        require("Older clients asked for the map" in operate(cluster, "partitions", "2", "--without_tags").stdout,
+                "the command does not tell of older clients")
+        partitioning.change(cluster, 2, "--without_tags")
+        owners = {partitions_of(cluster, [f"probe{number}"]).pop(): f"probe{number}" for number in range(8)}
+        before = dump(cluster.manager_addrs)
+        require(run("madkv-client", [*flags, "60", "get", owners["s0"]], build=old).stdout.split()[-1] == "v", "no value")
+        for words in (["get", owners["s1"]], ["put", owners["s1"], "old"], ["scan", "a", "z"]):
+            done = run("madkv-client", [*flags, "0.5", *words], build=old)
+            require(done.status != EXIT_OK and "timeout" in done.stderr, f"{words} said {done.stdout!r} {done.stderr!r}")
+        require(dump(cluster.manager_addrs) == before, "a released client has changed a key that moved")
+
+
+@test
+def test_partitions_of_released_directories_and_backups_grow(place: Place) -> None:
+    """Directories of the first release, and a restored backup of the second."""
+    made = releases.Directories("multipaxos-1")
+    made.unpack(place.path("cluster"))
+    with made.cluster(place.path("cluster")) as cluster:
+        partitioning.change(cluster, 4)
+        made.require_pairs(cluster.client())
+    made = releases.Directories("backup", releases.FORMAT_4)
+    made.unpack(place.directory)
+    with place.cluster(1, 1, 1) as cluster:
+        admin(cluster.manager_addrs, "restore", place.path("data"))
+        partitioning.change(cluster, 2, "--without_tags")
+        made.require_pairs(cluster.client())
+        wait_until("purged", lambda: figure(cluster, "s0.0", "kv.foreign_records") == 0)
