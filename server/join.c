@@ -8,6 +8,7 @@
 #include "actors/process.h"
 #include "client/ask.h"
 #include "server/guest.h"
+#include "server/kv_founding.h"
 #include "server/reach.h"
 #include "wire/figures.h"
 #include "wire/hash.h"
@@ -335,13 +336,15 @@ static void register_birth(struct node *node, struct wire_shape *shape)
 /* The first disk may vote now, one that is alone too; a later one asks its peers once it serves, and in a
  * chain nobody votes: the managers say which disks are members. Admitted first: a first disk that knows its
  * cluster but may not vote would wait for ever. */
-static void settle_in(struct node *node, uint64_t cluster, uint32_t partitions, bool may_vote)
+static void settle_in(struct node *node, uint64_t cluster, struct kv_founding founding, bool may_vote)
 {
     if (may_vote || is_in_chain(node))
         node_admit(node);
     struct wire_identity identity = *node_identity(node);
     identity.cluster = cluster;
-    identity.partitions = partitions;
+    identity.partitions = founding.partitions;
+    identity.has_tags = founding.tags;
+    identity.noted |= founding.partition >= founding.partitions; /* released programs would give it slots */
     node_put_identity(node, &identity);
 }
 
@@ -405,7 +408,7 @@ void server_join(struct node *node)
     struct wire_plan plan = learn_plan(node, shape.map.cluster, -1);
     node_put_electorate(node, &plan.electorate);
     bool is_first = node_identity(node)->birth.generation <= shape.bygone[node->group] + 1;
-    settle_in(node, shape.map.cluster, shape.founded_partitions, is_first || is_only_voter(node, &plan));
+    settle_in(node, shape.map.cluster, kv_founding_in(&shape, node->group), is_first || is_only_voter(node, &plan));
     wire_shape_free(&shape);
 }
 
@@ -413,7 +416,7 @@ void server_stand_alone(struct node *node)
 {
     node_ensure_birth(node);
     if (!node_is_admitted(node) || node_identity(node)->cluster == 0)
-        settle_in(node, server_alone_cluster(), 1, true);
+        settle_in(node, server_alone_cluster(), (struct kv_founding){.partitions = 1}, true);
 }
 
 uint64_t server_alone_cluster(void)

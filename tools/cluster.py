@@ -149,6 +149,7 @@ class Topology:
         self.names += [f"s{partition}.{replica}"
                        for partition in range(partitions) for replica in range(rf)]
         self.hosts = hosts or {}
+        self._founders = None
         self.ports = ports if ports is not None else self.choose_ports()
 
     def choose_ports(self):
@@ -180,8 +181,12 @@ class Topology:
 
     @property
     def server_addrs(self):
-        """All servers, by partition first, then replica."""
-        return ",".join(self.address(name) for name in self.names if name[0] == "s")
+        """The servers that the cluster was founded with, by partition first, then replica."""
+        return self._founders or ",".join(self.address(name) for name in self.names if name[0] == "s")
+
+    def keep_founders(self):
+        """Before servers come or go: the managers' flags stay as they are."""
+        self._founders = self.server_addrs
 
     def program(self, name):
         """The program that node `name` runs."""
@@ -598,6 +603,19 @@ class Cluster:
             self._machines[name] = machine
         self._moved[name] = list(flags)
         self.restart(name)
+
+    def add(self, name, ports, flags):
+        """Starts a server that the cluster has not had, or not any more, with these flags on an empty directory."""
+        self.topology.keep_founders()
+        self.topology.names.append(name)
+        self.move(name, ports, flags)
+
+    def remove(self, name):
+        """Ends a server that is not in use any more. Its directory stays."""
+        self.topology.keep_founders()
+        if self.is_running(name) and (status := self.terminate(name)) != 0:
+            raise ClusterError(f"SIGTERM ended {name} with {describe_status(status)}")
+        self.topology.names.remove(name)
 
     def _spawn(self, name, args=(), env=None):
         flags = self._moved.get(name) or self.topology.flags(name, self.data_path(name))

@@ -222,6 +222,8 @@ bool wire_place_3_decode(struct span bytes, struct wire_place_3 *place)
     return true;
 }
 
+enum { TAGGED = 2 * WIRE_PARTITION_COUNT_MAX }; /* added to the partitions of an identity that has tags */
+
 void wire_identity_encode(const struct wire_identity *identity, struct wire_writer *out)
 {
     size_t begin = seal_begin(out);
@@ -230,7 +232,7 @@ void wire_identity_encode(const struct wire_identity *identity, struct wire_writ
     wire_write_uint(out, identity->group);
     wire_write_uint(out, identity->replica);
     wire_write_uint(out, identity->replica_count);
-    wire_write_uint(out, identity->partitions);
+    wire_write_uint(out, identity->partitions + (identity->has_tags ? TAGGED : 0));
     wire_write_uint(out, identity->birth.generation);
     wire_write_uint(out, identity->birth.nonce);
     wire_write_uint(out, identity->start);
@@ -241,7 +243,7 @@ void wire_identity_encode(const struct wire_identity *identity, struct wire_writ
     seal_end(out, begin);
     if (identity->keepers != 0)
         out->data[begin] = WIRE_RECORD_FORMAT_ELECTORATE;
-    else if (identity->noted)
+    else if (identity->noted || identity->has_tags)
         out->data[begin] = WIRE_RECORD_FORMAT_NOTED;
 }
 
@@ -255,7 +257,10 @@ enum wire_error wire_identity_decode(struct span bytes, struct wire_identity *id
     read.group = (uint32_t)wire_read_uint(&in, UINT32_MAX);
     read.replica = (wire_replica)wire_read_uint(&in, UINT8_MAX);
     read.replica_count = (uint8_t)wire_read_uint(&in, UINT8_MAX);
-    read.partitions = (uint32_t)wire_read_uint(&in, WIRE_PARTITION_COUNT_MAX);
+    uint32_t partitions = (uint32_t)wire_read_uint(&in, (read.noted ? TAGGED : 0) + WIRE_PARTITION_COUNT_MAX);
+    read.partitions = partitions % TAGGED;
+    read.has_tags = partitions >= TAGGED;
+    in.bad |= read.partitions > WIRE_PARTITION_COUNT_MAX;
     read.birth.generation = (uint32_t)wire_read_uint(&in, UINT32_MAX);
     read.birth.nonce = wire_read_uint(&in, UINT64_MAX);
     read.start = wire_read_uint(&in, UINT64_MAX / 2);

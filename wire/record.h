@@ -125,7 +125,9 @@ struct wire_identity {
     uint8_t keepers;         /* wire_electorate_keepers of the hard state, known even if that is damaged; 0: as the flags say */
     bool noted;              /* see WIRE_RECORD_FORMAT_NOTED */
     enum wire_protocol protocol; /* how the group agrees: what its slots and promises mean */
-    uint32_t partitions;     /* servers: how many partitions share the hash slots; 0: not known */
+    uint32_t partitions;     /* servers: how many partitions shared the hash slots at first; 0: not known. A partition that is
+                                not one of them began without slots */
+    bool has_tags;           /* servers: the cluster was founded with key tags */
     struct wire_birth birth; /* of this directory; generation 0: may not vote yet */
     uint64_t start;          /* lives of the process on it so far */
 };

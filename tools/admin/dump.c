@@ -107,16 +107,16 @@ static int dump(const struct admin *admin, struct dump_text *text)
         .path = directory == NULL || directory[0] == '\0' ? "/var/tmp" : directory,
         .directory = -1,
         .is_scratch = true};
-    struct wire_map map = {0};
-    if (!admin_learn_map(admin, &map))
+    struct wire_shape shape = {0};
+    if (!admin_learn_shape(admin, &shape))
         return WIRE_EXIT_FAILED;
     struct moment *moment = wire_calloc(1, sizeof *moment);
-    int status = moment_take(moment, &map, &place, MOMENT_RATE_MB);
+    int status = moment_take(moment, admin, &shape, &place, MOMENT_RATE_MB);
     if (status == WIRE_EXIT_OK)
         status = add_all(moment, text);
     moment_clear(moment);
     free(moment);
-    wire_map_free(&map);
+    wire_shape_free(&shape);
     return status;
 }
 

@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "actors/random.h"
+#include "server/kv_founding.h"
 #include "tools/admin/leaders.h"
 #include "tools/admin/replicas.h"
 #include "tools/admin/stream.h"
@@ -15,12 +16,15 @@
 
 #define PAUSE_TRIES 20 /* another backup, or an election, may come between */
 #define TRIES 5        /* a giver may crash */
+#define MOVE_TRIES 20  /* hash slots may be changing hands */
 #define SAY_EVERY (WIRE_SECOND / 2)
 
 enum { LOOK_MS = 1, FAR_SLOTS = 5000 };
 
 struct taking {
-    const struct wire_map *map;                      /* where the cluster is */
+    const struct wire_shape *shape;                  /* of the cluster */
+    const struct wire_map *map;                      /* the partitions that may own hash slots */
+    bool has_moved;                                  /* their states do not have each slot once */
     uint32_t count;                                  /* partitions */
     struct leaders *leaders;                         /* who pause */
     const struct archive_place *place;               /* the directory */
@@ -147,6 +151,10 @@ static int begin_streams(struct taking *self, uint32_t *begun)
     int status = WIRE_EXIT_OK;
     moment_clear(self->moment); /* of the try before */
     self->moment->settle = settle_new(self->count);
+    for (uint32_t i = 0; i < self->count; i++) {
+        const struct kv_founding founding = kv_founding_in(self->shape, i);
+        settle_found(self->moment->settle, &founding);
+    }
     for (*begun = 0; status == WIRE_EXIT_OK && *begun < self->count; ++*begun)
         status = begin_stream(self, *begun);
     *begun -= status != WIRE_EXIT_OK;
@@ -169,14 +177,22 @@ static void wait_for_any(const struct taking *self)
 static enum stream_state work_all(struct taking *self)
 {
     wire_time next_at = 0, said = 0;
+    bool is_whole = false;
     for (;;) {
-        uint32_t done = 0;
+        uint32_t done = 0, images = 0;
         for (uint32_t i = 0; i < self->count; i++) {
             stream_work(&self->streams[i], &next_at, self->rate);
             if (self->streams[i].state > STREAM_DONE)
                 return self->streams[i].state;
             done += self->streams[i].state == STREAM_DONE;
+            images += self->streams[i].state > STREAM_IMAGE;
         }
+        if (!is_whole && images == self->count) {
+            is_whole = settle_is_whole(self->moment->settle);
+            self->has_moved = !is_whole;
+        }
+        if (self->has_moved)
+            return STREAM_LOST;
         if (done == self->count)
             return STREAM_DONE;
         if (client_clock() - said > SAY_EVERY) {
@@ -211,7 +227,7 @@ static int take(struct taking *self)
         if (!choose_givers(self, i) || !find_point(self))
             return WIRE_EXIT_FAILED;
         int status = fetch(self, &again);
-        if (!again)
+        if (!again || self->has_moved)
             return status;
         wire_say("a replica lost the state that it was to give; beginning again");
     }
@@ -219,10 +235,25 @@ static int take(struct taking *self)
     return WIRE_EXIT_FAILED;
 }
 
-int moment_take(struct moment *moment, const struct wire_map *map,
-                const struct archive_place *place, uint64_t rate_mb)
+/* Without the new partitions at its end that have not begun to take slots: they may not be started. */
+static struct wire_map map_of_owners(const struct wire_shape *shape)
 {
+    struct wire_map map = shape->map;
+    uint32_t count = wire_table_reach(&shape->table);
+    for (uint32_t i = 0; i < shape->claim_count; i++)
+        count = shape->claims[i].target < count ? count : shape->claims[i].target + 1;
+    map.server_count = count * map.server_rf;
+    return map;
+}
+
+/* Returns an exit status. *has_moved: it failed without a line, and may succeed soon. */
+static int take_once(struct moment *moment, const struct wire_shape *shape,
+                     const struct archive_place *place, uint64_t rate_mb, bool *has_moved)
+{
+    const struct wire_map owners = map_of_owners(shape), *map = &owners;
     struct taking *self = wire_calloc(1, sizeof *self);
+    moment_clear(moment);
+    self->shape = shape;
     self->map = map;
     self->count = wire_map_partition_count(map);
     self->leaders = leaders_new(map);
@@ -233,9 +264,27 @@ int moment_take(struct moment *moment, const struct wire_map *map,
     moment->archive.partition_count = self->count;
     moment->archive.time_s = (uint64_t)time(NULL);
     int status = take(self);
+    *has_moved = self->has_moved;
     leaders_free(&self->leaders);
     free(self);
     return status;
+}
+
+int moment_take(struct moment *moment, const struct admin *admin, struct wire_shape *shape,
+                const struct archive_place *place, uint64_t rate_mb)
+{
+    for (int i = 0; i < MOVE_TRIES; i++) {
+        bool has_moved;
+        int status = take_once(moment, shape, place, rate_mb, &has_moved);
+        if (!has_moved)
+            return status;
+        poll(NULL, 0, 50 * (i + 1));
+        wire_shape_free(shape);
+        if (!admin_learn_shape(admin, shape))
+            return WIRE_EXIT_FAILED;
+    }
+    wire_say("hash slots are stuck between two partitions: see madkv-admin status");
+    return WIRE_EXIT_FAILED;
 }
 
 void moment_clear(struct moment *moment)

@@ -4,8 +4,8 @@
 #ifndef MADKV_TOOLS_ADMIN_MOMENT_H
 #define MADKV_TOOLS_ADMIN_MOMENT_H
 
+#include "tools/admin/admin.h"
 #include "tools/admin/settle.h"
-#include "wire/map.h"
 
 #define MOMENT_RATE_MB 400 /* megabytes that are read in a second, by default */
 
@@ -17,8 +17,8 @@ struct moment {
 };
 
 /* Fetches the states into new files of that place, at most rate_mb megabytes a second. Returns an
- * exit status; anything but 0: a line said why. moment_clear it in any case. */
-int moment_take(struct moment *moment, const struct wire_map *map,
+ * exit status; anything but 0: a line said why. moment_clear it in any case. *shape is learned anew if hash slots move meanwhile. */
+int moment_take(struct moment *moment, const struct admin *admin, struct wire_shape *shape,
                 const struct archive_place *place, uint64_t rate_mb);
 void moment_clear(struct moment *moment);
 

@@ -7,6 +7,7 @@
 
 #include "actors/random.h"
 #include "client/link.h"
+#include "server/kv_founding.h"
 #include "server/kv_machine.h"
 #include "server/kv_store.h"
 #include "smr/applier.h"
@@ -106,31 +107,27 @@ static struct buf *save(struct smr_role applier, struct smr_machine machine)
     return image;
 }
 
-static int write_file(struct old_state *state, const struct buf *bytes, struct settle *settle,
-                      struct archive_file *file)
+/* A partition after its logs were replayed. */
+struct rescued {
+    struct old_state *state; /* NULL: no directory of it was given */
+    struct buf *image;       /* of that state; NULL: it is empty */
+    wire_slot known;         /* as in struct archive_part */
+};
+
+static int misfits(uint32_t partition)
 {
-    struct smr_image image = {0};
-    struct smr_totals totals = {0};
-    bool fits = bytes == NULL || (smr_image_decode(buf_span(bytes), &image) == WIRE_OK &&
-                                  settle_take_image(settle, &image));
-    int status = old_state_write(state, settle, file, &totals);
-    fits = fits && (bytes == NULL ? totals.pairs == 0 : kv_store_fits(image.part, &totals));
-    if (status == WIRE_EXIT_OK && !fits) {
-        wire_say("partition %" PRIu32
-                 ": its pairs are not those of its checkpoint and log; nothing was saved",
-                 file->partition);
-        status = WIRE_EXIT_STORAGE;
-    }
-    file->part.slot = image.applied;
-    file->part.log_time_ms = image.log_time_ms;
-    file->part.era = kv_store_era(image.part);
-    return status;
+    wire_say("partition %" PRIu32
+             ": its pairs are not those of its checkpoint and log; nothing was saved",
+             partition);
+    return WIRE_EXIT_STORAGE;
 }
 
-static int salvage(struct remains *remains, struct settle *settle, struct archive_file *file)
+static int rescue(struct remains *remains, struct settle *settle, struct rescued *rescued)
 {
     const struct wire_identity *identity = &remains->directories[0].identity;
     const struct remains_directory *best = newest(remains);
+    const struct kv_founding founding = kv_founding_of(identity);
+    struct smr_image image;
     remains_sort(remains, best == NULL ? 0 : best->applied);
     if (remains_conflict(remains) != 0) {
         wire_say("partition %" PRIu32 ": slot %" PRIu64
@@ -139,20 +136,35 @@ static int salvage(struct remains *remains, struct settle *settle, struct archiv
                  identity->group, remains_conflict(remains));
         return WIRE_EXIT_IDENTITY;
     }
-    struct old_state *state = old_state_open(best == NULL ? NULL : best->path);
-    if (state == NULL)
+    rescued->state = old_state_open(best == NULL ? NULL : best->path);
+    if (rescued->state == NULL)
         return WIRE_EXIT_STORAGE;
-    struct smr_machine machine =
-        kv_machine_new_on(old_state_base(state), identity->group, identity->partitions);
+    struct smr_machine machine = kv_machine_found(old_state_base(rescued->state), &founding);
     struct smr_role applier = applier_new(identity, machine);
-    wire_slot known = replay(applier, remains);
-    struct buf *image = save(applier, machine);
-    int status = write_file(state, image, settle, file);
-    file->part.known = known;
-    buf_unref(&image);
+    rescued->known = replay(applier, remains);
+    rescued->image = save(applier, machine);
     applier.ops->destroy(applier.self);
-    old_state_close(&state);
-    return status;
+    settle_found(settle, &founding);
+    if (rescued->image != NULL && (smr_image_decode(buf_span(rescued->image), &image) != WIRE_OK ||
+                                   !settle_take_image(settle, &image)))
+        return misfits(identity->group);
+    return WIRE_EXIT_OK;
+}
+
+static int write_file(const struct rescued *rescued, struct settle *settle,
+                      struct archive_file *file)
+{
+    struct smr_image image = {0};
+    struct smr_totals totals = {0};
+    if (rescued->image != NULL)
+        smr_image_decode(buf_span(rescued->image), &image); /* rescue has checked it */
+    int status = old_state_write(rescued->state, settle, file, &totals);
+    bool fits = rescued->image == NULL ? totals.pairs == 0 : kv_store_fits(image.part, &totals);
+    file->part.slot = image.applied;
+    file->part.known = rescued->known;
+    file->part.log_time_ms = image.log_time_ms;
+    file->part.era = kv_store_era(image.part);
+    return status == WIRE_EXIT_OK && !fits ? misfits(file->partition) : status;
 }
 
 /* --- all of them ------------------------------------------------------------------------------ */
@@ -162,8 +174,8 @@ static const char *misfit(const struct archive *archive, const struct wire_ident
 {
     if (archive->cluster != 0 && archive->cluster != identity->cluster)
         return "is of another cluster than the directories before it";
-    if (archive->partition_count != 0 && archive->partition_count != identity->partitions)
-        return "is of a cluster with another number of partitions";
+    if (identity->group >= WIRE_PARTITION_COUNT_MAX)
+        return "is of a partition that no cluster can have";
     return NULL;
 }
 
@@ -182,7 +194,8 @@ static int look(int count, char **paths, struct archive *archive, struct remains
             wire_say("'%s' %s", paths[i], problem);
         if (status == WIRE_EXIT_OK && problem == NULL) {
             archive->cluster = one.directories[0].identity.cluster;
-            archive->partition_count = one.directories[0].identity.partitions;
+            if (one.directories[0].identity.group >= archive->partition_count)
+                archive->partition_count = one.directories[0].identity.group + 1;
             remains_join(&partitions[one.directories[0].identity.group], &one);
         }
         remains_free(&one);
@@ -193,21 +206,36 @@ static int look(int count, char **paths, struct archive *archive, struct remains
         wire_say("none of these directories holds anything");
         return WIRE_EXIT_USAGE;
     }
-    for (uint32_t i = 0; i < archive->partition_count; i++) {
-        if (partitions[i].directory_count > 0)
-            continue;
-        wire_say("no directory of partition %" PRIu32 " is given: give one of each of the %" PRIu32
-                 " partitions at least",
-                 i, archive->partition_count);
-        return WIRE_EXIT_USAGE;
-    }
     return WIRE_EXIT_OK;
 }
 
-static void tell(const struct archive *archive)
+/* Some hash slots are in none of the states. */
+static int say_missing(const struct archive *archive, const struct remains *partitions)
+{
+    uint32_t missing = 0, count = archive->partition_count;
+    for (uint32_t i = 0; i < archive->partition_count; i++) {
+        if (partitions[i].directory_count > 0 &&
+            partitions[i].directories[0].identity.partitions > count)
+            count = partitions[i].directories[0].identity.partitions;
+    }
+    while (missing < count && partitions[missing].directory_count > 0)
+        missing++;
+    if (missing < count)
+        wire_say("no directory of partition %" PRIu32 " is given: give one of each of the %" PRIu32
+                 " partitions at least",
+                 missing, count);
+    else
+        wire_say("some hash slots have moved to a partition whose directories are not given, or do "
+                 "not reach that move: give one of each partition at least");
+    return WIRE_EXIT_USAGE;
+}
+
+static void tell(const struct archive *archive, const struct remains *partitions)
 {
     for (uint32_t i = 0; i < archive->partition_count; i++) {
         const struct archive_part *part = &archive->parts[i];
+        if (partitions[i].directory_count == 0)
+            continue; /* it owned no hash slot */
         if (part->slot > part->known)
             wire_say("partition %" PRIu32 ": all changes up to slot %" PRIu64
                      " are there; those of slots %" PRIu64 " to %" PRIu64
@@ -220,43 +248,61 @@ static void tell(const struct archive *archive)
     }
 }
 
-/* A partition's file ends only when the states of all are known: they settle its deals. */
+/* The images of all states are known by now: they settle the deals, and who owns which slots. */
 static int write_files(const struct archive_place *place, struct archive *archive,
-                       struct remains *partitions)
+                       const struct rescued *rescued, struct settle *settle)
 {
     uint32_t count = archive->partition_count;
-    struct archive_file *files = wire_calloc(count, sizeof *files);
-    struct settle *settle = settle_new(count);
     int status = WIRE_EXIT_OK;
     for (uint32_t i = 0; i < count && status == WIRE_EXIT_OK; i++) {
+        struct archive_file file = {0};
         wire_say_fleeting("writing partition %" PRIu32 " of %" PRIu32, i, count);
-        status = archive_file_create(place, i, &files[i]);
+        status = archive_file_create(place, i, &file);
+        if (status == WIRE_EXIT_OK && rescued[i].state != NULL)
+            status = write_file(&rescued[i], settle, &file);
         if (status == WIRE_EXIT_OK)
-            status = salvage(&partitions[i], settle, &files[i]);
+            status = settle_end_file(settle, &file);
+        archive->parts[i] = file.part;
+        archive_file_close(&file);
     }
-    for (uint32_t i = 0; i < count; i++) {
-        if (status == WIRE_EXIT_OK)
-            status = settle_end_file(settle, &files[i]);
-        archive->parts[i] = files[i].part;
-        archive_file_close(&files[i]);
-    }
-    settle_free(&settle);
-    free(files);
+    return status;
+}
+
+static int write_archive(struct archive *archive, const struct rescued *rescued,
+                         struct settle *settle)
+{
+    struct archive_place place;
+    int status = archive_create(into, &place);
+    if (status != WIRE_EXIT_OK)
+        return status;
+    status = write_files(&place, archive, rescued, settle);
+    if (status == WIRE_EXIT_OK)
+        status = archive_complete(&place, archive);
+    archive_close(&place);
     return status;
 }
 
 static int salvage_all(int count, char **paths, struct archive *archive, struct remains *partitions)
 {
-    struct archive_place place;
+    struct rescued rescued[WIRE_PARTITION_COUNT_MAX] = {{0}};
     int status = look(count, paths, archive, partitions);
-    if (status == WIRE_EXIT_OK)
-        status = archive_create(into, &place);
     if (status != WIRE_EXIT_OK)
         return status;
-    status = write_files(&place, archive, partitions);
+    struct settle *settle = settle_new(archive->partition_count);
+    for (uint32_t i = 0; i < archive->partition_count && status == WIRE_EXIT_OK; i++) {
+        if (partitions[i].directory_count > 0)
+            status = rescue(&partitions[i], settle, &rescued[i]);
+    }
+    if (status == WIRE_EXIT_OK && !settle_choose_owners(settle))
+        status = say_missing(archive, partitions);
     if (status == WIRE_EXIT_OK)
-        status = archive_complete(&place, archive);
-    archive_close(&place);
+        status = write_archive(archive, rescued, settle);
+    for (uint32_t i = 0; i < archive->partition_count; i++) {
+        buf_unref(&rescued[i].image);
+        if (rescued[i].state != NULL)
+            old_state_close(&rescued[i].state);
+    }
+    settle_free(&settle);
     return status;
 }
 
@@ -271,7 +317,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     archive->id = random_u64();
     int status = salvage_all(count, arguments, archive, partitions);
     if (status == WIRE_EXIT_OK) {
-        tell(archive);
+        tell(archive, partitions);
         summary_print(admin, "saved into", into, archive, client_clock() - begun);
     }
     for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++)

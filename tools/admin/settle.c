@@ -16,8 +16,10 @@ struct settle *settle_new(uint32_t partition_count)
 {
     struct settle *self = wire_calloc(1, sizeof *self + partition_count * sizeof self->stores[0]);
     self->count = partition_count;
-    for (uint32_t i = 0; i < self->count; i++)
+    for (uint32_t i = 0; i < self->count; i++) {
         kv_store_init(&self->stores[i], NULL);
+        self->stores[i].share.now.owned = (struct wire_slots){0};
+    }
     return self;
 }
 
@@ -33,6 +35,11 @@ void settle_free(struct settle **settle)
     free(self);
 }
 
+void settle_found(struct settle *self, const struct kv_founding *founding)
+{
+    kv_share_init(&self->stores[founding->partition].share, founding);
+}
+
 bool settle_take_image(struct settle *self, const struct smr_image *image)
 {
     if (image->group >= self->count || !kv_store_restore(&self->stores[image->group], image->part))
@@ -41,16 +48,81 @@ bool settle_take_image(struct settle *self, const struct smr_image *image)
     return true;
 }
 
+bool settle_is_whole(const struct settle *self)
+{
+    struct wire_slots all = {0};
+    uint32_t owners = 0;
+    for (uint32_t i = 0; i < self->count; i++) {
+        const struct kv_store *store = &self->stores[i];
+        const struct kv_kept *kept;
+        wire_slots_join(&all, &store->share.now.owned);
+        owners += wire_slots_count(&store->share.now.owned);
+        TAILQ_FOREACH(kept, &store->deals.kept, link)
+        {
+            if (kept->deal.home >= self->count)
+                return false;
+        }
+    }
+    return owners == WIRE_HASH_SLOT_COUNT && wire_slots_count(&all) == WIRE_HASH_SLOT_COUNT;
+}
+
+/* How good a claim a state has to a slot; 0: none. Later moves have higher ids. */
+static uint64_t right_to(const struct wire_share *share, uint32_t slot)
+{
+    if (wire_slots_has(&share->owned, slot))
+        return 2 + 2 * share->id + (share->phase == WIRE_PHASE_TOOK);
+    return share->phase == WIRE_PHASE_TAKES && wire_slots_has(&share->moving, slot);
+}
+
+/* A target may have copied only a part, unless the state of its source shows that it gave. */
+static bool has_copied_all(const struct settle *self, const struct wire_share *target)
+{
+    const struct wire_share *source =
+        target->other < self->count ? &self->stores[target->other].share.now : NULL;
+    return source != NULL && source->id >= target->id;
+}
+
+bool settle_choose_owners(struct settle *self)
+{
+    struct wire_table table;
+    for (uint32_t slot = 0; slot < WIRE_HASH_SLOT_COUNT; slot++) {
+        uint64_t best = 0;
+        for (uint32_t i = 0; i < self->count; i++) {
+            const struct wire_share *share = &self->stores[i].share.now;
+            uint64_t right = right_to(share, slot);
+            if (right <= best || (right == 1 && !has_copied_all(self, share)))
+                continue;
+            best = right;
+            table.partitions[slot] = (uint8_t)i;
+        }
+        if (best == 0)
+            return false;
+    }
+    bool has_tags = false; /* a state from before its first move may not know the rule yet */
+    for (uint32_t i = 0; i < self->count; i++)
+        has_tags |= self->stores[i].share.now.tags;
+    for (uint32_t i = 0; i < self->count; i++) {
+        wire_table_slots(&table, i, &self->stores[i].share.now.owned);
+        self->stores[i].share.now.tags = has_tags;
+    }
+    return true;
+}
+
+static bool is_own(const struct kv_store *store, struct span key)
+{
+    return wire_slots_has(&store->share.now.owned, wire_key_slot(key, store->share.now.tags));
+}
+
 int settle_write(struct settle *self, struct archive_file *file, struct span pairs)
 {
     struct kv_store *store = &self->stores[file->partition];
     struct wire_reader in = wire_reader_of(pairs);
     struct span key, value;
-    if (store->deals.kept_count == 0)
-        return archive_file_write(file, pairs);
     wire_writer_clear(&self->block);
     while (smr_snapshot_next(&in, &key, &value)) {
-        if (kv_deals_keep(&store->deals, key, false))
+        if (!is_own(store, key))
+            continue;
+        if (store->deals.kept_count > 0 && kv_deals_keep(&store->deals, key, false))
             kv_store_set(store, key, value);
         else
             smr_snapshot_put(&self->block, key, value);
@@ -64,6 +136,18 @@ static bool is_decided(const struct settle *self, const struct wire_deal *deal)
            kv_deals_is_open(&self->stores[deal->home].deals, deal->reign, deal->number);
 }
 
+struct sieve {
+    const struct kv_store *store; /* whose pairs pass */
+    smr_base_visit *visit;        /* gets them */
+    void *context;                /* of that */
+};
+
+static bool visit_own(void *context, struct span key, struct span value)
+{
+    const struct sieve *self = context;
+    return !is_own(self->store, key) || self->visit(self->context, key, value);
+}
+
 void settle_visit(struct settle *self, uint32_t partition, smr_base_visit *visit, void *context)
 {
     struct kv_store *store = &self->stores[partition];
@@ -75,7 +159,8 @@ void settle_visit(struct settle *self, uint32_t partition, smr_base_visit *visit
             kv_deal_write_part(store, kept, &room);
     }
     wire_writer_free(&room);
-    kv_store_walk(store, span_of(NULL, 0), false, span_of(NULL, 0), visit, context);
+    struct sieve sieve = {store, visit, context};
+    kv_store_walk(store, span_of(NULL, 0), false, span_of(NULL, 0), visit_own, &sieve);
 }
 
 struct appending {
