@@ -159,6 +159,18 @@ static void name_shares(struct client_core *core)
     core->owner_reach = wire_table_reach(&shape->table);
 }
 
+/* A partition that was founded anew has neither the session nor the ballots of its earlier life. */
+static void forget_bygone(struct client_core *core, const struct wire_shape *next)
+{
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        struct group *group = core->servers[i];
+        if (next->bygone[i] == core->shape.bygone[i])
+            continue;
+        session_gone(core, group, group->life);
+        group->ballot = group->served = (struct wire_ballot){0};
+    }
+}
+
 /* --- calls ------------------------------------------------------------------------------------ */
 
 /* Takes a call away from its groups, to be routed again. */
@@ -236,6 +248,7 @@ static void adopt(struct client_core *core, struct wire_shape *shape)
         (core->shape.has_tags != shape->has_tags && wire_table_reach(&shape->table) > 1);
     core->counters.maps++;
     request_free(core, &core->map_request);
+    forget_bygone(core, shape);
     wire_shape_free(&core->shape);
     core->shape = *shape;
     *shape = (struct wire_shape){0};

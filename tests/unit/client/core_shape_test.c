@@ -7,10 +7,12 @@
 
 static struct world *world;
 static struct sent sent; /* the last send that was looked at */
+static uint32_t bygone;  /* of the second partition */
 
 static void setup(void)
 {
     world = world_new(1, 3);
+    bygone = 0;
 }
 
 static void teardown(void)
@@ -41,6 +43,7 @@ static void give_shape(uint64_t orders, uint32_t partitions, uint8_t rf)
         snprintf(map.servers[i].address, WIRE_ADDRESS_TEXT_MAX, "s%u:%u", i / rf, i % rf + 1);
     wire_shape_of_map(&shape, &map);
     shape.orders = orders;
+    shape.bygone[1] = bygone;
     shape.founded_partitions = 1;
     shape.founded_replicas = 3;
     for (wire_replica i = 0; i < rf && partitions == 1 && orders > 1; i++) {
@@ -209,6 +212,18 @@ START_TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
 }
 END_TEST
 
+START_TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
+{
+    finish_put(put_in_doubt(2), 1, 9, 1);
+    doubt_shape();
+    bygone = 2;
+    give_shape(3, 2, 3);
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    world_give_session(world, 1, 10);
+    finish_put(call, 1, 10, 1);
+}
+END_TEST
+
 START_TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)
 {
     uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
@@ -328,6 +343,7 @@ TCase *core_shape_case(void)
     tcase_add_test(tcase,
                    test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped);
     tcase_add_test(tcase, test_shape_takes_other_writes_away_from_a_stopped_partition);
+    tcase_add_test(tcase, test_shape_opens_another_session_at_a_partition_that_began_anew);
     tcase_add_test(tcase, test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas);
     tcase_add_test(tcase, test_shape_scan_goes_on_behind_its_last_key_after_a_move);
     tcase_add_test(tcase, test_shape_scan_without_managers_takes_what_its_servers_own);
