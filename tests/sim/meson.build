@@ -6,4 +6,4 @@ sim_exe = executable('madkv-sim', files(
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, madkv_check_dep])
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.
 sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1000'] : ['--seeds', '400', '--quiet']
-test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim')
+test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim', priority: 2) # the longest tests begin first

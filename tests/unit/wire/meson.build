@@ -4,4 +4,4 @@ unit_wire = executable('unit-wire', files(
   'test_say.c', 'test_slots.c', 'test_text.c', 'test_zmtp.c',
 ), dependencies: [support_dep, check_dep],
   link_args: '-Wl,--wrap=wire_calloc') # test_hostile.c watches what decoders allocate
-test('unit-wire', unit_wire, timeout: 300)
+test('unit-wire', unit_wire, timeout: 300, priority: 1)
