@@ -25,6 +25,19 @@ EMPTY = 8              # how a pop ends that finds no task
 HOLD = 'flock -n "$0" sh -c \'n=$(cat "$0"); echo $((n + 1)) >"$0"\' "$0" || exit 99'
 
 
+def library_directory() -> str:
+    """Where the build has libmadkv.so."""
+    return os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
+
+
+def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
+    """What a command of madkv-client or madkv-admin prints; it has to end well."""
+    done = subprocess.run([local.program_path(program), "--manager_addrs", managers, *words], input=stdin,
+                          capture_output=True, text=True, check=False)
+    require(done.returncode == 0, f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
+    return done.stdout
+
+
 class Guest(abc.ABC):
     """Threads that use a cluster again and again from entry to exit. Its keys begin with `prefix`, and its files
     are in `directory`."""

@@ -13,7 +13,7 @@ from collections.abc import Callable
 
 import cluster as local
 from harness import require, wait_until
-from programs import Guest, Programs
+from programs import Guest, Programs, run
 from torment_mirror import Mirrored
 
 ACCOUNTS = 8
@@ -23,14 +23,6 @@ AUDIT_PAUSE_S = 0.5
 COPY_PAUSE_S = 3.0     # before a backup or a dump
 COPY_LIMIT_S = 180.0   # for the first backup that comes about
 NOT_DONE = 1           # exit status of a backup that faults have prevented
-
-
-def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
-    """What a command of madkv-client or madkv-admin prints; it has to end well."""
-    done = subprocess.run([local.program_path(program), "--manager_addrs", managers, *words], input=stdin,
-                          capture_output=True, text=True, check=False)
-    require(done.returncode == 0, f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
-    return done.stdout
 
 
 def balances(dump: str) -> dict[str, int]:

@@ -5,14 +5,13 @@ import functools
 import importlib
 import os
 import random
-import subprocess
 import sys
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import cluster as local
 from harness import Failure, require
-from programs import Guest
+from programs import Guest, library_directory, run
 
 if TYPE_CHECKING:
     import madkv
@@ -26,14 +25,12 @@ PAUSE_S = 0.02  # between two commands of a writer
 @functools.cache
 def mirrored(manager_addrs: str) -> "tuple[madkv.Client, madkv.Mirror]":
     """Puts the keys, and begins the mirror."""
-    build = os.path.dirname(os.path.dirname(local.program_path("madkv-server")))
-    ctypes.CDLL(os.path.join(build, "client", "libmadkv.so.0"))  # so the module finds this one
+    ctypes.CDLL(os.path.join(library_directory(), "libmadkv.so.0"))  # so the module finds this one
     sys.path.append(os.path.join(local.ROOT, "client"))
     module = importlib.import_module("madkv")
     client = module.Client(manager_addrs, notice=None)
-    subprocess.run([local.program_path("madkv-client"), "--manager_addrs", manager_addrs, "load"],
-                   input="".join(f"PUT {PREFIX}{number} 0\n" for number in range(KEYS)) + "STOP\n",
-                   capture_output=True, text=True, check=True)
+    run("madkv-client", manager_addrs, "load",
+        stdin="".join(f"PUT {PREFIX}{number} 0\n" for number in range(KEYS)) + "STOP\n")
     mirror = client.mirror(prefix=PREFIX)
     require(len(mirror) == KEYS, f"the mirror begins with {len(mirror)} of {KEYS} keys")
     return client, mirror

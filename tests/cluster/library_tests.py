@@ -8,6 +8,7 @@ import textwrap
 from address_tests import Names
 from client_tests import nobody, service
 from harness import EXIT_OK, END_TIMEOUT_S, in_own_network, local, require, run, test
+from programs import library_directory
 
 LIMIT_S = 2 * END_TIMEOUT_S
 LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
@@ -15,8 +16,7 @@ LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
 
 def library_environment():
     """For a program in Python that uses the library of this tree."""
-    libraries = os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
-    return {**os.environ, "LD_LIBRARY_PATH": libraries, "PYTHONDONTWRITEBYTECODE": "1",
+    return {**os.environ, "LD_LIBRARY_PATH": library_directory(), "PYTHONDONTWRITEBYTECODE": "1",
             "PYTHONPATH": os.path.join(local.ROOT, "client")}
 
 
