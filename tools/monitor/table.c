@@ -26,7 +26,8 @@ static struct table_field field_of(const struct table *self, unsigned column,
                                    const struct table_row *row)
 {
     struct table_field field = {.text = "-", .mood = GRID_PLAIN, .key = 0};
-    self->columns[column].fill(self->watch, row, &field);
+    const struct table_cell cell = {self->watch, &self->columns[column], row->group, row->replica};
+    cell.column->fill(&cell, &field);
     return field;
 }
 

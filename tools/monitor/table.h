@@ -23,13 +23,21 @@ struct table_field {
     double key; /* by which rows are sorted; of equal ones the given order stays */
 };
 
+/* One column of one row. */
+struct table_cell {
+    const struct watch *watch;             /* of the table */
+    const struct table_column *column;     /* which column */
+    const struct picture_group *group;     /* of the row */
+    const struct picture_replica *replica; /* likewise */
+};
+
 struct table_column {
     const char *title; /* the heading */
     int width;         /* characters */
     bool left;         /* texts begin at the left; else they end at the right */
     unsigned needed;   /* 0: always shown; of the others the highest goes first if room is short */
-    void (*fill)(const struct watch *watch, const struct table_row *row,
-                 struct table_field *field); /* the field comes empty */
+    void (*fill)(const struct table_cell *cell, struct table_field *field); /* the field comes empty */
+    const char *figure; /* of STATUS, for a `fill` that serves several columns; else NULL */
 };
 
 /* What the user asked of a table. */
