@@ -16,8 +16,6 @@
 
 /* The exit statuses, for --help of both. */
 extern const char node_exit_statuses[];
-/* Help for --accept_data_loss. */
-extern const char node_accept_data_loss_help[];
 
 /* Flags as they were given; NULL: not given. */
 #define NODE_SPIN_US_MAX 10000 /* --spin_us */
@@ -28,15 +26,8 @@ extern const char node_accept_data_loss_help[];
 #define NODE_CHECKPOINT_MB_MAX 1024
 #define NODE_LOG_TAIL_MB (WIRE_TAIL_BYTES / NODE_MB) /* --log_tail_mb if it is not given */
 #define NODE_LOG_TAIL_MB_MAX (1024 * 1024)
-/* For --help of both programs. */
-extern const char node_checkpoint_mb_help[];
-extern const char node_log_tail_mb_help[];
-/* Likewise, for --far_ms. */
-extern const char node_far_ms_help[];
-/* Likewise, for --protocol. */
+/* Help for --protocol. */
 extern const char node_protocol_help[];
-/* Likewise, for --log_format. */
-extern const char node_log_format_help[];
 
 struct node_flags {
     uint64_t replica_id;     /* --replica_id */
@@ -55,6 +46,57 @@ struct node_flags {
     bool allow_admin;        /* --allow_admin */
     bool accept_data_loss;   /* --accept_data_loss */
 };
+
+/* Entries that the tables of flags of both programs share; flags: a struct node_flags. */
+#define NODE_DIRECTORY_FLAG(flags) \
+    {.name = "backer_path", \
+     .argument = "PATH", \
+     .help = "directory of the data, or none: in memory", \
+     .text = &(flags).backer_path, \
+     .required = true}
+#define NODE_TUNING_FLAGS(flags) \
+    {.name = "threads", \
+     .argument = "role|fused", \
+     .help = "a thread per role, or one for all but the log (default role)", \
+     .text = &(flags).threads}, \
+    {.name = "spin_us", \
+     .argument = "N", \
+     .help = "how long threads look for the next call before they sleep; 0: only while there " \
+             "is one client", \
+     .number = &(flags).spin_us, \
+     .max = NODE_SPIN_US_MAX}, \
+    {.name = "far_ms", \
+     .argument = "N", \
+     .help = "largest round trip in ms between replicas of a group, if it is above 20; the same for all of them", \
+     .number = &(flags).far_ms, \
+     .max = NODE_FAR_MS_MAX}, \
+    {.name = "checkpoint_mb", \
+     .argument = "N", \
+     .help = "size of the changes in memory that starts a checkpoint", \
+     .number = &(flags).checkpoint_mb, \
+     .min = 1, \
+     .max = NODE_CHECKPOINT_MB_MAX}, \
+    {.name = "log_tail_mb", \
+     .argument = "N", \
+     .help = "log kept for replicas that are behind; replicas further behind fetch a snapshot", \
+     .number = &(flags).log_tail_mb, \
+     .max = NODE_LOG_TAIL_MB_MAX}
+#define NODE_OPERATOR_FLAGS(flags) \
+    {.name = "log_format", \
+     .variable = "MADKV_LOG_FORMAT", \
+     .argument = "text|time|json", \
+     .help = "lines on stderr: as they are, with time and level, or as JSON objects with time, level, node and message", \
+     .text = &(flags).log_format}, \
+    NODE_KEYS_FLAG((flags).keys), \
+    NODE_KEYS_OPTIONAL_FLAG((flags).keys), \
+    {.name = "allow_admin", \
+     .help = "take orders from clients without a key: move the leader, make a checkpoint", \
+     .on = &(flags).allow_admin}
+#define NODE_LOSS_FLAG(flags) \
+    {.name = "accept_data_loss", \
+     .help = "start even if a replica alone in its group lost its data, or one that lost its disk cannot " \
+             "reach its own listed address", \
+     .on = &(flags).accept_data_loss}
 
 /* Makes a role that speaks with other groups: a courier (server/courier.h), or a conductor. */
 typedef struct smr_role node_caller_fn(const struct smr_config *config,
