@@ -10,6 +10,7 @@
 
 /* What an effect comes to, once all of them are known to happen. */
 struct kv_plan {
+    struct kv_found found;      /* the pair before; its value is not good any more */
     bool writes;                /* the pair is to be there afterwards, with this head */
     struct kv_head head;        /* likewise */
     int64_t sum;                /* of ADD */
@@ -44,7 +45,7 @@ enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_
 /* The value that an effect leaves; good until the next question to the store. */
 struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
                            struct kv_plan *plan);
-/* Does what was planned. */
+/* Does what was planned; the store has not changed since. */
 void kv_check_change(struct kv_store *store, const struct wire_check *check,
                      struct kv_check_room *room);
 

@@ -74,7 +74,7 @@ static inline uint64_t kv_store_watched_hash(const struct kv_store *self)
     return self->hash_sum - self->share.foreign_hash;
 }
 
-/* What is under a key that is to be changed; good until the next change, and the value until the next call, too. */
+/* What is under a key that is to be changed; good until the next change of that key, and the value until the next call, too. */
 struct kv_found {
     bool is_there;                  /* there is a pair, and it has not expired */
     struct span value;              /* its value, if it was asked for */

@@ -849,7 +849,7 @@ MUTANTS = [
 
     # --- guards and versions ----------------------------------------------------------------------------
     ("guards not looked at where they count", "server/kv_check.c",
-     "        if (!holds(&check->guards[i], &before))\n            return i;\n", ""),
+     "        if (!holds(&check->guards[i], before))\n            return i;\n", ""),
     ("effects happen though a guard does not hold", "server/kv_check.c",
      "        kv_check_add_guards(store, check, which, answer);\n        return;\n    }\n",
      "        struct kv_check_room other = {0};\n        struct wire_writer nowhere = {0};\n"

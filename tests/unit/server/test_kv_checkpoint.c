@@ -3,6 +3,8 @@
 #include "server/kv_machine.h"
 #include "smr/memory_base.h"
 #include "tests/unit/server/suites.h"
+#include "wire/check.h"
+#include "wire/feature.h"
 #include "wire/kv.h"
 
 static struct smr_base base;
@@ -183,6 +185,51 @@ START_TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_
 }
 END_TEST
 
+static unsigned searches; /* of the base, for one key each */
+
+static struct buf *counting_get(void *self, struct span key)
+{
+    searches++;
+    return base.ops->get(self, key);
+}
+
+static size_t counting_weigh(void *self, struct span key, uint64_t *hash)
+{
+    searches++;
+    return base.ops->weigh(self, key, hash);
+}
+
+START_TEST(test_kv_checkpoint_is_searched_once_for_a_compare_and_set)
+{
+    static struct wire_check check = {.guard_count = 1, .effect_count = 1};
+    const struct smr_moment moment = {.slot = 9, .features = WIRE_FEATURES_KNOWN};
+    struct smr_base_ops ops = *base.ops;
+    struct smr_base counted = {.ops = &ops, .self = base.self};
+    struct wire_writer encoded = {0}, body = {0}, answer = {0};
+    ops.get = counting_get;
+    ops.weigh = counting_weigh;
+    machine.ops->destroy(machine.self);
+    machine = kv_machine_new_on(&counted, 0, 1);
+    call(WIRE_KV_PUT, "a", "1", NULL);
+    freeze();
+    save();
+    machine.ops->thaw(machine.self);
+    check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_VALUE, .key = span_text("a"), .value = span_text("1")};
+    check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_PUT, .key = span_text("a"), .value = span_text("2")};
+    wire_check_encode(&check, &encoded);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_CHECK, .value = wire_writer_span(&encoded)}, &body);
+    searches = 0;
+    ck_assert_int_eq(machine.ops->apply(machine.self, &moment, wire_writer_span(&body), &answer), WIRE_STATUS_OK);
+    ck_assert_uint_eq(searches, 1);
+    call(WIRE_KV_GET, "a", "", "2");
+    wire_writer_free(&encoded);
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    machine.ops->destroy(machine.self);
+    machine = kv_machine_new_on(&base, 0, 1);
+}
+END_TEST
+
 START_TEST(test_kv_checkpoint_that_is_not_saved_leaves_the_one_before)
 {
     call(WIRE_KV_PUT, "a", "1", NULL);
@@ -216,6 +263,7 @@ Suite *kv_checkpoint_suite(void)
     tcase_add_test(tests, test_kv_checkpoint_brings_back_the_state_it_froze);
     tcase_add_test(tests, test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one);
     tcase_add_test(tests, test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range);
+    tcase_add_test(tests, test_kv_checkpoint_is_searched_once_for_a_compare_and_set);
     tcase_add_test(tests, test_kv_checkpoint_that_is_not_saved_leaves_the_one_before);
     tcase_add_test(tests, test_kv_machine_without_a_base_has_nothing_to_save);
     suite_add_tcase(suite, tests);
