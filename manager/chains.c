@@ -104,13 +104,14 @@ static enum wire_chain_verdict change(struct chains *self, const struct wire_map
     struct wire_chain *chain = &self->chains[call->partition];
     if (call->term != self->term || call->epoch != chain->epoch || (call->drop | call->add) == 0)
         return WIRE_CHAIN_REFUSED;
-    if (self->wish != 0 && call->add >> self->wish != 0)
+    uint64_t add = self->wish == 0 ? call->add : call->add & ((UINT64_C(1) << self->wish) - 1);
+    if (add != call->add && chain->epoch > 0)
         return WIRE_CHAIN_REFUSED;
     struct wire_chain next = *chain;
     bool anew = has_one_seat(self, map) && begins_anew(chain, map, call);
     next.epoch++;
     if ((!drop_members(&next, map, call->partition, call->drop) && !anew) ||
-        !add_members(&next, map, call->partition, call->add) || next.count == 0)
+        !add_members(&next, map, call->partition, add) || next.count == 0)
         return WIRE_CHAIN_REFUSED;
     next.members[0].whole |= anew;
     *chain = next;

@@ -43,6 +43,7 @@ static void forget_votes(struct proposer *self, wire_replica of)
     self->acceptors[of].leased = PROPOSER_NO_LEASE;
     self->acceptors[of].stored = self->acceptors[of].held = 0;
     self->acceptors[of].stamp = 0;
+    self->acceptors[of].versed_start = 0;
     self->acceptors[of].ready = false;
     self->hand.released &= ~bit;
     self->hand.current &= ~bit;

@@ -147,7 +147,7 @@ void electorate_receive_told(struct proposer *self, wire_time now, const struct 
 {
     struct proposer_acceptor *acceptor = &self->acceptors[m->sender.replica];
     uint32_t stamp = wire_electorate_stamp(&m->electorate.known);
-    acceptor->versed_at = now;
+    acceptor->versed_start = m->sender.start;
     if (stamp > acceptor->stamp)
         acceptor->stamp = stamp;
     if (stamp < self->self.stamp)

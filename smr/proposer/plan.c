@@ -30,16 +30,18 @@ static bool is_current(const struct proposer *self)
            wire_electorate_stamp(&self->plan.electorate) == self->self.stamp;
 }
 
-static bool is_lately(const struct proposer *self, wire_time now, wire_time then)
+/* Its process is of a version that knows electorates. */
+static bool is_versed(const struct proposer *self, wire_replica seat)
 {
-    return then != 0 && now - then < self->timing.step_down;
+    uint64_t start = self->acceptors[seat].versed_start;
+    return start != 0 && start == self->peers.known[seat].start;
 }
 
 /* Up, able to vote and lead, and close behind the leader. */
 static bool has_caught_up(const struct proposer *self, wire_time now, wire_replica seat)
 {
     const struct proposer_acceptor *acceptor = &self->acceptors[seat];
-    return is_lately(self, now, acceptor->acked) && acceptor->ready && acceptor->keeps_up;
+    return now - acceptor->acked < self->timing.step_down && acceptor->ready && acceptor->keeps_up;
 }
 
 /* --- the steps -------------------------------------------------------------------------------- */
@@ -48,8 +50,7 @@ static bool may_begin(const struct proposer *self, wire_time now)
 {
     bool may = self->plan.wish != self->known.voters;
     for (wire_replica i = 0; i < self->plan.wish; i++)
-        may = may && has_caught_up(self, now, i) &&
-              is_lately(self, now, self->acceptors[i].versed_at);
+        may = may && has_caught_up(self, now, i) && is_versed(self, i);
     return may;
 }
 

@@ -1,5 +1,6 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
+#include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
 
@@ -68,9 +69,9 @@ static struct buf *found_command(struct sim *sim)
     uint32_t count = 0;
     uint8_t rf = 0;
     for (int i = 1; i < sim->group_count; i++) {
-        for (int j = 0; j < sim->groups[i].replica_count; j++)
+        rf = sim->grow != NULL ? sim->grow->founded : (uint8_t)sim->groups[i].replica_count;
+        for (int j = 0; j < rf; j++)
             snprintf(servers[count++].address, WIRE_ADDRESS_TEXT_MAX, "s%d.%d:1", i - 1, j);
-        rf = (uint8_t)sim->groups[i].replica_count;
     }
     struct wire_map_call call = {
         .op = WIRE_MAP_FOUND,
@@ -145,7 +146,14 @@ static void build(struct sim *sim)
     sim->raft = protocol == WIRE_PROTOCOL_RAFT;
     sim->happenings->chain_lives += sim->chain;
     sim->happenings->raft_lives += sim->raft;
-    if (sim_only_fault != NULL) {
+    sim_grow_draw(sim);
+    if (sim->grow != NULL) {
+        add_group(sim, WIRE_GROUP_MANAGERS, sim_only_fault == NULL && sim_chance(sim, 500) ? 3 : 1);
+        add_group(sim, 0, SIM_REPLICAS_MAX);
+        if (sim_only_fault == NULL && sim_chance(sim, 200))
+            add_group(sim, 1, SIM_REPLICAS_MAX);
+        found(sim);
+    } else if (sim_only_fault != NULL) {
         if (sim->chain)
             add_group(sim, WIRE_GROUP_MANAGERS, 1);
         add_group(sim, 0, strcmp(sim_only_fault, "figure_8") == 0 ? 5 : 3);
@@ -196,6 +204,9 @@ static void happen(struct sim *sim, struct sim_event *event)
     case SIM_FAULT:
         sim_fault_event(sim, event);
         break;
+    case SIM_GROW:
+        sim_grow_look(sim);
+        break;
     case SIM_LINE:
         sim_lines_event(sim, event);
         break;
@@ -240,7 +251,7 @@ static void check_doomed(struct sim *sim)
 
 static bool all_is_well(const struct sim *sim)
 {
-    if (sim->now <= sim->faults_end || !sim_clients_done(sim))
+    if (sim->now <= sim->faults_end || !sim_clients_done(sim) || !sim_grow_is_done(sim))
         return false;
     for (int i = 0; i < sim->group_count; i++) {
         if (sim->groups[i].protocol == WIRE_PROTOCOL_CHAIN &&
@@ -248,6 +259,8 @@ static bool all_is_well(const struct sim *sim)
             return false;
     }
     for (int i = 0; i < sim->node_count && sim->chain; i++) {
+        if (sim->nodes[i].replica >= sim_wished(sim, &sim->groups[sim->nodes[i].group_index]))
+            continue;
         if (!sim->nodes[i].alive || !smr_keeper_votes(sim->nodes[i].roles.acceptor))
             return false;
     }
@@ -304,6 +317,18 @@ static void finish_calls(struct sim *sim)
     if (!sim_clients_done(sim))
         live(sim, sim->now + SIM_ANSWER_WITHIN + WIRE_SECOND, true);
     check_waits(sim);
+}
+
+/* The last change ends, with the old machines off. Then all seats come to vote. */
+static void finish_changes(struct sim *sim)
+{
+    for (int turn = 0; sim->grow != NULL && turn < 2; turn++) {
+        if (!sim_grow_is_done(sim))
+            live(sim, sim->now + 40 * WIRE_SECOND, true);
+        if (!sim_grow_is_done(sim))
+            sim_fail(sim, "the groups do not have %u replicas, long after healing", sim->grow->wish);
+        sim_grow_end(sim);
+    }
 }
 
 static bool has_converged(const struct sim *sim)
@@ -365,6 +390,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_check_begin(sim);
     sim_weather_draw(sim);
     sim_workload_draw(sim);
+    sim_grow_begin(sim);
     sim_clients_new(sim);
     sim_faults_begin(sim);
     sim_weather_note(sim);
@@ -373,7 +399,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     for (int i = 0; i < sim->node_count; i++) {
         if (is_absent(sim, &sim->nodes[i]))
             sim->happenings->late_starts++; /* healing starts it */
-        else
+        else if (!sim->nodes[i].rests)
             sim_node_start(sim, &sim->nodes[i]);
     }
     sim_clients_begin(sim);
@@ -383,6 +409,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     if (!is_doomed(sim)) {
         check_chains(sim);
         finish_calls(sim);
+        finish_changes(sim);
         sim_rest_end(sim);
         converge(sim);
         check_convergence(sim);
@@ -401,6 +428,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_backup_free(sim);
     sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
+    free(sim->grow);
     free(sim->values);
     free(sim);
 }

@@ -1,6 +1,6 @@
 /* What the simulator knows of chains: when one is led, when one is whole again, and a fault that only they
  * know, a server that cannot speak with the managers. */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_grow.h"
 
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
@@ -9,7 +9,7 @@
 /* Every replica is a member, holds everything and answers reads. */
 bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    for (int i = 0; i < group->replica_count; i++) {
+    for (int i = 0; i < sim_wished(sim, group); i++) {
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         if (!node->alive || !smr_forwarder_serves(node->roles.proposer,
                                                   sim_clock_now(&node->clock, sim->now)))
@@ -91,14 +91,14 @@ bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *
 
 bool sim_chain_may_start(const struct sim *sim, const struct sim_node *node)
 {
-    if (!sim_node_is_chain(sim, node) || node->disks == 0)
+    if (!(sim_node_is_chain(sim, node) || sim_grow_has(sim, node)) || node->disks == 0 || node->is_back)
         return true;
     for (int i = 0; i < sim->groups[0].replica_count; i++) {
         if (!sim->nodes[i].alive)
             continue;
         const struct wire_map *map = map_machine_map(sim->nodes[i].machine);
         uint32_t place = node->group * map->server_rf + node->replica;
-        if (place < map->server_count && birth_equal(map->servers[place].birth, node->birth))
+        if (wire_map_has(map, node->group, node->replica) && birth_equal(map->servers[place].birth, node->birth))
             return true;
     }
     return false;

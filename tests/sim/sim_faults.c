@@ -54,7 +54,7 @@
  *     overload                       sim_weather draw_overload           bench with an open loop
  *     client vanishes                client_crash                        killed by hand only
  *     client leaves in good order    client_leave                        STOP: cluster client
- *     configuration changes          - (there are none yet)              -
+ *     another number of replicas     grow, shrink: sim_grow              cluster resize
  */
 #include "tests/sim/sim_fill.h"
 #include "tests/sim/sim_prefer.h"

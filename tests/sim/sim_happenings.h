@@ -158,6 +158,16 @@ struct sim_happenings {
     X(chain_records_damaged)                                                                       \
     X(chain_bases_lost)                                                                            \
     X(chains_lost)                                                                                 \
+    /* other numbers of replicas */                                                                \
+    X(changing_lives)                                                                              \
+    X(groups_changed)                                                                              \
+    X(chains_changed)                                                                              \
+    X(joint_elections)                                                                             \
+    X(leaders_without_votes)                                                                       \
+    X(wishes_amid_changes)                                                                         \
+    X(changes_struck)                                                                              \
+    X(seats_switched_off)                                                                          \
+    X(seats_let_in_again)                                                                          \
     /* watchers */                                                                                 \
     X(mirror_pairs)                                                                                \
     X(mirror_changes)                                                                              \

@@ -82,7 +82,7 @@ void sim_raft_check_stored(struct sim *sim, struct sim_node *node, const struct 
     struct sim_vote *vote = sim_check_count(sim, node, put);
     check_matching(sim, node, vote);
     if (put->learned || put->round != put->ballot.round ||
-        !sim_check_has_majority(group_of(sim, node), vote))
+        !sim_check_has_majority(sim, group_of(sim, node), vote))
         return;
     if (group_of(sim, node)->agreement.voted[put->slot] != 0)
         sim_check_agree(sim, node, put->slot, checksum, "committed by the rules of Raft");
@@ -126,13 +126,15 @@ static void check_completeness(struct sim *sim, const struct sim_node *node, uin
 void sim_raft_check_elected(struct sim *sim, struct sim_node *node, struct wire_ballot ballot)
 {
     struct sim_cluster_group *group = group_of(sim, node);
-    if (ballot.round >= SIM_TERMS_MAX)
+    if (group->led_count == SIM_TERMS_MAX)
         sim_fail(sim, "more terms than the simulator keeps");
-    wire_replica *led = &group->led[ballot.round];
-    if (*led != 0 && *led != node->replica + 1)
-        sim_fail(sim, "node %d: leads in term %" PRIu64 ", as replica %u does (election safety)",
-                 node->index, ballot.round, *led - 1U);
-    *led = (wire_replica)(node->replica + 1);
+    for (int i = 0; i < group->led_count; i++) {
+        if (group->led[i].round == ballot.round && group->led[i].replica != node->replica)
+            sim_fail(sim,
+                     "node %d: leads in term %" PRIu64 ", as replica %u does (election safety)",
+                     node->index, ballot.round, group->led[i].replica);
+    }
+    group->led[group->led_count++] = ballot;
     check_completeness(sim, node, ballot.round);
 }
 

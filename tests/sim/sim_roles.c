@@ -4,6 +4,7 @@
 #include "server/conductor.h"
 #include "server/courier.h"
 #include "server/kv_machine.h"
+#include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_mirror.h"
 
 struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
@@ -63,13 +64,16 @@ void sim_roles_add_oracle(struct sim *sim, struct sim_node *node, struct smr_con
 {
     node->courier = (struct smr_role){0};
     node->overseer = (struct smr_overseer){0};
-    if (!sim->chain)
+    sim_grow_configure(sim, node, config);
+    if (!sim->chain && !config->is_elastic)
         return;
     if (node->old)
         config->timing.chain_lease = SMR_CHAIN_LEASE_MAX;
     if (node->group == WIRE_GROUP_MANAGERS)
-        node->overseer =
-            oracle_new(partitions_of(sim), (uint8_t)sim->groups[1].replica_count, config->seed);
+        node->overseer = oracle_new(partitions_of(sim),
+                                    sim->grow != NULL ? sim->grow->founded
+                                                      : (uint8_t)sim->groups[1].replica_count,
+                                    config->seed);
     else
         node->courier = courier_new(config, managers, (size_t)sim->groups[0].replica_count);
     config->overseer = node->overseer;

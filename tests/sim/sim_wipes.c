@@ -1,6 +1,6 @@
 /* Disks that are lost: of which replica, when nobody misses it and when everybody does, and what its process
  * finds when it starts again. */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_grow.h"
 
 #include "wire/batch.h"
 
@@ -52,6 +52,10 @@ bool sim_wipe_may(const struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     int voters = 0;
+    if (sim_grow_has(sim, node) && !sim_electorates_spare(sim, node))
+        return false;
+    if (sim_grow_has(sim, node) && !sim_node_is_chain(sim, node))
+        return !node->is_back;
     if (sim_node_is_chain(sim, node))
         return !group->doomed && group->replica_count >= 3 && !sim_chain_is_last(sim, node);
     for (int i = 0; i < group->replica_count; i++) {
@@ -91,6 +95,8 @@ static void doom_chain(struct sim *sim, struct sim_cluster_group *group)
 void sim_wipe_too_many(struct sim *sim, int group_index)
 {
     struct sim_cluster_group *group = &sim->groups[group_index];
+    if (sim_grow_has(sim, &sim->nodes[group->first_node]))
+        return;
     if (group->protocol == WIRE_PROTOCOL_CHAIN) {
         doom_chain(sim, group);
         return;

@@ -59,7 +59,7 @@ START_TEST(test_json_of_a_small_cluster)
         "\"cluster\":\"00c0ffee12345678\",\"servers_known\":true,"
         "\"groups\":[{\"group\":\"m\",\"leader\":0,"
         "\"leader_round\":4,\"can_lose\":0,\"majority_lost\":false,\"up_count\":2,"
-        "\"replica_count\":3,\"chosen_slot\":5,\"applied_slot\":5,\"lag_slots\":0,\"replicas\":["
+        "\"replica_count\":3,\"voter_count\":3,\"wished_count\":3,\"change\":null,\"chosen_slot\":5,\"applied_slot\":5,\"lag_slots\":0,\"replicas\":["
         "{\"node\":\"m.0\",\"addr\":\"127.0.0.1:3666\",\"up\":true,\"state\":\"up\",\"votes\":true,"
         "\"pid\":null,"
         "\"role\":\"leader\",\"chosen_slot\":5,\"applied_slot\":5,\"lag_slots\":0,\"figures\":{"

@@ -1,0 +1,95 @@
+/* What the simulator knows to be true, and what must never be: sim_chain.c, sim_raft.c and sim_check.c. Part of sim.h. */
+#ifndef MADKV_TESTS_SIM_SIM_CHECK_H
+#define MADKV_TESTS_SIM_SIM_CHECK_H
+
+#include "wire/message.h"
+
+struct sim;
+struct sim_cluster_group;
+struct sim_happenings;
+struct sim_node;
+struct sim_put;
+struct sim_vote;
+struct smr_out;
+
+/* --- sim_chain.c ---------------------------------------------------------------------------------- */
+/* Every replica is a member, holds everything and answers reads. */
+bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *group);
+/* There is a head, and all members of its chain are in its epoch. */
+bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *group);
+/* Every member that held everything was wiped since, as far as any manager knows: nothing of such a
+ * chain may ever be served again. */
+bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group);
+/* No replica of it answers reads. */
+bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group);
+/* The managers know its disk, or it is its first: a server of a chain starts no sooner. */
+bool sim_chain_may_start(const struct sim *sim, const struct sim_node *node);
+/* Is its disk to be wiped: how far it has come is counted. */
+void sim_chain_note_wipe(struct sim *sim, const struct sim_node *node);
+/* A member, on the disk it has now, that held everything when a manager heard of it last. */
+bool sim_chain_is_whole_member(const struct sim *sim, const struct sim_node *node);
+/* Of a chain, and perhaps the only member that holds everything. */
+bool sim_chain_is_last(const struct sim *sim, const struct sim_node *node);
+/* Adds what an oracle counted. */
+struct oracle_counters;
+void sim_chain_collect(struct sim_happenings *happenings, const struct oracle_counters *counters);
+/* Cuts a server off from the managers, in one direction or both, if it needs them. */
+void sim_chain_cut_from_managers(struct sim *sim, const struct sim_node *lone);
+
+/* --- sim_raft.c ----------------------------------------------------------------------------------- */
+/* A commit has returned: it had that entry in it. */
+void sim_raft_check_stored(struct sim *sim, struct sim_node *node, const struct sim_put *put);
+/* Entries behind `last` are about to go. */
+void sim_raft_check_drop(struct sim *sim, struct sim_node *node, wire_slot last);
+/* As sim_check_spoken, what only Raft says. */
+void sim_raft_check_spoken(struct sim *sim, struct sim_node *node,
+                           const struct wire_message *message);
+/* It begins to lead in that term. */
+void sim_raft_check_elected(struct sim *sim, struct sim_node *node, struct wire_ballot ballot);
+
+/* --- sim_check.c ---------------------------------------------------------------------------------- */
+/* Two replicas must not have different values for a slot; `what` says how this one is known. */
+void sim_check_agree(struct sim *sim, const struct sim_node *node, wire_slot slot,
+                     uint64_t checksum, const char *what);
+/* What was put under that ballot for that slot, this put included. */
+struct sim_vote *sim_check_count(struct sim *sim, const struct sim_node *node,
+                                 const struct sim_put *put);
+/* Whether a majority made it durable. */
+bool sim_check_has_majority(const struct sim *sim, const struct sim_cluster_group *group,
+                            const struct sim_vote *vote);
+void sim_check_begin(struct sim *sim);
+/* A chosen slot is handed to an applier. */
+void sim_check_chosen(struct sim *sim, struct sim_node *node, wire_slot slot, uint64_t checksum);
+/* An applier has finished a step. */
+void sim_check_applied(struct sim *sim, struct sim_node *node);
+/* A checkpointer has finished a step. */
+void sim_check_base(struct sim *sim, struct sim_node *node);
+/* A read comes in at a proposer. */
+void sim_check_read(struct sim *sim, struct sim_node *node, uint64_t tag);
+/* The API has been given the answer to a read that another leader allowed, and said this (out, from `first` on). */
+void sim_check_let_go(struct sim *sim, struct sim_node *node, const struct smr_out *out,
+                      size_t first);
+/* An applier has taken a message; its effects from `first` on are new. */
+void sim_check_shown(struct sim *sim, struct sim_node *node, const struct smr_out *out,
+                     size_t first);
+/* A commit has returned: what was put is durable. */
+void sim_check_durable(struct sim *sim, struct sim_node *node);
+/* One that leads in the ballot a majority is bound to. */
+bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
+/* Long after a commit of that leader began to stall: is its group served again? */
+void sim_check_resumed(struct sim *sim, const struct sim_node *node);
+/* Long after that leader died, then: does another one lead? */
+void sim_check_replaced(struct sim *sim, const struct sim_node *node, wire_time died);
+/* A tool is told what became of its order, which has a tag of sim_check_order_tag. */
+void sim_check_ordered(struct sim *sim, const struct sim_node *node,
+                       const struct wire_message *message);
+/* The name of an order to that leader, which tells what it may be called done for. */
+uint64_t sim_check_order_tag(const struct sim_node *node, const struct wire_admin_body *order);
+/* A message leaves a role of a replica for a role of replica `to`. */
+void sim_check_spoken(struct sim *sim, struct sim_node *node, wire_replica to,
+                      const struct wire_message *message);
+/* Every call is answered: is what the clients saw linearizable? */
+void sim_check_history(struct sim *sim);
+void sim_check_free(struct sim *sim);
+
+#endif
