@@ -38,6 +38,7 @@ extern const struct admin_command admin_partitions;
 extern const struct admin_command admin_prefer;
 extern const struct admin_command admin_prune;
 extern const struct admin_command admin_replace;
+extern const struct admin_command admin_replicas;
 extern const struct admin_command admin_status;
 extern const struct admin_command admin_tags;
 extern const struct admin_command admin_transfer;

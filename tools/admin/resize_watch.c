@@ -1,0 +1,141 @@
+#include "tools/admin/resize_watch.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/link.h"
+#include "tools/admin/progress.h"
+#include "tools/monitor/change.h"
+#include "tools/monitor/gather.h"
+#include "wire/say.h"
+
+enum { LOOK_AGAIN_MS = 200, LINE_BYTES = 160 };
+
+#define SAY_AGAIN WIRE_SECOND /* between two lines about a group that is not done */
+
+/* What was printed of a group. */
+struct course {
+    char line[LINE_BYTES]; /* last */
+    wire_time said_at;     /* when */
+    bool is_done;          /* it was the last */
+};
+
+struct resize {
+    const struct admin *admin; /* who prints */
+    uint64_t cluster;          /* of the order */
+    uint8_t wish;              /* likewise */
+    uint8_t seats;             /* in use before it */
+    bool is_overruled;         /* the managers have another wish */
+    struct course courses[WIRE_PARTITION_COUNT_MAX];
+};
+
+/* So many voters have the electorate on their disks as settled. */
+static unsigned count_told(const struct picture_group *group, const struct wire_electorate *settled)
+{
+    unsigned count = 0;
+    for (wire_replica r = 0; r < settled->voters && r < group->replica_count; r++) {
+        const struct picture_replica *replica = &group->replicas[r];
+        count += replica->state == PICTURE_UP &&
+                 picture_figure(replica, "acceptor.electorate").value == settled->number &&
+                 picture_figure(replica, "acceptor.voters_before").value == 0;
+    }
+    return count;
+}
+
+/* Only the managers can say that seats are no longer needed. Those of a released version have no
+ * plan, and nothing changes there. */
+static bool is_done(struct resize *self, const struct picture_group *group)
+{
+    const char *managers[WIRE_REPLICA_COUNT_MAX];
+    struct wire_plan plan;
+    admin_list_managers(self->admin, managers);
+    enum wire_error error = client_read_plan(managers, self->admin->manager_count, self->cluster,
+                                             group->id, ADMIN_MANAGERS_MS, &plan);
+    if (error != WIRE_OK)
+        return error == WIRE_MALFORMED;
+    self->is_overruled = plan.wish != self->wish;
+    return !self->is_overruled && plan.seats == plan.wish && plan.electorate.voters == plan.wish &&
+           plan.electorate.before == 0 && count_told(group, &plan.electorate) > plan.wish / 2u;
+}
+
+static void word_done(const struct resize *self, const struct picture_group *group,
+                      char line[LINE_BYTES])
+{
+    char name[PICTURE_NAME_BYTES], first[PICTURE_NAME_BYTES], last[PICTURE_NAME_BYTES];
+    int used = snprintf(line, LINE_BYTES, "%s has %u replica%s and can lose %u",
+                        picture_group_name(group->id, name), self->wish, self->wish == 1 ? "" : "s",
+                        group->can_lose);
+    if (self->seats > self->wish)
+        snprintf(line + used, LINE_BYTES - (size_t)used, "; %s %s %s can be stopped",
+                 picture_node_name(group->id, self->wish, first),
+                 self->seats - self->wish == 2 ? "and" : "to",
+                 picture_node_name(group->id, (wire_replica)(self->seats - 1), last));
+}
+
+/* True: the group is done. */
+static bool look_at(struct resize *self, const struct picture_group *group)
+{
+    struct course *course = &self->courses[group->id];
+    char line[LINE_BYTES];
+    if (course->is_done)
+        return true;
+    course->is_done = is_done(self, group) && !change_is_under_way(group);
+    if (course->is_done)
+        word_done(self, group, line);
+    else if (change_is_under_way(group) && client_clock() - course->said_at >= SAY_AGAIN)
+        change_text(group, line);
+    else
+        return false;
+    if (strcmp(line, course->line) != 0 && !self->is_overruled) {
+        progress_tell(self->admin, course->is_done ? "changed" : "changing", "%s", line);
+        memcpy(course->line, line, sizeof line);
+        course->said_at = client_clock();
+    }
+    return course->is_done;
+}
+
+static bool look(struct resize *self, struct gather *gather)
+{
+    struct picture *picture = gather_picture(gather);
+    bool all_done = picture->servers_known;
+    for (size_t i = 0; i < picture->group_count && !self->is_overruled; i++) {
+        if (picture->groups[i].id != WIRE_GROUP_MANAGERS)
+            all_done = look_at(self, &picture->groups[i]) && all_done;
+    }
+    picture_free(&picture);
+    return all_done && !self->is_overruled;
+}
+
+bool resize_watch(const struct admin *admin, const struct wire_shape *shape, uint8_t seats,
+                  bool waits)
+{
+    const struct gather_targets targets = {.managers = admin->managers,
+                                           .manager_count = admin->manager_count};
+    struct gather *gather = gather_new(&targets);
+    struct resize *self = wire_calloc(1, sizeof *self);
+    self->admin = admin;
+    self->cluster = shape->map.cluster;
+    self->wish = shape->wished_replicas;
+    self->seats = seats;
+    bool all_done = look(self, gather);
+    while (!all_done && waits && !self->is_overruled) {
+        poll(NULL, 0, LOOK_AGAIN_MS);
+        all_done = look(self, gather);
+    }
+    bool is_overruled = self->is_overruled;
+    if (is_overruled)
+        wire_say("another order came meanwhile: the cluster is not to have %u replicas any more",
+                 self->wish);
+    else if (all_done)
+        progress_tell(admin, "done", "Each partition has %u replica%s.", self->wish,
+                      self->wish == 1 ? "" : "s");
+    else
+        progress_tell(
+            admin, "ordered",
+            "The cluster goes on by itself. `madkv-admin replicas %u` shows how far it is.",
+            self->wish);
+    free(self);
+    gather_free(&gather);
+    return !is_overruled;
+}
