@@ -1,0 +1,299 @@
+"""The groups of a cluster get more replicas, and fewer, while it serves."""
+
+import json
+import shlex
+import shutil
+import subprocess
+from typing import Any
+
+import network
+import releases
+from backup_tests import admin, dump
+from checkpoint_tests import SMALL, volume
+from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Place
+from harness import changed, figure, in_own_network, kill, local, require, run, say, test, wait_until
+from load import Load
+from partition_tests import fill, guests, kill_leader, operate
+from rolling_tests import upgrade
+
+CALLS = 100
+
+
+def steps(cluster: local.Cluster, count: int, *words: str) -> list[dict[str, Any]]:
+    """The lines of a `madkv-admin replicas` that ends well."""
+    done = operate(cluster, "replicas", str(count), "--json", *words)
+    require(done.status == EXIT_OK, f"replicas {count} ended with {done.status}: {done.stdout}{done.stderr}")
+    return [json.loads(line) for line in done.stdout.splitlines()]
+
+
+def order(cluster: local.Cluster, count: int) -> dict[str, tuple[list[int], list[str]]]:
+    """Orders so many replicas, each new one on a machine of its own if there is a network. Returns the ports and the
+    flags of the new servers."""
+    names = [f"{group}.{replica}" for group in cluster.topology.groups[1:] for replica in range(count)]
+    ports = {name: local.free_ports(2) for name in names if name not in cluster.names}
+    words = []
+    for name, pair in ports.items():
+        host = cluster.network.hosts[name] if cluster.network else local.HOST
+        words += [name, ",".join(f"{host}:{port}" for port in pair)]
+    starts = {line["node"]: shlex.split(line["command"]) for line in steps(cluster, count, "--no_wait", *words)
+              if "command" in line}
+    require(starts.keys() == ports.keys(), f"lines that start {list(starts)}, and not {list(ports)}")
+    return {name: (ports[name], [*starts[name][1:-1], cluster.data_path(name)]) for name in ports}
+
+
+def start(cluster: local.Cluster, new: dict[str, tuple[list[int], list[str]]]) -> None:
+    """Starts the new servers as the command said."""
+    for name, (ports, flags) in new.items():
+        cluster.add(name, ports, flags)
+
+
+def finish(cluster: local.Cluster, count: int) -> None:
+    """Waits for the change, and kills the servers that are not needed the moment the command allows it."""
+    require(steps(cluster, count)[-1]["step"] == "done", "the command did not end with `done`")
+    surplus = [name for name in cluster.names if name[0] == "s" and int(name.split(".")[1]) >= count]
+    kill(cluster, *(name for name in surplus if cluster.is_running(name)))
+    for name in surplus:
+        cluster.remove(name)
+
+
+def resize(cluster: local.Cluster, count: int) -> None:
+    """As an operator does it."""
+    start(cluster, order(cluster, count))
+    finish(cluster, count)
+
+
+def group_of(cluster: local.Cluster, name: str = "s0") -> dict[str, Any]:
+    """The group as `status` shows it."""
+    return dict(cluster.wait_for("shown", lambda status: [group for group in status["groups"] if group["group"] == name])[0])
+
+
+def require_survives(cluster: local.Cluster, load: Load, *victims: str) -> None:
+    """The group says that it can lose so many replicas, and serves without them."""
+    wait_until(f"able to lose {len(victims)}", lambda: group_of(cluster)["can_lose"] >= len(victims))
+    kill(cluster, *victims)
+    load.wait_each(10)
+    for name in victims:
+        cluster.restart(name)
+    cluster.wait_healthy()
+
+
+@test
+@in_own_network
+def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> None:
+    """No client stops, and a counter, a lock, a queue, transfers and a mirror keep their invariants."""
+    with network.Network(local.Topology(1, 1, 5).names) as net, \
+            place.cluster(1, 1, 1, network=net, protocol=local.MULTIPAXOS) as cluster:
+        with Load(cluster, place.path("history"), clients=3, fresh=0.1) as load, guests(cluster, place):
+            load.wait(CALLS)
+            for count, victims in ((3, ["s0.0"]), (5, ["s0.0", "s0.1"]), (3, ["s0.0"])):
+                resize(cluster, count)
+                load.wait(CALLS)
+                require(group_of(cluster)["voter_count"] == count, f"{group_of(cluster)['voter_count']} vote")
+                require_survives(cluster, load, *victims)
+        load.read_back()
+        load.judge()
+
+
+@test
+def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
+    """After the order, once the new electorate is known, and once it is settled."""
+    for protocol in (local.RAFT, local.CHAIN):
+        with place.cluster(1, 1, 1, protocol=protocol) as cluster:
+            with Load(cluster, place.path(f"history.{protocol}"), clients=2, fresh=0.1) as load:
+                for number, count in enumerate((3, 5, 3), 1):
+                    start(cluster, order(cluster, count))
+                    kill_leader(cluster, "s0")
+                    wait_until("in the next electorate", lambda n=number: figure(cluster, "s0.0", "acceptor.electorate") >= n)
+                    kill_leader(cluster, "s0")
+                    finish(cluster, count)
+                    kill_leader(cluster, "s0")
+                    load.wait(CALLS)
+                cluster.wait_healthy()
+                require_survives(cluster, load, "s0.0")
+            load.read_back()
+            load.judge()
+
+
+def wipe(cluster: local.Cluster, name: str) -> None:
+    """The server is killed, and starts again on an empty directory."""
+    kill(cluster, name)
+    shutil.rmtree(cluster.data_path(name))
+    cluster.restart(name)
+
+
+@test
+def test_replicas_change_while_disks_are_lost_and_new_ones_fetch_snapshots(place: Place) -> None:
+    """A founder's disk amid the growth, a new one's after it, and that of a seat that is to go."""
+    with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
+        with volume(cluster):
+            wait_until("cut", lambda: figure(cluster, "s0.1", "acceptor.cut_slot") > 0)
+        with Load(cluster, place.path("history"), clients=2, fresh=0.1) as load:
+            new = order(cluster, 5)
+            wipe(cluster, "s0.1")
+            start(cluster, new)
+            finish(cluster, 5)
+            require("installed the snapshot" in cluster.log("s0.4"), "s0.4 fetched no snapshot")
+            wipe(cluster, "s0.3")
+            wait_until("voting again", lambda: figure(cluster, "s0.3", "acceptor.generation") == 2)
+            require_survives(cluster, load, "s0.0", "s0.2")
+            kill(cluster, "s0.4")
+            resize(cluster, 3)
+            require_survives(cluster, load, "s0.2")
+        load.read_back()
+        load.judge()
+
+
+@test
+def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directories(place: Place) -> None:
+    """Then all are stopped, and start without the managers."""
+    with place.cluster(1, 2, 3) as cluster:
+        before = fill(cluster)
+        resize(cluster, 9)
+        require(group_of(cluster, "s1")["voter_count"] == 9, "s1 has not nine voters")
+        said = operate(cluster, "replicas", "1").stdout
+        require("s1 has 1 replica and can lose 0; s1.1 to s1.8 can be stopped" in said, said)
+        wait_until("told to stop", lambda: "this process can be stopped" in cluster.log("s0.2"))
+        for name in [name for name in cluster.names if name[0] == "s" and int(name[3]) >= 3]:
+            cluster.remove(name)
+        with cluster.client() as client:
+            require(client.call("PUT zz 1") == ["PUT zz not_found"], "the only replica took no write")
+        finish(cluster, 3)
+        cluster.kill_all()
+        for name in cluster.names[1:]:
+            if name != "s0.0":
+                cluster.restart(name)
+        wait_until("led without s0.0", lambda: any("ballot 3000000" in cluster.log(name).rpartition("starting without")[2]
+                                                   for name in ("s0.1", "s0.2")) or cluster.topology.protocol == local.CHAIN)
+        cluster.restart("m.0")
+        require(dump(cluster.manager_addrs) == before.replace("STOP\n", "PUT zz 1\nSTOP\n"), "pairs have changed")
+
+
+@test
+def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(place: Place) -> None:
+    """They hold a history that the group has given up."""
+    with place.cluster(1, 1, 3) as cluster:
+        fill(cluster)
+        old_flags = cluster.topology.flags("s0.1", cluster.data_path("s0.1"))
+        resize(cluster, 1)
+        kill(cluster, "s0.0")
+        shutil.rmtree(cluster.data_path("s0.0"))
+        run("madkv-server", changed(old_flags, replica_id=0, backer_path=place.path("empty"),
+                                    api_listen=cluster.topology.address("s0.0"))).refused(EXIT_IDENTITY, "--accept_data_loss")
+        cluster.restart("s0.0", ["--accept_data_loss"])
+        cluster.wait_healthy()
+        steps(cluster, 3, "--no_wait")
+        run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
+
+
+@test
+def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -> None:
+    """Nothing changes by a refused command, or by one whose servers never start."""
+    with place.cluster(1, 1, 3) as cluster:
+        free = [f"{local.HOST}:{port}" for port in local.free_ports(4)]
+        seats = ["s0.3", f"{free[0]},{free[1]}", "s0.4", f"{free[2]},{free[3]}"]
+        for wrong in ("4", "0", "11", "five"):
+            operate(cluster, "replicas", wrong).refused(EXIT_USAGE, f"'{wrong}'", "1, 3, 5, 7 or 9")
+        operate(cluster, "replicas", "5", "s0.3", free[0]).refused(EXIT_USAGE, "two addresses")
+        operate(cluster, "replicas", "5", *seats[:2]).refused(EXIT_FAILED, "s0.4 has no addresses")
+        operate(cluster, "replicas", "3", *seats).refused(EXIT_FAILED, "s0.3 is no server")
+        operate(cluster, "replicas", "5", *seats[:3], f"{free[2]},{cluster.topology.p2p_address('s0.1')}") \
+            .refused(EXIT_FAILED, "s0.4 cannot be at", "s0.1 answers")
+        operate(cluster, "replicas", "5", *seats[:3], f"{free[0]},{free[3]}").refused(EXIT_FAILED, "has that address")
+        kill(cluster, "s0.2")
+        operate(cluster, "replicas", "5", *seats).refused(EXIT_FAILED, "s0.2 at", "does not answer")
+        cluster.restart("s0.2")
+        cluster.wait_healthy()
+        require(group_of(cluster)["replica_count"] == 3, "a refused command has changed the cluster")
+
+        new = order(cluster, 5)
+        start(cluster, {"s0.3": new["s0.3"]})
+        wait_until("waiting for s0.4 alone",
+                   lambda: group_of(cluster)["change"] == "s0 grows from 3 to 5 replicas: s0.4 is not up")
+        shown = group_of(cluster)
+        require((shown["voter_count"], shown["wished_count"], shown["can_lose"]) == (3, 5, 1), f"{shown['change']}: {shown}")
+        require(admin(cluster.manager_addrs, "status")["healthy"], "a seat without a vote makes the cluster unhealthy")
+        operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED)
+        command = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "replicas", "5"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watcher:
+            require(watcher.stdout is not None and "s0 grows from 3 to 5" in watcher.stdout.readline(), "no progress")
+            said = operate(cluster, "replicas", "3").stdout
+            _, complaint = watcher.communicate(timeout=END_TIMEOUT_S)
+        require(watcher.returncode == EXIT_FAILED and "another order came" in complaint, complaint)
+        require("s0 has 3 replicas and can lose 1; s0.3 and s0.4 can be stopped" in said, said)
+        wait_until("told to stop", lambda: "this process can be stopped" in cluster.log("s0.3"))
+        require(figure(cluster, "s0.0", "acceptor.voters") == 3, "the change was not taken back")
+        run("madkv-server", new["s0.4"][1]).refused(EXIT_TOPOLOGY, "--peer_addrs")
+
+
+@test
+def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> None:
+    """Also at each start after it has grown."""
+    with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
+        flags = cluster.topology.flags("s0.0", cluster.data_path("s0.0"))
+        ports = cluster.topology.ports["s0.0"]
+        for changes, word in (({"backer_path": "none"}, "in memory only"), ({"p2p_listen": None}, "--p2p_listen")):
+            kill(cluster, "s0.0")
+            cluster.move("s0.0", ports, [*changed(flags, **changes), "--accept_data_loss"])
+            cluster.wait_healthy()
+            operate(cluster, "replicas", "3").refused(EXIT_FAILED, "s0.0 at", word)
+        kill(cluster, "s0.0")
+        cluster.move("s0.0", ports, [*flags, "--accept_data_loss"])
+        cluster.wait_healthy()
+        resize(cluster, 3)
+        kill(cluster, "s0.0")
+        run("madkv-server", changed(flags, p2p_listen=None)).refused(EXIT_USAGE, "--p2p_listen", "grown to 3")
+
+
+@test
+def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: Place) -> None:
+    """They die after the order, while the last new server is stopped."""
+    with place.cluster(1, 1, 3, protocol=local.RAFT) as cluster:
+        with Load(cluster, place.path("history"), clients=2) as load:
+            load.wait_each(10)
+            new = order(cluster, 5)
+            start(cluster, {"s0.3": new["s0.3"]})
+            wait_until("following", lambda: figure(cluster, "s0.3", "applier.applied_slot") > 0)
+            cluster.pause("s0.3")
+            start(cluster, {"s0.4": new["s0.4"]})
+            wait_until("following", lambda: figure(cluster, "s0.4", "applier.applied_slot") > 0)
+            kill(cluster, "m.0")
+            cluster.resume("s0.3")
+            load.wait(CALLS)
+            cluster.restart("m.0")
+            finish(cluster, 5)
+            load.wait(CALLS)
+        load.judge()
+
+
+@test
+def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(place: Place) -> None:
+    """Its clients go on, also when only one founder is left. Its server opens no directory of the grown group, and gets no
+    vote on an empty one."""
+    old = releases.programs(releases.FORMAT_4)
+    with place.cluster(1, 1, 3, build=old, protocol=local.MULTIPAXOS) as cluster:
+        with Load(cluster, place.path("history"), clients=2, fresh=0.1) as load:
+            load.wait(CALLS)
+            cluster.build = None
+            for name in cluster.names:
+                refusal = operate(cluster, "replicas", "1")
+                refusal.refused(EXIT_FAILED, "of a version")
+                upgrade(cluster, name)
+                cluster.wait_healthy()
+            resize(cluster, 5)
+            kill(cluster, "s0.0", "s0.1", "s0.2")
+            cluster.restart("s0.0")
+            load.wait_each(10)
+            cluster.restart("s0.2")
+            flags = changed(cluster.topology.flags("s0.1", cluster.data_path("s0.1")),
+                            peer_addrs=",".join(cluster.topology.p2p_address(name) for name in ("s0.0", "s0.2")))
+            run("madkv-server", flags, build=old).refused(EXIT_IDENTITY, "format 6")
+            shutil.rmtree(cluster.data_path("s0.1"))
+            cluster.restart("s0.1", build=old)
+            wait_until("asking in vain", lambda: "waiting for replica" in cluster.log("s0.1").rpartition("listening on")[2])
+            require(figure(cluster, "s0.1", "acceptor.admitted") == 0, "a released server votes in a grown group")
+            upgrade(cluster, "s0.1")
+            wait_until("voting", lambda: figure(cluster, "s0.1", "acceptor.admitted") == 1)
+            load.wait_each(10)
+        load.read_back()
+        load.judge()
+        say(f"longest time a released client went without an answer: {load.longest_gap_s(0):.2f} s")
