@@ -136,6 +136,11 @@ START_TEST(test_calls_of_managers_need_their_right)
         wire_chain_call_encode(&(struct wire_chain_call){.op = op}, &body);
         assert_needs(N, op == WIRE_CHAIN_PULSE ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
+    for (enum wire_electorate_op op = WIRE_ELECTORATE_ASK; op < WIRE_ELECTORATE_OPS; op++) {
+        bool asks = op == WIRE_ELECTORATE_ASK;
+        wire_electorate_call_encode(&(struct wire_electorate_call){.op = op}, &body);
+        assert_needs(asks ? R : N, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
     wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
     assert_needs(R, WIRE_CALL_READ, &body);
     wire_seat_call_encode(

@@ -6,6 +6,7 @@
 
 Suite *chains_suite(void);
 Suite *shape_suite(void);
+Suite *electorates_suite(void);
 Suite *oracle_suite(void);
 Suite *seats_suite(void);
 

@@ -451,6 +451,7 @@ int main(void)
     SRunner *runner = srunner_create(map_machine_suite());
     srunner_add_suite(runner, chains_suite());
     srunner_add_suite(runner, shape_suite());
+    srunner_add_suite(runner, electorates_suite());
     srunner_add_suite(runner, oracle_suite());
     srunner_add_suite(runner, seats_suite());
     srunner_run_all(runner, CK_NORMAL);

@@ -52,6 +52,7 @@ int main(void)
     srunner_add_suite(runner, release_suite());
     srunner_add_suite(runner, void_answers_suite());
     srunner_add_suite(runner, spread_suite());
+    srunner_add_suite(runner, electorate_suite());
     srunner_add_suite(runner, watch_suite());
     srunner_add_suite(runner, raft_acceptor_suite());
     srunner_add_suite(runner, raft_proposer_suite());

@@ -50,6 +50,7 @@ Suite *distance_suite(void);
 Suite *release_suite(void);
 Suite *void_answers_suite(void);
 Suite *spread_suite(void);
+Suite *electorate_suite(void);
 Suite *watch_suite(void);
 Suite *raft_acceptor_suite(void);
 Suite *raft_proposer_suite(void);

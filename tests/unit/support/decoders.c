@@ -7,6 +7,7 @@
 #include "smr/session.h"
 #include "tests/unit/support/moves.h"
 #include "tests/unit/support/seeds.h"
+#include "tests/unit/support/plans.h"
 #include "tests/unit/support/shapes.h"
 #include "wire/batch.h"
 #include "wire/check.h"

@@ -33,6 +33,8 @@
     X(shape_call) \
     X(shape_answer) \
     X(errand) \
+    X(electorate_call)                                                                             \
+    X(plan)                                                                                        \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

@@ -6,6 +6,7 @@
 #include "smr/image.h"
 #include "smr/session.h"
 #include "tests/unit/support/moves.h"
+#include "tests/unit/support/plans.h"
 #include "wire/batch.h"
 #include "wire/check.h"
 #include "wire/deal.h"
@@ -61,15 +62,6 @@ static struct wire_generations random_generations(struct wire_random *random)
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
         births.of[i] = (uint32_t)random_value(random, UINT32_MAX);
     return births;
-}
-
-static struct wire_electorate random_electorate(struct wire_random *random)
-{
-    struct wire_electorate electorate = {.number = 1 + (uint32_t)random_value(random, WIRE_ELECTORATE_NUMBER_MAX - 1)};
-    electorate.voters = (uint8_t)(1 + 2 * wire_random_below(random, 5));
-    electorate.before = (uint8_t)(wire_random_below(random, 2) * (1 + 2 * wire_random_below(random, 5)));
-    memcpy(electorate.disks, random_generations(random).of, sizeof electorate.disks);
-    return electorate;
 }
 
 static struct wire_sender random_sender(struct wire_random *random)

@@ -1,0 +1,463 @@
+/* Electorates, one role at a time: whom a candidate needs, when a leader takes each step of a
+ * change, and which ballots an acceptor answers. */
+#include "smr/group.h"
+#include "smr/keeper/keeper.h"
+#include "smr/memory_log.h"
+#include "smr/paxos/proposer.h"
+#include "smr/proposer/proposer.h"
+#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/suites.h"
+
+#define ROUND(number, n) ((number)*WIRE_ELECTORATE_ROUNDS + (n))
+
+static const struct wire_electorate three = {.voters = 3};
+static const struct wire_electorate five = {.voters = 5};
+static const struct wire_electorate growing = {1, 5, 3, {1, 1, 1, 1, 1}};
+static const struct wire_electorate grown = {1, 5, 0, {1, 1, 1, 1, 1}};
+static const struct wire_electorate shrinking = {1, 3, 5, {1, 1, 1, 1, 1}};
+static const struct wire_electorate shrunk = {1, 3, 0, {1, 1, 1, 1, 1}};
+
+static struct stand *stand;
+static uint32_t stamp;            /* that the others sign with */
+static struct wire_ballot ballot; /* of the proposer's last campaign */
+
+static void teardown(void)
+{
+    stand_free(stand);
+}
+
+static void feed(struct wire_message message)
+{
+    message.sender.stamp = stamp;
+    stand_feed(stand, message);
+}
+
+/* --- a proposer ------------------------------------------------------------------------------- */
+
+/* Its own acceptor has that electorate on its disk, and so have the others. */
+static void know(const struct wire_electorate *electorate)
+{
+    stamp = wire_electorate_stamp(electorate);
+    feed(FROM(ACCEPTOR, stand->config.self.replica, HEARD,
+              .heard = {.heard_ago = (uint64_t)stand->now, .fit = true, .known = *electorate}));
+    stand_forget(stand);
+}
+
+static void begin_proposer(wire_replica replica, const struct wire_electorate *electorate)
+{
+    struct smr_config config = stand_config(5);
+    config.self.replica = replica;
+    config.is_elastic = true;
+    stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
+    know(electorate);
+}
+
+static void await_ask(void)
+{
+    stand_forget(stand);
+    stand_until(stand, WIRE_MESSAGE_ASK);
+    ballot = stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot;
+    stand_forget(stand);
+}
+
+/* All say that they would promise, and the own acceptor does. */
+static void campaign(void)
+{
+    await_ask();
+    for (wire_replica i = 0; i < 5; i++)
+        feed(FROM(ACCEPTOR, i, ASKED, .asked = {.ballot = ballot}));
+    ballot = stand_find(stand, WIRE_MESSAGE_PREPARE)->prepare.ballot;
+    feed(FROM(ACCEPTOR, stand->config.self.replica, PROMISE,
+              .promise = {.ballot = ballot, .from = 1, .last = true}, .payload = no_bytes()));
+}
+
+/* Whether the proposer leads afterwards. */
+static bool promise(wire_replica from)
+{
+    feed(FROM(ACCEPTOR, from, PROMISE, .promise = {.ballot = ballot, .from = 1, .last = true},
+              .payload = no_bytes()));
+    return smr_proposer_leads(stand->role);
+}
+
+static void accepted(wire_replica from, wire_slot slot, wire_slot chosen)
+{
+    feed(FROM(ACCEPTOR, from, ACCEPTED,
+              .accepted = {.ballot = ballot, .slot = slot, .chosen = chosen}));
+}
+
+static void win(void)
+{
+    campaign();
+    for (wire_replica i = 1; !promise(i); i++)
+        ck_assert_uint_lt(i, 4);
+}
+
+/* Replica 0 leads, and its opening batch is chosen in slot 1. */
+static void lead(const struct wire_electorate *electorate)
+{
+    begin_proposer(0, electorate);
+    win();
+    for (wire_replica i = 0; i < 3; i++)
+        accepted(i, 1, 0);
+    stand_settle(stand);
+    stand_forget(stand);
+}
+
+static void plan(const struct wire_electorate *newest, uint8_t wish, uint8_t seats)
+{
+    stand_feed(stand, FROM(COURIER, 0, PLAN, .plan = {*newest, wish, seats, 3, 0}));
+}
+
+/* These seats answer the next heartbeat, ready and with all that is chosen. */
+static void acknowledge(unsigned seats)
+{
+    stand_forget(stand);
+    stand_until(stand, WIRE_MESSAGE_HEARTBEAT);
+    struct wire_heartbeat_body beat = stand_find(stand, WIRE_MESSAGE_HEARTBEAT)->heartbeat;
+    for (wire_replica i = 0; i < 5; i++) {
+        if ((seats >> i & 1) != 0)
+            feed(FROM(
+                ACCEPTOR, i, HEARTBEAT_ACK,
+                .heartbeat_ack = {
+                    .ballot = ballot, .round = beat.round, .chosen = beat.chosen, .ready = true}));
+    }
+}
+
+static void tell(unsigned seats, const struct wire_electorate *electorate)
+{
+    for (wire_replica i = 0; i < 5; i++) {
+        if ((seats >> i & 1) != 0)
+            feed(FROM(ACCEPTOR, i, ELECTORATE, .electorate = {.known = *electorate}));
+    }
+}
+
+static struct wire_consult_body next_call(void)
+{
+    stand_forget(stand);
+    stand_until(stand, WIRE_MESSAGE_CONSULT);
+    return stand_find(stand, WIRE_MESSAGE_CONSULT)->consult;
+}
+
+START_TEST(test_first_leader_needs_a_majority_of_the_voters_before_too)
+{
+    begin_proposer(0, &growing);
+    campaign();
+    ck_assert_uint_eq(ballot.round, ROUND(1, 1));
+    ck_assert(!promise(3) && !promise(4));
+    ck_assert(promise(1));
+}
+END_TEST
+
+START_TEST(test_first_leader_needs_a_majority_of_the_new_voters)
+{
+    begin_proposer(0, &shrinking);
+    campaign();
+    ck_assert(!promise(3) && !promise(4));
+    ck_assert(promise(2));
+}
+END_TEST
+
+START_TEST(test_candidate_of_a_settled_electorate_needs_its_voters_alone)
+{
+    begin_proposer(0, &grown);
+    campaign();
+    ck_assert(!promise(3));
+    ck_assert(promise(4));
+}
+END_TEST
+
+/* These promises may be older than the history that their seats got since. */
+START_TEST(test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_amid_its_campaign)
+{
+    begin_proposer(0, &growing);
+    campaign();
+    ck_assert(!promise(3));
+    know(&grown);
+    ck_assert(!promise(4));
+    ck_assert(promise(1));
+}
+END_TEST
+
+START_TEST(test_promise_of_a_released_program_does_not_count)
+{
+    begin_proposer(0, &shrunk);
+    campaign();
+    stamp = 0;
+    ck_assert(!promise(1));
+    stamp = wire_electorate_stamp(&shrunk);
+    ck_assert(promise(2));
+}
+END_TEST
+
+START_TEST(test_promise_of_an_older_disk_than_the_electorate_names_does_not_count)
+{
+    struct wire_electorate named = shrunk;
+    named.disks[1] = 2;
+    begin_proposer(0, &named);
+    campaign();
+    ck_assert(!promise(1));
+    ck_assert(promise(2));
+}
+END_TEST
+
+START_TEST(test_candidate_tries_the_electorate_before_every_other_time)
+{
+    begin_proposer(0, &growing);
+    for (int i = 0; i < 4; i++) {
+        await_ask();
+        ck_assert_uint_eq(ballot.round, ROUND(1 - i % 2, 1));
+    }
+}
+END_TEST
+
+START_TEST(test_seat_without_a_vote_asks_the_managers_and_never_stands)
+{
+    begin_proposer(4, _i == 0 ? &three : &shrunk);
+    stand_pass(stand, 10 * WIRE_SECOND);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ASK), 0);
+    ck_assert_uint_ge(stand_count(stand, WIRE_MESSAGE_CONSULT), 9);
+}
+END_TEST
+
+START_TEST(test_seat_that_is_to_go_stands_until_the_change_is_settled)
+{
+    begin_proposer(4, &shrinking);
+    campaign();
+    ck_assert(!promise(0) && !promise(3));
+    ck_assert(promise(1));
+}
+END_TEST
+
+START_TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
+{
+    begin_proposer(0, &three);
+    plan(&three, 5, 5);
+    win();
+    static const wire_replica order[] = {0, 3, 4, 1};
+    for (size_t i = 0; i < sizeof order; i++) {
+        ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 0);
+        accepted(order[i], 1, 0);
+    }
+    ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 1);
+    acknowledge(031);
+    ck_assert(!smr_proposer_holds_lease(stand->role, stand->now));
+    ck_assert_uint_eq(stand_figure(stand, "proposer.lease_left_us"), 0);
+    for (int i = 0; i < 7; i++)
+        acknowledge(031);
+    stand_pass(stand, WIRE_SECOND / 2);
+    ck_assert(!smr_proposer_leads(stand->role));
+}
+END_TEST
+
+START_TEST(test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates)
+{
+    lead(&three);
+    plan(&three, 5, 5);
+    acknowledge(_i == 0 ? 017 : 037);
+    tell(_i == 0 ? 037 : 035, &three);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_ASK);
+    acknowledge(037);
+    tell(037, &three);
+    struct wire_consult_body call = next_call();
+    ck_assert_uint_eq(call.op, WIRE_ELECTORATE_BEGIN);
+    ck_assert_mem_eq(call.about.disks, growing.disks, sizeof growing.disks);
+    ck_assert(call.about.number == 1 && call.about.voters == 5);
+}
+END_TEST
+
+START_TEST(test_change_is_settled_once_a_majority_holds_the_opening_batch)
+{
+    lead(&shrinking);
+    plan(&shrinking, 3, 5);
+    for (wire_replica i = 2; i < 5; i++)
+        accepted(i, 1, 1);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_ASK);
+    accepted(1, 1, 1);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_SETTLE);
+}
+END_TEST
+
+START_TEST(test_leader_of_the_electorate_before_settles_nothing)
+{
+    lead(&five);
+    know(&shrinking);
+    plan(&shrinking, 3, 5);
+    for (wire_replica i = 0; i < 5; i++)
+        accepted(i, 1, 1);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_ASK);
+}
+END_TEST
+
+START_TEST(test_seats_retire_once_a_majority_of_the_voters_has_the_settled_electorate)
+{
+    lead(&shrunk);
+    plan(&shrunk, 3, 5);
+    tell(031, &shrunk);
+    tell(006, &shrinking);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_ASK);
+    tell(002, &shrunk);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_RETIRE);
+}
+END_TEST
+
+START_TEST(test_late_plan_changes_nothing)
+{
+    lead(&shrunk);
+    plan(&shrunk, 3, 3);
+    plan(&five, 5, 5);
+    ck_assert_uint_eq(stand_figure(stand, "proposer.replica_count"), 3);
+    stand_nothing(stand);
+}
+END_TEST
+
+/* --- an acceptor ------------------------------------------------------------------------------ */
+
+/* generation: above 1, it is a new disk that may not vote yet. */
+static void begin_acceptor(const struct wire_electorate *electorate, uint32_t generation)
+{
+    struct smr_config config = stand_config(3);
+    struct smr_log log = smr_memory_log_new();
+    const struct wire_hard_state state = {.admitted = generation == 1, .electorate = *electorate};
+    config.is_elastic = true;
+    config.self.birth.generation = generation;
+    log.ops->put_state(log.self, &state);
+    log.ops->commit(log.self);
+    stand = stand_new(&config, smr_group_keeper(&config, log), log);
+    stand_forget(stand);
+    stamp = wire_electorate_stamp(electorate);
+}
+
+static bool is_promised(uint64_t round)
+{
+    stand_forget(stand);
+    feed(FROM(PROPOSER, 1, PREPARE, .prepare = {.ballot = BALLOT(round, 1), .from = 1}));
+    return stand_count(stand, WIRE_MESSAGE_PROMISE) == 1;
+}
+
+START_TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
+{
+    begin_acceptor(&three, 1);
+    stamp = wire_electorate_stamp(&growing);
+    ck_assert(!is_promised(ROUND(1, 1)));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ELECTORATE)->electorate.known.number, 0);
+    feed(FROM(PROPOSER, 1, ELECTORATE, .electorate = {.known = growing}));
+    ck_assert_uint_eq(stand_put_state(stand)->electorate.voters, 5);
+    stand_sent_durable(stand, WIRE_MESSAGE_ELECTORATE, WIRE_ROLE_PROPOSER, 1);
+    ck_assert(!is_promised(ROUND(1, 1)));
+    stand_commit(stand);
+    ck_assert(is_promised(ROUND(1, 1)));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PROMISE)->sender.stamp, stamp);
+    stand_restart_acceptor(stand, true);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.voters"), 5);
+}
+END_TEST
+
+/* It takes the next round above what it has seen, and would count two of three. */
+START_TEST(test_released_program_gets_no_promise_in_a_later_electorate)
+{
+    begin_acceptor(&grown, 1);
+    stamp = 0;
+    ck_assert(!is_promised(ROUND(1, 7)));
+}
+END_TEST
+
+START_TEST(test_electorate_before_gets_promises_until_the_change_is_settled)
+{
+    begin_acceptor(_i == 0 ? &growing : &grown, 1);
+    stamp = 0;
+    ck_assert_int_eq(is_promised(7), _i == 0);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ELECTORATE), 1);
+}
+END_TEST
+
+START_TEST(test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered)
+{
+    begin_acceptor(&grown, 1);
+    stamp = 0;
+    feed(FROM(LEARNER, 1, BIRTH, .birth = {.admitted = false}));
+    stand_sent(stand, WIRE_MESSAGE_ELECTORATE, WIRE_ROLE_LEARNER, 1);
+    stand_nothing(stand);
+}
+END_TEST
+
+/* Whether the new disk has enough answers afterwards. */
+static bool witness(wire_replica from)
+{
+    feed(FROM(ACCEPTOR, from, BIRTH_KNOWN,
+              .birth_known = {.nonce = stand->config.self.birth.nonce,
+                              .recorded = true,
+                              .generation = 2,
+                              .votes = true,
+                              .highest = 9}));
+    stand_settle(stand);
+    return stand_figure(stand, "acceptor.wanted_slot") == 9;
+}
+
+START_TEST(test_new_disk_counts_the_answers_of_voters_alone)
+{
+    begin_acceptor(&shrunk, 2);
+    ck_assert(!witness(3) && !witness(4) && !witness(1));
+    ck_assert(witness(2));
+}
+END_TEST
+
+START_TEST(test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_new_voters)
+{
+    begin_acceptor(&growing, 2);
+    ck_assert(!witness(1) && !witness(2));
+    feed(FROM(PROPOSER, 1, ELECTORATE, .electorate = {.known = grown}));
+    stand_commit(stand);
+    ck_assert(!witness(1) && !witness(2));
+    ck_assert(witness(4));
+}
+END_TEST
+
+START_TEST(test_disk_ends_that_an_electorate_puts_out_of_date)
+{
+    struct wire_electorate named = grown;
+    struct smr_out out = {0};
+    named.disks[0] = 2;
+    begin_acceptor(&three, 1);
+    feed(FROM(PROPOSER, 1, ELECTORATE, .electorate = {.known = named}));
+    stand->role.ops->durable(stand->role.self, stand->now, &out);
+    ck_assert_int_eq(out.fatal, WIRE_IDENTITY);
+    smr_out_free(&out);
+}
+END_TEST
+
+Suite *electorate_suite(void)
+{
+    Suite *suite = suite_create("electorate");
+    TCase *tests = tcase_create("electorate");
+    tcase_add_checked_fixture(tests, NULL, teardown);
+    tcase_add_test(tests, test_first_leader_needs_a_majority_of_the_voters_before_too);
+    tcase_add_test(tests, test_first_leader_needs_a_majority_of_the_new_voters);
+    tcase_add_test(tests, test_candidate_of_a_settled_electorate_needs_its_voters_alone);
+    tcase_add_test(
+        tests,
+        test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_amid_its_campaign);
+    tcase_add_test(tests, test_promise_of_a_released_program_does_not_count);
+    tcase_add_test(tests, test_promise_of_an_older_disk_than_the_electorate_names_does_not_count);
+    tcase_add_test(tests, test_candidate_tries_the_electorate_before_every_other_time);
+    tcase_add_loop_test(tests, test_seat_without_a_vote_asks_the_managers_and_never_stands, 0, 2);
+    tcase_add_test(tests, test_seat_that_is_to_go_stands_until_the_change_is_settled);
+    tcase_add_test(tests, test_seats_without_a_vote_choose_nothing_and_give_no_lease);
+    tcase_add_loop_test(
+        tests, test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates, 0, 2);
+    tcase_add_test(tests, test_change_is_settled_once_a_majority_holds_the_opening_batch);
+    tcase_add_test(tests,
+                   test_seats_retire_once_a_majority_of_the_voters_has_the_settled_electorate);
+    tcase_add_test(tests, test_leader_of_the_electorate_before_settles_nothing);
+    tcase_add_test(tests, test_late_plan_changes_nothing);
+    tcase_add_test(tests, test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk);
+    tcase_add_test(tests, test_released_program_gets_no_promise_in_a_later_electorate);
+    tcase_add_loop_test(tests, test_electorate_before_gets_promises_until_the_change_is_settled, 0,
+                        2);
+    tcase_add_test(tests, test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered);
+    tcase_add_test(tests, test_new_disk_counts_the_answers_of_voters_alone);
+    tcase_add_test(
+        tests, test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_new_voters);
+    tcase_add_test(tests, test_disk_ends_that_an_electorate_puts_out_of_date);
+    suite_add_tcase(suite, tests);
+    return suite;
+}
