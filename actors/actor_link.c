@@ -585,9 +585,10 @@ void actor_look_at_links(struct actor *self, wire_time now)
     if (now < self->links_due)
         return;
     follow_moves(self, now);
-    for (wire_replica peer = 0; self->asks_peers && peer < self->seats; peer++) {
+    unsigned peers = actor_reach_all(self);
+    for (wire_replica peer = 0; self->asks_peers && peer < self->replica_count; peer++) {
         struct actor_route *route = &self->routes[WIRE_ROLE_ACCEPTOR][peer];
-        if (!actor_reach_peer(self, WIRE_ROLE_ACCEPTOR, peer) || route->link == NULL)
+        if (route->link == NULL || (peers >> peer & 1) == 0)
             continue;
         if (link_look(route->link, now, &self->self, peer, &question))
             send_outside(self, route, &question);

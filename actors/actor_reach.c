@@ -30,6 +30,21 @@ bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer
     return true;
 }
 
+/* A streamer cannot wait until it has something to send: a peer asks it for a snapshot through the
+ * connection that the streamer has made. */
+unsigned actor_reach_all(struct actor *self)
+{
+    unsigned peers = (1u << self->seats) - 1;
+    if (self->reach.identity.size == 0)
+        return peers;
+    peers |= places_heard_peers();
+    for (wire_replica peer = 0; peer < WIRE_REPLICA_COUNT_MAX; peer++) {
+        if ((peers >> peer & 1) != 0)
+            actor_reach_peer(self, self->reach.there, peer);
+    }
+    return peers;
+}
+
 void actor_reach_note(struct actor *self, const struct wire_message *message)
 {
     if (message->type == WIRE_MESSAGE_ELECTORATE && self->reach.opens_port)

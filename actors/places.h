@@ -41,6 +41,9 @@ void places_forget(uint32_t group, wire_replica peer, const char *p2p);
 bool places_find(uint32_t group, wire_replica replica, enum places_port port,
                  char address[WIRE_ADDRESS_TEXT_MAX]);
 
+/* A bit for each peer that has told this process where it is. */
+unsigned places_heard_peers(void);
+
 /* For a peer: all that were moved, and `self`, which is this replica. */
 void places_tell(const struct wire_seat *self, struct wire_writer *out);
 /* From a peer, which is replica `from` of `group`. False: it makes no sense. */

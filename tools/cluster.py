@@ -606,16 +606,22 @@ class Cluster:
 
     def add(self, name, ports, flags):
         """Starts a server that the cluster has not had, or not any more, with these flags on an empty directory."""
-        self.topology.keep_founders()
+        self._keep_flags()
         self.topology.names.append(name)
-        self.move(name, ports, flags)
+        self.move(name, ports, flags, machine=name if self.network else None)
 
     def remove(self, name):
         """Ends a server that is not in use any more. Its directory stays."""
-        self.topology.keep_founders()
+        self._keep_flags()
         if self.is_running(name) and (status := self.terminate(name)) != 0:
             raise ClusterError(f"SIGTERM ended {name} with {describe_status(status)}")
         self.topology.names.remove(name)
+
+    def _keep_flags(self):
+        """Before servers come or go: the flags of the other nodes stay as they are."""
+        self.topology.keep_founders()
+        for name in self.names:
+            self._moved.setdefault(name, self.topology.flags(name, self.data_path(name)))
 
     def _spawn(self, name, args=(), env=None):
         flags = self._moved.get(name) or self.topology.flags(name, self.data_path(name))
