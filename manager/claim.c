@@ -38,7 +38,7 @@ bool claim_is_one(struct span body)
 static const struct wire_map_server *find(const struct wire_map *map, uint32_t partition,
                                           wire_replica replica)
 {
-    bool is_there = partition < wire_map_partition_count(map) && replica < map->server_rf;
+    bool is_there = wire_map_has(map, partition, replica);
     return is_there ? &map->servers[partition * map->server_rf + replica] : NULL;
 }
 

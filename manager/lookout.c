@@ -39,14 +39,14 @@ static bool look(struct lookout *self, const struct claim *claim)
 {
     char line[CLAIM_LINE_BYTES];
     enum wire_map_verdict verdict;
-    struct wire_map map = {0};
-    if (client_read_map(&self->own, 1, false, MAP_MS, &verdict, &map) != WIRE_OK)
+    struct wire_shape shape;
+    if (client_read_shape(&self->own, 1, false, MAP_MS, &verdict, &shape) != WIRE_OK)
         return false;
     bool holds =
-        verdict == WIRE_MAP_OK && claim_holds(&map, buf_span(claim->body), claim->from, line);
+        verdict == WIRE_MAP_OK && claim_holds(&shape.map, buf_span(claim->body), claim->from, line);
     if (verdict == WIRE_MAP_OK && !holds)
         wire_say_gated(&self->lines, clock_now(), "%s", line);
-    wire_map_free(&map);
+    wire_shape_free(&shape);
     return holds;
 }
 
