@@ -34,7 +34,7 @@ bool claim_is_one(struct span body)
     return read_register(body, &call) || read_move(body, &move);
 }
 
-/* NULL: the map has no such server, and the managers' machine will say so. */
+/* NULL: the map has no such server. */
 static const struct wire_map_server *find(const struct wire_map *map, uint32_t partition,
                                           wire_replica replica)
 {
@@ -54,7 +54,13 @@ static bool disk_is_there(const struct wire_map *map, const struct wire_map_call
 {
     char node[WIRE_NODE_TEXT_MAX];
     const struct wire_map_server *server = find(map, call->partition, call->replica);
-    if (server == NULL || call->birth.generation <= server->birth.generation)
+    if (server == NULL) { /* it may be added before the call is repeated */
+        snprintf(line, CLAIM_LINE_BYTES,
+                 "a new disk of %s, claimed from %s, is not registered: there is no such server",
+                 wire_node_text(call->partition, call->replica, node), from);
+        return false;
+    }
+    if (call->birth.generation <= server->birth.generation)
         return true; /* it changes nothing */
     enum placard_sight sight = placard_look(server->address, call->birth, ANSWER_MS);
     snprintf(line, CLAIM_LINE_BYTES,
@@ -76,7 +82,7 @@ static bool server_is_gone(const struct wire_map *map, const struct wire_seat *t
     struct wire_sender found;
     const struct wire_map_server *server = find(map, to->group, to->replica);
     if (server == NULL || strcmp(server->address, to->api) == 0)
-        return true; /* its clients' address stays */
+        return true; /* the machine refuses it, or its clients' address stays */
     snprintf(line, CLAIM_LINE_BYTES, "%s at '%s' is not moved, as %s asks: %s",
              wire_node_text(to->group, to->replica, node), server->address, from,
              map->server_rf == 1 ? "it is alone in its group" : "it still answers");

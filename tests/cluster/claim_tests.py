@@ -8,7 +8,7 @@ import subprocess
 
 import releases
 import zmtp
-from harness import figure, in_own_network, kill, test, wait_until
+from harness import figure, in_own_network, kill, local, test, wait_until
 
 REGISTER, MOVE, PLAIN = 1, 24, 4
 NEAR, FAR = "10.9.9.1", "10.9.9.2"   # two machines; every call to the manager comes from NEAR
@@ -60,6 +60,15 @@ def test_no_message_alone_puts_a_disk_out_of_date(place):
         cluster.wait_healthy()
         lose_disk(cluster, "s0.2")
         wait_back(cluster, "s0.2")
+        seats = [word for at in range(3) for word in (f"s1.{at}", f"{FAR}:{10 + at},{FAR}:{20 + at}")]
+        order = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "partitions", "2", *seats]
+        with local.start_with_parent([*order, "--without_tags"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+                                     stderr=subprocess.DEVNULL) as admin:
+            try:   # a seat that the flags do not name
+                wait_until("ordered", lambda: figure(cluster, "m.0", "map.partitions") == 2)
+                until_refused(cluster, [REGISTER, 0, 1, 0, 99, 1], f"s1.0, claimed from {NEAR}, is not registered: no")
+            finally:
+                admin.kill()
 
 
 @test

@@ -93,6 +93,13 @@ START_TEST(test_disk_that_is_not_later_needs_no_look)
 }
 END_TEST
 
+START_TEST(test_disk_of_a_seat_that_may_yet_be_added_does_not_count)
+{
+    map.server_rf = 1;
+    ck_assert(!registers(NEW, "127.0.0.1"));
+}
+END_TEST
+
 START_TEST(test_server_that_is_alone_in_its_group_is_not_moved)
 {
     ck_assert(moves(0, 1));
@@ -110,6 +117,7 @@ TCase *claims_case(void)
     tcase_add_test(tests, test_new_disk_counts_once_it_is_shown_at_the_listed_address);
     tcase_add_test(tests, test_released_server_registers_from_its_machine_while_its_port_is_vacant);
     tcase_add_test(tests, test_disk_that_is_not_later_needs_no_look);
+    tcase_add_test(tests, test_disk_of_a_seat_that_may_yet_be_added_does_not_count);
     tcase_add_test(tests, test_server_that_is_alone_in_its_group_is_not_moved);
     return tests;
 }
