@@ -31,6 +31,7 @@ bool conductor_ask(struct conductor *self, struct talk *talk, enum wire_call_kin
     talk->open = true;
     talk->since = self->now;
     talk->term = self->term;
+    line->waiting += talk->waits;
     if (!talk->waits && line->open++ == 0)
         line->heard = self->now;
     return true;
@@ -59,6 +60,7 @@ static void note_answer(struct conductor *self, const struct talk *talk,
 {
     struct line *line = &self->lines[talk->partition];
     wire_time took = self->now - talk->since;
+    line->waiting -= talk->waits;
     if (talk->waits)
         return;
     line->open--;

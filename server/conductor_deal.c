@@ -370,20 +370,40 @@ void deal_silence(struct conductor *self, uint32_t partition)
     }
 }
 
+/* TRYs share a session, whose window stands still while one of them waits in line. That one may wait
+ * for a deal which waits for the parts that this deal keeps elsewhere. */
+static bool is_behind_a_waiter(const struct conductor *self, const struct deal *deal,
+                               const struct talk *talk)
+{
+    return deal->phase == DEAL_TRIES && !deal->patient && self->lines[talk->partition].waiting > 0;
+}
+
+static void give_way(struct conductor *self, struct deal *deal)
+{
+    self->busy++;
+    conductor_try_again(self, deal->errand);
+    deal->errand = NULL;
+    deal_drop(self, deal);
+}
+
 bool deal_watch(struct conductor *self, struct deal *deal)
 {
     if (deal->errand == NULL || (deal->phase != DEAL_TRIES && deal->phase != DEAL_ENDS))
         return false;
     bool late = false;
+    bool behind = false;
     for (size_t i = 0; i < deal->part_count && !late; i++) {
         const struct talk *talk = &deal->parts[i].talk;
         if (!talk->open || self->now - talk->since < self->lines[talk->partition].patience)
             continue;
         late = !talk->waits && conductor_is_silent(self, talk->partition);
+        behind |= is_behind_a_waiter(self, deal, talk);
         if (talk->waits)
             ping(self, talk->partition);
     }
     if (late)
         give_up_silent(self, deal);
-    return !late;
+    else if (behind)
+        give_way(self, deal);
+    return !late && !behind;
 }

@@ -110,6 +110,7 @@ struct deal {
 /* How a partition answers. */
 struct line {
     unsigned open;      /* calls whose answer should not take long */
+    unsigned waiting;   /* calls that stand in line there */
     wire_time heard;    /* the last answer, or when the first of them was asked */
     wire_time patience; /* a partition that says nothing for so long is silent; a slow one is given
                            more */
