@@ -188,6 +188,7 @@ struct client_core {
     struct group managers;  /* unused if fixed */
     struct group **servers; /* by partition, also of those that are not in use any more */
     uint32_t server_groups; /* how many; 0: no map yet */
+    uint64_t table_name;    /* a hash of the table; 0: it is the founded one */
     uint32_t owner_reach;   /* one more than the highest partition that owns hash slots */
     struct wire_shape shape; /* as received; zero: none */
 

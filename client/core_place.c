@@ -1,6 +1,8 @@
 /* The place of a watch as text, for programs that keep it: the hex digits of
  *
- *     format, hash of the topic, count, the progress of each part, checksum of all before
+ *     format, hash of the topic, count, the progress of each part, route, checksum of all before
+ *
+ * The route is left out while the keys lie where the cluster was founded with them.
  *
  * A place that was cut short or belongs to other keys must not pass for a good one: the watcher
  * would miss changes and never hear of it. */
@@ -32,6 +34,8 @@ bool client_core_place(const struct client_core *core, uint64_t id, struct wire_
         struct wire_progress progress = watch_progress(&watch->parts[i]);
         wire_progress_encode(&progress, &bytes);
     }
+    if (watch->part_count > 0 && watch->route != 0)
+        wire_write_uint(&bytes, watch->route);
     wire_put_u64(checksum, wire_hash(wire_writer_span(&bytes)));
     wire_write_raw(&bytes, span_of(checksum, sizeof checksum));
     for (size_t i = 0; i < bytes.size; i++) {
@@ -82,6 +86,9 @@ static const char *read_place(struct wire_topic topic, const char *text, struct 
         if (watch != NULL)
             watch_set_progress(&watch->parts[i], &progress);
     }
+    uint64_t route = wire_read_more(&in) ? wire_read_uint(&in, UINT64_MAX) : 0;
+    if (watch != NULL)
+        watch->route = route;
     is_known = is_known && wire_read_end(&in) == WIRE_OK;
     wire_writer_free(&bytes);
     if (!is_known)

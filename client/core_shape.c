@@ -12,6 +12,8 @@
 
 #include <stdlib.h>
 
+#include "wire/hash.h"
+
 /* A partition that serves nothing for so long may be elsewhere. */
 #define TROUBLE_MAX (1 * WIRE_SECOND)
 /* Between two questions for that. */
@@ -157,6 +159,12 @@ static void name_shares(struct client_core *core)
         core->servers[i]->share = is_as_founded ? 0 : wire_slots_hash(&slots, shape->has_tags);
     }
     core->owner_reach = wire_table_reach(&shape->table);
+    struct wire_table founded;
+    wire_table_found(&founded, shape->founded_partitions);
+    core->table_name =
+        wire_table_equal(&founded, &shape->table)
+            ? 0
+            : wire_hash_seeded(span_of(&shape->table, sizeof founded), shape->has_tags) | 1;
 }
 
 /* A partition that was founded anew has neither the session nor the ballots of its earlier life. */
@@ -258,8 +266,6 @@ static void adopt(struct client_core *core, struct wire_shape *shape)
     if (is_other) {
         watches_evict(core);
         shape_free_groups(core);
-    } else if (slots_moved) {
-        watches_reroute(core);
     }
     fit_groups(core);
     name_shares(core);

@@ -69,7 +69,6 @@ static void ask(struct client_core *core, struct watch *watch, uint32_t index)
 {
     uint32_t group = watch->topic.is_prefix ? index : route_group_of_key(core, watch->topic.key);
     struct request *request = request_new(core, REQUEST_FOR_WATCH, WIRE_CALL_READ, group, NULL);
-    watch->owner = group;
     request->watch = watch;
     request->part = index;
     request->number = watch->index;
@@ -139,15 +138,27 @@ static void tell(struct client_core *core, struct watch *watch, enum client_reas
     watch->told_at = core->now;
 }
 
+/* Names the partitions that the watch's keys lie in; 0: as the cluster was founded. */
+static uint64_t route_of(const struct client_core *core, const struct watch *watch)
+{
+    if (core->table_name == 0 || watch->topic.is_prefix)
+        return core->table_name;
+    uint32_t slot = wire_key_slot(watch->topic.key, core->shape.has_tags);
+    uint32_t owner = core->shape.table.partitions[slot];
+    return owner == wire_map_partition(slot, core->shape.founded_partitions) ? 0 : owner + 1;
+}
+
 /* Asks what may be asked, and tells the caller of events. */
 static void advance(struct client_core *core, struct watch *watch)
 {
     if (watch->has_failed || core->server_groups == 0)
         return;
     uint32_t count = watch->topic.is_prefix ? core->owner_reach : 1;
-    if (watch->part_count == 0)
+    if (watch->part_count == 0) {
         watch_make_parts(watch, count);
-    if (watch->part_count != count)
+        watch->route = route_of(core, watch);
+    }
+    if (watch->part_count != count || watch->route != route_of(core, watch))
         lose(core, watch);
     for (uint32_t i = 0; i < count && !watch->is_lost && !watch->is_told; i++) {
         struct watch_part *part = &watch->parts[i];
@@ -448,17 +459,6 @@ void watches_evict(struct client_core *core)
     for (uint32_t i = 0; i < core->watch_room; i++)
         if (core->watches[i] != NULL)
             stop_parts(core, core->watches[i]);
-}
-
-void watches_reroute(struct client_core *core)
-{
-    for (uint32_t i = 0; i < core->watch_room; i++) {
-        struct watch *watch = core->watches[i];
-        if (watch == NULL || watch->has_failed || watch->part_count == 0)
-            continue;
-        if (watch->topic.is_prefix || watch->owner != route_group_of_key(core, watch->topic.key))
-            lose(core, watch);
-    }
 }
 
 void watches_house(struct client_core *core)

@@ -31,7 +31,7 @@ struct watch {
     wire_time deadline;       /* for the first answers; WIRE_NEVER: none, or they came */
     struct watch_part *parts; /* by partition; of a single key just that of its owner */
     uint32_t part_count;      /* 0: there is neither a map nor a place yet */
-    uint32_t owner;           /* of a single key: the partition that was asked last */
+    uint64_t route;           /* where its keys lay when the parts were made (core_watch.c) */
     uint32_t reading;         /* the part whose events are being taken */
     struct buf *lent;         /* the page of the last event taken */
     bool is_lost;             /* the next event is RESET */
@@ -63,8 +63,6 @@ void watch_fail(struct client_core *core, struct watch *watch, enum client_reaso
 void watches_follow(struct client_core *core, struct group *group);
 /* The partition has refused the question, since its hash slots are not those that the client expects. */
 void watch_moved(struct client_core *core, struct request *request);
-/* The table has changed: watches whose keys have moved begin anew. */
-void watches_reroute(struct client_core *core);
 /* Drops all questions, before the groups go. */
 void watches_evict(struct client_core *core);
 /* There are groups: asks what is to be asked. */

@@ -30,8 +30,19 @@ void api_note_part(struct api *self, wire_time now, struct smr_out *out)
     tell(self, WIRE_MESSAGE_PART, out);
 }
 
+/* A part that had to wait is kept long after it came in, and its conductor may be gone by then. */
+void api_note_kept_part(struct api *self, wire_time now, uint64_t tag, struct smr_out *out)
+{
+    const struct call *call = api_find_call(self, tag);
+    if (call != NULL && call->is_deal && !call->conducted && call->kind == WIRE_CALL_WRITE)
+        api_note_part(self, now, out);
+}
+
+/* Another group's conductor may need a session to end the wait of all calls that are open here. */
 enum smr_reach api_reach(const struct api *self, const struct wire_message *m)
 {
+    if (m->request.kind == WIRE_CALL_OPEN)
+        return SMR_REACH_PART;
     bool has_body = m->request.kind == WIRE_CALL_WRITE || m->request.kind == WIRE_CALL_READ ||
                     m->request.kind == WIRE_CALL_PLAIN;
     return has_body && self->machine->reach != NULL
