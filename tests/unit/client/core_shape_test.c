@@ -330,6 +330,31 @@ START_TEST(test_shape_watch_begins_anew_when_its_keys_have_moved)
 }
 END_TEST
 
+/* The place was saved when the cluster had one partition, or (_i) when it had two already. */
+START_TEST(test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay)
+{
+    struct client_watching what = {.topic.key = span_text(key_in(1))};
+    struct wire_writer place = {0};
+    struct client_event event;
+    uint64_t watch = client_core_watch(world->core, world->now, &what, &world->out);
+    world_carry_out(world);
+    give_shape((uint64_t)_i, 1 + (uint32_t)_i, 3);
+    expect_read((uint32_t)_i);
+    ck_assert(client_core_place(world->core, watch, &place));
+    teardown();
+    setup();
+    what.place = (const char *)place.data;
+    watch = client_core_watch(world->core, world->now, &what, &world->out);
+    world_carry_out(world);
+    give_shape(1, 2, 3);
+    if (_i == 0)
+        world_expect_done(world, watch, CLIENT_OK, CLIENT_REASON_NONE);
+    ck_assert(client_core_next_event(world->core, watch, &event) == (_i == 0));
+    ck_assert(_i == 1 || event.kind == CLIENT_EVENT_RESET);
+    wire_writer_free(&place);
+}
+END_TEST
+
 TCase *core_shape_case(void)
 {
     TCase *tcase = tcase_create("core_shape");
@@ -348,5 +373,7 @@ TCase *core_shape_case(void)
     tcase_add_test(tcase, test_shape_scan_goes_on_behind_its_last_key_after_a_move);
     tcase_add_test(tcase, test_shape_scan_without_managers_takes_what_its_servers_own);
     tcase_add_loop_test(tcase, test_shape_watch_begins_anew_when_its_keys_have_moved, 0, 2);
+    tcase_add_loop_test(tcase, test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay,
+                        0, 2);
     return tcase;
 }

@@ -319,6 +319,35 @@ START_TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
 }
 END_TEST
 
+/* The waiting TRY may stop the session's window, and wait for what the other deal keeps. */
+START_TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
+{
+    struct wire_message try = begin_deal();
+    for (int i = 0; i < 3; i++) { /* then it is patient, and begins with its own part */
+        say_tried(&try, WIRE_TRIED_BUSY);
+        pass(25 * WIRE_MS);
+        try = expect_call(i < 2 ? 1 : 0, WIRE_KV_TRY);
+    }
+    say_tried(&try, WIRE_TRIED_YES);
+    uint64_t number = expect_call(1, WIRE_KV_TRY).request.number;
+    uint64_t highest = number;
+    for (int i = 0; i < 15; i++) {
+        if (i == 7)
+            conduct(CALL + 1, false);
+        pass(100 * WIRE_MS);
+        for (const struct wire_message *m = said(); m != NULL; m = said()) {
+            ck_assert_int_eq(m->type, WIRE_MESSAGE_REQUEST);
+            if (m->request.kind == WIRE_CALL_WRITE && m->request.number > highest)
+                highest = m->request.number;
+            if (m->request.kind == WIRE_CALL_READ) /* so the partition is not silent */
+                reply(m, WIRE_STATUS_OK, 0, span_text("?"));
+        }
+    }
+    ck_assert_uint_eq(highest, number + 2);
+    end();
+}
+END_TEST
+
 START_TEST(test_replica_that_does_not_lead_conducts_no_change)
 {
     begin();
@@ -379,6 +408,7 @@ Suite *conductor_suite(void)
     tcase_add_test(tests, test_busy_deal_is_dropped_and_another_one_made);
     tcase_add_test(tests, test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers);
     tcase_add_test(tests, test_partition_of_an_older_version_is_as_if_there_were_no_deals);
+    tcase_add_test(tests, test_deal_gives_way_while_another_waits_in_line_at_its_partition);
     tcase_add_test(tests, test_replica_that_does_not_lead_conducts_no_change);
     tcase_add_test(tests, test_read_looks_until_nothing_has_changed);
     suite_add_tcase(suite, tests);

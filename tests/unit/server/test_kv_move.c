@@ -267,10 +267,10 @@ START_TEST(test_hold_keeps_writes_waiting_for_a_while)
     const struct smr_machine machine = sides[SOURCE].machine;
     begin();
     close_round(1000);
+    ck_assert_int_eq(two_try(1, MOVES), WIRE_TRIED_BUSY);
     ck_assert_int_eq(two_put(SOURCE, MOVES, "v"), SMR_NOT_NOW);
     ck_assert_int_eq(two_put(SOURCE, STAYS, "v"), WIRE_STATUS_OK);
     ck_assert_str_eq(two_get(SOURCE, MOVES), "absent");
-    ck_assert_int_eq(two_try(1, MOVES), WIRE_TRIED_BUSY);
     uint64_t turns = machine.ops->turns(machine.self);
     sides[SOURCE].moment.log_time_ms += 1000;
     two_chore(SOURCE);

@@ -4,6 +4,9 @@
 #include "tests/unit/server/two_machines.h"
 #include "wire/figures.h"
 
+enum { TURNS_MAX = 3000 }; /* of a test */
+
+static int turns;
 static struct caller caller;
 static struct mover *mover;
 static struct smr_out out;
@@ -37,7 +40,7 @@ static void setup(void)
     two_setup();
     now = WIRE_SECOND;
     errand = (struct wire_errand){.is_due = true};
-    reports[false] = reports[true] = calls[SOURCE] = calls[TARGET] = next_key = 0;
+    reports[false] = reports[true] = calls[SOURCE] = calls[TARGET] = next_key = turns = 0;
     refusals[SOURCE] = refusals[TARGET] = WIRE_STATUS_OK;
     meanwhile = NULL;
     two_put(SOURCE, two_key(true, 0), "v");
@@ -119,6 +122,8 @@ static void answer(const struct wire_message *request)
 static void turn(void)
 {
     struct client_done done;
+    if (++turns > TURNS_MAX)
+        ck_abort_msg("the mover comes to no end");
     caller_wake(&caller, now);
     mover_pump(mover, now);
     while (caller_next(&caller, &done, &out)) {
