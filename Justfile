@@ -145,6 +145,12 @@ bench-watchers seconds='2' runs='5' *rest:
     @tools/build rel
     @exec tools/watchers "$@"
 
+# measure how long it takes to grow from two partitions to four under load, and what that costs the clients
+[no-exit-message]
+bench-resize records='1000000' rf='3' rate_mb='0' *rest:
+    @tools/build rel
+    @exec tools/resize "$@"
+
 # remove the build directories (never data)
 [no-exit-message]
 clean:

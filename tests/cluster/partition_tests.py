@@ -10,8 +10,10 @@ from typing import Any
 import partitioning
 import releases
 from backup_tests import admin, dump
+from disk_tests import on_small_disks
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
 from harness import figure, kill, local, require, run, say, test, wait_until
+from keys_tests import keyed_cluster, make_keys
 from load import Load
 from programs import Guest, Programs
 from resp import Speaker, madkv_redis
@@ -162,6 +164,33 @@ def test_partitions_refuses_what_cannot_work_and_can_be_taken_back(place: Place)
         require(shares(cluster) == [4096] and dump(cluster.manager_addrs) == before, "the change was not taken back")
 
 
+@test
+def test_partitions_refuses_a_target_without_room(place: Place) -> None:
+    """And goes on once there is some."""
+    with place.cluster(1, 2, 1) as cluster, on_small_disks(cluster, ["s0.0"], "size=200m"):
+        fill(cluster, BALLAST, 1000)
+        filler = os.path.join(cluster.data_path("s0.0"), "filler")
+        with open(filler, "wb") as file:
+            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - 1_000_000)
+        wait_until("full", lambda: figure(cluster, "s0.0", "disk.free_bytes") < 2_000_000)
+        operate(cluster, "partitions", "1").refused(EXIT_FAILED, "the disk of s0.0 has", "need about")
+        os.remove(filler)
+        wait_until("ordered", lambda: operate(cluster, "partitions", "1", "--no_wait").status == EXIT_OK)
+        wait_until("moved", lambda: figure(cluster, "s0.0", "kv.records") == BALLAST)
+
+
+@test
+def test_partitions_change_in_a_cluster_with_keys(place: Place) -> None:
+    """By an administrator's order only."""
+    keys = make_keys(place)
+    with keyed_cluster(place, keys, managers=1, partitions=2, rf=1) as cluster:
+        before = fill(cluster)
+        operate(cluster, "--key_file", f"{keys}/writer.key", "partitions", "1").refused(EXIT_FAILED, "right")
+        partitioning.run(cluster, 1, "--no_wait")
+        wait_until("moved", lambda: figure(cluster, "s0.0", "kv.slots") == 4096)
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+
+
 def restored(place: Place, backup: str) -> str:
     """The dump of a new cluster with that backup."""
     with place.cluster(1, 1, 1) as other:
@@ -176,6 +205,8 @@ def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Pla
         before = fill(cluster, BALLAST, 1000)
         partitioning.start(cluster, partitioning.order(cluster, 2, "--without_tags", "--rate_mb", "1"))
         wait_copying(cluster, "s1")
+        shown = operate(cluster, "status").stdout
+        require("s1 takes 2048 hash slots from s0: " in shown or figure(cluster, "s1.0", "kv.slots") > 0, shown)
         said = admin(cluster.manager_addrs, "backup", place.path("amid"))
         require(sum(part["pairs"] for part in said["partitions"]) == BALLAST, f"the backup holds {said}")
         require(operate(cluster, "dump").stdout == before, "a dump amid the move differs")

@@ -11,6 +11,7 @@ int main(void)
     suite_add_tcase(suite, core_retry_case());
     suite_add_tcase(suite, core_route_case());
     suite_add_tcase(suite, core_seats_case());
+    suite_add_tcase(suite, core_shape_case());
     suite_add_tcase(suite, core_scan_case());
     suite_add_tcase(suite, core_random_case());
     suite_add_tcase(suite, core_turns_case());

@@ -141,6 +141,11 @@ START_TEST(test_calls_of_managers_need_their_right)
         wire_electorate_call_encode(&(struct wire_electorate_call){.op = op}, &body);
         assert_needs(asks ? R : N, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
+    for (enum wire_shape_op op = WIRE_SHAPE_GET; op < WIRE_SHAPE_OPS; op++) {
+        bool asks = op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
+        wire_shape_call_encode(&(struct wire_shape_call){.op = op}, &body);
+        assert_needs(wire_shape_op_has_errand(op) ? N : asks ? R : A, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
     wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
     assert_needs(R, WIRE_CALL_READ, &body);
     wire_seat_call_encode(

@@ -1,0 +1,32 @@
+"""Mutants of the cluster's shape at the managers, and of clients in a cluster that is resized: see mutants.py."""
+
+CLIENT, MANAGER = "unit-client-core", "unit-manager"
+SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *rest in [
+    ("any refusal ends a write's doubt", "client/core_route.c",
+     "    if (has_moved)\n        request->in_doubt = false;", "    request->in_doubt = false;", CLIENT),
+    ("refusal of a stranger ends a write's doubt", "client/core_reply.c",
+     "return is_meant && span_equal(", "return span_equal(", CLIENT),
+    ("write in doubt follows the table", "client/core_shape.c",
+     "return !request_maybe_proposed(request) || is_gone(core, request->group);", "return true;", CLIENT),
+    ("write waits for a stopped partition for ever", "client/core_shape.c",
+     " || is_gone(core, request->group);", ";", CLIENT),
+    ("session outlives its partition", "client/core_shape.c",
+     "        session_gone(core, group, group->life);\n", "", CLIENT),
+    ("leader beyond the known replicas is no news", "client/core_leader.c", "        shape_doubt(core);", "        ;", CLIENT),
+    ("scan begins again after a move", "client/core_scan.c",
+     "        scan->parts[i].last_size = (uint16_t)last.size;\n", "", CLIENT),
+    ("scan names no share", "client/core_scan.c", "        body.share = core->servers[index]->share;\n", "", CLIENT),
+    ("watch goes on at its place in another partition", "client/core_watch.c",
+     " || watch->owner != route_group_of_key(core, watch->topic.key)", "", CLIENT),
+    ("order that comes late counts", "manager/shape.c", "if (call->orders == all->orders)", "if (true)", MANAGER),
+    ("target of a move goes out of use", "manager/shape.c",
+     "count = larger(count, all->claims[i].target + 1);", ";", MANAGER),
+    ("old disks of a partition that began anew are taken", "manager/shape.c",
+     "(struct wire_birth){.generation = newest + 1};", "(struct wire_birth){0};", MANAGER),
+    ("tags for several partitions", "manager/shape.c", "if (shape_partitions(self) > 1)", "if (false)", MANAGER),
+    ("report of another move counts", "manager/errands.c", " || claim->id != call->id", "", MANAGER),
+    ("table follows a move that was broken off", "manager/errands.c", "if (call->is_owned)", "if (true)", MANAGER),
+    ("source gives to two targets at once", "manager/errands.c", ": claim_of(all, owner) != NULL", ": false", MANAGER),
+    ("released server joins a cluster with tags", "manager/map_machine.c",
+     " || call->has_tags != self->shape.all.founded_tags", "", MANAGER),
+]]
