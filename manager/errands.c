@@ -67,12 +67,14 @@ static void find_errand(const struct wire_shape *all, uint32_t partition,
 }
 
 enum wire_shape_verdict errands_run(struct shape *shape, const struct wire_shape_call *call,
-                                   struct wire_errand *errand)
+                                    struct wire_errand *errand)
 {
     struct wire_shape *all = &shape->all;
     *errand = (struct wire_errand){0};
     if (call->cluster != all->map.cluster || !wire_map_has(&all->map, call->partition, 0))
         return WIRE_SHAPE_STRANGER;
+    if (call->generation < all->bygone[call->partition])
+        return WIRE_SHAPE_STRANGER; /* it still runs, but its disk is out of date and must take nothing */
     if (call->op == WIRE_SHAPE_CLAIM)
         begin_move(shape, call->partition);
     if (call->op == WIRE_SHAPE_MOVED)

@@ -10,6 +10,6 @@
 
 /* Runs ERRAND, CLAIM or MOVED on a founded shape, and sets *errand. */
 enum wire_shape_verdict errands_run(struct shape *shape, const struct wire_shape_call *call,
-                                   struct wire_errand *errand);
+                                    struct wire_errand *errand);
 
 #endif

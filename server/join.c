@@ -124,9 +124,10 @@ static void check_topology(const struct node *node, uint64_t cluster, const stru
     bool is_idle = cluster != 0 && wire_shape_address(shape, node->group, node->replica) != NULL;
     if (node->group >= wire_map_partition_count(map) && !is_idle)
         wire_say_die(WIRE_EXIT_TOPOLOGY,
-                     "--partition_id: %" PRIu32 " is not one of the %" PRIu32 " partitions that %s",
+                     "--partition_id: %" PRIu32 " is not one of the %" PRIu32 " %s",
                      node->group, wire_map_partition_count(map),
-                     shape->orders == 0 ? "the managers founded" : "the cluster has now; madkv-admin partitions adds one");
+                     shape->orders == 0 ? "partitions that the managers founded"
+                                        : "partitions that the cluster has now; madkv-admin partitions adds one");
     if (node->replica >= map->server_rf && !is_idle)
         wire_say_die(WIRE_EXIT_TOPOLOGY, "--replica_id: %u is not one of the %u replicas that a partition has now",
                      node->replica, map->server_rf);

@@ -34,6 +34,7 @@ static void call_managers(struct mover *self, enum wire_shape_op op, bool is_own
     const struct wire_shape_call call = {.op = op,
                                          .cluster = self->cluster,
                                          .partition = self->partition,
+                                         .generation = self->generation,
                                          .id = self->errand.claim.id,
                                          .is_owned = is_owned};
     bool polls = op == WIRE_SHAPE_ERRAND;
@@ -371,6 +372,7 @@ struct mover *mover_new(const struct smr_config *config, struct caller *caller)
     struct mover *self = wire_calloc(1, sizeof *self);
     self->caller = caller;
     self->cluster = config->self.cluster;
+    self->generation = config->self.birth.generation;
     self->partition = config->self.group;
     self->far = config->timing.far;
     self->page_bytes = 4 * WIRE_MOVE_PAGE_BYTES;

@@ -57,6 +57,7 @@ struct mover_pace {
 struct mover {
     struct caller *caller;   /* speaks with all groups */
     uint64_t cluster;        /* own one */
+    uint32_t generation;     /* of this replica's disk */
     uint32_t partition;      /* likewise */
     wire_time far;           /* see smr/config.h */
     size_t page_bytes;       /* that the source reads for a page at most */

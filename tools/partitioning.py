@@ -44,7 +44,8 @@ def order(cluster: local.Cluster, count: int, *flags: str) -> dict[str, list[str
 def start(cluster: local.Cluster, servers: dict[str, list[str]]) -> None:
     """Starts what `order` has returned, each on an empty directory."""
     for name, flags in servers.items():
-        addresses = [flags[flags.index(flag) + 1] if flag in flags else ":0" for flag in ("--api_listen", "--p2p_listen")]
+        addresses = [flags[flags.index(flag) + 1] if flag in flags else ":0"
+                     for flag in ("--api_listen", "--p2p_listen")]
         cluster.add(name, [int(address.rpartition(":")[2]) for address in addresses], flags)
 
 

@@ -8,8 +8,8 @@ enum {
     ERRAND_VALUES = 5,   /* claim, is wanted, is due, has tags, rate_mb */
     ANSWER_VALUES = 4,   /* ANSWER, verdict, group, replica */
     RESHAPE_VALUES = 7,  /* op, orders, replicas, partitions, rate_mb, is fresh, seats */
-    CLAIMING_VALUES = 3, /* op, cluster, partition */
-    MOVED_VALUES = 5,    /* those, id, is owned */
+    CLAIMING_VALUES = 4, /* op, cluster, partition, generation */
+    MOVED_VALUES = 6,    /* those, id, is owned */
 };
 
 void wire_shape_free(struct wire_shape *self)
@@ -210,6 +210,7 @@ void wire_shape_call_encode(const struct wire_shape_call *call, struct wire_writ
     if (wire_shape_op_has_errand(call->op)) {
         wire_write_uint(out, call->cluster);
         wire_write_uint(out, call->partition);
+        wire_write_uint(out, call->generation);
     }
     if (call->op == WIRE_SHAPE_MOVED) {
         wire_write_uint(out, call->id);
@@ -236,6 +237,7 @@ enum wire_error wire_shape_call_decode(struct span bytes, struct wire_shape_call
     if (wire_shape_op_has_errand(call->op)) {
         call->cluster = wire_read_uint(&in, UINT64_MAX);
         call->partition = (uint32_t)wire_read_uint(&in, UINT32_MAX);
+        call->generation = (uint32_t)wire_read_uint(&in, UINT32_MAX);
     }
     if (call->op == WIRE_SHAPE_MOVED) {
         call->id = wire_read_uint(&in, UINT64_MAX);

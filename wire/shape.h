@@ -3,11 +3,11 @@
  * wire/map.h, which show the founded shape for ever.
  *
  *     query    [SHAPE]
- *              [ERRAND, cluster, partition]
+ *              [ERRAND, cluster, partition, generation]
  *     command  [RESHAPE, orders, replicas, partitions, rate_mb, is fresh, seats]
  *              [TAGS]
- *              [CLAIM, cluster, partition]
- *              [MOVED, cluster, partition, id, is owned]
+ *              [CLAIM, cluster, partition, generation]
+ *              [MOVED, cluster, partition, generation, id, is owned]
  *     answer   [ANSWER, verdict, group, replica], then unless NOT_FOUNDED the shape, or of ERRAND,
  *              CLAIM and MOVED the errand
  *
@@ -78,7 +78,7 @@ enum wire_shape_op {
 enum wire_shape_verdict {
     WIRE_SHAPE_OK,          /* done, or it was so already */
     WIRE_SHAPE_NOT_FOUNDED, /* there is no cluster yet */
-    WIRE_SHAPE_STRANGER,    /* another cluster, or a partition that it never had */
+    WIRE_SHAPE_STRANGER,    /* another cluster, no such partition, or its earlier life */
     WIRE_SHAPE_ILLEGAL,     /* no such number of replicas or partitions, or both are to change */
     WIRE_SHAPE_MISSING,     /* the culprit is a seat of the wished shape without addresses */
     WIRE_SHAPE_SURPLUS,     /* the culprit was named, but the wished shape has no such seat */
@@ -100,6 +100,7 @@ struct wire_shape_call {
     struct wire_seats seats; /* likewise: api and p2p of the new seats; owned */
     uint64_t cluster;        /* of ERRAND, CLAIM and MOVED: of the server that asks */
     uint32_t partition;      /* likewise */
+    uint32_t generation;     /* likewise: of its disk */
     uint64_t id;             /* of MOVED: which move */
     bool is_owned;           /* likewise: the target owns the slots; else the source keeps them */
 };

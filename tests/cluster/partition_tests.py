@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import re
 import shutil
 import subprocess
 from collections.abc import Callable, Iterator
@@ -29,14 +30,16 @@ PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
 def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
     """Puts so many pairs; returns the dump."""
     pairs = "".join(f"PUT pair{number} {number:0{size}}\n" for number in range(count))
-    done = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"], stdin=pairs + "STOP\n", timeout_s=120)
+    done = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"], stdin=pairs + "STOP\n",
+               timeout_s=120)
     require(done.status == EXIT_OK, f"load: {done.stderr}")
     return str(dump(cluster.manager_addrs))
 
 
 def operate(cluster: local.Cluster, *words: str) -> Ended:
-    """A command of madkv-admin, however it ends."""
+    """A command of madkv-admin, however it ends, without the notices that a busy machine may cause."""
     done: Ended = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, *words], timeout_s=120)
+    done.stderr = re.sub(r"madkv-admin: (waiting for|connected again) .*\n", "", done.stderr)
     return done
 
 
@@ -49,7 +52,7 @@ def shares(cluster: local.Cluster) -> list[int]:
 def wait_copying(cluster: local.Cluster, target: str) -> None:
     """Until that partition holds copies, or owns slots already."""
     def has_some(status: dict[str, Any]) -> bool:
-        return any(replica["up"] and replica["figures"].get("kv.foreign_records", 0) + replica["figures"].get("kv.slots", 0)
+        return any(replica["up"] and replica["figures"].get(name) for name in ("kv.foreign_records", "kv.slots")
                    for group in status["groups"] if group["group"] == target for replica in group["replicas"])
     cluster.wait_for(f"copying ({target})", has_some)
 
@@ -144,8 +147,9 @@ def test_partitions_refuses_what_cannot_work_and_can_be_taken_back(place: Place)
         operate(cluster, *grow, *seats[:4]).refused(EXIT_FAILED, "s1.2 has no addresses")
         operate(cluster, *grow, *seats[:5], f"{free[4]},{cluster.topology.p2p_address('s0.1')}") \
             .refused(EXIT_FAILED, "s1.2 cannot be at", "s0.1 answers")
-        run("madkv-server", ["--partition_id", "1", "--replica_id", "0", "--api_listen", free[0], "--p2p_listen", free[1],
-                             "--peer_addrs", f"{free[3]},{free[5]}", "--manager_addrs", cluster.manager_addrs,
+        run("madkv-server", ["--partition_id", "1", "--replica_id", "0", "--api_listen", free[0],
+                             "--p2p_listen", free[1], "--peer_addrs", f"{free[3]},{free[5]}",
+                             "--manager_addrs", cluster.manager_addrs,
                              "--protocol", cluster.topology.protocol, "--backer_path", place.path("early")]) \
             .refused(EXIT_TOPOLOGY, "--partition_id")
         kill(cluster, "s0.2")
@@ -205,14 +209,15 @@ def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Pla
         before = fill(cluster, BALLAST, 1000)
         partitioning.start(cluster, partitioning.order(cluster, 2, "--without_tags", "--rate_mb", "1"))
         wait_copying(cluster, "s1")
-        shown = operate(cluster, "status").stdout
-        require("s1 takes 2048 hash slots from s0: " in shown or figure(cluster, "s1.0", "kv.slots") > 0, shown)
+        wait_until("shown", lambda: "s1 takes 2048 hash slots from s0: " in operate(cluster, "status").stdout
+                   or figure(cluster, "s1.0", "kv.slots") > 0)
         said = admin(cluster.manager_addrs, "backup", place.path("amid"))
         require(sum(part["pairs"] for part in said["partitions"]) == BALLAST, f"the backup holds {said}")
         require(operate(cluster, "dump").stdout == before, "a dump amid the move differs")
         kill(cluster, "s0.0", "s1.0")
         shutil.copytree(cluster.data_path("s0.0"), place.path("stale"))
-        admin(cluster.manager_addrs, "salvage", "--into", place.path("saved"), *map(cluster.data_path, ["s0.0", "s1.0"]))
+        admin(cluster.manager_addrs, "salvage", "--into", place.path("saved"),
+              *map(cluster.data_path, ["s0.0", "s1.0"]))
         for name in ("s0.0", "s1.0"):
             cluster.restart(name)
         cluster.wait_healthy()
@@ -265,7 +270,8 @@ def test_partitions_keep_keys_with_one_tag_together(place: Place) -> None:
             cluster.restart(name)
         cluster.wait_healthy()
         partitioning.change(cluster, 3)
-        require(dump(cluster.manager_addrs) == before and len(partitions_of(cluster, tagged)) == 1, "the keys have parted")
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+        require(len(partitions_of(cluster, tagged)) == 1, "the keys have parted")
     with place.cluster(1, 2, 1) as cluster:
         operate(cluster, "tags", "on").refused(EXIT_FAILED, "one partition")
 
@@ -309,10 +315,11 @@ def test_partitions_never_answer_a_released_client_wrongly(place: Place) -> None
         partitioning.change(cluster, 2, "--without_tags")
         owners = {partitions_of(cluster, [f"probe{number}"]).pop(): f"probe{number}" for number in range(8)}
         before = dump(cluster.manager_addrs)
-        require(run("madkv-client", [*flags, "60", "get", owners["s0"]], build=old).stdout.split()[-1] == "v", "no value")
+        done = run("madkv-client", [*flags, "60", "get", owners["s0"]], build=old)
+        require(done.stdout.split()[-1:] == ["v"], f"a key that stayed has no value: {done.stderr}")
         for words in (["get", owners["s1"]], ["put", owners["s1"], "old"], ["scan", "a", "z"]):
             done = run("madkv-client", [*flags, "0.5", *words], build=old)
-            require(done.status != EXIT_OK and "timeout" in done.stderr, f"{words} said {done.stdout!r} {done.stderr!r}")
+            require(done.status != EXIT_OK and "timeout" in done.stderr, f"{words}: {done.stdout}{done.stderr}")
         require(dump(cluster.manager_addrs) == before, "a released client has changed a key that moved")
 
 

@@ -12,6 +12,7 @@
 
 enum {
     ANSWER_MS = 1000, /* a manager that is up answers STATUS within it */
+    SURVEYS = 3,      /* before a silent server counts as down */
     MEGA = 1000000,
     ROOM_FACTOR = 2, /* a pair takes room in the log, and then in the state */
 };
@@ -77,7 +78,8 @@ static bool have_room(const struct wire_shape *shape, const struct survey *surve
         uint64_t needed = ROOM_FACTOR * bytes_to_take(shape, survey, &goal, target);
         for (wire_replica i = 0; i < shape->map.server_rf; i++) {
             const struct client_status *server = survey_replica(survey, target, i);
-            uint64_t left = server == NULL ? needed : replicas_figure(server, "disk.free_bytes", needed);
+            uint64_t left =
+                server == NULL ? needed : replicas_figure(server, "disk.free_bytes", needed);
             if (left >= needed)
                 continue;
             snprintf(problem, RESHAPE_PROBLEM_BYTES,
@@ -189,7 +191,7 @@ static bool order(const struct admin *admin, struct cluster *cluster, struct wir
     call->rate_mb = is_repeated && !has_rate ? shape->rate_mb : (uint32_t)rate_mb;
     if (is_repeated && call->rate_mb == shape->rate_mb && call->seats.count == 0)
         return true; /* older managers need not know the order for that */
-    survey_take(&survey, shape);
+    survey_take(&survey, shape, wire_shape_is_moving(shape) ? 1 : SURVEYS);
     bool may = choose_disks(shape, &survey, call, problem) &&
                may_begin(admin, shape, &survey, call->partitions, problem);
     survey_free(&survey);

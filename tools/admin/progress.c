@@ -235,7 +235,7 @@ static bool look(struct progress *self)
 {
     uint32_t in_use = wire_map_partition_count(&self->shape.map);
     bool is_done = !wire_shape_is_moving(&self->shape);
-    survey_take(&self->survey, &self->shape);
+    survey_take(&self->survey, &self->shape, 1);
     self->now = client_clock();
     for (uint32_t i = 0; i < wire_map_partition_count(&self->survey.map); i++) {
         if (i < in_use)
@@ -254,7 +254,8 @@ bool progress_follow(const struct admin *admin, uint32_t partitions)
     bool is_done = false;
     self->admin = admin;
     while (!is_done && wished == partitions) {
-        if (admin_learn_shape(admin, &self->shape)) { /* else the moves wait for the managers, too */
+        if (admin_learn_shape(admin,
+                              &self->shape)) { /* else the moves wait for the managers, too */
             wished = self->shape.wished_partitions;
             is_done = wished == partitions && look(self);
         }

@@ -1,15 +1,24 @@
 #include "tools/admin/reshape.h"
 
 #include <ctype.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
 
 #include "client/ask.h"
+#include "client/link.h"
+#include "smr/quest.h"
 #include "tools/admin/launch.h"
 #include "wire/json.h"
 
-enum { ANSWER_MS = 1000 /* a node that is up answers STATUS within it */ };
+enum {
+    ANSWER_MS = 1000, /* a node that is up answers STATUS within it */
+    AGAIN_MS = 100,   /* after a refusal that may soon be another answer */
+};
+
+/* The leader asks all managers whether they know the order, and one of them may be late. */
+#define QUEST_TIME (3 * SMR_QUEST_PATIENCE)
 
 /* --- the command line ------------------------------------------------------------------------- */
 
@@ -134,8 +143,13 @@ static const char *call_managers(const struct admin *admin, const struct wire_sh
     struct wire_writer body = {0}, bytes = {0};
     admin_list_managers(admin, addresses);
     wire_shape_call_encode(call, &body);
-    enum wire_error error = client_ask(addresses, admin->manager_count, WIRE_CALL_PLAIN,
-                                       wire_writer_span(&body), ADMIN_MANAGERS_MS, &bytes);
+    enum wire_error error = WIRE_MALFORMED;
+    for (wire_time until = client_clock() + QUEST_TIME;
+         error == WIRE_MALFORMED && client_clock() < until;) {
+        error = client_ask(addresses, admin->manager_count, WIRE_CALL_PLAIN,
+                           wire_writer_span(&body), ADMIN_MANAGERS_MS, &bytes);
+        poll(NULL, 0, error == WIRE_MALFORMED ? AGAIN_MS : 0);
+    }
     if (error == WIRE_FAILED && client_ask_refusal() != NULL)
         problem = client_ask_refusal();
     else if (error == WIRE_FAILED)

@@ -21,8 +21,10 @@ static struct wire_map map_with_emptied(const struct wire_shape *shape)
     return map;
 }
 
-void survey_take(struct survey *self, const struct wire_shape *shape)
+/* Returns whether all servers in use have answered. */
+static bool take_once(struct survey *self, const struct wire_shape *shape)
 {
+    bool has_all = true;
     self->map = map_with_emptied(shape);
     self->replicas = replicas_ask(&self->map);
     for (uint32_t i = 0; i < self->map.server_count; i++) {
@@ -30,7 +32,15 @@ void survey_take(struct survey *self, const struct wire_shape *shape)
         if (sender->cluster != self->map.cluster || sender->group != i / self->map.server_rf ||
             sender->replica != i % self->map.server_rf)
             self->replicas[i].error = WIRE_FAILED;
+        has_all &= i >= shape->map.server_count || self->replicas[i].error == WIRE_OK;
     }
+    return has_all;
+}
+
+void survey_take(struct survey *self, const struct wire_shape *shape, int rounds)
+{
+    while (!take_once(self, shape) && --rounds > 0)
+        survey_free(self);
 }
 
 void survey_free(struct survey *self)

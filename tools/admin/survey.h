@@ -10,8 +10,8 @@ struct survey {
     struct client_status *replicas; /* in its order; FAILED also where another node answers */
 };
 
-/* Asks all of them; survey_free it. */
-void survey_take(struct survey *self, const struct wire_shape *shape);
+/* Asks all of them, up to `rounds` times while some server in use is silent. survey_free it. */
+void survey_take(struct survey *self, const struct wire_shape *shape, int rounds);
 void survey_free(struct survey *self);
 
 /* NULL: that server does not answer. */

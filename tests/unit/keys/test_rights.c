@@ -5,7 +5,7 @@
 #include "wire/chain.h"
 #include "wire/feature.h"
 #include "wire/map.h"
-#include "wire/seat.h"
+#include "wire/shape.h"
 
 #define R WIRE_RIGHT_READ
 #define W WIRE_RIGHT_WRITE
@@ -144,7 +144,10 @@ START_TEST(test_calls_of_managers_need_their_right)
     for (enum wire_shape_op op = WIRE_SHAPE_GET; op < WIRE_SHAPE_OPS; op++) {
         bool asks = op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
         wire_shape_call_encode(&(struct wire_shape_call){.op = op}, &body);
-        assert_needs(wire_shape_op_has_errand(op) ? N : asks ? R : A, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+        assert_needs(wire_shape_op_has_errand(op) ? N
+                     : asks                       ? R
+                                                  : A,
+                     asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
     wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
     assert_needs(R, WIRE_CALL_READ, &body);

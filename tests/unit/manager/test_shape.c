@@ -325,6 +325,7 @@ START_TEST(test_shape_remembers_the_disks_of_a_partition_that_comes_back)
     ck_assert_uint_eq(map_machine_chain(machine, 2)->epoch, _i == 1 ? 0 : 1);
     ck_assert_int_eq(register_disk(2, 4, &seats), _i == 1 ? WIRE_MAP_REBORN : WIRE_MAP_OK);
     ck_assert_int_eq(register_disk(2, 1, &seats), WIRE_MAP_REBORN);
+    ck_assert_int_eq(claim(2).id == 0, _i == 1); /* by a server of its earlier life */
 }
 END_TEST
 
