@@ -30,8 +30,8 @@ def run(cluster: local.Cluster, count: int, *words: str) -> list[dict[str, Any]]
 
 def order(cluster: local.Cluster, count: int, *flags: str) -> dict[str, list[str]]:
     """Orders so many partitions without waiting; servers that the cluster lacks get new ports. Returns their flags."""
-    top = cluster.topology
-    wished = [f"s{partition}.{replica}" for partition in range(count) for replica in range(top.rf)]
+    replicas = len(cluster.topology.group("s0"))
+    wished = [f"s{partition}.{replica}" for partition in range(count) for replica in range(replicas)]
     new = [name for name in wished if name not in cluster.names]
     ports = local.free_ports(2 * len(new))
     seats = []

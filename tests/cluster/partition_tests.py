@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -10,6 +11,8 @@ from typing import Any
 
 import partitioning
 import releases
+import replace_tests
+import resize_tests
 from backup_tests import admin, dump
 from disk_tests import on_small_disks
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
@@ -237,6 +240,45 @@ def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Pla
         require(sum(pairs) == BALLAST and min(pairs) > 0, f"of a stale source and its target {pairs} pairs were saved")
     for backup, expected in (("amid", before), ("saved", before), ("moved", after)):
         require(restored(place, place.path(backup)) == expected, f"the backup '{backup}' differs")
+
+
+@test
+def test_partitions_that_start_late_hold_up_neither_backups_nor_the_others(place: Place) -> None:
+    """The last one has its slots while the one before it is not started. A monitor runs all the time."""
+    events = pathlib.Path(place.path("events"))
+    with place.cluster(1, 1, 1) as cluster, events.open("wb") as file, \
+            local.start_with_parent(local.monitor_command(cluster.manager_addrs, "--events", "--interval_ms", "100"),
+                                    stdout=file) as monitor:
+        try:
+            before = fill(cluster)
+            wait_until("monitored", lambda: b"s0.0" in events.read_bytes())
+            new = partitioning.order(cluster, 3, "--without_tags")
+            partitioning.start(cluster, {"s2.0": new["s2.0"]})
+            wait_until("moved", lambda: figure(cluster, "s2.0", "kv.slots") > 0)
+            admin(cluster.manager_addrs, "backup", place.path("backup"))
+            require(dump(cluster.manager_addrs) == before == operate(cluster, "dump").stdout, "pairs are missing")
+            partitioning.start(cluster, {"s1.0": new["s1.0"]})
+            partitioning.run(cluster, 3)
+            wait_until("shown by the monitor", lambda: b"s2.0" in events.read_bytes())
+        finally:
+            monitor.kill()
+    require(restored(place, place.path("backup")) == before, "the backup differs")
+
+
+@test
+def test_partitions_and_replicas_change_in_turn(place: Place) -> None:
+    """A new partition has the present number of replicas, and its machines can be replaced."""
+    with place.cluster(1, 1, 1) as cluster:
+        before = fill(cluster)
+        resize_tests.resize(cluster, 3)
+        partitioning.change(cluster, 2, "--without_tags")
+        kill(cluster, "s1.1")
+        cluster.move("s1.1", *replace_tests.order(cluster, cluster.manager_addrs, "s1.1"))
+        require(shares(cluster) == [2048, 2048], "the new machine has not taken its place")
+        partitioning.change(cluster, 1)
+        resize_tests.resize(cluster, 1)
+        partitioning.change(cluster, 2, "--without_tags")
+        require(shares(cluster) == [2048, 2048] and dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
 def partitions_of(cluster: local.Cluster, keys: list[str]) -> set[str]:

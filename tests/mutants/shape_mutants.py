@@ -18,7 +18,7 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
      "        scan->parts[i].last_size = (uint16_t)last.size;\n", "", CLIENT),
     ("scan names no share", "client/core_scan.c", "        body.share = core->servers[index]->share;\n", "", CLIENT),
     ("watch goes on at its place in another partition", "client/core_watch.c",
-     " || watch->owner != route_group_of_key(core, watch->topic.key)", "", CLIENT),
+     " || watch->route != route_of(core, watch)", "", CLIENT),
     ("order that comes late counts", "manager/shape.c", "if (call->orders == all->orders)", "if (true)", MANAGER),
     ("target of a move goes out of use", "manager/shape.c",
      "count = larger(count, all->claims[i].target + 1);", ";", MANAGER),

@@ -21,6 +21,7 @@ enum { LOOK_MS = 2 }; /* between two looks at the links */
 struct leader {
     wire_replica replica;     /* the one that is taken for the leader */
     struct client_link *link; /* to it; NULL: not open */
+    bool is_left_out;         /* it is not asked */
     bool answered;            /* this call is */
     bool sent;                /* to this replica */
     wire_time since;          /* it was sent then, or the link opened */
@@ -43,6 +44,11 @@ struct leaders *leaders_new(const struct wire_map *map)
     self->count = wire_map_partition_count(map);
     self->tag = (uint64_t)client_clock();
     return self;
+}
+
+void leaders_leave_out(struct leaders *self, uint32_t partition)
+{
+    self->leaders[partition].is_left_out = true;
 }
 
 void leaders_free(struct leaders **leaders)
@@ -138,7 +144,8 @@ static void begin(struct leaders *self)
     self->begun = client_clock();
     for (uint32_t i = 0; i < self->count; i++) {
         struct leader *leader = &self->leaders[i];
-        leader->answered = leader->sent = false;
+        leader->answered = leader->is_left_out;
+        leader->sent = false;
         leader->since = client_clock();
         leader->not_before = 0;
     }

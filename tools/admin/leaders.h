@@ -10,6 +10,8 @@ struct leaders;
 
 /* The map stays the caller's, and must stay. */
 struct leaders *leaders_new(const struct wire_map *map);
+/* That partition is not asked from now on, and its number stays as it is. */
+void leaders_leave_out(struct leaders *self, uint32_t partition);
 void leaders_free(struct leaders **leaders);
 
 /* PAUSE or RESUME (smr/pause.h) with that id. numbers: by partition, what the call says; then, if

@@ -23,7 +23,7 @@ enum { LOOK_MS = 1, FAR_SLOTS = 5000 };
 
 struct taking {
     const struct wire_shape *shape;                  /* of the cluster */
-    const struct wire_map *map;                      /* the partitions that may own hash slots */
+    const struct wire_map *map;                      /* where it is */
     bool has_moved;                                  /* their states do not have each slot once */
     uint32_t count;                                  /* partitions */
     struct leaders *leaders;                         /* who pause */
@@ -34,6 +34,18 @@ struct taking {
     struct stream streams[WIRE_PARTITION_COUNT_MAX]; /* by partition */
     struct moment *moment;                           /* what becomes of them */
 };
+
+/* A partition that has not begun to take slots holds nothing, and may not be started yet. */
+static bool may_own(const struct wire_shape *shape, uint32_t partition)
+{
+    struct wire_slots slots;
+    for (uint32_t i = 0; i < shape->claim_count; i++) {
+        if (shape->claims[i].target == partition)
+            return true;
+    }
+    wire_table_slots(&shape->table, partition, &slots);
+    return wire_slots_count(&slots) > 0;
+}
 
 /* --- who gives -------------------------------------------------------------------------------- */
 
@@ -84,7 +96,8 @@ static bool choose_givers(struct taking *self, unsigned turn)
     struct client_status *replicas = replicas_ask(self->map);
     bool all = true;
     for (uint32_t i = 0; all && i < self->count; i++)
-        all = choose_giver(self, i, replicas + (size_t)i * self->map->server_rf, turn);
+        all = !may_own(self->shape, i) ||
+              choose_giver(self, i, replicas + (size_t)i * self->map->server_rf, turn);
     replicas_free(self->map, replicas);
     return all;
 }
@@ -101,7 +114,8 @@ static bool pause_once(struct taking *self, uint64_t id, bool *answered)
     memcpy(ended, self->slots, sizeof ended);
     *answered = *answered && leaders_ask(self->leaders, WIRE_CALL_RESUME, id, ended);
     for (uint32_t i = 0; i < self->count; i++)
-        counts = counts && self->slots[i] != 0 && ended[i] == self->slots[i];
+        counts = counts && (self->slots[i] != 0 || !may_own(self->shape, i)) &&
+                 ended[i] == self->slots[i];
     return *answered && counts;
 }
 
@@ -141,6 +155,10 @@ static int begin_stream(struct taking *self, uint32_t partition)
                                                .file = &self->moment->files[partition],
                                                .settle = self->moment->settle};
     int status = archive_file_create(self->place, partition, &self->moment->files[partition]);
+    if (!may_own(self->shape, partition)) {
+        self->streams[partition].state = STREAM_DONE; /* its file stays empty */
+        return status;
+    }
     return status == WIRE_EXIT_OK
                ? stream_begin(&self->streams[partition], self->map->servers[giver].address)
                : status;
@@ -153,7 +171,8 @@ static int begin_streams(struct taking *self, uint32_t *begun)
     self->moment->settle = settle_new(self->count);
     for (uint32_t i = 0; i < self->count; i++) {
         const struct kv_founding founding = kv_founding_in(self->shape, i);
-        settle_found(self->moment->settle, &founding);
+        if (may_own(self->shape, i))
+            settle_found(self->moment->settle, &founding);
     }
     for (*begun = 0; status == WIRE_EXIT_OK && *begun < self->count; ++*begun)
         status = begin_stream(self, *begun);
@@ -181,7 +200,8 @@ static enum stream_state work_all(struct taking *self)
     for (;;) {
         uint32_t done = 0, images = 0;
         for (uint32_t i = 0; i < self->count; i++) {
-            stream_work(&self->streams[i], &next_at, self->rate);
+            if (self->streams[i].state < STREAM_DONE)
+                stream_work(&self->streams[i], &next_at, self->rate);
             if (self->streams[i].state > STREAM_DONE)
                 return self->streams[i].state;
             done += self->streams[i].state == STREAM_DONE;
@@ -235,28 +255,21 @@ static int take(struct taking *self)
     return WIRE_EXIT_FAILED;
 }
 
-/* Without the new partitions at its end that have not begun to take slots: they may not be started. */
-static struct wire_map map_of_owners(const struct wire_shape *shape)
-{
-    struct wire_map map = shape->map;
-    uint32_t count = wire_table_reach(&shape->table);
-    for (uint32_t i = 0; i < shape->claim_count; i++)
-        count = shape->claims[i].target < count ? count : shape->claims[i].target + 1;
-    map.server_count = count * map.server_rf;
-    return map;
-}
-
 /* Returns an exit status. *has_moved: it failed without a line, and may succeed soon. */
 static int take_once(struct moment *moment, const struct wire_shape *shape,
                      const struct archive_place *place, uint64_t rate_mb, bool *has_moved)
 {
-    const struct wire_map owners = map_of_owners(shape), *map = &owners;
+    const struct wire_map *map = &shape->map;
     struct taking *self = wire_calloc(1, sizeof *self);
     moment_clear(moment);
     self->shape = shape;
     self->map = map;
     self->count = wire_map_partition_count(map);
     self->leaders = leaders_new(map);
+    for (uint32_t i = 0; i < self->count; i++) {
+        if (!may_own(shape, i))
+            leaders_leave_out(self->leaders, i);
+    }
     self->place = place;
     self->rate = rate_mb * 1000000;
     self->moment = moment;

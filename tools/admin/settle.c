@@ -7,8 +7,9 @@
 #include "wire/error.h"
 
 struct settle {
-    uint32_t count;           /* partitions */
-    struct wire_writer block; /* scratch: pairs on their way into a file */
+    uint32_t count;                          /* partitions */
+    struct wire_writer block;                /* scratch: pairs on their way into a file */
+    bool is_there[WIRE_PARTITION_COUNT_MAX]; /* by partition: its state is among them */
     struct kv_store stores[]; /* by partition: its deals, and the pairs that were set aside */
 };
 
@@ -37,6 +38,7 @@ void settle_free(struct settle **settle)
 
 void settle_found(struct settle *self, const struct kv_founding *founding)
 {
+    self->is_there[founding->partition] = true;
     kv_share_init(&self->stores[founding->partition].share, founding);
 }
 
@@ -59,7 +61,7 @@ bool settle_is_whole(const struct settle *self)
         owners += wire_slots_count(&store->share.now.owned);
         TAILQ_FOREACH(kept, &store->deals.kept, link)
         {
-            if (kept->deal.home >= self->count)
+            if (kept->deal.home >= self->count || !self->is_there[kept->deal.home])
                 return false;
         }
     }
