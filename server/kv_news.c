@@ -157,7 +157,7 @@ static enum wire_watch_outcome tell_pairs(struct page *page)
     if (key.size > 0)
         memcpy(last, key.data, key.size);
     page->progress.listed = true;
-    if (wire_slots_count(&page->store->share.now.owned) > 0)
+    if (!page->store->share.owns_none) /* else it would pass over all copies */
         kv_store_walk(page->store, cursor.size > 0 ? cursor : key, cursor.size > 0,
                       question->topic.is_prefix ? span_of(last, sizeof last) : key, add_pair, page);
     if (!page->progress.listed)

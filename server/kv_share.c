@@ -32,6 +32,7 @@ void kv_share_revise(struct kv_share *self)
 {
     struct wire_slots founded = founded_slots(&self->founding);
     self->owns_all = wire_slots_count(&self->now.owned) == WIRE_HASH_SLOT_COUNT;
+    self->owns_none = wire_slots_count(&self->now.owned) == 0;
     self->is_as_founded = self->founding.partition < self->founding.partitions &&
                           wire_slots_equal(&self->now.owned, &founded);
     self->hash = wire_slots_hash(&self->now.owned, self->now.tags);

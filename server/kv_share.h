@@ -39,6 +39,7 @@ struct kv_share {
     /* No part of the state. */
     struct kv_founding founding; /* see there */
     bool owns_all;               /* now.owned has every slot */
+    bool owns_none;              /* it has none */
     bool is_as_founded;          /* now.owned is the share of a founded partition */
     uint64_t hash;               /* wire_slots_hash of now.owned */
     uint64_t revision;           /* counts kv_share_revise */

@@ -57,6 +57,13 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
      " || watch->route != route_of(core, watch)", "", "unit-client-core"),
     ("deals: a deal behind a waiting one never gives way", "server/conductor_deal.c",
      "self->lines[talk->partition].waiting > 0", "false", "unit-conductor"),
+    # --- calls amid a move ------------------------------------------------------------------------------------
+    ("move: a refusal is not remembered", "smr/applier.c",
+     "if (smr_is_final(kept.status))", "if (smr_is_final(kept.status) && kept.status != WIRE_STATUS_WRONG_GROUP)", "unit-smr"),
+    ("move: a refusal does not settle a call", "server/kv_machine.c", "        wire_write_raw(answer, WIRE_MOVED);", "        ;"),
+    ("move: the conductor keeps its old table", "server/conductor.c",
+     "shape == NULL ? &self->founded : &shape->table", "&self->founded"),
+    ("move: the API never hears of a move", "smr/applier.c", "    applier_tell_division(self, now, out);\n", ""),
     # --- the mover --------------------------------------------------------------------------------------------
     ("move: the target serves before the gift", "server/mover.c",
      "else if (is_in(self, &self->source, WIRE_PHASE_GAVE))",

@@ -1,6 +1,7 @@
 /* madkv-sim: many lives, one per seed. Prints how often everything happened, and fails if something
  * that ought to happen never did: seeds must not pass because nothing went wrong. */
 #include "tests/sim/sim_grow.h"
+#include "tests/sim/sim_move.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -94,7 +95,7 @@ int main(int argc, char **argv)
          .text = &protocol},
         {.name = "fault", .argument = "KIND",
          .help = "a quiet life in which that goes wrong once, after 3 s: crash, crash_leader, isolate, lose_disk, grow, shrink, "
-                 "and others of tests/sim/sim_faults.c",
+                 "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c",
          .text = &sim_only_fault},
         {.name = "verbose", .help = "print who said what", .on = &verbose},
         {.name = "commit", .argument = "TEXT", .help = "of the sources, to be said with a failing seed",
@@ -114,7 +115,8 @@ int main(int argc, char **argv)
         seeds = 1;
     if (protocol != NULL && !wire_protocol_parse(protocol, &sim_protocol))
         wire_flags_fail(&program, "protocol", protocol, "multipaxos, chain or raft");
-    if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_grow_is_lesson(sim_only_fault))
+    if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_grow_is_lesson(sim_only_fault) &&
+        !sim_moves_is_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
     sim_set_commit(commit);
     char replay[512];

@@ -3,6 +3,7 @@
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
+#include "tests/sim/sim_move.h"
 
 const char *sim_replay_command = "madkv-sim";
 enum wire_protocol sim_protocol = WIRE_PROTOCOLS;
@@ -68,7 +69,7 @@ static struct buf *found_command(struct sim *sim)
     static struct wire_map_server servers[SIM_NODES_MAX];
     uint32_t count = 0;
     uint8_t rf = 0;
-    for (int i = 1; i < sim->group_count; i++) {
+    for (int i = 1; i <= (int)sim_founding(sim, 0).partitions; i++) {
         rf = sim->grow != NULL ? sim->grow->founded : (uint8_t)sim->groups[i].replica_count;
         for (int j = 0; j < rf; j++)
             snprintf(servers[count++].address, WIRE_ADDRESS_TEXT_MAX, "s%d.%d:1", i - 1, j);
@@ -147,7 +148,13 @@ static void build(struct sim *sim)
     sim->happenings->chain_lives += sim->chain;
     sim->happenings->raft_lives += sim->raft;
     sim_grow_draw(sim);
-    if (sim->grow != NULL) {
+    uint32_t moving = sim_moves_draw(sim);
+    if (moving > 0) {
+        add_group(sim, WIRE_GROUP_MANAGERS, sim_only_fault == NULL && sim_chance(sim, 500) ? 3 : 1);
+        for (uint32_t i = 0; i < moving; i++)
+            add_group(sim, i, sim_only_fault != NULL || factor > 1 ? 3 : 1);
+        found(sim);
+    } else if (sim->grow != NULL) {
         add_group(sim, WIRE_GROUP_MANAGERS, sim_only_fault == NULL && sim_chance(sim, 500) ? 3 : 1);
         add_group(sim, 0, SIM_REPLICAS_MAX);
         if (sim_only_fault == NULL && sim_chance(sim, 200))
@@ -215,6 +222,7 @@ static void happen(struct sim *sim, struct sim_event *event)
         break;
     }
     sim_letter_free(&event->letter);
+    sim_moves_look(sim);
 }
 
 /* Nothing is asked of a life with such a group but that it does nothing wrong. */
@@ -251,7 +259,7 @@ static void check_doomed(struct sim *sim)
 
 static bool all_is_well(const struct sim *sim)
 {
-    if (sim->now <= sim->faults_end || !sim_clients_done(sim) || !sim_grow_is_done(sim))
+    if (sim->now <= sim->faults_end || !sim_clients_done(sim) || !sim_grow_is_done(sim) || !sim_moves_are_done(sim))
         return false;
     for (int i = 0; i < sim->group_count; i++) {
         if (sim->groups[i].protocol == WIRE_PROTOCOL_CHAIN &&
@@ -331,6 +339,14 @@ static void finish_changes(struct sim *sim)
     }
 }
 
+static void finish_moves(struct sim *sim)
+{
+    if (!sim_moves_are_done(sim))
+        live(sim, sim->now + SIM_ANSWER_WITHIN, true);
+    if (!sim_moves_are_done(sim))
+        sim_fail(sim, "%u partitions do not own just their hash slots, long after healing", sim->moves->wish);
+}
+
 static bool has_converged(const struct sim *sim)
 {
     if (!sim_guarded_is_settled(sim) || !sim_mirrors_are_current(sim))
@@ -391,6 +407,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_weather_draw(sim);
     sim_workload_draw(sim);
     sim_grow_begin(sim);
+    sim_moves_begin(sim);
     sim_clients_new(sim);
     sim_faults_begin(sim);
     sim_weather_note(sim);
@@ -410,6 +427,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
         check_chains(sim);
         finish_calls(sim);
         finish_changes(sim);
+        finish_moves(sim);
         sim_rest_end(sim);
         converge(sim);
         check_convergence(sim);
@@ -429,6 +447,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
     free(sim->grow);
+    free(sim->moves);
     free(sim->values);
     free(sim);
 }

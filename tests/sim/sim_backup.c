@@ -5,7 +5,7 @@
  * Where a write is in the log is told by its value, which no other call writes. A CHECK over
  * several partitions must be in the point wholly or not at all, once the parts that are kept there
  * are settled (tools/admin/settle.h). */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_move.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -262,6 +262,7 @@ void sim_backup_check(const struct sim *sim)
     const struct sim_backup *self = &sim->backup;
     for (int p = 0; p < self->point_count; p++) {
         check_deals(sim, self->points[p]);
+        sim_shares_check_point(sim, self->points[p]);
         uint64_t missing_ns = UINT64_MAX, present_ns = 0;
         for (size_t i = 0; i < self->write_capacity; i++) {
             const struct sim_placed_write *write = &self->writes[i];

@@ -97,22 +97,6 @@ void sim_grow_configure(struct sim *sim, struct sim_node *node, struct smr_confi
 
 /* --- calls of the managers -------------------------------------------------------------------- */
 
-/* Under a tag that no client waits for: the operator sees the outcome in the managers' state. */
-static void call_managers(struct sim *sim, struct wire_writer *body)
-{
-    struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
-                             .sender = {.group = WIRE_GROUP_MANAGERS},
-                             .request = {.tag = UINT64_MAX, .kind = WIRE_CALL_PLAIN},
-                             .payload = wire_writer_take(body)};
-    for (int i = 0; i < sim->groups[0].replica_count; i++) {
-        if (sim_node_leads(&sim->nodes[i]))
-            sim_network_from_client(sim, &sim->clients[sim_below(sim, (uint64_t)sim->client_count)],
-                                    &sim->nodes[i], &m);
-    }
-    wire_message_clear(&m);
-    wire_writer_free(body);
-}
-
 static bool is_registered(const struct sim *sim, const struct sim_node *node)
 {
     return node->is_back || birth_equal(sim->grow->registered[node->index], node->birth);
@@ -127,7 +111,7 @@ static void register_disk(struct sim *sim, const struct sim_node *node)
                                        .replica = node->replica,
                                        .birth = node->birth};
     wire_map_call_encode(&call, &body);
-    call_managers(sim, &body);
+    sim_call_managers(sim, &body);
 }
 
 static void order_wish(struct sim *sim)
@@ -145,7 +129,7 @@ static void order_wish(struct sim *sim)
     }
     wire_shape_call_encode(&call, &body);
     wire_shape_call_free(&call);
-    call_managers(sim, &body);
+    sim_call_managers(sim, &body);
 }
 
 /* --- wishes ----------------------------------------------------------------------------------- */

@@ -38,7 +38,7 @@ static struct span second_account(const struct sim *sim, char text[16])
     for (int i = 0; !fits; i++) {
         second = span_of(text, (size_t)snprintf(text, 16, "0second%d", i));
         fits = true;
-        for (uint32_t partitions = 2; partitions <= SIM_GROUPS_MAX; partitions++)
+        for (uint32_t partitions = 2; partitions < SIM_GROUPS_MAX; partitions++)
             fits &= is_apart(sim) == (wire_map_partition(wire_hash_slot(first), partitions) !=
                                       wire_map_partition(wire_hash_slot(second), partitions));
     }

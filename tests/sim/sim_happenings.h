@@ -158,6 +158,19 @@ struct sim_happenings {
     X(chain_records_damaged)                                                                       \
     X(chain_bases_lost)                                                                            \
     X(chains_lost)                                                                                 \
+    /* other numbers of partitions */                                                              \
+    X(moving_lives)                                                                                \
+    X(moves)                                                                                       \
+    X(moves_broken_off)                                                                            \
+    X(wishes_amid_moves)                                                                           \
+    X(move_rounds)                                                                                 \
+    X(calls_amid_holds)                                                                            \
+    X(pairs_moved)                                                                                 \
+    X(lives_moved)                                                                                 \
+    X(struck_amid_offer)                                                                           \
+    X(struck_amid_copy)                                                                            \
+    X(struck_after_give)                                                                           \
+    X(struck_after_own)                                                                            \
     /* other numbers of replicas */                                                                \
     X(changing_lives)                                                                              \
     X(groups_changed)                                                                              \

@@ -4,6 +4,7 @@
 #include "client/core_watch.h"
 #include "server/kv_machine.h"
 #include "smr/applier.h"
+#include "tests/sim/sim_move.h"
 #include "tests/sim/sim_truth.h"
 
 /* What a mirror knows of a key. */
@@ -139,6 +140,7 @@ static void take_change(struct sim *sim, struct mirror *mirror, const struct cli
     const struct sim_true_key *key = sim_truth_key(sim->mirrors->truth, index);
     struct copy *copy = &mirror->copies[index];
     while (at < key->count && (key->changes[at].position != event->told.behind.position ||
+                               key->changes[at].partition != event->partition ||
                                key->changes[at].kind != event->told.kind))
         at++;
     if (at == key->count || !says_the_same(mirror, &event->told, &key->changes[at]))
@@ -191,7 +193,7 @@ static bool may_have_forgotten(const struct sim *sim)
 {
     bool forgets = sim->mirrors->forgets ||
                    sim->mirrors->history_bytes < (size_t)WIRE_HISTORY_BYTES ||
-                   sim->workload.large > 0;
+                   sim->workload.large > 0 || (sim->moves != NULL && sim->moves->orders > 0);
     for (int i = 0; i < sim->node_count; i++)
         forgets = forgets || (sim->nodes[i].alive && sim->nodes[i].group != WIRE_GROUP_MANAGERS &&
                               smr_applier_counters(sim->nodes[i].roles.applier)->takeovers > 0);
@@ -298,7 +300,7 @@ void sim_mirror_return(struct sim *sim, const struct sim_client *client)
 
 static void draw_mirror(struct sim *sim, const struct sim_client *client)
 {
-    static const char *const topics[] = {"", "", "", "0", "k0", "a", "0lease"};
+    static const char *const topics[] = {"", "", "", "0", "k0", "a", "0lease3"};
     static const wire_time pauses[] = {WIRE_MS, 50 * WIRE_MS, 2 * WIRE_SECOND};
     struct mirror *mirror = &sim->mirrors->mirrors[client->index];
     uint64_t topic = sim_below(sim, sizeof topics / sizeof topics[0]);
@@ -311,11 +313,12 @@ static void draw_mirror(struct sim *sim, const struct sim_client *client)
     work_later(sim, client, 4 * WIRE_SECOND);
 }
 
-/* By the seed alone, so that the other lives draw what they would without mirrors. */
+/* By the seed alone, so that the other lives draw what they would without mirrors. Moves are
+ * judged by the truth, too. */
 void sim_mirrors_new(struct sim *sim)
 {
     static const size_t histories[] = {4096, 65536, (size_t)WIRE_HISTORY_BYTES};
-    if (sim_only_fault != NULL || sim->seed / 6 % 5 != 0)
+    if (sim->moves == NULL && (sim_only_fault != NULL || sim->seed / 6 % 5 != 0))
         return;
     sim->mirrors = wire_calloc(1, sizeof *sim->mirrors);
     sim->mirrors->truth = sim_truth_new(sim);

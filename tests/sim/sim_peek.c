@@ -10,7 +10,7 @@
  * way. Where nobody reads it log time goes on twice a second. */
 #define LATE_MAX (10 * WIRE_MS)
 
-static const char LEASE[] = "0lease";
+static const char LEASE[] = "0lease3"; /* in a high hash slot, which moves when a cluster grows */
 
 struct span sim_peek_key(void)
 {

@@ -6,6 +6,7 @@
 #include "server/kv_machine.h"
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_mirror.h"
+#include "tests/sim/sim_move.h"
 
 struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
 {
@@ -29,19 +30,12 @@ struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
     }
 }
 
-static uint32_t partitions_of(const struct sim *sim)
-{
-    uint32_t partitions = 0;
-    for (int i = 0; i < sim->group_count; i++)
-        partitions += sim->groups[i].group != WIRE_GROUP_MANAGERS;
-    return partitions;
-}
-
 struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *node)
 {
     if (node->group == WIRE_GROUP_MANAGERS)
         return map_machine_new(&(struct map_flags){.base = &node->base});
-    struct smr_machine machine = kv_machine_new_on(&node->base, node->group, partitions_of(sim));
+    const struct kv_founding founding = sim_founding(sim, node->group);
+    struct smr_machine machine = kv_machine_found(&node->base, &founding);
     sim_mirrors_start_node(sim, node, machine);
     if (node->old)
         sim_version_downgrade(&machine);
@@ -53,10 +47,12 @@ static const char *const managers[] = {"m:1", "m:2", "m:3"};
 void sim_roles_add_conductor(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
     node->conductor = (struct smr_role){0};
-    if (node->group == WIRE_GROUP_MANAGERS || node->old || partitions_of(sim) <= 1)
+    if (node->group == WIRE_GROUP_MANAGERS || node->old || sim->group_count <= 2)
         return;
-    config->conducts = partitions_of(sim);
+    config->conducts = sim_founding(sim, 0).partitions;
     node->conductor = conductor_new(config, managers, (size_t)sim->groups[0].replica_count);
+    if (sim->moves != NULL)
+        conductor_bound_pages(node->conductor, sim->moves->page_bytes);
 }
 
 /* Of chains: managers have an oracle, servers somebody who speaks with it. */
@@ -70,7 +66,7 @@ void sim_roles_add_oracle(struct sim *sim, struct sim_node *node, struct smr_con
     if (node->old)
         config->timing.chain_lease = SMR_CHAIN_LEASE_MAX;
     if (node->group == WIRE_GROUP_MANAGERS)
-        node->overseer = oracle_new(partitions_of(sim),
+        node->overseer = oracle_new(sim_founding(sim, 0).partitions,
                                     sim->grow != NULL ? sim->grow->founded
                                                       : (uint8_t)sim->groups[1].replica_count,
                                     config->seed);

@@ -4,6 +4,7 @@
 #include "server/kv_machine.h"
 #include "server/kv_store.h"
 #include "smr/applier.h"
+#include "tests/sim/sim_move.h"
 
 struct partition {
     struct smr_machine machine; /* in memory; the applier's */
@@ -29,7 +30,8 @@ static struct sim_change *add_change(struct sim_true_key *key, const struct smr_
     key->changes = wire_realloc(key->changes, ++key->count * sizeof *key->changes);
     struct sim_change *change = &key->changes[key->count - 1];
     *change =
-        (struct sim_change){.position = moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index,
+        (struct sim_change){.partition = key->partition,
+                            .position = moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index,
                             .kind = kind,
                             .chosen_at = truth->sim->now};
     return change;
@@ -51,7 +53,9 @@ static void compare(struct sim_true_key *key, const struct kv_record *record,
     struct kv_head head;
     struct span value = kv_value_read(record->value, &head);
     struct sim_change *change = add_change(key, moment, WIRE_EVENT_PUT);
-    change->version = head.version;
+    if (head.version != 0 && head.version <= key->version)
+        sim_fail(truth->sim, "the version of a key does not rise");
+    key->version = change->version = head.version;
     change->value_hash = wire_hash(value);
     change->value = sim_key_is_shared(record->key) ? sim_value_read(truth->sim, value) : 0;
     key->hash = record->hash;
@@ -66,19 +70,21 @@ static bool is_known(struct span key)
     return false;
 }
 
-static void compare_all(const struct kv_tree *pairs, const struct smr_moment *moment)
+static void compare_all(const struct kv_store *store, const struct smr_moment *moment)
 {
+    const struct kv_tree *pairs = &store->active;
     uint32_t partition = truth->applying->number;
     uint64_t found = 0;
     for (size_t i = 0; i < truth->key_count; i++) {
         struct sim_true_key *key = &truth->keys[i];
-        if (key->partition == partition)
-            compare(key, kv_tree_find(pairs, sim_name_of(key)), moment);
-        found += key->partition == partition && key->hash != 0;
+        if (!kv_share_owns(&store->share, sim_name_of(key)))
+            continue;
+        compare(key, kv_tree_find(pairs, sim_name_of(key)), moment);
+        found += key->hash != 0;
     }
     const struct kv_record *record = kv_tree_seek(pairs, span_of(NULL, 0), false);
-    for (; found < pairs->count; record = kv_tree_next(record)) {
-        if (is_known(record->key))
+    for (; found < pairs->count && record != NULL; record = kv_tree_next(record)) {
+        if (!kv_share_owns(&store->share, record->key) || is_known(record->key))
             continue;
         assert(truth->key_count < SIM_TRUTH_KEYS_MAX);
         struct sim_true_key *key = &truth->keys[truth->key_count++];
@@ -88,14 +94,49 @@ static void compare_all(const struct kv_tree *pairs, const struct smr_moment *mo
     }
 }
 
+/* The target has the pair that the source had. If a client may have found it gone, it is gone. */
+static void take_over(struct sim_true_key *key, const struct kv_store *store)
+{
+    const struct kv_record *record = kv_tree_find(&store->active, sim_name_of(key));
+    const struct sim_change *last = &key->changes[key->count - 1];
+    uint64_t given_ms = truth->sim->moves->stores[key->partition]->share.now.time_ms;
+    struct kv_head head;
+    struct span value = kv_value_read(record == NULL ? span_of(NULL, 0) : record->value, &head);
+    if ((record != NULL) != (key->hash != 0) || (head.expiry != 0) != (key->expiry != 0) ||
+        (record != NULL && (head.version != last->version || wire_hash(value) != last->value_hash)))
+        sim_fail(truth->sim, "a target takes over another pair than its source had");
+    if (key->expiry != 0 && key->expiry <= given_ms && head.expiry > store->now_ms)
+        sim_fail(truth->sim, "a pair that had expired at its source is there again");
+    key->partition = truth->applying->number;
+    key->hash = record == NULL ? 0 : record->hash;
+    key->expiry = head.expiry;
+    truth->sim->happenings->pairs_moved += record != NULL;
+    truth->sim->happenings->lives_moved += head.expiry != 0;
+}
+
+static void take_over_all(const struct kv_store *store)
+{
+    for (size_t i = 0; i < truth->key_count; i++) {
+        struct sim_true_key *key = &truth->keys[i];
+        if (key->partition != truth->applying->number &&
+            kv_share_owns(&store->share, sim_name_of(key)))
+            take_over(key, store);
+    }
+}
+
 static enum wire_status apply(void *self, const struct smr_moment *moment, struct span body,
                               struct wire_writer *answer)
 {
-    const struct kv_tree *pairs = &kv_machine_store(truth->applying->machine)->active;
-    uint64_t before = pairs->hash_sum;
+    const struct kv_store *store = kv_machine_store(truth->applying->machine);
+    uint64_t before = store->active.hash_sum;
+    uint64_t revision = store->share.revision;
     enum wire_status status = real_ops.apply(self, moment, body, answer);
-    if (pairs->hash_sum != before)
-        compare_all(pairs, moment);
+    if (truth->sim->moves != NULL)
+        sim_shares_applied(truth->sim, truth->applying->number, moment, body);
+    if (store->share.revision != revision)
+        take_over_all(store);
+    if (store->active.hash_sum != before)
+        compare_all(store, moment);
     return status;
 }
 
@@ -106,9 +147,11 @@ static void begin_partition(struct sim *sim, struct partition *partition, uint32
                                       .replica_count = 1,
                                       .timing = smr_timing_default(),
                                       .session_count_max = sim->weather.session_count_max};
-    uint32_t count = (uint32_t)sim->group_count - (sim->groups[0].group == WIRE_GROUP_MANAGERS);
+    const struct kv_founding founding = sim_founding(sim, number);
     partition->number = number;
-    partition->machine = kv_machine_new(number, count);
+    partition->machine = kv_machine_found(NULL, &founding);
+    if (sim->moves != NULL)
+        sim->moves->stores[number] = kv_machine_store(partition->machine);
     kv_machine_bound_history(partition->machine, 0);
     ops = real_ops = *partition->machine.ops;
     ops.apply = apply;

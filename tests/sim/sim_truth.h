@@ -10,6 +10,7 @@
 enum { SIM_TRUTH_KEYS_MAX = SIM_KEYS_MAX + 8 }; /* the shared keys, accounts, counter and lease */
 
 struct sim_change {
+    uint32_t partition;        /* that owned the key then */
     uint64_t position;         /* of its command */
     enum wire_event_kind kind; /* PUT, REMOVED or EXPIRED */
     uint64_t version;          /* of a PUT */
@@ -21,9 +22,10 @@ struct sim_change {
 /* A key that was there at some time. */
 struct sim_true_key {
     struct buf *key;            /* its bytes */
-    uint32_t partition;         /* its owner */
+    uint32_t partition;         /* its owner, or the last one */
     uint64_t hash;              /* of its pair now; 0: there is none */
     uint64_t expiry;            /* of that pair */
+    uint64_t version;           /* the highest that it had */
     struct sim_change *changes; /* all of them, in order */
     size_t count;               /* how many */
 };

@@ -353,6 +353,8 @@ void sim_workload_draw(struct sim *sim)
         .leave = 500,
     };
     unsigned shape = up_to(sim, 1000);
+    if (sim->moves != NULL && shape >= 130) /* those below promise how soon a call is answered */
+        shape = 999;
     if (shape < 60)
         draw_overload(sim);
     else if (shape < 100)
