@@ -264,11 +264,10 @@ static void judge_step(struct mover *self, const struct wire_share *share)
     enum wire_move_step step = self->step.step;
     if (share->wait_ms > 0)
         mover_rest(self, MOVER_WAIT_NOTHING, (wire_time)share->wait_ms * WIRE_MS);
-    else if (step == WIRE_MOVE_OWN && share->phase != WIRE_PHASE_TOOK)
-        mover_rest(self, MOVER_WAIT_DISAGREEMENT, POLL_EVERY);
     else if (share->id < self->step.id && step == WIRE_MOVE_TAKE && share->foreign.records > 0)
         mover_rest(self, MOVER_WAIT_PURGE, MOVER_AGAIN);
-    else if (share->id < self->step.id)
+    else if (share->id < self->step.id ||
+             (step == WIRE_MOVE_OWN && share->phase != WIRE_PHASE_TOOK))
         mover_rest(self, MOVER_WAIT_DISAGREEMENT, POLL_EVERY);
     else if (step != WIRE_MOVE_NOTE && step != WIRE_MOVE_GIVE)
         self->waits = MOVER_WAIT_NOTHING;

@@ -13,6 +13,7 @@ from refusal_tests import mounted
 
 VALUE_BYTES = 10000
 PAIRS = 1000
+NO_ROOM = "the target has no room on its disks"
 TARGETS_DISK = "size=24m,mode=700"  # a server starts there, but half of the pairs do not fit beside its reserves
 
 
@@ -33,7 +34,7 @@ def test_move_waits_for_room_at_its_target_and_says_so(place: Place) -> None:
         with mounted(place.path("small"), TARGETS_DISK):
             partitioning.start(cluster, {"s1.0": [*flags[:-1], place.path("small/data")]})
             try:
-                wait_until("told", lambda: figure(cluster, "s1.0", "mover.waits") == "the target has no room on its disks")
+                wait_until("told", lambda: figure(cluster, "s1.0", "mover.waits") == NO_ROOM)
                 wait_until("written", lambda: is_taken(cluster, [f"pair{number}" for number in range(8)]))
                 before = dump(cluster.manager_addrs)
                 subprocess.run(["mount", "-o", "remount," + LARGE_DISK, place.path("small")], check=True)

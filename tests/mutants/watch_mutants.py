@@ -3,9 +3,11 @@
 WATCH_MUTANTS: list[tuple[str, ...]] = [
     # --- the history and the answer ---------------------------------------------------------------------------
     ("watch: removals are not in the history", "server/kv_store.c",
-     "if (is_own && was_there && (!found->is_there || value.size == 0))", "if (is_own && was_there && !found->is_there)"),
+     "if (is_own && was_there && (!found->is_there || value.size == 0))",
+     "if (is_own && was_there && !found->is_there)"),
     ("watch: an expired pair that is overwritten is one change", "server/kv_store.c",
-     "if (is_own && was_there && (!found->is_there || value.size == 0))", "if (is_own && was_there && value.size == 0)", "unit-kv"),
+     "if (is_own && was_there && (!found->is_there || value.size == 0))",
+     "if (is_own && was_there && value.size == 0)", "unit-kv"),
     ("watch: history that was cut is taken for whole", "server/kv_news.c",
      "    if (!kv_history_find(history, asked->place, &number))\n        return WIRE_WATCH_CUT;",
      "    if (!kv_history_find(history, asked->place, &number))\n        number = history->first;"),

@@ -19,15 +19,19 @@ static void reach(const struct side *self)
     self->machine.ops->watches->reach(self->machine.self, self->moment.slot);
 }
 
+static void begin_side(int side, uint64_t log_time_ms)
+{
+    struct side *self = &sides[side];
+    self->base = smr_memory_base_new();
+    self->machine = machine_of(side);
+    self->moment = (struct smr_moment){.log_time_ms = log_time_ms, .features = WIRE_FEATURES_KNOWN};
+    reach(self);
+}
+
 void two_setup(void)
 {
-    for (int i = 0; i < SIDES; i++) {
-        sides[i] = (struct side){.base = smr_memory_base_new()};
-        sides[i].machine = machine_of(i);
-        sides[i].moment.features = WIRE_FEATURES_KNOWN;
-        sides[i].moment.log_time_ms = i == SOURCE ? 70000 : 500;
-        reach(&sides[i]);
-    }
+    begin_side(SOURCE, 70000);
+    begin_side(TARGET, 500);
 }
 
 void two_teardown(void)
