@@ -123,8 +123,7 @@ static void explain(const struct wire_shape_answer *answer, const struct wire_sh
         [WIRE_SHAPE_TAKEN] = " cannot be there: another node of the cluster has that address",
         [WIRE_SHAPE_UNDER_WAY] = "the number of replicas is changing: wait until that is done",
         [WIRE_SHAPE_STALE] = "another order came meanwhile: repeat the command",
-        [WIRE_SHAPE_SEVERAL] = "only a cluster of one partition can take tags on, since no key "
-                               "moves then; shrink it, or restore a backup into a new cluster",
+        [WIRE_SHAPE_SEVERAL] = "only a cluster of one partition can take tags on: shrink it first",
     };
     char node[WIRE_NODE_TEXT_MAX] = "";
     const char *text = texts[answer->verdict];
@@ -168,8 +167,8 @@ bool reshape_order(const struct admin *admin, struct cluster *cluster,
                    const struct wire_shape_call *call, char problem[RESHAPE_PROBLEM_BYTES])
 {
     struct wire_shape_call order = *call;
-    struct wire_shape_answer answer;
-    struct wire_shape shape;
+    struct wire_shape_answer answer = {0};
+    struct wire_shape shape = {0};
     for (uint32_t i = 0; i < call->seats.count; i++) {
         const struct wire_seat *seat = &call->seats.seats[i];
         if (!is_free(cluster, seat, seat->api, problem) ||

@@ -154,8 +154,9 @@ static struct wire_claim claim(uint32_t partition)
 
 static void move_all(void)
 {
-    for (uint32_t i = 0; partitions_in_use() > 0 && wire_shape_is_moving(&shape); i++) {
-        uint32_t partition = i % wire_map_partition_count(&shape.map);
+    uint32_t count;
+    for (uint32_t i = 0; (count = partitions_in_use()) > 0 && wire_shape_is_moving(&shape); i++) {
+        uint32_t partition = i % count;
         ck_assert_uint_lt(i, 100);
         errand_of(WIRE_SHAPE_MOVED, partition, claim(partition).id, true);
     }
