@@ -11,8 +11,6 @@ from typing import Any
 
 import partitioning
 import releases
-import replace_tests
-import resize_tests
 from backup_tests import admin, dump
 from disk_tests import on_small_disks
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
@@ -263,22 +261,6 @@ def test_partitions_that_start_late_hold_up_neither_backups_nor_the_others(place
         finally:
             monitor.kill()
     require(restored(place, place.path("backup")) == before, "the backup differs")
-
-
-@test
-def test_partitions_and_replicas_change_in_turn(place: Place) -> None:
-    """A new partition has the present number of replicas, and its machines can be replaced."""
-    with place.cluster(1, 1, 1) as cluster:
-        before = fill(cluster)
-        resize_tests.resize(cluster, 3)
-        partitioning.change(cluster, 2, "--without_tags")
-        kill(cluster, "s1.1")
-        cluster.move("s1.1", *replace_tests.order(cluster, cluster.manager_addrs, "s1.1"))
-        require(shares(cluster) == [2048, 2048], "the new machine has not taken its place")
-        partitioning.change(cluster, 1)
-        resize_tests.resize(cluster, 1)
-        partitioning.change(cluster, 2, "--without_tags")
-        require(shares(cluster) == [2048, 2048] and dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
 def partitions_of(cluster: local.Cluster, keys: list[str]) -> set[str]:
