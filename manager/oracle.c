@@ -235,7 +235,7 @@ static bool form(const struct oracle *self, uint32_t partition, wire_time now,
     for (wire_replica i = 0; i < self->server_rf; i++)
         add |= (uint64_t)(is_fresh(&watch->seen[i], now) && watch->seen[i].known) << i;
     bool all = add == (1u << self->server_rf) - 1;
-    if (add == 0 || (!all && now < watch->first_heard + ORACLE_FORM))
+    if (add == 0 || (!all && now - ORACLE_FORM < watch->first_heard))
         return false;
     *call = change_of(partition, &watch->chain, 0, add);
     return true;
