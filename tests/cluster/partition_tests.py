@@ -308,6 +308,8 @@ def test_partitions_change_behind_the_redis_door(place: Place) -> None:
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
             Speaker(port) as speaker, Speaker(port) as watcher:
         speaker.call("MSET", *(word for key in keys for word in (key, 0)))
+        said = operate(cluster, "partitions", "2").refused(EXIT_FAILED, "tags on").stderr
+        require(re.search(r"hour [1-9]\d* calls had keys that may part", said), f"MSET was not counted: {said}")
         for turn, count in enumerate((3, 2), 1):
             watcher.call("WATCH", *keys)
             partitioning.change(cluster, count, "--without_tags")
