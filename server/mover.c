@@ -196,6 +196,7 @@ static void take_errand(struct mover *self, const struct wire_errand *errand)
     if (self->work_due == WIRE_NEVER || errand->is_wanted != self->errand.is_wanted)
         self->work_due = self->now;
     self->errand = *errand;
+    self->told_at = self->now;
 }
 
 static bool read_errand(const struct client_done *done, struct wire_errand *errand)
@@ -212,8 +213,11 @@ static void hear_poll(struct mover *self, const struct client_done *done)
 {
     struct wire_errand errand;
     self->poll_due = self->now + POLL_EVERY;
-    if (!read_errand(done, &errand))
+    if (!read_errand(done, &errand)) {
+        if (self->errand.claim.id != 0 && !self->work.open && self->work_due == WIRE_NEVER)
+            self->waits = MOVER_WAIT_MANAGERS;
         return;
+    }
     if (errand.claim.id != self->taking_at_poll && self->taking == self->taking_at_poll)
         self->orphan = self->taking;
     take_errand(self, &errand);

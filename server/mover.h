@@ -13,7 +13,7 @@
  *
  *   - It holds writes once the list of changed keys is short. If clients change keys faster than it
  *     copies them, it holds writes earlier, so that a move always ends.
- *   - It holds none while a deal that keeps a moving key is stuck.
+ *   - It holds none while a deal that keeps a moving key is stuck, nor while the managers are down.
  *   - If the operator has taken the wish back, the source drops the move first and then the target.
  *     The source's mover sees to its half too, since the target may be down for good.
  *

@@ -4,6 +4,9 @@
 
 /* Of the first hold. Later ones are longer by the time that writes have been held. */
 #define HOLD_TIME (1 * WIRE_SECOND)
+/* A hand-over begins no later after an answer of the managers: without them no client would learn
+ * the new owner. */
+#define ERRAND_AGE_MAX (200 * WIRE_MS)
 /* Between two GIVEs while a deal is about to end. */
 #define DEAL_AGAIN (2 * WIRE_MS)
 
@@ -132,6 +135,8 @@ static void hand_over(struct mover *self)
             note(self, source->round + 1, false);
         else
             await_deal(self, MOVER_WAIT_DEAL, MOVER_AGAIN);
+    } else if (!holds && self->now - self->told_at > ERRAND_AGE_MAX) {
+        self->poll_due = self->now; /* the answer brings the mover back here */
     } else if (source->noted_keys > 0 || (source->kept_ms > 0 && !holds)) {
         close_round(self, true);
     } else if (source->kept_ms > 0) {

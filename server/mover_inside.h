@@ -69,6 +69,7 @@ struct mover {
     struct mover_call poll;    /* ERRAND */
     wire_time poll_due;        /* of the next one */
     struct wire_errand errand; /* as the managers told it last */
+    wire_time told_at;         /* that was then */
     uint64_t taking;           /* see mover_note_taking */
     uint64_t taking_at_poll;   /* likewise, when the last ERRAND was sent */
     uint64_t orphan;           /* id of a move that is over but for its copies here; 0: none */

@@ -14,9 +14,10 @@ static wire_time now;
 static struct wire_errand errand;        /* of the managers */
 static int reports[2];                   /* MOVED, by whether the target owns the slots */
 static enum wire_status refusals[SIDES]; /* of commands, at each partition */
-static int calls[SIDES];                 /* that each got */
-static void (*meanwhile)(void);          /* clients do that before each call; or NULL */
-static int next_key;                     /* that they write */
+static bool are_managers_down;
+static int calls[SIDES];        /* that each got */
+static void (*meanwhile)(void); /* clients do that before each call; or NULL */
+static int next_key;            /* that they write */
 
 static void start_mover(uint32_t partition)
 {
@@ -43,6 +44,7 @@ static void setup(void)
     reports[false] = reports[true] = calls[SOURCE] = calls[TARGET] = next_key = turns = 0;
     refusals[SOURCE] = refusals[TARGET] = WIRE_STATUS_OK;
     meanwhile = NULL;
+    are_managers_down = false;
     two_put(SOURCE, two_key(true, 0), "v");
     start_mover(TARGET);
 }
@@ -107,6 +109,8 @@ static void answer(const struct wire_message *request)
                              .sender = {.role = WIRE_ROLE_API, .group = group},
                              .reply = {.tag = request->request.tag, .ballot.round = 1}};
     pass(WIRE_MS);
+    if (group == WIRE_GROUP_MANAGERS && are_managers_down)
+        return;
     m.reply.session = request->request.kind == WIRE_CALL_OPEN ? 5 : 0;
     if (group == WIRE_GROUP_MANAGERS)
         answer_managers(buf_span(request->payload), &body);
@@ -272,6 +276,20 @@ START_TEST(test_stuck_deal_holds_up_the_move_and_no_client)
 }
 END_TEST
 
+/* Clients could not learn the new owner. */
+START_TEST(test_slots_stay_at_the_source_while_the_managers_are_down)
+{
+    run_until_offered();
+    are_managers_down = true;
+    pass(WIRE_SECOND);
+    run(10 * WIRE_SECOND);
+    assert_waits("the managers do not answer");
+    ck_assert_int_eq(two_put(SOURCE, two_key(true, 1), "v"), WIRE_STATUS_OK);
+    are_managers_down = false;
+    assert_moved();
+}
+END_TEST
+
 static void copy_and_stall(void)
 {
     two_try(1, two_key(true, 0));
@@ -337,6 +355,7 @@ Suite *mover_suite(void)
     tcase_add_test(tests, test_walk_keeps_to_the_rate);
     tcase_add_loop_test(tests, test_mover_says_why_it_waits_and_goes_on, 0, 4);
     tcase_add_test(tests, test_stuck_deal_holds_up_the_move_and_no_client);
+    tcase_add_test(tests, test_slots_stay_at_the_source_while_the_managers_are_down);
     tcase_add_test(tests, test_move_that_is_not_wanted_is_dropped);
     tcase_add_test(tests, test_source_drops_the_move_of_a_target_that_is_down);
     tcase_add_test(tests, test_slots_that_are_given_arrive_although_the_wish_has_changed);
