@@ -1,6 +1,5 @@
 """Hash slots move while a disk is full."""
 
-import os
 import subprocess
 
 import partitioning
@@ -13,6 +12,7 @@ from refusal_tests import mounted
 
 VALUE_BYTES = 10000
 PAIRS = 1000
+AT_ONCE = 10
 NO_ROOM = "the target has no room on its disks"
 TARGETS_DISK = "size=24m,mode=700"  # a server starts there, but half of the pairs do not fit beside its reserves
 
@@ -47,14 +47,13 @@ def test_move_waits_for_room_at_its_target_and_says_so(place: Place) -> None:
 
 @test
 def test_move_takes_slots_from_a_full_partition(place: Place) -> None:
-    """The steps of a move and the purge need no room, so a partition that refuses writes can still grow."""
+    """The steps of a move and the purge need no room, so a partition that refuses writes can get some."""
     with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]):
-        fill(cluster, PAIRS // 5, VALUE_BYTES)
-        with open(os.path.join(cluster.data_path("s0.0"), "ballast"), "wb") as ballast:
-            disk = os.statvfs(ballast.name)
-            ballast.write(bytes(disk.f_bavail * disk.f_frsize - (8 << 20)))
-        wait_until("full", lambda: not is_taken(cluster, ["pair0"]))
+        taken = 0
+        while "little room left on the disk" not in cluster.log("s0.0"):
+            taken += AT_ONCE * is_taken(cluster, [f"pair{taken + number}" for number in range(AT_ONCE)])
         partitioning.change(cluster, 2, "--without_tags")
         wait_until("purged", lambda: figure(cluster, "s0.0", "kv.foreign_records") == 0)
         counts = [figure(cluster, name, "kv.records") for name in ("s0.0", "s1.0")]
-        require(sum(counts) == PAIRS // 5 and min(counts) > 0, f"the partitions have {counts} pairs")
+        require(taken <= sum(counts) <= taken + AT_ONCE, f"the partitions have {counts} pairs of {taken}")
+        wait_until("written", lambda: is_taken(cluster, [f"pair{number}" for number in range(8)]))

@@ -63,6 +63,8 @@ void sim_moves_begin(struct sim *sim)
     if (sim->moves == NULL || sim_only_fault != NULL)
         return;
     sim->weather.old = 0;
+    if (sim->weather.session_count_max > 0) /* else conductors would end every client's session */
+        sim->weather.session_count_max += SIM_PARTITIONS_MAX;
     work->absent = work->bare_majority = false;
     if (work->large == 0 && work->calls_min < 150)
         work->calls_min = 150;
