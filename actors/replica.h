@@ -11,7 +11,7 @@
  * The streamer sends snapshots over connections of its own, from a thread of its own: what it sends
  * stands in nobody's way here, and at its receiver's only in that of a replica that is behind anyway.
  *
- * A replica of a chain has a courier beside them, a DEALER to each manager's port for clients. A server beside other
+ * A server has a courier beside them, a DEALER to each manager's port for clients. A server beside other
  * partitions has a conductor, with an outlet to the clients' ports of all groups.
  *
  * The proposer reaches its own acceptor over a pair of their own rather than over the acceptor's
@@ -34,7 +34,7 @@ enum replica_actor {
     REPLICA_APPLIER,
     REPLICA_CHECKPOINTER,
     REPLICA_STREAMER,
-    REPLICA_COURIER, /* of a chain only */
+    REPLICA_COURIER, /* of a server with managers and a directory */
     REPLICA_CONDUCTOR, /* of a server beside other partitions */
     REPLICA_ACTORS
 };

@@ -49,6 +49,8 @@ BAD = [
     ("a\n", "host a has no nodes"),
     ("tree = x y\na m.0 s0.0\n", "tree has 2 values"),
     ("color = red\na m.0 s0.0\n", "setting is 'color'; expected tree or data or far_ms"),
+    ("founded = absent\na m.0 s0.0\n", "absent: No such file"),
+    ("founded = cluster.hosts\na m.0 s0.0\n", "has a line `founded` itself"),
     ("far_ms = 301\na m.0 s0.0\n", ":1: far_ms is '301'; expected a number from 0 to 300"),
     ("far_ms = 80\nfar_ms = 90\na m.0 s0.0\n", ":2: far_ms is 90, and 80 in a line before; expected one"),
     ("far_ms = 80ms\na m.0 s0.0\n", ":1: far_ms is '80ms'; expected a number from 0 to 300"),
@@ -96,6 +98,22 @@ def test_plan_prints_lines_that_start_every_node(place):
                   "PEER_ADDRS=10.0.0.1:3606,10.0.0.3:3608", "API_LISTEN=0.0.0.0:3779",
                   "systemctl enable --now --no-block madkv-manager@m.2 madkv-server@s0.2"):
         require(words + "\n" in units.stdout, f"no {words} in {units.stdout}")
+
+
+@test
+def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers(place):
+    """Three replicas became one, and two partitions three."""
+    with open(place.path("first.hosts"), "w", encoding="utf-8") as file:
+        file.write("a m.0 s0.0 s1.0\nb s0.1 s1.1\nc s0.2 s1.2\n")
+    path = hosts_file(place, "founded = first.hosts\na m.0 s0.0 s1.0\nb s2.0:4777/4707\n")
+    founded = "a:3777,b:3778,c:3779,a:3780,b:3781,c:3782"
+    plan = recipes.run("cluster::plan", path).stdout
+    require(f"m.0 a:3666 a:3606 3 {founded} " in plan and "s1.0 a:3666 a:3606 1 a:3777,a:3780,b:4777 " in plan, plan)
+    plan = recipes.run("cluster::plan", path, "systemd").stdout
+    require(f"SERVER_RF=3\nSERVER_ADDRS={founded}\n" in plan, plan)
+    for text, problem in (("a m.0 s0.0 s1.0 s2.0", ":2: s2.0 is not in "), ("a m.0 m.1 m.2 s0.0", "3 managers; expected 1")):
+        done = recipes.run("cluster::plan", hosts_file(place, f"founded = first.hosts\n{text}\n"))
+        require(done.status == EXIT_USAGE and problem in done.stderr, done.stderr)
 
 
 @test

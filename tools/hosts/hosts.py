@@ -5,6 +5,7 @@
     data = /srv/madkv/backer            # each node's data are in <data>.<node>; default ./backer
     far_ms = 80                         # the largest round trip between hosts, if they are in different regions
     keys = keys                         # the directory of keys here, from this file; none: found without keys
+    founded = first.hosts               # after a change of size or machines: the file that founded the cluster
     10.0.0.1   m.0  s0.0  s1.0          # a host as the others reach it, and its nodes
     10.0.0.2   m.1  s0.1  s1.1
     me@10.0.0.3   m.2  s0.2  s1.2:4777/4707
@@ -24,7 +25,7 @@ import cluster
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
-DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None, "keys": "keys"}
+DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None, "keys": "keys", "founded": None}
 FAR_MS_MAX = 300   # as the programs take it
 
 NODE = re.compile(r"(m\.[0-8]|s(?:0|[1-9][0-9]{0,2})\.[0-8])(?::(\d{1,5})/(\d{1,5}))?")
@@ -49,19 +50,20 @@ def decode(saved):
 class Hosts:
     """A file that was read and found to be right."""
 
-    def __init__(self, path, text):
+    def __init__(self, path, text, is_founding=False):
         self.path = path
         self.settings = dict(DEFAULTS)
         self.nodes = {}     # name -> Node, in the order of managers, partitions, replicas
         self.logins = []    # what ssh is given, in the order of the file
         self._read(text)
         self._check_complete()
+        self.founded = self._load_founded(is_founding)   # the managers keep its flags
         self._place_ports()
         self._check_addresses()
         self._check_ports()
 
     @classmethod
-    def load(cls, path):
+    def load(cls, path, is_founding=False):
         """The hosts of the file at `path`."""
         try:
             with open(path, "rb") as file:
@@ -75,7 +77,7 @@ class Hosts:
         if "\0" in text:
             raise HostsError(f"{path}:{text[:text.index(chr(0))].count(chr(10)) + 1}: a NUL character; "
                              "expected a text")
-        return cls(path, text)
+        return cls(path, text, is_founding)
 
     def _fail(self, line, text):
         raise HostsError(f"{self.path}:{line}: {text}")
@@ -163,7 +165,29 @@ class Hosts:
                              "expected 1, 3, 5, 7 or 9")
         return len(replicas)
 
+    def _load_founded(self, is_founding):
+        if self.settings["founded"] is None:
+            return self
+        if is_founding:
+            raise HostsError(f"{self.path}: it has a line `founded` itself; expected the file that founded the cluster")
+        try:
+            founded = self.load(os.path.join(os.path.dirname(self.path), self.settings["founded"]), True)
+        except HostsError as error:
+            raise HostsError(f"{self.path}: founded: {error}") from error
+        if founded.manager_count != self.manager_count:
+            raise HostsError(f"{self.path}: {self.manager_count} managers; expected {founded.manager_count}, as in {founded.path}")
+        return founded
+
+    def _keep_ports(self):
+        """A node's place in the list changes with the size of the cluster, and its ports must not."""
+        for name, node in self.nodes.items():
+            if node.ports is None and name not in self.founded.nodes:
+                self._fail(node.line, f"{name} is not in {self.founded.path}; expected its ports, as in {name}:4777/4707")
+            self.nodes[name] = node._replace(ports=node.ports or self.founded.nodes[name].ports)
+
     def _place_ports(self):
+        if self.founded is not self:
+            self._keep_ports()
         places = {"m": 0, "s": 0}
         for name, node in self.nodes.items():
             first, first_p2p = PORTS[name[0]]
@@ -220,8 +244,9 @@ class Hosts:
 
     def parameters(self, node):
         """The parameters of p3::service for one node."""
-        return [node.name, self.manager_addrs, self.addresses("m", 1), str(self.rf),
-                self.addresses("s", 0), self.addresses("s", 1), self.settings["data"], *self.flags]
+        servers = self.founded if node.name[0] == "m" else self
+        return [node.name, self.manager_addrs, self.addresses("m", 1), str(servers.rf),
+                servers.addresses("s", 0), servers.addresses("s", 1), self.settings["data"], *self.flags]
 
     def peers(self, node):
         """Peer addresses of a node's group without itself, or none."""

@@ -138,7 +138,9 @@ void inspect_state(struct inspect_report *report, const struct inspect_tables *t
 /* Alone in its group a replica has logged whatever it applied. */
 static void compare_alone(struct inspect_report *report)
 {
-    if (report->has_identity && report->identity.replica_count == 1 && report->has_hard_state &&
+    const struct wire_identity *id = &report->identity;
+    bool is_alone = (id->keepers != 0 ? id->keepers : id->replica_count) == 1 && id->replica == 0;
+    if (report->has_identity && is_alone && report->has_hard_state &&
         report->has_checkpoint && report->applied > report->log_last && report->applied > report->hard_state.chosen)
         inspect_note_file(report, "data.mdb", "the log is older than the state: it ends before the last checkpoint",
                           "restore the whole directory from one copy");

@@ -66,6 +66,11 @@ static void write_promise(const struct inspect_report *report, FILE *out)
     else
         fprintf(out, "ballot %" PRIu64 ".%u%s\n", state->promised.round, state->promised.replica,
                 state->admitted ? ", may vote" : ", may not vote yet");
+    if (report->has_hard_state && state->electorate.number != 0) {
+        begin(out, "voters");
+        fprintf(out, "the first %u replicas, since change %" PRIu32 "%s\n", state->electorate.voters,
+                state->electorate.number, state->electorate.before != 0 ? ", which is under way" : "");
+    }
     begin(out, "chosen");
     if (report->has_hard_state)
         fprintf(out, "slots up to %" PRIu64 "\n", state->chosen);

@@ -187,7 +187,7 @@ static void fill_ballot(const struct table_cell *cell, struct table_field *field
 {
     struct picture_number epoch = figure(cell, "chain.epoch");
     struct picture_number round = {.known = cell->group->leader_round != 0,
-                                   .value = cell->group->leader_round};
+                                   .value = cell->group->leader_round % WIRE_ELECTORATE_ROUNDS};
     put_count(field, 6, epoch.known ? epoch : round);
 }
 
@@ -206,9 +206,9 @@ static void fill_lose(const struct table_cell *cell, struct table_field *field)
         snprintf(field->text, sizeof field->text, "stopped");
     else
         snprintf(field->text, sizeof field->text, "%u more", group->can_lose);
-    bool full = group->can_lose == (group->replica_count - 1u) / 2u;
+    bool full = group->can_lose == (group->needed - 1u) / 2u;
     field->mood = group->majority_lost                               ? GRID_BAD
-                  : group->can_lose == 0 && group->replica_count > 1 ? GRID_BAD
+                  : group->can_lose == 0 && group->needed > 1 ? GRID_BAD
                   : full                                             ? GRID_GOOD
                                                                      : GRID_WARN;
     field->key = -(double)group->can_lose + group->majority_lost;

@@ -88,12 +88,22 @@ static const char *judge_transfer(struct world *world, const char *own)
     return world_leads(world, 1) ? NULL : "s0.1 does not lead";
 }
 
+static const char *judge_replicas(struct world *world, const char *own)
+{
+    const char *managers[] = {world_managers(world)};
+    struct wire_plan plan;
+    (void)own;
+    return client_read_plan(managers, 1, WORLD_CLUSTER, 0, -1, &plan) == WIRE_OK && plan.wish == 1
+               ? NULL
+               : "the managers have not logged the order";
+}
+
 /* A new machine takes the place of s0.2, whose peers' logs do not all reach back (server/guest.h).
  */
 static int be_guest(struct world *world, const char *own)
 {
     const char *managers[] = {world_managers(world)};
-    struct node node = {.replica = 2, .replica_count = 3, .backer_path = own};
+    struct node node = {.replica = 2, .replica_count = 3, .seats = 3, .backer_path = own};
     struct wire_map map;
     enum wire_map_verdict verdict;
     if (client_read_map(managers, 1, false, -1, &verdict, &map) != WIRE_OK)
@@ -125,6 +135,7 @@ static const struct command COMMANDS[] = {
     {"checkpoint", NULL, 1, false, true, false, judge_checkpoint},
     {"transfer s0.1", NULL, 3, false, false, true, judge_transfer},
     {"replace s0.2 127.0.0.1:1,127.0.0.1:2", NULL, 3, true, false, false, judge_nothing},
+    {"replicas 1 --no_wait", NULL, 3, false, false, true, judge_replicas},
     {"guest", be_guest, 3, true, true, false, judge_guest},
 };
 

@@ -9,6 +9,7 @@
 #include "actors/replica.h"
 #include "client/ask.h"
 #include "manager/map_machine.h"
+#include "server/courier.h"
 #include "server/kv_machine.h"
 #include "smr/group.h"
 #include "smr/memory_base.h"
@@ -45,7 +46,9 @@ static void make_disk(struct node *node)
 /* The base in memory is for one thread. */
 static const struct replica_placement one_thread = {.name = "one", .threads = {0}};
 
-static void start_node(struct node *node, struct smr_config *config, struct smr_machine machine)
+/* manager: whom a server's courier calls, past the weather; NULL for the manager itself. */
+static void start_node(struct node *node, struct smr_config *config, struct smr_machine machine,
+                       const char *manager)
 {
     char problem[SOCKET_PROBLEM_BYTES];
     config->self.cluster = WORLD_CLUSTER;
@@ -55,6 +58,8 @@ static void start_node(struct node *node, struct smr_config *config, struct smr_
     config->timing = smr_timing_default();
     config->allow_admin = true;
     struct smr_group group = smr_group_new(config, machine, node->log);
+    struct smr_role courier =
+        manager == NULL ? (struct smr_role){0} : courier_new(config, &manager, 1);
     node->context = zmq_ctx_new();
     node->replica = replica_new(
         &(struct replica_config){.context = node->context,
@@ -64,12 +69,15 @@ static void start_node(struct node *node, struct smr_config *config, struct smr_
                                  .api_listen = "127.0.0.1:0",
                                  .p2p_listen = config->replica_count == 1 ? NULL : "127.0.0.1:0",
                                  .roles = {group.api, group.proposer, group.acceptor, group.applier,
-                                           group.checkpointer, group.streamer},
+                                           group.checkpointer, group.streamer, courier},
+                                 .manager_count = manager != NULL,
                                  .log = node->log,
                                  .placement = &one_thread},
         problem);
     assert(node->replica != NULL);
     replica_api_address(node->replica, node->address);
+    if (manager != NULL)
+        replica_connect_manager(node->replica, 0, manager);
 }
 
 static void start_manager(struct world *self)
@@ -91,7 +99,8 @@ static void start_manager(struct world *self)
     make_disk(&self->manager);
     start_node(
         &self->manager, &config,
-        map_machine_new(&(struct map_flags){.manager_count = 1, .base = &self->manager.base}));
+        map_machine_new(&(struct map_flags){.manager_count = 1, .base = &self->manager.base}),
+        NULL);
 }
 
 static void start_server(struct world *self, int replica)
@@ -99,10 +108,11 @@ static void start_server(struct world *self, int replica)
     struct node *node = &self->servers[replica];
     struct smr_config config = {.self = {.replica = (wire_replica)replica},
                                 .replica_count = self->rf,
+                                .is_elastic = true,
                                 .checkpointing = smr_checkpointing_default()};
     if (replica == 1) /* its log does not reach back, as those of others do */
         config.checkpointing.tail_slots = config.checkpointing.tail_bytes = 1;
-    start_node(node, &config, kv_machine_new_on(&node->base, 0, 1));
+    start_node(node, &config, kv_machine_new_on(&node->base, 0, 1), self->manager.address);
 }
 
 static void connect_peers(struct world *self, int count)

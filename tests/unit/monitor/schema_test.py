@@ -11,7 +11,8 @@ REPLICA = {"node": "s0.1", "addr": "h:1", "up": True, "state": "up", "votes": Tr
            "role": "leader", "chosen_slot": 1, "applied_slot": None, "lag_slots": 0,
            "figures": {"a": 1, "b": "x"}}
 GROUP = {"group": "s0", "leader": 1, "leader_round": 3, "can_lose": 1, "majority_lost": False,
-         "up_count": 3, "replica_count": 3, "chosen_slot": 1, "applied_slot": 1, "lag_slots": 0,
+         "up_count": 3, "replica_count": 3, "voter_count": 3, "wished_count": 3, "change": None,
+         "chosen_slot": 1, "applied_slot": 1, "lag_slots": 0,
          "replicas": [REPLICA]}
 PICTURE = {"version": 1, "healthy": True, "reason": "", "cluster": "00c0ffee12345678",
            "servers_known": True, "groups": [GROUP], "further": "members are fine"}

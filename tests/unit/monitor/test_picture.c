@@ -1,4 +1,5 @@
 #include "tests/unit/monitor/suites.h"
+#include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 
 static struct canned canned;
@@ -249,6 +250,45 @@ START_TEST(test_picture_does_not_count_on_a_replica_with_a_full_disk)
 }
 END_TEST
 
+static void say_electorate(int node, uint32_t number, uint8_t voters, uint8_t before)
+{
+    wire_figure_number(&canned.answers[node].figures, "acceptor.electorate", number);
+    wire_figure_number(&canned.answers[node].figures, "acceptor.voters", voters);
+    wire_figure_number(&canned.answers[node].figures, "acceptor.voters_before", before);
+}
+
+START_TEST(test_picture_of_a_growing_group_counts_only_its_voters)
+{
+    char text[CHANGE_TEXT_BYTES];
+    wire_figure_number(&canned.answers[M0].figures, "map.wished_replicas", 3);
+    canned_say(&canned, S00, "leading", 5, 0, 120, 120);
+    canned_say(&canned, S01, "following", 5, 0, 20, 20);
+    say_electorate(S00, 0, 1, 0);
+    say_electorate(S01, 0, 1, 0);
+    wire_figure_number(&canned.answers[S01].figures, "acceptor.catch_up_percent", 17);
+    canned_silence(&canned, S02);
+    picture = canned_picture(&canned);
+    ck_assert_msg(picture->healthy, "%s", picture->reason);
+    ck_assert_uint_eq(picture->groups[1].can_lose, 0);
+    ck_assert_str_eq(change_text(&picture->groups[1], text),
+                     "s0 grows from 1 to 3 replicas: s0.1 has 17 % of the log, and 1 more");
+    ck_assert(!change_is_under_way(&picture->groups[2]));
+}
+END_TEST
+
+START_TEST(test_picture_amid_a_change_can_lose_what_both_electorates_can)
+{
+    char text[CHANGE_TEXT_BYTES];
+    wire_figure_number(&canned.answers[M0].figures, "map.wished_replicas", 3);
+    say_electorate(S00, 0, 1, 0); /* it has not heard yet */
+    say_electorate(S01, 1, 3, 1);
+    say_electorate(S02, 1, 3, 1);
+    picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->groups[1].can_lose, 0);
+    ck_assert_str_eq(change_text(&picture->groups[1], text), "s0 grows from 1 to 3 replicas: all have caught up");
+}
+END_TEST
+
 START_TEST(test_picture_knows_of_managers_whose_address_was_not_given)
 {
     canned.plan.addresses = canned.addresses + 2;
@@ -332,6 +372,8 @@ Suite *picture_suite(void)
         test_picture_has_more_patience_with_a_partition_that_has_a_leader,
         test_picture_does_not_count_on_a_replica_that_may_not_vote,
         test_picture_does_not_count_on_a_replica_with_a_full_disk,
+        test_picture_of_a_growing_group_counts_only_its_voters,
+        test_picture_amid_a_change_can_lose_what_both_electorates_can,
         test_picture_knows_of_managers_whose_address_was_not_given,
         test_picture_of_servers_alone_learns_the_factor_from_them,
         test_picture_of_servers_alone_that_are_all_silent,

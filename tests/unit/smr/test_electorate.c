@@ -241,7 +241,8 @@ START_TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
     ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 1);
     acknowledge(031);
     ck_assert(!smr_proposer_holds_lease(stand->role, stand->now));
-    ck_assert_uint_eq(stand_figure(stand, "proposer.lease_left_us"), 0);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEASE), 0);
     for (int i = 0; i < 7; i++)
         acknowledge(031);
     stand_pass(stand, WIRE_SECOND / 2);
