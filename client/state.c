@@ -152,9 +152,12 @@ static bool group_trouble(const struct state *self, size_t first, size_t count, 
 {
     size_t up = 0, needed = count / 2 + 1;
     bool led = false, full = false;
+    struct wire_figure voters;
     for (size_t i = first; i < first + count; i++) {
         up += is_up(self, i);
         led |= span_equal(role_of(self, i), span_text("leading"));
+        if (find_figure(self, i, "acceptor.voters", &voters)) /* seats that join have no vote yet */
+            needed = (size_t)voters.number / 2 + 1;
         needed = is_in_chain(self, i) ? 1 : needed;
         full |= refuses_writes(self, i);
     }

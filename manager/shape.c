@@ -208,7 +208,8 @@ static bool is_in_use(const struct shape *self, const struct wire_seat *seat)
     return seat->replica < shape_replicas(self) && seat->group < shape_partitions(self);
 }
 
-/* A seat in use stays where it is, but may get an address for peers if the managers know none. */
+/* A seat in use stays where it is. It may get an address for peers if the managers know none, or
+ * while it has no peers. */
 static enum wire_shape_verdict place_seat(const struct shape *self, struct draft *draft,
                                           const struct wire_seat *seat)
 {
@@ -222,7 +223,7 @@ static enum wire_shape_verdict place_seat(const struct shape *self, struct draft
         strcmp(server_in(&draft->map, seat->group, seat->replica)->address, seat->api) == 0;
     if (has_api && strcmp(p2p, seat->p2p) == 0)
         return WIRE_SHAPE_OK;
-    if (is_in_use(self, seat) && (!has_api || p2p[0] != '\0'))
+    if (is_in_use(self, seat) && (!has_api || (p2p[0] != '\0' && shape_replicas(self) > 1)))
         return WIRE_SHAPE_ELSEWHERE;
     seats_put(&draft->seats, &draft->map, seat);
     draft->moves_seats = true;
@@ -272,11 +273,20 @@ static void found_anew(struct shape *self, uint32_t partition)
     uint32_t newest = 0;
     for (wire_replica i = 0; i < map->server_rf; i++)
         newest = larger(newest, server_in(map, partition, i)->birth.generation);
-    if (newest == 0)
-        return;
-    self->all.bygone[partition] = newest + 1;
-    for (wire_replica i = 0; i < map->server_rf; i++)
-        server_in(map, partition, i)->birth = (struct wire_birth){.generation = newest + 1};
+    if (newest != 0)
+        self->all.bygone[partition] = newest + 1;
+}
+
+/* In each seat the first disk is the one after `bygone`, also in a seat that is added later. Only
+ * that disk may vote without asking its peers. */
+static void skip_bygone(struct shape *self)
+{
+    const struct wire_map *map = &self->all.map;
+    for (uint32_t i = 0; i < map->server_count; i++) {
+        uint32_t bygone = self->all.bygone[i / map->server_rf];
+        if (map->servers[i].birth.generation < bygone)
+            map->servers[i].birth = (struct wire_birth){.generation = bygone};
+    }
 }
 
 static bool has_disks(const struct shape *self, uint32_t partition)
@@ -301,6 +311,7 @@ static void take_order(struct shape *self, struct draft *draft, const struct wir
         if (wire_seats_find(&call->seats, i, 0) != NULL)
             found_anew(self, i);
     }
+    skip_bygone(self);
     for (uint32_t i = in_use; i < draft->partitions; i++) {
         if (!has_disks(self, i))
             self->seatings[i] = (struct seating){.electorate = {.voters = draft->replicas}};

@@ -115,12 +115,13 @@ static void check_topology(const struct node *node, uint64_t cluster, const stru
                      "--protocol: given '%s', but the managers founded a cluster of --protocol %s",
                      wire_protocol_text(node->protocol), wire_protocol_text(map->protocol));
     bool has_joined = cluster != 0 && shape->orders > 0; /* its directory knows which seats vote */
-    if (map->server_rf != node->replica_count && shape->founded_replicas != node->replica_count && !has_joined)
+    bool names_founders = shape->orders > 0 && node->replica_count >= shape->founded_replicas; /* the managers know the others */
+    if (map->server_rf != node->replica_count && !names_founders && !has_joined)
         wire_say_die(
             WIRE_EXIT_TOPOLOGY,
-            "--peer_addrs: names %u other replicas, but the managers founded groups of %u, "
+            "--peer_addrs: names %u other replicas, but the managers %s groups of %u, "
             "so it must name %u",
-            node->replica_count - 1u, map->server_rf, map->server_rf - 1u);
+            node->replica_count - 1u, shape->orders == 0 ? "founded" : "have", map->server_rf, map->server_rf - 1u);
     bool is_idle = cluster != 0 && wire_shape_address(shape, node->group, node->replica) != NULL;
     if (node->group >= wire_map_partition_count(map) && !is_idle)
         wire_say_die(WIRE_EXIT_TOPOLOGY,
@@ -151,7 +152,8 @@ static void accept_loss(const struct node *node, const struct wire_plan *plan)
     if (plan->seats > 1)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "this replica is the only voter of its group, and served before from another directory than '%s'; "
-                     "set --backer_path to that directory, or save what the other replicas hold with madkv-admin salvage",
+                     "set --backer_path to that directory; else save what the other replicas hold with madkv-admin salvage, "
+                     "or order 'madkv-admin replicas 1 --no_wait' and give --accept_data_loss",
                      node->backer_path == NULL ? "none" : node->backer_path);
     else if (node->backer_path == NULL)
         wire_warn("started before; its data were in memory only and are lost");
@@ -290,6 +292,10 @@ static void choose_birth(struct node *node, struct wire_shape *shape)
         return;
     bool had_disk = known.generation > shape->bygone[node->group];
     struct wire_plan plan = learn_plan(node, map->cluster, -1);
+    if (had_disk && own.generation == 0 && plan.electorate.before != 0 && !is_in_chain(node))
+        wire_warn("reborn: this replica lost its disk, and returns once its group has changed from %u to %u replicas; "
+                  "if that needs the lost disk, save the data with madkv-admin backup or salvage",
+                  plan.electorate.before, plan.electorate.voters);
     if (had_disk && is_only_voter(node, &plan))
         accept_loss(node, &plan);
     else if (had_disk) {

@@ -216,13 +216,14 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         command = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "replicas", "5"]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watcher:
             require(watcher.stdout is not None and "s0 grows from 3 to 5" in watcher.stdout.readline(), "no progress")
+            kill(cluster, "s0.2")
             said = operate(cluster, "replicas", "3").stdout
             _, complaint = watcher.communicate(timeout=END_TIMEOUT_S)
         require(watcher.returncode == EXIT_FAILED and "another order came" in complaint, complaint)
-        require("s0 has 3 replicas and can lose 1; s0.3 and s0.4 can be stopped" in said, said)
+        require("s0 has 3 replicas and can lose 0; s0.3 and s0.4 can be stopped" in said, said)
         wait_until("told to stop", lambda: "this process can be stopped" in cluster.log("s0.3"))
         require(figure(cluster, "s0.0", "acceptor.voters") == 3, "the change was not taken back")
-        run("madkv-server", new["s0.4"][1]).refused(EXIT_TOPOLOGY, "--peer_addrs")
+        run("madkv-server", new["s0.4"][1]).refused(EXIT_TOPOLOGY, "--replica_id: 4 is not one of the 3")
 
 
 @test
@@ -242,6 +243,32 @@ def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> No
         resize(cluster, 3)
         kill(cluster, "s0.0")
         run("madkv-server", changed(flags, p2p_listen=None)).refused(EXIT_USAGE, "--p2p_listen", "grown to 3")
+
+
+@test
+def test_growth_names_a_seat_that_its_peers_do_not_reach_and_follows_a_lone_replica_to_another_port(place: Place) -> None:
+    """Then an added server starts on an empty disk with the flags of an earlier size, and `transfer` says why it does not lead."""
+    with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
+        order(cluster, 3)
+        steps(cluster, 1)
+        port, wrong = local.free_ports(2)
+        flags = changed(cluster.topology.flags("s0.0", cluster.data_path("s0.0")), p2p_listen=f"{local.HOST}:{port}")
+        kill(cluster, "s0.0")
+        cluster.move("s0.0", [cluster.topology.ports["s0.0"][0], port], flags)
+        cluster.wait_healthy()
+        new = order(cluster, 3)
+        start(cluster, {**new, "s0.2": (new["s0.2"][0], changed(new["s0.2"][1], p2p_listen=f"{local.HOST}:{wrong}"))})
+        wait_until("named", lambda: group_of(cluster)["change"].endswith(": s0.2 gets nothing from its peers"))
+        kill(cluster, "s0.2")
+        cluster.move("s0.2", *new["s0.2"])
+        finish(cluster, 3)
+        resize(cluster, 5)
+        kill(cluster, "s0.1")
+        shutil.rmtree(cluster.data_path("s0.1"))
+        cluster.move("s0.1", *new["s0.1"])
+        wait_until("voting again", lambda: (figure(cluster, "s0.1", "acceptor.generation"), group_of(cluster)["can_lose"]) == (2, 2))
+        wait_until("led by its founder", lambda: group_of(cluster)["leader"] == 0)
+        operate(cluster, "transfer", "s0.1").refused(EXIT_FAILED, "added later", "prefer")
 
 
 @test

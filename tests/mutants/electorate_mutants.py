@@ -63,5 +63,8 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
     ("new disk is registered amid a change", MANAGER, "return plan.electorate.before == 0 && (", "return (", "unit-manager"),
     ("removed seat is let in with a history that was given up", MANAGER, "        if (birth->generation > bygone)\n",
      "        if (false)\n", "unit-manager"),
+    ("added seat of a partition that was founded anew counts its disks from 0", "manager/shape.c",
+     "if (map->servers[i].birth.generation < bygone)", "if (map->servers[i].birth.generation < bygone && i % map->server_rf < 3)",
+     "unit-manager"),
     ("chain keeps its surplus members", "smr/chain/forwarder_epoch.c", " || chain_plan_lets_go(self)", "", "chains"),
 ]]

@@ -67,12 +67,14 @@ static void add_peers(const struct cluster *cluster, const struct wire_seat *sea
 {
     char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX] = {{0}};
     const char *comma = "";
+    if (seat->p2p[0] != '\0')
+        add(out, " --p2p_listen %s", seat->p2p);
+    add(out, " --peer_addrs ");
     if (cluster_group_size(cluster, seat->group) == 1) {
-        add(out, " --peer_addrs none");
+        add(out, "none");
         return;
     }
     learn_peers(cluster, seat, peers);
-    add(out, " --p2p_listen %s --peer_addrs ", seat->p2p);
     for (wire_replica r = 0; r < cluster_group_size(cluster, seat->group); r++) {
         char node[WIRE_NODE_TEXT_MAX];
         if (r == seat->replica)

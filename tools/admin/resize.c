@@ -55,6 +55,12 @@ static bool take_p2p(const struct client_status *server, struct wire_seat *seat)
     return true;
 }
 
+static bool has_port_of(const char *address, const char *other)
+{
+    const char *port = strrchr(address, ':');
+    return port != NULL && strcmp(port, strrchr(other, ':')) == 0;
+}
+
 /* No peer can tell where the peers' port of a lone replica is, so the order names it. */
 static const char *name_lone(const struct wire_shape *shape, uint32_t partition,
                              const struct client_status *server, struct wire_seats *named)
@@ -64,12 +70,26 @@ static const char *name_lone(const struct wire_shape *shape, uint32_t partition,
     memcpy(seat.api, shape->map.servers[partition].address, sizeof seat.api);
     if (!take_p2p(server, &seat))
         return "has no port for peers: start it again with --p2p_listen ADDRESS";
-    if (wire_seats_find(named, partition, 0) == NULL && (known == NULL || known->p2p[0] == '\0'))
+    if (wire_seats_find(named, partition, 0) == NULL &&
+        (known == NULL || !has_port_of(known->p2p, seat.p2p)))
         wire_seats_put(named, &seat);
     return NULL;
 }
 
-static bool are_fit(const struct wire_shape *shape, struct wire_shape_call *call, char *problem)
+/* A change that is under way can be taken back whatever is down. */
+static bool takes_back(const struct admin *admin, const struct wire_map *map, uint32_t partition,
+                       uint8_t replicas)
+{
+    const char *managers[WIRE_REPLICA_COUNT_MAX];
+    struct wire_plan plan;
+    admin_list_managers(admin, managers);
+    return client_read_plan(managers, admin->manager_count, map->cluster, partition,
+                            ADMIN_MANAGERS_MS, &plan) == WIRE_OK &&
+           (plan.electorate.voters == replicas || plan.electorate.before == replicas);
+}
+
+static bool are_fit(const struct admin *admin, const struct wire_shape *shape,
+                    struct wire_shape_call *call, char *problem)
 {
     char node[WIRE_NODE_TEXT_MAX];
     const struct wire_map *map = &shape->map;
@@ -77,7 +97,9 @@ static bool are_fit(const struct wire_shape *shape, struct wire_shape_call *call
     const char *fault = NULL;
     for (uint32_t i = 0; fault == NULL && i < map->server_count; i++) {
         fault = unfit(map, i, &servers[i], call->replicas);
-        if (fault == NULL && map->server_rf == 1)
+        if (fault != NULL && takes_back(admin, map, i / map->server_rf, call->replicas))
+            fault = NULL;
+        else if (fault == NULL && map->server_rf == 1)
             fault = name_lone(shape, i, &servers[i], &call->seats);
         if (fault != NULL)
             snprintf(problem, RESHAPE_PROBLEM_BYTES, "%s at %s %s",
@@ -97,9 +119,7 @@ static bool order(const struct admin *admin, struct cluster *cluster, struct wir
     bool is_repeated = call->replicas == shape->wished_replicas;
     if (is_repeated && call->seats.count == 0)
         return true; /* older managers need not know the order for that */
-    /* A shrinking that is under way can be taken back whatever is down. */
-    bool takes_back = call->replicas == shape->map.server_rf;
-    return (is_repeated || takes_back || are_fit(shape, call, problem)) &&
+    return (is_repeated || are_fit(admin, shape, call, problem)) &&
            reshape_order(admin, cluster, call, problem);
 }
 

@@ -77,7 +77,7 @@ static void word_done(const struct resize *self, const struct picture_group *gro
 static bool look_at(struct resize *self, const struct picture_group *group)
 {
     struct course *course = &self->courses[group->id];
-    char line[LINE_BYTES];
+    char line[LINE_BYTES], name[PICTURE_NAME_BYTES];
     if (course->is_done)
         return true;
     course->is_done = is_done(self, group) && !change_is_under_way(group);
@@ -85,6 +85,9 @@ static bool look_at(struct resize *self, const struct picture_group *group)
         word_done(self, group, line);
     else if (change_is_under_way(group) && client_clock() - course->said_at >= SAY_AGAIN)
         change_text(group, line);
+    else if (!change_is_under_way(group) && group->majority_lost)
+        snprintf(line, sizeof line, "%s waits for a majority of its voters",
+                 picture_group_name(group->id, name));
     else
         return false;
     if (strcmp(line, course->line) != 0 && !self->is_overruled) {

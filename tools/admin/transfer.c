@@ -25,6 +25,13 @@ static const char *refusal(const struct cluster *cluster, const struct wire_seat
     return problem;
 }
 
+/* Such a leader would hand back at once (smr/proposer/plan.c). */
+static bool was_added(const struct wire_shape *shape, const struct wire_seat *seat)
+{
+    return seat->group < shape->founded_partitions && seat->replica >= shape->founded_replicas &&
+           shape->map.protocol != WIRE_PROTOCOL_CHAIN;
+}
+
 /* NULL: it leads. Else why not. */
 static const char *hand_over(const struct cluster *cluster, const struct wire_seat *to)
 {
@@ -33,6 +40,9 @@ static const char *hand_over(const struct cluster *cluster, const struct wire_se
     enum wire_admin_outcome outcome;
     if (from.replica == to->replica)
         return NULL;
+    if (was_added(&cluster->shape, to))
+        return "it was added later, and older clients know only the founded replicas; "
+               "`madkv-admin prefer` lets it lead all the same";
     if (from.replica == WIRE_NO_REPLICA)
         return "no replica of its group says that it leads";
     const struct client_order order = {.address = cluster_address(cluster, &from),

@@ -23,6 +23,8 @@ static bool describe(const struct picture_replica *replica, char text[STATE_BYTE
     else if (percent.known)
         snprintf(text, STATE_BYTES, "%s has %" PRIu64 " %% of the %s", node, percent.value % 101,
                  fetches ? "data" : "log");
+    else if (replica->chosen.value == 0 && replica->lag.value > 0)
+        snprintf(text, STATE_BYTES, "%s gets nothing from its peers", node);
     else if (replica->is_full || replica->is_low)
         snprintf(text, STATE_BYTES, "%s has no room", node);
     else if (!replica->votes || (replica->in_chain && !replica->whole))

@@ -14,6 +14,7 @@ static struct wire_map_call founding;   /* two partitions of three servers each 
 static struct wire_shape shape;         /* of the last answer */
 static struct wire_shape_answer answer; /* likewise */
 static struct wire_seats named;         /* for the next RESHAPE */
+static uint32_t caller_disk;            /* the generation of a server that claims a move */
 static struct wire_writer body, bytes;  /* of the last call, and its answer */
 
 static void fail_on_conflict(void *context, const struct wire_map *founded,
@@ -99,6 +100,7 @@ static void found(enum wire_protocol protocol, bool has_tags)
 
 static void teardown(void)
 {
+    caller_disk = 0;
     machine.ops->destroy(machine.self);
     wire_map_call_free(&founding);
     wire_shape_free(&shape);
@@ -139,8 +141,12 @@ static void wish(uint32_t partitions)
 static struct wire_errand errand_of(enum wire_shape_op op, uint32_t partition, uint64_t id,
                                     bool is_owned)
 {
-    const struct wire_shape_call call = {
-        .op = op, .cluster = CLUSTER, .partition = partition, .id = id, .is_owned = is_owned};
+    const struct wire_shape_call call = {.op = op,
+                                         .cluster = CLUSTER,
+                                         .partition = partition,
+                                         .id = id,
+                                         .is_owned = is_owned,
+                                         .generation = caller_disk};
     struct wire_errand errand;
     wire_shape_call_encode(&call, &body);
     ck_assert_int_eq(wire_errand_answer_decode(run_at(0), &answer, &errand), WIRE_OK);
@@ -330,6 +336,30 @@ START_TEST(test_shape_remembers_the_disks_of_a_partition_that_comes_back)
 }
 END_TEST
 
+START_TEST(test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_from_there)
+{
+    uint32_t seats;
+    found(WIRE_PROTOCOL_MULTIPAXOS, false);
+    for (int life = 0; life < 2; life++) {
+        wish(2);
+        name_partition(2);
+        ck_assert_int_eq(order((struct wire_shape_call){.partitions = 3, .is_fresh = true}),
+                         WIRE_SHAPE_OK);
+        ck_assert_int_eq(register_disk(2, shape.bygone[2] + 1, &seats), WIRE_MAP_OK);
+    }
+    caller_disk = shape.bygone[2] + 1;
+    move_all();
+    for (uint32_t partition = 0; partition < 3; partition++) {
+        name_seat(partition, 3);
+        name_seat(partition, 4);
+    }
+    ck_assert_int_eq(order((struct wire_shape_call){.replicas = 5}), WIRE_SHAPE_OK);
+    ck_assert_uint_eq(shape.bygone[2], 2);
+    ck_assert_uint_eq(shape.map.servers[2 * 5 + 3].birth.generation, 2);
+    ck_assert_uint_eq(shape.map.servers[1 * 5 + 3].birth.generation, 0);
+}
+END_TEST
+
 START_TEST(test_shape_has_tags_from_its_founding_or_from_a_single_partition_on)
 {
     uint32_t seats;
@@ -375,6 +405,8 @@ Suite *shape_suite(void)
     tcase_add_loop_test(tcase, test_shape_remembers_the_disks_of_a_partition_that_comes_back, 0, 2);
     tcase_add_loop_test(tcase, test_shape_has_tags_from_its_founding_or_from_a_single_partition_on,
                         0, 2);
+    tcase_add_test(tcase,
+                   test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_from_there);
     tcase_add_test(tcase, test_shape_counts_older_clients_for_an_hour);
     suite_add_tcase(suite, tcase);
     return suite;
