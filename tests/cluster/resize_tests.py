@@ -64,7 +64,13 @@ def resize(cluster: local.Cluster, count: int) -> None:
 
 def group_of(cluster: local.Cluster, name: str = "s0") -> dict[str, Any]:
     """The group as `status` shows it."""
-    return dict(cluster.wait_for("shown", lambda status: [group for group in status["groups"] if group["group"] == name])[0])
+    shown = cluster.wait_for("shown", lambda status: [group for group in status["groups"] if group["group"] == name])
+    return dict(shown[0])
+
+
+def wait_electorate(cluster: local.Cluster, number: int) -> None:
+    """Until s0.0 knows it."""
+    wait_until(f"in electorate {number}", lambda: figure(cluster, "s0.0", "acceptor.electorate") >= number)
 
 
 def require_survives(cluster: local.Cluster, load: Load, *victims: str) -> None:
@@ -103,7 +109,7 @@ def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
                 for number, count in enumerate((3, 5, 3), 1):
                     start(cluster, order(cluster, count))
                     kill_leader(cluster, "s0")
-                    wait_until("in the next electorate", lambda n=number: figure(cluster, "s0.0", "acceptor.electorate") >= n)
+                    wait_electorate(cluster, number)
                     kill_leader(cluster, "s0")
                     finish(cluster, count)
                     kill_leader(cluster, "s0")
@@ -162,8 +168,8 @@ def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directo
         for name in cluster.names[1:]:
             if name != "s0.0":
                 cluster.restart(name)
-        wait_until("led without s0.0", lambda: any("ballot 3000000" in cluster.log(name).rpartition("starting without")[2]
-                                                   for name in ("s0.1", "s0.2")) or cluster.topology.protocol == local.CHAIN)
+        wait_until("led without s0.0", lambda: cluster.topology.protocol == local.CHAIN or any(
+            "ballot 3000000" in cluster.log(name).rpartition("starting without")[2] for name in ("s0.1", "s0.2")))
         cluster.restart("m.0")
         require(dump(cluster.manager_addrs) == before.replace("STOP\n", "PUT zz 1\nSTOP\n"), "pairs have changed")
 
@@ -177,8 +183,9 @@ def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(plac
         resize(cluster, 1)
         kill(cluster, "s0.0")
         shutil.rmtree(cluster.data_path("s0.0"))
-        run("madkv-server", changed(old_flags, replica_id=0, backer_path=place.path("empty"),
-                                    api_listen=cluster.topology.address("s0.0"))).refused(EXIT_IDENTITY, "--accept_data_loss")
+        flags = changed(old_flags, replica_id=0, backer_path=place.path("empty"),
+                        api_listen=cluster.topology.address("s0.0"))
+        run("madkv-server", flags).refused(EXIT_IDENTITY, "--accept_data_loss")
         cluster.restart("s0.0", ["--accept_data_loss"])
         cluster.wait_healthy()
         steps(cluster, 3, "--no_wait")
@@ -210,7 +217,7 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         wait_until("waiting for s0.4 alone",
                    lambda: group_of(cluster)["change"] == "s0 grows from 3 to 5 replicas: s0.4 is not up")
         shown = group_of(cluster)
-        require((shown["voter_count"], shown["wished_count"], shown["can_lose"]) == (3, 5, 1), f"{shown['change']}: {shown}")
+        require((shown["voter_count"], shown["wished_count"], shown["can_lose"]) == (3, 5, 1), str(shown))
         require(admin(cluster.manager_addrs, "status")["healthy"], "a seat without a vote makes the cluster unhealthy")
         operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED)
         command = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "replicas", "5"]
@@ -246,12 +253,12 @@ def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> No
 
 
 @test
-def test_growth_names_a_seat_that_its_peers_do_not_reach_and_follows_a_lone_replica_to_another_port(place: Place) -> None:
-    """Then an added server starts on an empty disk with the flags of an earlier size, and `transfer` says why it does not lead."""
+def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_port(place: Place) -> None:
+    """Then an added server starts on an empty disk with the flags of an earlier size; `transfer` refuses it."""
     with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
         order(cluster, 3)
         steps(cluster, 1)
-        port, wrong = local.free_ports(2)
+        port, wrong = local.free_ports(1)[0], local.free_ports(1)[0]
         flags = changed(cluster.topology.flags("s0.0", cluster.data_path("s0.0")), p2p_listen=f"{local.HOST}:{port}")
         kill(cluster, "s0.0")
         cluster.move("s0.0", [cluster.topology.ports["s0.0"][0], port], flags)
@@ -266,7 +273,8 @@ def test_growth_names_a_seat_that_its_peers_do_not_reach_and_follows_a_lone_repl
         kill(cluster, "s0.1")
         shutil.rmtree(cluster.data_path("s0.1"))
         cluster.move("s0.1", *new["s0.1"])
-        wait_until("voting again", lambda: (figure(cluster, "s0.1", "acceptor.generation"), group_of(cluster)["can_lose"]) == (2, 2))
+        wait_until("reborn", lambda: figure(cluster, "s0.1", "acceptor.generation") == 2)
+        wait_until("voting again", lambda: group_of(cluster)["can_lose"] == 2)
         wait_until("led by its founder", lambda: group_of(cluster)["leader"] == 0)
         operate(cluster, "transfer", "s0.1").refused(EXIT_FAILED, "added later", "prefer")
 
@@ -294,8 +302,8 @@ def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: P
 
 @test
 def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(place: Place) -> None:
-    """Its clients go on, also when only one founder is left. Its server opens no directory of the grown group, and gets no
-    vote on an empty one."""
+    """Its clients go on, also when only one founder is left. Its server opens no directory of the grown group,
+    and gets no vote on an empty one."""
     old = releases.programs(releases.FORMAT_4)
     with place.cluster(1, 1, 3, build=old, protocol=local.MULTIPAXOS) as cluster:
         with Load(cluster, place.path("history"), clients=2, fresh=0.1) as load:
@@ -316,7 +324,8 @@ def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(plac
             run("madkv-server", flags, build=old).refused(EXIT_IDENTITY, "format 6")
             shutil.rmtree(cluster.data_path("s0.1"))
             cluster.restart("s0.1", build=old)
-            wait_until("asking in vain", lambda: "waiting for replica" in cluster.log("s0.1").rpartition("listening on")[2])
+            wait_until("asking in vain",
+                       lambda: "waiting for replica" in cluster.log("s0.1").rpartition("listening on")[2])
             require(figure(cluster, "s0.1", "acceptor.admitted") == 0, "a released server votes in a grown group")
             upgrade(cluster, "s0.1")
             wait_until("voting", lambda: figure(cluster, "s0.1", "acceptor.admitted") == 1)
