@@ -261,7 +261,8 @@ def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_
         port, wrong = local.free_ports(1)[0], local.free_ports(1)[0]
         flags = changed(cluster.topology.flags("s0.0", cluster.data_path("s0.0")), p2p_listen=f"{local.HOST}:{port}")
         kill(cluster, "s0.0")
-        cluster.move("s0.0", [cluster.topology.ports["s0.0"][0], port], flags)
+        disk = shutil.move(cluster.data_path("s0.0"), place.path("disk"))
+        cluster.move("s0.0", [cluster.topology.ports["s0.0"][0], port], flags, disk)
         cluster.wait_healthy()
         new = order(cluster, 3)
         start(cluster, {**new, "s0.2": (new["s0.2"][0], changed(new["s0.2"][1], p2p_listen=f"{local.HOST}:{wrong}"))})
@@ -271,7 +272,6 @@ def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_
         finish(cluster, 3)
         resize(cluster, 5)
         kill(cluster, "s0.1")
-        shutil.rmtree(cluster.data_path("s0.1"))
         cluster.move("s0.1", *new["s0.1"])
         wait_until("reborn", lambda: figure(cluster, "s0.1", "acceptor.generation") == 2)
         wait_until("voting again", lambda: group_of(cluster)["can_lose"] == 2)
