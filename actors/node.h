@@ -128,7 +128,7 @@ struct node {
     struct smr_overseer overseer;                      /* see smr/config.h */
     struct door_gate gate;                             /* see actors/door.h */
     node_caller_fn *courier;                           /* NULL: it has none */
-    node_caller_fn *conductor;                         /* likewise; if there are several partitions */
+    node_caller_fn *conductor;                         /* likewise; of a server with managers */
     node_outlet_fn *outlet;                            /* of a conductor */
     const char *managers[WIRE_REPLICA_COUNT_MAX];      /* addresses that one speaks with */
     size_t manager_count;                              /* how many */

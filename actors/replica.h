@@ -11,8 +11,8 @@
  * The streamer sends snapshots over connections of its own, from a thread of its own: what it sends
  * stands in nobody's way here, and at its receiver's only in that of a replica that is behind anyway.
  *
- * A server has a courier beside them, a DEALER to each manager's port for clients. A server beside other
- * partitions has a conductor, with an outlet to the clients' ports of all groups.
+ * A server has a courier beside them, a DEALER to each manager's port for clients. A server with
+ * managers has a conductor, with an outlet to the clients' ports of all groups.
  *
  * The proposer reaches its own acceptor over a pair of their own rather than over the acceptor's
  * ROUTER: to the roles it is a route like any other, and nobody outside can speak as the own
@@ -35,7 +35,7 @@ enum replica_actor {
     REPLICA_CHECKPOINTER,
     REPLICA_STREAMER,
     REPLICA_COURIER, /* of a server with managers and a directory */
-    REPLICA_CONDUCTOR, /* of a server beside other partitions */
+    REPLICA_CONDUCTOR, /* of a server with managers */
     REPLICA_ACTORS
 };
 
