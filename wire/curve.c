@@ -80,36 +80,18 @@ static void make_nonce(const char *prefix, const uint8_t *rest,
     memcpy(nonce + strlen(prefix), rest, travels(prefix));
 }
 
-static void put_count(struct curve *self, uint8_t at[COUNT])
-{
-    self->sent++;
-    for (size_t i = 0; i < COUNT; i++)
-        at[i] = (uint8_t)(self->sent >> (8 * (COUNT - 1 - i)));
-}
-
-static uint64_t count_of(const uint8_t at[COUNT])
-{
-    uint64_t count = 0;
-    for (size_t i = 0; i < COUNT; i++)
-        count = count << 8 | at[i];
-    return count;
-}
-
-static bool is_repeated(const struct curve *self, const uint8_t at[COUNT])
-{
-    uint64_t count = count_of(at);
-    return count <= self->received;
-}
-
 /* `at` has room for the nonce's end and the tag, and behind them the `size` bytes to be sealed. */
 static void seal_at(struct curve *self, const char *prefix, const struct wire_key *shared,
                     uint8_t *at, size_t size)
 {
     uint8_t nonce[crypto_box_NONCEBYTES], *tag = at + travels(prefix);
-    if (travels(prefix) == CHANCE)
+    if (travels(prefix) == CHANCE) {
         randombytes_buf(at, CHANCE);
-    else
-        put_count(self, at);
+    } else {
+        self->sent++;
+        for (size_t i = 0; i < COUNT; i++)
+            at[i] = (uint8_t)(self->sent >> (8 * (COUNT - 1 - i)));
+    }
     make_nonce(prefix, at, nonce);
     crypto_box_detached_afternm(tag + TAG, tag, tag + TAG, size, nonce, shared->bytes);
 }
@@ -127,14 +109,19 @@ static bool open_at(struct curve *self, const char *prefix, const struct wire_ke
                     struct span in, uint8_t *plain)
 {
     uint8_t nonce[crypto_box_NONCEBYTES];
+    uint64_t count = 0;
     bool is_counted = travels(prefix) == COUNT;
     const uint8_t *rest = take(&in, travels(prefix));
-    if (rest == NULL || in.size < TAG || (is_counted && is_repeated(self, rest)))
+    if (rest == NULL || in.size < TAG)
+        return false;
+    for (size_t i = 0; i < COUNT; i++)
+        count = count << 8 | rest[i];
+    if (is_counted && count <= self->received)
         return false;
     make_nonce(prefix, rest, nonce);
     if (crypto_box_open_easy_afternm(plain, in.data, in.size, nonce, shared->bytes) != 0)
         return false;
-    self->received = is_counted ? count_of(rest) : self->received;
+    self->received = is_counted ? count : self->received;
     return true;
 }
 
@@ -145,19 +132,6 @@ static bool open_box(struct curve *self, const char *prefix, const struct wire_k
         return false;
     plain->size = in.size - travels(prefix) - TAG;
     return true;
-}
-
-static const uint8_t *prefix_of(bool from_server)
-{
-    return (const uint8_t *)(from_server ? "CurveZMQMESSAGES" : "CurveZMQMESSAGEC");
-}
-
-/* Once `shared` is the key between C' and S'. */
-static void derive_streams(struct curve *self)
-{
-    crypto_core_hsalsa20(self->sealing.bytes, prefix_of(self->is_server), self->shared.bytes, NULL);
-    crypto_core_hsalsa20(self->opening.bytes, prefix_of(!self->is_server), self->shared.bytes,
-                         NULL);
 }
 
 /* --- the client ------------------------------------------------------------------------------- */
@@ -197,7 +171,6 @@ bool curve_take_welcome(struct curve *self, struct span in, struct span properti
     put(initiate, INITIATE);
     put(initiate, span_of(welcomed.bytes + KEY, CURVE_COOKIE_BYTES));
     put_box(self, "CurveZMQINITIATE", &self->shared, &plain, initiate);
-    derive_streams(self);
     sodium_memzero(&vouching, sizeof vouching);
     sodium_memzero(&self->brief, sizeof self->brief);
     return true;
@@ -267,7 +240,6 @@ bool curve_take_initiate(struct curve *self, struct span in, struct curve_comman
     if (!is_vouched(self, span_of(plain.bytes + KEY, VOUCH)))
         return false;
     put(properties, span_of(plain.bytes + KEY + VOUCH, plain.size - KEY - VOUCH));
-    derive_streams(self);
     sodium_memzero(&self->brief, sizeof self->brief);
     return true;
 }
@@ -282,48 +254,26 @@ void curve_ready(struct curve *self, struct span properties, struct curve_comman
 
 /* --- messages --------------------------------------------------------------------------------- */
 
-/* A MESSAGE holds the same box as crypto_box_afternm makes: XSalsa20, whose first 32 bytes are the
- * key of Poly1305. Here it takes half the time, for two reasons. The first step of XSalsa20 depends
- * only on the nonce's prefix, so it is done once (derive_streams). And the head of a MESSAGE is as
- * long as that key, so one pass of the cipher over the whole frame yields the key and the bytes. */
-enum {
-    COUNT_AT = 8,
-    TAG_AT = COUNT_AT + COUNT,
-    HEAD = TAG_AT + TAG,
-};
-static_assert(HEAD == crypto_onetimeauth_KEYBYTES && HEAD + 1 == CURVE_MESSAGE_OVERHEAD,
-              "the key of Poly1305 takes the place of the head");
+static const char *prefix_of(bool from_server)
+{
+    return from_server ? "CurveZMQMESSAGES" : "CurveZMQMESSAGEC";
+}
 
 void curve_seal(struct curve *self, uint8_t flags, struct span bytes, struct wire_writer *out)
 {
-    const uint8_t zeros[HEAD + 1] = {[HEAD] = flags};
-    const size_t at = out->size, size = 1 + bytes.size;
-    uint8_t head[HEAD];
-    memcpy(head, MESSAGE.data, COUNT_AT);
-    put_count(self, head + COUNT_AT);
-    wire_write_raw(out, span_of(zeros, sizeof zeros));
+    uint8_t head[CURVE_MESSAGE_OVERHEAD] = {[CURVE_MESSAGE_OVERHEAD - 1] = flags};
+    size_t at = out->size + MESSAGE.size;
+    memcpy(head, MESSAGE.data, MESSAGE.size);
+    wire_write_raw(out, span_of(head, sizeof head));
     wire_write_raw(out, bytes);
-    uint8_t *frame = out->data + at;
-    crypto_stream_salsa20_xor(frame, frame, HEAD + size, head + COUNT_AT, self->sealing.bytes);
-    crypto_onetimeauth(head + TAG_AT, frame + HEAD, size, frame);
-    memcpy(frame, head, HEAD);
+    seal_at(self, prefix_of(self->is_server), &self->shared, out->data + at, 1 + bytes.size);
 }
 
 bool curve_open(struct curve *self, struct span in, uint8_t *plain)
 {
-    const uint8_t *frame = in.data;
     assert(in.size >= CURVE_MESSAGE_OVERHEAD);
-    if (memcmp(frame, MESSAGE.data, COUNT_AT) != 0 || is_repeated(self, frame + COUNT_AT))
-        return false;
-    crypto_stream_salsa20_xor(plain, frame, in.size, frame + COUNT_AT, self->opening.bytes);
-    for (size_t i = 0; i < HEAD; i++)
-        plain[i] ^= frame[i];
-    bool opens =
-        crypto_onetimeauth_verify(frame + TAG_AT, frame + HEAD, in.size - HEAD, plain) == 0;
-    sodium_memzero(plain, opens ? HEAD : in.size);
-    if (opens)
-        self->received = count_of(frame + COUNT_AT);
-    return opens;
+    return take_name(&in, MESSAGE) &&
+           open_at(self, prefix_of(!self->is_server), &self->shared, in, plain);
 }
 
 void curve_end(struct curve *self)

@@ -34,7 +34,6 @@ struct curve {
     struct wire_key peer_brief;         /* of a server: C' */
     struct wire_key client;             /* of a server, after the INITIATE: C, which is proven */
     struct wire_key shared;             /* of the boxes between C' and S' */
-    struct wire_key sealing, opening;   /* from it, for the MESSAGEs of each direction */
     uint8_t cookie[CURVE_COOKIE_BYTES]; /* of a server: as it sent it */
     uint64_t sent, received;            /* counts of the last boxes */
 };
@@ -57,8 +56,8 @@ bool curve_take_ready(struct curve *self, struct span in, struct curve_command *
 
 /* Appends a MESSAGE of CURVE_MESSAGE_OVERHEAD more bytes than it holds. */
 void curve_seal(struct curve *self, uint8_t flags, struct span bytes, struct wire_writer *out);
-/* Opens a MESSAGE of at least CURVE_MESSAGE_OVERHEAD bytes. `plain` has its size, and gets the
- * flags and the bytes where it has them sealed. False: it is forged, repeated or of another connection. */
+/* Opens a MESSAGE of at least CURVE_MESSAGE_OVERHEAD bytes. `plain` gets the flags and behind them
+ * the bytes. False: it is forged, repeated or of another connection. */
 bool curve_open(struct curve *self, struct span in, uint8_t *plain);
 
 /* Wipes the keys of the connection. */

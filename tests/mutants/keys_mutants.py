@@ -17,8 +17,6 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
      "    wire_key_pair_make(&self->brief);\n    randombytes_buf(",
      "    self->brief = self->keys->ways[0].own;\n    randombytes_buf("),
     ("box counts twice", "wire/curve.c", "count <= self->received", "count < self->received"),
-    ("forged message opens", "wire/curve.c", "in.size - HEAD, plain) == 0", "in.size - HEAD, plain) <= 0"),
-    ("message may come again", "wire/curve.c", "    if (opens)\n", "    if (false)\n"),
     ("both directions have one nonce", "wire/curve.c", '"CurveZMQMESSAGES" : ', '"CurveZMQMESSAGEC" : '),
     ("handshake takes frames of any length", "wire/zmtp_keys.c", "in->size > CURVE_COMMAND_BYTES_MAX", "false"),
     ("no limit to handshakes in a round", "actors/door.c", "i < HANDSHAKES_MAX && ", ""),

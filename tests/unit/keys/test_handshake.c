@@ -1,6 +1,4 @@
 /* CURVE between our own two sides, and what a person in the middle can do to it. */
-#include <sodium.h>
-
 #include "tests/unit/keys/suites.h"
 #include "tests/unit/keys/talk.h"
 #include "wire/curve.h"
@@ -161,33 +159,6 @@ START_TEST(test_no_changed_byte_of_a_message_passes)
 }
 END_TEST
 
-START_TEST(test_message_of_any_size_is_the_box_that_libsodium_makes)
-{
-    enum { BYTES_MAX = 1200, COUNT_AT = 8, BOX_AT = 16 };
-    struct curve near = {.keys = client}, far = {.keys = cluster, .is_server = true};
-    struct curve_command hello = {0}, welcome = {0}, initiate = {0}, properties = {0};
-    ck_assert(curve_hello(&near, &hello));
-    ck_assert(curve_take_hello(&far, span_of(hello.bytes, hello.size), &welcome));
-    ck_assert(
-        curve_take_welcome(&near, span_of(welcome.bytes, welcome.size), span_text("p"), &initiate));
-    ck_assert(curve_take_initiate(&far, span_of(initiate.bytes, initiate.size), &properties));
-    uint8_t said[1 + BYTES_MAX], box[CURVE_MESSAGE_OVERHEAD + BYTES_MAX];
-    uint8_t nonce[crypto_box_NONCEBYTES] = "CurveZMQMESSAGEC";
-    struct wire_writer out = {0};
-    for (size_t size = 0; size <= BYTES_MAX; size++) {
-        randombytes_buf(said, 1 + size);
-        wire_writer_clear(&out);
-        curve_seal(&near, said[0], span_of(said + 1, size), &out);
-        memcpy(nonce + strlen("CurveZMQMESSAGEC"), out.data + COUNT_AT, BOX_AT - COUNT_AT);
-        crypto_box_easy_afternm(box, said, 1 + size, nonce, near.shared.bytes);
-        ck_assert_mem_eq(out.data + BOX_AT, box, out.size - BOX_AT);
-        ck_assert(curve_open(&far, wire_writer_span(&out), box));
-        ck_assert_mem_eq(box + CURVE_MESSAGE_OVERHEAD - 1, said, 1 + size);
-    }
-    wire_writer_free(&out);
-}
-END_TEST
-
 START_TEST(test_stranger_cannot_make_the_door_keep_a_long_frame)
 {
     const uint8_t frame[2 * CURVE_COMMAND_BYTES_MAX] = {6, 0, 0, 0, 0, 0, 1, 0, 0};
@@ -231,7 +202,6 @@ TCase *handshake_case(void)
     tcase_add_test(tests, test_doubled_box_closes_the_connection);
     tcase_add_test(tests, test_box_that_is_sent_back_closes_the_connection);
     tcase_add_test(tests, test_no_changed_byte_of_a_message_passes);
-    tcase_add_test(tests, test_message_of_any_size_is_the_box_that_libsodium_makes);
     tcase_add_test(tests, test_stranger_cannot_make_the_door_keep_a_long_frame);
     tcase_add_test(tests, test_no_cut_list_is_taken);
     return tests;
