@@ -23,7 +23,7 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
     ("target of a move goes out of use", "manager/shape.c",
      "count = larger(count, all->claims[i].target + 1);", ";", MANAGER),
     ("old disks of a partition that began anew are taken", "manager/shape.c",
-     "(struct wire_birth){.generation = newest + 1};", "(struct wire_birth){0};", MANAGER),
+     "(struct wire_birth){.generation = bygone};", "(struct wire_birth){0};", MANAGER),
     ("tags for several partitions", "manager/shape.c", "if (shape_partitions(self) > 1)", "if (false)", MANAGER),
     ("earlier life of a partition takes slots", "manager/errands.c",
      "if (call->generation < all->bygone[call->partition])", "if (false)", MANAGER),
