@@ -120,6 +120,8 @@ void birth_ask_anew(struct keeper *self, wire_time now)
 /* A manager learned that another disk was here before. */
 static void take_next_birth(struct keeper *self, wire_time now, struct smr_out *out)
 {
+    assert(self->self.group == WIRE_GROUP_MANAGERS); /* a server gets its births from the managers */
+    assert(!self->hard.admitted);
     struct wire_random random = {.state = self->self.birth.nonce ^ self->seed};
     struct wire_birth birth = {.generation = self->other + 1, .nonce = wire_random_next(&random) | 1};
     self->hard.births[self->self.replica] = birth;
@@ -137,6 +139,8 @@ static void take_next_birth(struct keeper *self, wire_time now, struct smr_out *
 static void record(struct keeper *self, wire_replica replica, struct wire_birth birth,
                    struct smr_out *out)
 {
+    assert(replica != self->self.replica);
+    assert(birth.generation >= self->hard.births[replica].generation);
     self->hard.births[replica] = birth;
     self->peers.known[replica] = (struct smr_peer){.birth = birth};
     self->counters.births_recorded++;
@@ -238,6 +242,7 @@ static bool is_first(const struct keeper *self)
 /* Enough have answered: from here on nothing below what they promised is promised here. */
 static void adopt(struct keeper *self, wire_time now, struct smr_out *out)
 {
+    assert(!self->hard.admitted && !self->adopted);
     struct wire_ballot highest = self->hard.promised;
     self->wanted = self->hard.chosen;
     for (wire_replica i = 0; i < self->replica_count; i++) {
@@ -262,6 +267,7 @@ static void adopt(struct keeper *self, wire_time now, struct smr_out *out)
 
 static void admit(struct keeper *self, struct smr_out *out)
 {
+    assert(self->adopted || self->self.birth.generation <= 1); /* a later disk has asked its peers */
     self->counters.rebirths += self->self.birth.generation > 1;
     self->hard.admitted = true;
     keeper_put_state(self, out);

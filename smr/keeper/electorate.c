@@ -39,6 +39,7 @@ void electorate_tell_api(const struct keeper *self, struct smr_out *out)
 
 static void act_by_record(struct keeper *self)
 {
+    assert(self->hard.electorate.voters != 0);
     self->electorate = self->hard.electorate;
     self->self.stamp = self->learner.stamp = stored_stamp(self);
     self->replica_count = wire_electorate_seats(&self->electorate);

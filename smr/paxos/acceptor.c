@@ -54,6 +54,8 @@ static void send_accepted(struct keeper *self, const struct wire_message *m,
 static void accept(struct keeper *self, const struct smr_log_entry *entry, const struct wire_message *m,
                    struct smr_out *out)
 {
+    assert(ballot_equal(entry->ballot, self->hard.promised));
+    assert(entry->slot > self->hard.chosen);
     const struct smr_log_entry *have;
     enum wire_error error = keeper_slot(self, entry->slot, &have, out);
     if (error == WIRE_FAILED)

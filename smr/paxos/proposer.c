@@ -5,6 +5,7 @@
 
 static void ask(struct proposer *self, wire_replica to, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_ASKING);
     struct wire_message *m = proposer_send(self, out, WIRE_MESSAGE_ASK, WIRE_ROLE_ACCEPTOR, to);
     m->ask.ballot = self->ballot;
     m->ask.chosen = self->own_chosen;
@@ -13,6 +14,8 @@ static void ask(struct proposer *self, wire_replica to, struct smr_out *out)
 /* Phase 1a. */
 static void prepare(struct proposer *self, wire_replica to, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_CLAIMING || self->state == PROPOSER_PREPARING);
+    assert(self->ballot.replica == self->self.replica);
     struct wire_message *m = proposer_send(self, out, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR, to);
     m->prepare.ballot = self->ballot;
     m->prepare.from = self->acceptors[to].prepare_next;
@@ -22,6 +25,8 @@ static void prepare(struct proposer *self, wire_replica to, struct smr_out *out)
  * known chosen needs no comparing. */
 static void recover(struct proposer *self, const struct wire_entry *entry)
 {
+    assert(self->state == PROPOSER_CLAIMING || self->state == PROPOSER_PREPARING);
+    assert(entry->slot >= self->base && entry->slot < self->next);
     struct proposal *p = proposer_place(self, entry->slot);
     bool better = p->batch == NULL || (entry->chosen && !p->reported_chosen) ||
                   (!p->reported_chosen && ballot_less(p->reported, entry->ballot));
@@ -37,6 +42,9 @@ static void recover(struct proposer *self, const struct wire_entry *entry)
 static void propose(struct proposer *self, const struct proposal *p, wire_replica to,
                     struct smr_out *out)
 {
+    assert(self->state >= PROPOSER_LEADING);
+    assert(ballot_equal(p->entry,
+                        self->ballot)); /* a value that is proposed again bears the new ballot */
     struct wire_message *m = proposer_send(self, out, WIRE_MESSAGE_ACCEPT, WIRE_ROLE_ACCEPTOR, to);
     m->accept.ballot = self->ballot;
     m->accept.slot = p->slot;
@@ -47,6 +55,8 @@ static void propose(struct proposer *self, const struct proposal *p, wire_replic
 /* A slot is chosen by its own votes, whatever is before it. */
 static void count(struct proposer *self, struct proposal *p, wire_replica from)
 {
+    assert(self->state >= PROPOSER_LEADING);
+    assert((p->votes >> from & 1) == 0);
     p->votes |= 1u << from;
     if (proposer_is_majority(self, p->votes))
         p->chosen = true;

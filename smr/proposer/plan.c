@@ -85,6 +85,7 @@ static enum wire_electorate_op next_step(const struct proposer *self, wire_time 
 
 static struct wire_electorate next_electorate(const struct proposer *self)
 {
+    assert(self->known.before == 0); /* one change at a time */
     struct wire_electorate next = {
         .number = self->known.number + 1, .voters = self->plan.wish, .before = self->known.voters};
     memcpy(next.disks, self->births.of, sizeof next.disks);

@@ -55,6 +55,7 @@ bool reads_holds_lease(const struct proposer *self, wire_time now)
 
 wire_time reads_lease_end(const struct proposer *self)
 {
+    assert(self->electorate.voters >= 1);
     wire_time ends[WIRE_REPLICA_COUNT_MAX];
     unsigned count = 0;
     for (wire_replica i = 0; i < self->electorate.voters; i++) {
@@ -87,6 +88,7 @@ void reads_tell_lease(struct proposer *self, wire_time now, struct smr_out *out)
 
 void reads_by_lease(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->leases);
     if (self->chosen < self->opening_slot || !reads_holds_lease(self, now))
         return;
     while (self->reads.count > 0) {
@@ -97,6 +99,8 @@ void reads_by_lease(struct proposer *self, wire_time now, struct smr_out *out)
 
 void reads_begin_round(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_LEADING);
+    assert(self->read_round == 0);
     /* What earlier leaders had chosen is covered by the bar only once the opening batch is chosen. */
     if (self->chosen < self->opening_slot)
         return;
