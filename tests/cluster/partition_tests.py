@@ -3,6 +3,7 @@
 import contextlib
 import os
 import pathlib
+import random
 import re
 import shutil
 import subprocess
@@ -24,6 +25,7 @@ from torment_mirror import Mirrored, mirrored
 
 CALLS = 100
 PAIRS = 300
+FAULTS = 4        # at random, amid each change
 BALLAST = 4000    # pairs of 1 KB: at --rate_mb 1 a move of them lasts for seconds
 PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
 
@@ -65,6 +67,21 @@ def kill_leader(cluster: local.Cluster, group: str) -> None:
     cluster.restart(victim)
 
 
+def torment(cluster: local.Cluster, load: Load, seed: int) -> None:
+    """One node after the other, drawn from the seed, is killed and started again, or stands still for a moment."""
+    chance = random.Random(seed)
+    for _ in range(FAULTS):
+        victim = chance.choice(cluster.names)
+        if chance.random() < 0.7:
+            kill(cluster, victim)
+            cluster.restart(victim)
+        else:
+            cluster.pause(victim)
+            cluster.status()   # waits for the victim in vain
+            cluster.resume(victim)
+        load.wait(5)
+
+
 def with_pauses(guest: Guest) -> Guest:
     """The guest rests after each use."""
     def resting(use: Callable[[], None]) -> Callable[[], None]:
@@ -96,7 +113,7 @@ def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
 
 @test
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
-    """The leaders of a target, of a source and of the managers are killed amid moves."""
+    """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
         with Load(cluster, place.path("history"), clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
@@ -105,6 +122,7 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                 wait_copying(cluster, f"s{count - 1}")
                 for group in victims:
                     kill_leader(cluster, group)
+                torment(cluster, load, count)
                 partitioning.run(cluster, count, "--rate_mb", "0")
                 partitioning.stop_emptied(cluster, count)
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")

@@ -13,7 +13,7 @@ from checkpoint_tests import SMALL, volume
 from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Place
 from harness import changed, figure, in_own_network, kill, local, require, run, say, test, wait_until
 from load import Load
-from partition_tests import fill, guests, kill_leader, operate
+from partition_tests import fill, guests, kill_leader, operate, torment
 from rolling_tests import upgrade
 
 CALLS = 100
@@ -86,13 +86,15 @@ def require_survives(cluster: local.Cluster, load: Load, *victims: str) -> None:
 @test
 @in_own_network
 def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> None:
-    """No client stops, and a counter, a lock, a queue, transfers and a mirror keep their invariants."""
+    """Amid faults no client stops, and a counter, a lock, a queue, transfers and a mirror keep their invariants."""
     with network.Network(local.Topology(1, 1, 5).names) as net, \
             place.cluster(1, 1, 1, network=net, protocol=local.MULTIPAXOS) as cluster:
         with Load(cluster, place.path("history"), clients=3, fresh=0.1) as load, guests(cluster, place):
             load.wait(CALLS)
             for count, victims in ((3, ["s0.0"]), (5, ["s0.0", "s0.1"]), (3, ["s0.0"])):
-                resize(cluster, count)
+                start(cluster, order(cluster, count))
+                torment(cluster, load, len(cluster.names) + count)
+                finish(cluster, count)
                 load.wait(CALLS)
                 require(group_of(cluster)["voter_count"] == count, f"{group_of(cluster)['voter_count']} vote")
                 require_survives(cluster, load, *victims)
