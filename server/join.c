@@ -101,6 +101,30 @@ static void learn_shape(const struct node *self, struct wire_shape *shape)
     }
 }
 
+/* An empty state owns the hash slots that its partition was founded with, whatever has moved since. */
+static bool has_founded_share(const struct wire_shape *shape, uint32_t partition)
+{
+    struct kv_founding founding = kv_founding_in(shape, partition);
+    struct kv_share founded;
+    struct wire_slots owned;
+    kv_share_init(&founded, &founding);
+    wire_table_slots(&shape->table, partition, &owned);
+    for (uint32_t i = 0; i < shape->claim_count; i++) {
+        if (shape->claims[i].source == partition || shape->claims[i].target == partition)
+            return false;
+    }
+    return wire_slots_equal(&owned, &founded.now.owned) &&
+           (shape->has_tags == shape->founded_tags || founded.owns_all || founded.owns_none);
+}
+
+static void require_directory(const struct node *node, const struct wire_shape *shape)
+{
+    bool is_as_founded = shape->wished_partitions == shape->founded_partitions &&
+                         shape->wished_replicas == shape->founded_replicas && has_founded_share(shape, node->group);
+    if (node->backer_path == NULL && shape->orders > 0 && !is_as_founded)
+        wire_say_die(WIRE_EXIT_TOPOLOGY, "--backer_path: given 'none', but this cluster has changed its size; expected a directory");
+}
+
 /* cluster: of the directory; 0: none yet. */
 static void check_topology(const struct node *node, uint64_t cluster, const struct wire_shape *shape)
 {
@@ -147,9 +171,13 @@ static void note_address(struct node *node, const struct wire_map *map)
 
 /* Alone in its group there is nobody to ask for what the disk before held. A replica without a directory
  * forgets everything at each end on purpose. */
-static void accept_loss(const struct node *node, const struct wire_plan *plan)
+static void accept_loss(const struct node *node, const struct wire_shape *shape, const struct wire_plan *plan)
 {
-    if (plan->seats > 1)
+    if (shape->orders > 0 && !has_founded_share(shape, node->group))
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "this replica, alone in its group, has lost the log that says which hash slots have moved; "
+                     "set --backer_path to its old directory, or save the other partitions with madkv-admin salvage");
+    else if (plan->seats > 1)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "this replica is the only voter of its group, and served before from another directory than '%s'; "
                      "set --backer_path to that directory; else save what the other replicas hold with madkv-admin salvage, "
@@ -297,7 +325,7 @@ static void choose_birth(struct node *node, struct wire_shape *shape)
                   "if that needs the lost disk, save the data with madkv-admin backup or salvage",
                   plan.electorate.before, plan.electorate.voters);
     if (had_disk && is_only_voter(node, &plan))
-        accept_loss(node, &plan);
+        accept_loss(node, shape, &plan);
     else if (had_disk) {
         wait_for_others(node, map);
         if (guest_catch_up(node, map))
@@ -408,6 +436,7 @@ void server_join(struct node *node)
     learn_shape(node, &shape);
     check_topology(node, node_identity(node)->cluster, &shape);
     check_topology(node, 0, &shape); /* only a seat in use can register a disk */
+    require_directory(node, &shape);
     note_address(node, &shape.map);
     reach_check(node, shape.map.cluster);
     learn_places(node, &shape);

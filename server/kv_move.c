@@ -199,6 +199,16 @@ static bool has_only_moving_keys(const struct kv_share *share, const struct wire
     return true;
 }
 
+/* Log time until all copies have expired whose originals had when the source gave them. */
+static uint64_t time_to_wait(const struct kv_store *store, uint64_t given_ms)
+{
+    const struct kv_share *share = &store->share;
+    if (share->soonest_ms == 0 || share->soonest_ms > given_ms)
+        return 0;
+    uint64_t gone_ms = given_ms + (uint64_t)share->lag_ms;
+    return gone_ms > store->now_ms ? gone_ms - store->now_ms : 0;
+}
+
 bool kv_move_copy(struct kv_store *store, const struct wire_copy *copy, struct wire_writer *room,
                   struct wire_writer *answer)
 {
@@ -209,18 +219,9 @@ bool kv_move_copy(struct kv_store *store, const struct wire_copy *copy, struct w
         copy_page(store, &copy->page, room);
     }
     struct wire_share told = kv_move_share(store);
+    told.wait_ms = time_to_wait(store, copy->page.time_ms);
     wire_share_write(&told, answer);
     return true;
-}
-
-/* Log time until all copies have expired whose originals had when the source gave them. */
-static uint64_t time_to_wait(const struct kv_store *store, uint64_t given_ms)
-{
-    const struct kv_share *share = &store->share;
-    if (share->soonest_ms == 0 || share->soonest_ms > given_ms)
-        return 0;
-    uint64_t gone_ms = given_ms + (uint64_t)share->lag_ms;
-    return gone_ms > store->now_ms ? gone_ms - store->now_ms : 0;
 }
 
 /* The era rises too, so that a restore begins above all versions (wire/fill.h). */

@@ -8,6 +8,10 @@
 /* Then the mover says why it waits, and looks whether its errand still stands. */
 #define CALL_TIME (4 * WIRE_SECOND)
 
+/* The target's log time stood still for longer, so its copies outlive their originals. The slots
+ * would have no owner for that long: the move begins anew instead. */
+enum { OWN_WAIT_MS_MAX = 1000 };
+
 /* --- calls ------------------------------------------------------------------------------------ */
 
 void mover_rest(struct mover *self, enum mover_wait why, wire_time time)
@@ -114,7 +118,8 @@ static void own(struct mover *self)
 static void go_on(struct mover *self)
 {
     const struct wire_claim *claim = &self->errand.claim;
-    if (!self->errand.is_wanted || is_in(self, &self->target, WIRE_PHASE_NONE))
+    bool is_outdated = self->target.share.wait_ms > OWN_WAIT_MS_MAX;
+    if (!self->errand.is_wanted || is_outdated || is_in(self, &self->target, WIRE_PHASE_NONE))
         order(self, claim->source, WIRE_MOVE_DROP);
     else if (!is_in(self, &self->target, WIRE_PHASE_TAKES))
         order(self, claim->target, WIRE_MOVE_TAKE);

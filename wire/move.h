@@ -142,7 +142,7 @@ struct wire_share {
     uint64_t open_deals; /* decided here, and not ended everywhere */
     uint64_t
         kept_ms; /* OFFERS: a deal has kept a moving key for less than this; 0: none keeps one */
-    uint64_t wait_ms; /* to OWN: it does not count before so much log time has passed */
+    uint64_t wait_ms; /* to OWN: it counts after so much log time; to COPY: an OWN would now */
 };
 
 /* One value. The reader goes bad on anything else. */

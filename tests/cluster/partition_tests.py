@@ -15,7 +15,7 @@ import releases
 from backup_tests import admin, dump
 from disk_tests import on_small_disks
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
-from harness import figure, kill, local, require, run, say, test, wait_until
+from harness import changed, figure, kill, local, require, run, say, test, wait_until
 from keys_tests import keyed_cluster, make_keys
 from load import Load
 from programs import Guest, Programs
@@ -148,6 +148,24 @@ def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place
             require(sorted(shares(cluster)) == [1365, 1365, 1366], f"three partitions own {shares(cluster)}")
             require(dump(cluster.manager_addrs).startswith(before.removesuffix("STOP\n")), "pairs have changed")
             run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
+
+
+@test
+def test_partitions_of_one_replica_do_not_forget_which_slots_have_moved(place: Place) -> None:
+    """A new server needs a directory, and after a move neither the source nor the target starts on an empty one."""
+    with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
+        before = fill(cluster)
+        flags = {"s0.0": cluster.topology.flags("s0.0", cluster.data_path("s0.0"))}
+        new = partitioning.order(cluster, 2, "--without_tags")
+        run("madkv-server", changed(new["s1.0"], backer_path="none")).refused(EXIT_TOPOLOGY, "expected a directory")
+        partitioning.start(cluster, new)
+        partitioning.run(cluster, 2)
+        for name, own in {**flags, **new}.items():
+            kill(cluster, name)
+            run("madkv-server", [*changed(own, backer_path=place.path(f"empty-{name}")), "--accept_data_loss"]) \
+                .refused(EXIT_IDENTITY, "which hash slots have moved")
+            cluster.restart(name)
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
 @test

@@ -80,6 +80,8 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
      "source->kept_ms > DEAL_STUCK_MS", "0 > DEAL_STUCK_MS", MOVE),
     ("move: slots pass while the managers are down", "server/mover_copy.c",
      "self->now - self->told_at > ERRAND_AGE_MAX", "false", MOVE),
+    ("move: slots wait for their owner as long as the target was down", "server/mover.c", "|| is_outdated ||", "||",
+     MOVE),
     ("move: the rate counts for nothing", "server/mover_copy.c", "self->now >= pace->walk_due", "true", MOVE),
     ("move: copies of a move under way are taken for orphans", "server/mover.c",
      "errand.claim.id != self->taking_at_poll && ", "", MOVE),

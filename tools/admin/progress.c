@@ -20,7 +20,8 @@ enum { LOOK_AGAIN_MS = 250, LINE_BYTES = 400, NAME_BYTES = 16, MEGA = 1000000 };
 
 /* What is known of a partition from earlier looks. */
 struct course {
-    const char *step;      /* of its last line; NULL: it had none */
+    bool is_needed;   /* it was in use, and this command has not said yet that it can be stopped */
+    const char *step; /* of its last line; NULL: it had none */
     char line[LINE_BYTES]; /* that line */
     wire_time said_at;     /* when it was printed */
     uint64_t move;         /* id of the move whose target it was last; 0: none */
@@ -210,8 +211,15 @@ static bool show_emptied(struct progress *self, uint32_t partition)
 {
     struct course *course = &self->courses[partition];
     char text[LINE_BYTES];
-    if (survey_best(&self->survey, partition) == NULL)
+    if (survey_best(&self->survey, partition) == NULL) {
+        snprintf(text, sizeof text,
+                 "s%" PRIu32 " holds nothing, but went down while others may need it: start it "
+                 "once more, and repeat this command",
+                 partition);
+        if (course->is_needed)
+            show(self, partition, "note", text, NULL);
         return true;
+    }
     uint64_t refusals = survey_sum(&self->survey, partition, "kv.wrong_group_calls");
     if (course->refused_at == 0 || refusals != course->refusals)
         course->refused_at = self->now;
@@ -224,6 +232,7 @@ static bool show_emptied(struct progress *self, uint32_t partition)
     snprintf(text, sizeof text, "s%" PRIu32 " holds nothing%s%s", partition,
              lack == NULL ? ", and no client asks it: its servers can be stopped" : "; ",
              lack == NULL ? "" : lack);
+    course->is_needed = lack != NULL;
     show(self, partition, lack == NULL ? "stoppable" : "emptied", text, NULL);
     return lack == NULL;
 }
@@ -238,6 +247,7 @@ static bool look(struct progress *self)
     survey_take(&self->survey, &self->shape, 1);
     self->now = client_clock();
     for (uint32_t i = 0; i < wire_map_partition_count(&self->survey.map); i++) {
+        self->courses[i].is_needed |= i < in_use;
         if (i < in_use)
             show_partition(self, i);
         else if (!wire_shape_is_moving(&self->shape))

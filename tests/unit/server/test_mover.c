@@ -343,6 +343,21 @@ START_TEST(test_slots_that_are_given_arrive_although_the_wish_has_changed)
 }
 END_TEST
 
+/* A pair was copied, and has expired at the source during the target's outage of 20 s. */
+START_TEST(test_move_begins_anew_rather_than_leave_the_slots_without_an_owner)
+{
+    two_effect(SOURCE, (struct wire_effect){WIRE_EFFECT_PUT, two_key(true, 1), span_text("v"),
+                                            .life = 10000});
+    two_try(1, two_key(true, 0));
+    run(2 * WIRE_SECOND);
+    sides[SOURCE].moment.log_time_ms += 20000;
+    two_end(1);
+    run(5 * WIRE_SECOND);
+    ck_assert(reports[true] == 0 && reports[false] == 1);
+    ck_assert(two_store(SOURCE)->share.owns_all);
+}
+END_TEST
+
 Suite *mover_suite(void)
 {
     Suite *suite = suite_create("mover");
@@ -359,6 +374,7 @@ Suite *mover_suite(void)
     tcase_add_test(tests, test_move_that_is_not_wanted_is_dropped);
     tcase_add_test(tests, test_source_drops_the_move_of_a_target_that_is_down);
     tcase_add_test(tests, test_slots_that_are_given_arrive_although_the_wish_has_changed);
+    tcase_add_test(tests, test_move_begins_anew_rather_than_leave_the_slots_without_an_owner);
     suite_add_tcase(suite, tests);
     return suite;
 }
