@@ -48,6 +48,7 @@ static void begin_proposer(wire_replica replica, const struct wire_electorate *e
     struct smr_config config = stand_config(5);
     config.self.replica = replica;
     config.is_elastic = true;
+    config.reads = SMR_READS_LEASE;
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     know(electorate);
 }
