@@ -469,10 +469,11 @@ static struct buf *check_of(const char *first, const char *second)
 {
     struct wire_writer check = {0};
     struct wire_writer body = {0};
-    wire_check_encode(&(struct wire_check){.effect_count = 2,
-                                           .effects = {{WIRE_EFFECT_DELETE, span_text(first)},
-                                                       {WIRE_EFFECT_GET, span_text(second)}}},
-                      &check);
+    wire_check_encode(
+        &(struct wire_check){.effect_count = 2,
+                             .effects = {{.kind = WIRE_EFFECT_DELETE, .key = span_text(first)},
+                                         {.kind = WIRE_EFFECT_GET, .key = span_text(second)}}},
+        &check);
     wire_kv_call_encode(&(struct wire_kv_call){WIRE_KV_CHECK, .value = wire_writer_span(&check)},
                         &body);
     struct buf *bytes = wire_writer_take(&body);
