@@ -86,7 +86,7 @@ class Measured(local.Cluster):
         def find(status):
             found = [replica["figures"]["log.commits"] for group in status["groups"]
                      for replica in group["replicas"]
-                     if replica["node"] in self.servers and replica["up"]]
+                     if replica["node"] in self.servers and "log.commits" in replica["figures"]]  # a busy thread tells none
             return [sum(found)] if len(found) == len(self.servers) else None
         return self.wait_for("told the commits", find)[0]
 
