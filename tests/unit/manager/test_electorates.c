@@ -133,8 +133,9 @@ END_TEST
 
 START_TEST(test_electorate_of_a_chain_follows_the_wish_and_then_the_members)
 {
-    struct wire_chain chain = {
-        .epoch = 1, .count = 3, .members = {{0, .whole = true}, {1, .whole = true}, {2}}};
+    struct wire_chain chain = {.epoch = 1,
+                               .count = 3,
+                               .members = {{0, .whole = true}, {1, .whole = true}, {.replica = 2}}};
     const struct chains chains = {.count = 1, .chains = &chain};
     found(1, WIRE_PROTOCOL_CHAIN);
     wish(3);
