@@ -5,12 +5,24 @@
 
 enum { SHARE_VALUES = 10 };
 
+static uint32_t first_slot(uint32_t partition, uint32_t partitions)
+{
+    return (partition * WIRE_HASH_SLOT_COUNT + partitions - 1) / partitions;
+}
+
+/* The range that wire_table_found gives the partition. Models make millions of machines, so no table is built. */
 static struct wire_slots founded_slots(const struct kv_founding *founding)
 {
-    struct wire_table table;
-    struct wire_slots slots;
-    wire_table_found(&table, founding->partitions);
-    wire_table_slots(&table, founding->partition, &slots);
+    struct wire_slots slots = {0};
+    if (founding->partition >= founding->partitions)
+        return slots;
+    uint32_t slot = first_slot(founding->partition, founding->partitions);
+    uint32_t end = first_slot(founding->partition + 1, founding->partitions);
+    for (; slot < end && slot % 8 != 0; slot++)
+        wire_slots_add(&slots, slot);
+    memset(slots.bits + slot / 8, 0xff, (end - slot) / 8);
+    for (slot += (end - slot) / 8 * 8; slot < end; slot++)
+        wire_slots_add(&slots, slot);
     return slots;
 }
 

@@ -586,6 +586,23 @@ START_TEST(test_image_shows_the_share_and_is_whole_or_bad)
 }
 END_TEST
 
+START_TEST(test_founded_share_is_that_of_the_founded_table)
+{
+    static struct kv_share share;
+    struct wire_table table;
+    struct wire_slots slots;
+    for (uint32_t count = 1; count <= WIRE_PARTITION_COUNT_MAX; count += 1 + count / 8) {
+        wire_table_found(&table, count);
+        for (uint32_t partition = 0; partition <= count; partition++) {
+            kv_share_init(&share,
+                          &(struct kv_founding){.partition = partition, .partitions = count});
+            wire_table_slots(&table, partition, &slots);
+            ck_assert(wire_slots_equal(&share.now.owned, &slots));
+        }
+    }
+}
+END_TEST
+
 Suite *kv_move_suite(void)
 {
     Suite *suite = suite_create("kv_move");
@@ -614,6 +631,7 @@ Suite *kv_move_suite(void)
     tcase_add_test(tests, test_first_move_brings_the_rule_for_tags);
     tcase_add_test(tests, test_nothing_has_another_form_before_the_first_move);
     tcase_add_test(tests, test_image_shows_the_share_and_is_whole_or_bad);
+    tcase_add_test(tests, test_founded_share_is_that_of_the_founded_table);
     suite_add_tcase(suite, tests);
     return suite;
 }
