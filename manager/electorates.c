@@ -92,11 +92,6 @@ void electorates_follow_chains(struct shape *shape, const struct chains *chains)
 
 /* --- new disks -------------------------------------------------------------------------------- */
 
-static bool is_only_voter(const struct wire_plan *plan, wire_replica replica)
-{
-    return replica == 0 && wire_electorate_seats(&plan->electorate) == 1;
-}
-
 /* Amid a change a new disk could not know which seats to ask. And seats that follow the only voter
  * would go on with the history that it has lost. */
 bool electorates_spare(const struct shape *shape, uint32_t partition, wire_replica replica)
@@ -105,7 +100,8 @@ bool electorates_spare(const struct shape *shape, uint32_t partition, wire_repli
     if (shape->all.map.protocol == WIRE_PROTOCOL_CHAIN ||
         registered(shape, partition, replica)->generation <= shape->all.bygone[partition])
         return true;
-    return plan.electorate.before == 0 && (plan.seats == 1 || !is_only_voter(&plan, replica));
+    return plan.electorate.before == 0 &&
+           (plan.seats == 1 || !wire_plan_is_only_voter(&plan, replica));
 }
 
 void electorates_note_new_disk(struct shape *shape, uint32_t partition, wire_replica replica)
@@ -113,7 +109,7 @@ void electorates_note_new_disk(struct shape *shape, uint32_t partition, wire_rep
     struct wire_plan plan = shape_plan(shape, partition);
     uint32_t bygone = shape->all.bygone[partition];
     struct wire_electorate next = {.number = plan.electorate.number + 1, .voters = 1};
-    if (!is_only_voter(&plan, replica) || shape->all.map.server_rf == 1 ||
+    if (!wire_plan_is_only_voter(&plan, replica) || shape->all.map.server_rf == 1 ||
         registered(shape, partition, 0)->generation <= bygone + 1)
         return;
     for (wire_replica i = 1; i < shape->all.map.server_rf; i++) {

@@ -1,15 +1,5 @@
 #include "manager/errands.h"
 
-/* The move whose source or target that partition is, or NULL. */
-static struct wire_claim *claim_of(const struct wire_shape *all, uint32_t partition)
-{
-    for (uint32_t i = 0; i < all->claim_count; i++) {
-        if (all->claims[i].source == partition || all->claims[i].target == partition)
-            return &all->claims[i];
-    }
-    return NULL;
-}
-
 /* All slots that one idle source has for that target. False: there is no such source. */
 static bool find_due(const struct wire_shape *all, uint32_t target, struct wire_claim *claim)
 {
@@ -18,7 +8,7 @@ static bool find_due(const struct wire_shape *all, uint32_t target, struct wire_
     for (uint32_t slot = 0; slot < WIRE_HASH_SLOT_COUNT; slot++) {
         uint32_t owner = all->table.partitions[slot];
         if (all->goal.partitions[slot] != target || owner == target ||
-            (found ? owner != claim->source : claim_of(all, owner) != NULL))
+            (found ? owner != claim->source : wire_shape_claim(all, owner) != NULL))
             continue;
         found = true;
         claim->source = owner;
@@ -31,7 +21,7 @@ static void begin_move(struct shape *shape, uint32_t target)
 {
     struct wire_shape *all = &shape->all;
     struct wire_claim claim;
-    if (claim_of(all, target) != NULL || !find_due(all, target, &claim))
+    if (wire_shape_claim(all, target) != NULL || !find_due(all, target, &claim))
         return;
     claim.id = ++shape->last_claim;
     all->claims = wire_realloc(all->claims, (all->claim_count + 1) * sizeof *all->claims);
@@ -40,7 +30,7 @@ static void begin_move(struct shape *shape, uint32_t target)
 
 static void end_move(struct wire_shape *all, const struct wire_shape_call *call)
 {
-    struct wire_claim *claim = claim_of(all, call->partition);
+    struct wire_claim *claim = wire_shape_claim(all, call->partition);
     if (claim == NULL || claim->id != call->id)
         return;
     if (call->is_owned)
@@ -52,7 +42,7 @@ static void end_move(struct wire_shape *all, const struct wire_shape_call *call)
 static void find_errand(const struct wire_shape *all, uint32_t partition,
                         struct wire_errand *errand)
 {
-    const struct wire_claim *claim = claim_of(all, partition);
+    const struct wire_claim *claim = wire_shape_claim(all, partition);
     struct wire_claim due;
     struct wire_slots wanted;
     errand->has_tags = all->has_tags;

@@ -70,11 +70,6 @@ static struct wire_plan learn_plan(struct node *node, uint64_t cluster, int64_t 
     return plan;
 }
 
-static bool is_only_voter(const struct node *node, const struct wire_plan *plan)
-{
-    return node->replica == 0 && wire_electorate_seats(&plan->electorate) == 1;
-}
-
 /* Managers that are silent are no reason to wait: peers that were moved say so themselves. */
 static void learn_places(const struct node *self, const struct wire_shape *shape)
 {
@@ -109,11 +104,7 @@ static bool has_founded_share(const struct wire_shape *shape, uint32_t partition
     struct wire_slots owned;
     kv_share_init(&founded, &founding);
     wire_table_slots(&shape->table, partition, &owned);
-    for (uint32_t i = 0; i < shape->claim_count; i++) {
-        if (shape->claims[i].source == partition || shape->claims[i].target == partition)
-            return false;
-    }
-    return wire_slots_equal(&owned, &founded.now.owned) &&
+    return wire_shape_claim(shape, partition) == NULL && wire_slots_equal(&owned, &founded.now.owned) &&
            (shape->has_tags == shape->founded_tags || founded.owns_all || founded.owns_none);
 }
 
@@ -324,7 +315,7 @@ static void choose_birth(struct node *node, struct wire_shape *shape)
         wire_warn("reborn: this replica lost its disk, and returns once its group has changed from %u to %u replicas; "
                   "if that needs the lost disk, save the data with madkv-admin backup or salvage",
                   plan.electorate.before, plan.electorate.voters);
-    if (had_disk && is_only_voter(node, &plan))
+    if (had_disk && wire_plan_is_only_voter(&plan, node->replica))
         accept_loss(node, shape, &plan);
     else if (had_disk) {
         wait_for_others(node, map);
@@ -444,7 +435,7 @@ void server_join(struct node *node)
     struct wire_plan plan = learn_plan(node, shape.map.cluster, -1);
     node_put_electorate(node, &plan.electorate);
     bool is_first = node_identity(node)->birth.generation <= shape.bygone[node->group] + 1;
-    settle_in(node, shape.map.cluster, kv_founding_in(&shape, node->group), is_first || is_only_voter(node, &plan));
+    settle_in(node, shape.map.cluster, kv_founding_in(&shape, node->group), is_first || wire_plan_is_only_voter(&plan, node->replica));
     wire_shape_free(&shape);
 }
 

@@ -88,6 +88,11 @@ static inline uint8_t wire_electorate_keepers(const struct wire_electorate *self
     return self->before != 0 && self->before < self->voters ? self->before : self->voters;
 }
 
+static inline bool wire_plan_is_only_voter(const struct wire_plan *self, wire_replica replica)
+{
+    return replica == 0 && wire_electorate_seats(&self->electorate) == 1;
+}
+
 void wire_electorate_write(struct wire_writer *out, const struct wire_electorate *self);
 /* in->bad if there is none. All zeros are taken. */
 struct wire_electorate wire_electorate_read(struct wire_reader *in);

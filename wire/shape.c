@@ -36,6 +36,15 @@ uint32_t wire_shape_owner(const struct wire_shape *self, struct span key)
     return wire_table_partition(&self->table, key, self->has_tags);
 }
 
+struct wire_claim *wire_shape_claim(const struct wire_shape *self, uint32_t partition)
+{
+    for (uint32_t i = 0; i < self->claim_count; i++) {
+        if (self->claims[i].source == partition || self->claims[i].target == partition)
+            return &self->claims[i];
+    }
+    return NULL;
+}
+
 bool wire_shape_is_moving(const struct wire_shape *self)
 {
     return self->claim_count > 0 || !wire_table_equal(&self->table, &self->goal);

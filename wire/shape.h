@@ -124,6 +124,8 @@ void wire_shape_of_map(struct wire_shape *self, struct wire_map *map);
 uint32_t wire_shape_owner(const struct wire_shape *self, struct span key);
 /* Whether slots are moving, or are still to be moved. */
 bool wire_shape_is_moving(const struct wire_shape *self);
+/* The move in which that partition gives or takes slots, or NULL. It takes part in one at most. */
+struct wire_claim *wire_shape_claim(const struct wire_shape *self, uint32_t partition);
 /* Where the clients of a server find it, also if its seat is not in use any more. NULL: the cluster
  * never had that seat. */
 const char *wire_shape_address(const struct wire_shape *self, uint32_t partition,

@@ -39,10 +39,9 @@ struct taking {
 static bool may_own(const struct wire_shape *shape, uint32_t partition)
 {
     struct wire_slots slots;
-    for (uint32_t i = 0; i < shape->claim_count; i++) {
-        if (shape->claims[i].target == partition)
-            return true;
-    }
+    const struct wire_claim *claim = wire_shape_claim(shape, partition);
+    if (claim != NULL && claim->target == partition)
+        return true;
     wire_table_slots(&shape->table, partition, &slots);
     return wire_slots_count(&slots) > 0;
 }

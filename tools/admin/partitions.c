@@ -231,9 +231,7 @@ static int run(const struct admin *admin, int count, char **arguments)
         reshape_print_starts(admin, &cluster, &call.seats);
         is_done = follow(admin, &cluster.shape);
     } else {
-        wire_say("%s", problem);
-        if (admin->json)
-            progress_tell(admin, "refused", "%s", problem);
+        progress_refuse(admin, problem);
     }
     wire_shape_call_free(&call);
     cluster_free(&cluster);

@@ -87,6 +87,13 @@ void progress_tell(const struct admin *admin, const char *step, const char *form
     print(admin, step, NULL, text, NULL);
 }
 
+void progress_refuse(const struct admin *admin, const char *problem)
+{
+    wire_say("%s", problem);
+    if (admin->json)
+        progress_tell(admin, "refused", "%s", problem);
+}
+
 /* A line about a partition, unless it repeats the last one, or follows it too soon. */
 static void show(struct progress *self, uint32_t partition, const char *step, const char *text,
                  const struct pace *pace)
@@ -186,11 +193,10 @@ static void show_partition(struct progress *self, uint32_t partition)
     const struct wire_shape *shape = &self->shape;
     struct wire_slots owned, wanted;
     char text[LINE_BYTES];
-    for (uint32_t i = 0; i < shape->claim_count; i++) {
-        if (shape->claims[i].target == partition) {
-            show_move(self, &shape->claims[i]);
-            return;
-        }
+    const struct wire_claim *claim = wire_shape_claim(shape, partition);
+    if (claim != NULL && claim->target == partition) {
+        show_move(self, claim);
+        return;
     }
     wire_table_slots(&shape->table, partition, &owned);
     wire_table_slots(&shape->goal, partition, &wanted);

@@ -9,6 +9,9 @@
 void progress_tell(const struct admin *admin, const char *step, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* The order was refused: a line on stderr, and with --json a step as well. */
+void progress_refuse(const struct admin *admin, const char *problem);
+
 /* Shows the moves until the cluster has so many partitions, and then waits until the emptied ones
  * can be stopped. False: another order came meanwhile, and a line said so. */
 bool progress_follow(const struct admin *admin, uint32_t partitions);

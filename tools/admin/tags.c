@@ -20,9 +20,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (is_done)
         progress_tell(admin, "done", "Keys with the same {tag} share a partition.");
     else
-        wire_say("%s", problem);
-    if (!is_done && admin->json)
-        progress_tell(admin, "refused", "%s", problem);
+        progress_refuse(admin, problem);
     cluster_free(&cluster);
     return is_done ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }
