@@ -167,7 +167,7 @@ static void accept_loss(const struct node *node, const struct wire_shape *shape,
     if (shape->orders > 0 && !has_founded_share(shape, node->group))
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "this replica, alone in its group, has lost the log that says which hash slots have moved; "
-                     "set --backer_path to its old directory, or save the other partitions with madkv-admin salvage");
+                     "set --backer_path to its old directory, or restore a backup into a new cluster");
     else if (plan->seats > 1)
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "this replica is the only voter of its group, and served before from another directory than '%s'; "

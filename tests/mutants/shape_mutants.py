@@ -29,7 +29,8 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
      "if (call->generation < all->bygone[call->partition])", "if (false)", MANAGER),
     ("report of another move counts", "manager/errands.c", " || claim->id != call->id", "", MANAGER),
     ("table follows a move that was broken off", "manager/errands.c", "if (call->is_owned)", "if (true)", MANAGER),
-    ("source gives to two targets at once", "manager/errands.c", ": wire_shape_claim(all, owner) != NULL", ": false", MANAGER),
+    ("source gives to two targets at once", "manager/errands.c", ": wire_shape_claim(all, owner) != NULL", ": false",
+     MANAGER),
     ("released server joins a cluster with tags", "manager/map_machine.c",
      " || call->has_tags != self->shape.all.founded_tags", "", MANAGER),
 ]]

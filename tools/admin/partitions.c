@@ -25,7 +25,7 @@ static uint64_t rate_mb;
 /* Why that server cannot take part in a move, or NULL. */
 static const char *unfit(const struct client_status *server)
 {
-    if (server == NULL)
+    if (server == NULL || !replicas_is_complete(server))
         return "does not answer: all servers have to be up when the change begins";
     if (replicas_figure(server, "kv.slots", UINT64_MAX) == UINT64_MAX)
         return "is of a version that cannot move hash slots: upgrade all servers first";

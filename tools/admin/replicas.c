@@ -51,3 +51,10 @@ uint64_t replicas_figure(const struct client_status *replica, const char *name, 
                ? figure.number
                : otherwise;
 }
+
+bool replicas_is_complete(const struct client_status *server)
+{
+    return server->error == WIRE_OK &&
+           replicas_figure(server, "applier.applied_slot", UINT64_MAX) != UINT64_MAX &&
+           replicas_figure(server, "acceptor.chosen_slot", UINT64_MAX) != UINT64_MAX;
+}

@@ -15,17 +15,9 @@ static bool no_wait;
 
 /* --- before it begins ------------------------------------------------------------------------- */
 
-/* STATUS lacks the figures of a thread that is too busy to tell them. */
-static bool is_complete(const struct client_status *server)
-{
-    return replicas_figure(server, "applier.applied_slot", UINT64_MAX) != UINT64_MAX &&
-           replicas_figure(server, "acceptor.chosen_slot", UINT64_MAX) != UINT64_MAX;
-}
-
 static bool is_there(const struct wire_map *map, uint32_t place, const struct client_status *server)
 {
-    return server->error == WIRE_OK && is_complete(server) &&
-           server->sender.cluster == map->cluster &&
+    return replicas_is_complete(server) && server->sender.cluster == map->cluster &&
            server->sender.group == place / map->server_rf &&
            server->sender.replica == place % map->server_rf;
 }
