@@ -73,25 +73,19 @@ static bool read_commit(struct span bytes, uint64_t mark, struct wire_journal_co
     return (commit->damaged || !commit->state_lost) && are_slots(commit->slots, commit->damaged);
 }
 
-/* A place that each byte of a journal is asked for: so it is read here, in one step. */
-static inline uint64_t read_mark(const uint8_t *at)
+/* Where the commit after the first one begins; 0: there is none. *later: it is of a later lap.
+ * Every start searches megabytes, so each step reads one byte of memory and no more. */
+static size_t find_next(struct wire_journal journal, bool *later)
 {
-    uint64_t mark = 0;
-    for (int i = 0; i < 8; i++)
-        mark |= (uint64_t)at[i] << (8 * i);
-    return mark;
-}
-
-/* Where the commit after the first one begins; 0: there is none. *later: it is of a later lap. */
-static size_t find_next(const struct wire_journal *journal, bool *later)
-{
-    const uint8_t *bytes = journal->bytes.data;
-    uint64_t ahead_max = journal->lap_bytes * LAPS_MAX;
-    for (size_t at = 1; at + WIRE_JOURNAL_HEAD <= journal->bytes.size; at++) {
-        uint64_t ahead = read_mark(bytes + at) - journal->mark - (journal->lap_bytes == 0 ? 0 : at);
-        *later = ahead > 0;
-        if (ahead == 0 || (ahead < ahead_max && ahead % journal->lap_bytes == 0))
+    uint64_t ahead_max = journal.lap_bytes * LAPS_MAX;
+    uint64_t mark = journal.bytes.size < WIRE_JOURNAL_HEAD ? 0 : wire_get_u64(journal.bytes.data);
+    for (size_t at = 1; at + WIRE_JOURNAL_HEAD <= journal.bytes.size; at++) {
+        mark = mark >> 8 | (uint64_t)journal.bytes.data[at + 7] << 56; /* wire_get_u64 at `at` */
+        uint64_t ahead = mark - journal.mark - (journal.lap_bytes == 0 ? 0 : at);
+        if (ahead == 0 || (ahead < ahead_max && ahead % journal.lap_bytes == 0)) {
+            *later = ahead > 0;
             return at;
+        }
     }
     return 0;
 }
@@ -103,8 +97,8 @@ enum wire_error wire_journal_next(struct wire_journal *journal, struct wire_jour
     bool good = size > 0 && size <= bytes->size && read_commit(span_of(bytes->data, size), journal->mark, commit) &&
                 !commit->damaged;
     if (!good) {
-        bool later;
-        size = find_next(journal, &later);
+        bool later = false;
+        size = find_next(*journal, &later);
         if (size == 0)
             return WIRE_NOT_FOUND;
         if (later || !read_commit(span_of(bytes->data, size), journal->mark, commit))

@@ -2,7 +2,10 @@
 
 #include "wire/hash.h"
 
-enum { SLOTS = WIRE_HASH_SLOT_COUNT };
+enum {
+    SLOTS = WIRE_HASH_SLOT_COUNT,
+    STRIDE = 64, /* slots that the search for the end of a run compares at once */
+};
 
 struct span wire_key_tag(struct span key)
 {
@@ -155,10 +158,21 @@ void wire_table_fair(struct wire_table *fair, const struct wire_table *now, uint
     assert(wire_slots_count(&plan.placed) == SLOTS);
 }
 
+/* The first slot behind this one that has another partition, or SLOTS. Runs are long. */
+static uint32_t next_run(const struct wire_table *self, uint32_t slot)
+{
+    const uint8_t *all = self->partitions;
+    while (slot + STRIDE < SLOTS && memcmp(all + slot, all + slot + 1, STRIDE) == 0)
+        slot += STRIDE;
+    while (slot + 1 < SLOTS && all[slot + 1] == all[slot])
+        slot++;
+    return slot + 1;
+}
+
 uint32_t wire_table_reach(const struct wire_table *self)
 {
     uint32_t highest = 0;
-    for (uint32_t slot = 0; slot < SLOTS; slot++)
+    for (uint32_t slot = 0; slot < SLOTS; slot = next_run(self, slot))
         highest = self->partitions[slot] > highest ? self->partitions[slot] : highest;
     return highest + 1;
 }
@@ -181,22 +195,15 @@ void wire_table_assign(struct wire_table *self, const struct wire_slots *slots, 
     }
 }
 
-static bool begins_run(const struct wire_table *self, uint32_t slot)
-{
-    return slot == 0 || self->partitions[slot] != self->partitions[slot - 1];
-}
-
 void wire_table_write(const struct wire_table *self, struct wire_writer *out)
 {
     uint32_t runs = 0;
-    for (uint32_t slot = 0; slot < SLOTS; slot++)
-        runs += begins_run(self, slot);
+    for (uint32_t slot = 0; slot < SLOTS; slot = next_run(self, slot))
+        runs++;
     wire_write_array(out, 2 * runs);
-    for (uint32_t slot = 0; slot < SLOTS; slot++) {
-        if (begins_run(self, slot)) {
-            wire_write_uint(out, slot);
-            wire_write_uint(out, self->partitions[slot]);
-        }
+    for (uint32_t slot = 0; slot < SLOTS; slot = next_run(self, slot)) {
+        wire_write_uint(out, slot);
+        wire_write_uint(out, self->partitions[slot]);
     }
 }
 
