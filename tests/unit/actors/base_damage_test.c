@@ -14,8 +14,8 @@
 #include "actors/lock.h"
 #include "actors/renew.h"
 #include "tests/unit/actors/base_stand.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 #include "wire/hash.h"
 #include "wire/random.h"
 
@@ -126,7 +126,10 @@ static void assert_one_line(const struct capture *capture, const char *words)
     ck_assert_ptr_eq(strchr(capture->err, '\n'), capture->err + strlen(capture->err) - 1);
 }
 
-START_TEST(test_base_ends_the_process_over_a_damaged_record)
+TEST_CASE("base_damage", "base_damage", .setup = base_setup, .teardown = base_teardown,
+          .timeout_s = 120, .tags = "disk");
+
+TEST_LOOP(test_base_ends_the_process_over_a_damaged_record, 0, READINGS)
 {
     enum reading how = (enum reading)_i;
     make_damaged(how);
@@ -136,9 +139,8 @@ START_TEST(test_base_ends_the_process_over_a_damaged_record)
     assert_there("state/data.mdb", true);
     assert_there("state.damaged", false);
 }
-END_TEST
 
-START_TEST(test_base_sets_a_damaged_state_aside_where_peers_have_another)
+TEST_LOOP(test_base_sets_a_damaged_state_aside_where_peers_have_another, 0, READINGS)
 {
     enum reading how = (enum reading)_i;
     make_damaged(how);
@@ -153,7 +155,6 @@ START_TEST(test_base_sets_a_damaged_state_aside_where_peers_have_another)
     base_close(&lmdb);
     assert_there("state.damaged/data.mdb", true); /* nothing better is there yet */
 }
-END_TEST
 
 /* The system may have dropped the page in between, and the disk gives other bytes than the time before. */
 static void read_before_and_after(void *context)
@@ -170,7 +171,7 @@ static void read_before_and_after(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_notices_damage_to_a_record_that_it_has_read_before)
+TEST(test_base_notices_damage_to_a_record_that_it_has_read_before)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -182,12 +183,11 @@ START_TEST(test_base_notices_damage_to_a_record_that_it_has_read_before)
     ck_assert_int_eq(capture.status, LINE_STATUS);
     assert_one_line(&capture, "the checksum of a record does not fit");
 }
-END_TEST
 
 /* How a state becomes whole again. */
 enum filling { BY_CHECKPOINT, BY_SNAPSHOT, IN_AN_EARLIER_LIFE, FILLINGS };
 
-START_TEST(test_base_drops_what_was_set_aside_once_it_is_whole)
+TEST_LOOP(test_base_drops_what_was_set_aside_once_it_is_whole, 0, FILLINGS)
 {
     enum reading how = READ_GET;
     make_damaged(how);
@@ -218,9 +218,8 @@ START_TEST(test_base_drops_what_was_set_aside_once_it_is_whole)
         base_assert_scan(base, "", false, "key=again ");
     base_close(&lmdb);
 }
-END_TEST
 
-START_TEST(test_base_keeps_the_older_of_two_damaged_states)
+TEST(test_base_keeps_the_older_of_two_damaged_states)
 {
     enum reading how = READ_GET;
     make_damaged(how);
@@ -238,7 +237,6 @@ START_TEST(test_base_keeps_the_older_of_two_damaged_states)
     ck_assert_int_eq(aside_wipe(base_directory), 0);
     assert_there("state.damaged", false);
 }
-END_TEST
 
 /* --- a file that LMDB may die of ------------------------------------------------------------------ */
 
@@ -294,13 +292,12 @@ static void read_page_that_is_gone(void *context)
     buf_unref(&got);
 }
 
-START_TEST(test_base_whose_pages_are_gone_is_found_out_by_the_next_process)
+TEST(test_base_whose_pages_are_gone_is_found_out_by_the_next_process)
 {
     make_damaged(READ_GET);
     ck_assert_int_eq(capture_run(read_page_that_is_gone, NULL).status, DIED);
     ck_assert_int_eq(start_until_it_is_known(), OPEN_DAMAGED);
 }
-END_TEST
 
 /* --- a damaged index -------------------------------------------------------------------------------- */
 
@@ -314,7 +311,7 @@ static void compare(void *context)
 }
 
 /* A bit flips in a key: its value is under another one, above or below, and LMDB says that it is not there. */
-START_TEST(test_base_with_a_hidden_pair_is_set_aside_by_the_comparison)
+TEST_LOOP(test_base_with_a_hidden_pair_is_set_aside_by_the_comparison, 0, 2)
 {
     static const char *const flipped[] = {"key", "kez"}; /* jey, jez */
     struct smr_totals totals = {0};
@@ -335,17 +332,15 @@ START_TEST(test_base_with_a_hidden_pair_is_set_aside_by_the_comparison)
     ck_assert_msg(capture.status == STARTED_AGAIN, "%d: %s", capture.status, capture.err);
     assert_there("state.damaged/data.mdb", true);
 }
-END_TEST
 
 /* The image, or which table is the base: without it the state would pass for a new one. */
-START_TEST(test_base_without_one_of_its_own_records_is_refused)
+TEST_LOOP(test_base_without_one_of_its_own_records_is_refused, 0, 3)
 {
     static const char *const flipped[] = {"image", "current", "kv"};
     make_damaged(READ_GET);
     ck_assert_uint_ge(damage(flipped[_i]), 1);
     ck_assert_int_ne(start_until_it_is_known(), 0);
 }
-END_TEST
 
 /* --- a disk that takes nothing -------------------------------------------------------------------- */
 
@@ -375,7 +370,7 @@ static void write_in_vain(void *context)
     base_interface(lmdb)->ops->commit(base_interface(lmdb)->self, span_text("image"));
 }
 
-START_TEST(test_base_that_cannot_be_written_ends_the_process_and_tells_the_next_one)
+TEST(test_base_that_cannot_be_written_ends_the_process_and_tells_the_next_one)
 {
     struct lock_past past;
     struct capture capture = capture_run(write_in_vain, NULL);
@@ -386,7 +381,6 @@ START_TEST(test_base_that_cannot_be_written_ends_the_process_and_tells_the_next_
     ck_assert(!past.log_failed);
     lock_release(file);
 }
-END_TEST
 
 static void assert_refused(enum wire_error expected)
 {
@@ -397,7 +391,7 @@ static void assert_refused(enum wire_error expected)
     ck_assert_ptr_null(strchr(base_problem, '\n'));
 }
 
-START_TEST(test_base_refuses_what_is_no_database)
+TEST(test_base_refuses_what_is_no_database)
 {
     char path[128];
     snprintf(path, sizeof path, "%s/state", base_directory);
@@ -414,7 +408,6 @@ START_TEST(test_base_refuses_what_is_no_database)
     close(file);
     assert_refused(WIRE_DAMAGED);
 }
-END_TEST
 
 /* --- where LMDB keeps what -------------------------------------------------------------------------- */
 
@@ -467,7 +460,7 @@ static void make_long_free_list(void)
 }
 
 /* Behind the roots of the tables: all records may be there, and only a process that writes meets what is gone. */
-START_TEST(test_base_whose_free_list_is_cut_short_is_opened_or_known_to_be_damaged)
+TEST_LOOP(test_base_whose_free_list_is_cut_short_is_opened_or_known_to_be_damaged, 0, 4)
 {
     make_long_free_list();
     int file = open_file();
@@ -477,10 +470,9 @@ START_TEST(test_base_whose_free_list_is_cut_short_is_opened_or_known_to_be_damag
     close(file);
     start_until_it_is_known();
 }
-END_TEST
 
 /* Wherever it is cut: in the tables, or in the list of free pages. */
-START_TEST(test_base_cut_short_anywhere_is_opened_or_known_to_be_damaged)
+TEST(test_base_cut_short_anywhere_is_opened_or_known_to_be_damaged)
 {
     unsigned damaged = 0;
     make_long_free_list();
@@ -502,11 +494,10 @@ START_TEST(test_base_cut_short_anywhere_is_opened_or_known_to_be_damaged)
     free(whole);
     close(file);
 }
-END_TEST
 
 /* --- what LMDB says of a tree that makes no sense ------------------------------------------------------- */
 
-START_TEST(test_base_takes_a_broken_tree_for_damage_and_a_broken_disk_for_none)
+TEST(test_base_takes_a_broken_tree_for_damage_and_a_broken_disk_for_none)
 {
     static const int damage_codes[] = {MDB_CORRUPTED,    MDB_PAGE_NOTFOUND, MDB_INVALID,
                                        MDB_INCOMPATIBLE, MDB_KEYEXIST,      MDB_CURSOR_FULL,
@@ -519,7 +510,6 @@ START_TEST(test_base_takes_a_broken_tree_for_damage_and_a_broken_disk_for_none)
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         ck_assert_msg(!database_is_damage(others[i]), "%s", mdb_strerror(others[i]));
 }
-END_TEST
 
 /* Finds the record of a table in the file: what stands before its name is the name's size, 2 bytes, and the
  * record's flags. Returns where its flags are; the newest, which is the last. */
@@ -539,7 +529,7 @@ static off_t find_table(int file, const char *name)
     return found;
 }
 
-START_TEST(test_base_refuses_a_table_that_became_something_else)
+TEST_LOOP(test_base_refuses_a_table_that_became_something_else, 0, 2)
 {
     static const uint8_t flags[] = {0, 2 + 4}; /* LMDB's of a plain record, and of one with many values */
     make_damaged(READ_GET);
@@ -548,9 +538,8 @@ START_TEST(test_base_refuses_a_table_that_became_something_else)
     close(file);
     ck_assert_int_eq(start_until_it_is_known(), OPEN_DAMAGED);
 }
-END_TEST
 
-START_TEST(test_base_refuses_a_first_page_of_another_kind)
+TEST(test_base_refuses_a_first_page_of_another_kind)
 {
     make_damaged(READ_GET);
     int file = open_file();
@@ -558,7 +547,6 @@ START_TEST(test_base_refuses_a_first_page_of_another_kind)
     close(file);
     ck_assert_int_eq(start_until_it_is_known(), OPEN_DAMAGED);
 }
-END_TEST
 
 static void read_lowest(void *context)
 {
@@ -570,7 +558,7 @@ static void read_lowest(void *context)
 }
 
 /* LMDB goes down such a tree until it has no room to note where it is. */
-START_TEST(test_base_sets_a_tree_aside_that_leads_back_to_its_root)
+TEST(test_base_sets_a_tree_aside_that_leads_back_to_its_root)
 {
     enum { NODE_NAME = 8, DB_ROOT = 40, PAGE_HEADER = 16 };
     struct base *lmdb = base_open_good();
@@ -598,7 +586,6 @@ START_TEST(test_base_sets_a_tree_aside_that_leads_back_to_its_root)
     ck_assert_ptr_nonnull(strstr(capture.err, "is set aside"));
     assert_there("state.damaged/data.mdb", true);
 }
-END_TEST
 
 /* READ_IMAGE stands for a change. */
 static void go_astray(void *context)
@@ -614,7 +601,7 @@ static void go_astray(void *context)
 
 /* A record says that it has many values, which none in such a table has: LMDB follows a pointer that was never set, and
  * the process dies, or it says what is wrong. */
-START_TEST(test_base_that_leads_lmdb_astray_is_known_to_be_damaged)
+TEST_LOOP(test_base_that_leads_lmdb_astray_is_known_to_be_damaged, 0, READ_IMAGE + 1)
 {
     enum { MANY_VALUES = 4 }; /* LMDB's flag of a record; its flags stand before the key's size and the key */
     enum reading how = (enum reading)_i;
@@ -637,7 +624,6 @@ START_TEST(test_base_that_leads_lmdb_astray_is_known_to_be_damaged)
     if (capture.status == DIED)
         ck_assert_int_eq(capture_run(start_carefully, &died).status, OPEN_DAMAGED);
 }
-END_TEST
 
 static void stage_below(void *context)
 {
@@ -650,7 +636,7 @@ static void stage_below(void *context)
     ck_assert_int_eq(base->ops->stage_commit(base->self, span_text("mark")), WIRE_OK);
 }
 
-START_TEST(test_base_sets_a_stage_aside_that_ends_in_a_key_it_never_got)
+TEST(test_base_sets_a_stage_aside_that_ends_in_a_key_it_never_got)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -661,34 +647,4 @@ START_TEST(test_base_sets_a_stage_aside_that_ends_in_a_key_it_never_got)
     struct capture capture = capture_run(stage_below, NULL);
     ck_assert_msg(capture.status == STARTED_AGAIN, "%d: %s", capture.status, capture.err);
     assert_there("state.damaged/data.mdb", true);
-}
-END_TEST
-
-Suite *base_damage_suite(void)
-{
-    Suite *suite = suite_create("base_damage");
-    TCase *tests = tcase_create("base_damage");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, base_setup, base_teardown);
-    tcase_add_loop_test(tests, test_base_ends_the_process_over_a_damaged_record, 0, READINGS);
-    tcase_add_loop_test(tests, test_base_sets_a_damaged_state_aside_where_peers_have_another, 0,
-                        READINGS);
-    tcase_add_test(tests, test_base_notices_damage_to_a_record_that_it_has_read_before);
-    tcase_add_loop_test(tests, test_base_drops_what_was_set_aside_once_it_is_whole, 0, FILLINGS);
-    tcase_add_test(tests, test_base_keeps_the_older_of_two_damaged_states);
-    tcase_add_test(tests, test_base_whose_pages_are_gone_is_found_out_by_the_next_process);
-    tcase_add_loop_test(tests, test_base_with_a_hidden_pair_is_set_aside_by_the_comparison, 0, 2);
-    tcase_add_loop_test(tests, test_base_without_one_of_its_own_records_is_refused, 0, 3);
-    tcase_add_test(tests, test_base_that_cannot_be_written_ends_the_process_and_tells_the_next_one);
-    tcase_add_test(tests, test_base_refuses_what_is_no_database);
-    tcase_add_loop_test(tests, test_base_whose_free_list_is_cut_short_is_opened_or_known_to_be_damaged, 0, 4);
-    tcase_add_test(tests, test_base_cut_short_anywhere_is_opened_or_known_to_be_damaged);
-    tcase_add_test(tests, test_base_takes_a_broken_tree_for_damage_and_a_broken_disk_for_none);
-    tcase_add_loop_test(tests, test_base_refuses_a_table_that_became_something_else, 0, 2);
-    tcase_add_test(tests, test_base_refuses_a_first_page_of_another_kind);
-    tcase_add_test(tests, test_base_sets_a_tree_aside_that_leads_back_to_its_root);
-    tcase_add_loop_test(tests, test_base_that_leads_lmdb_astray_is_known_to_be_damaged, 0, READ_IMAGE + 1);
-    tcase_add_test(tests, test_base_sets_a_stage_aside_that_ends_in_a_key_it_never_got);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

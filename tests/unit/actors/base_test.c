@@ -19,8 +19,8 @@
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/dead_reader.h"
 #include "tests/unit/actors/small_disk.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 
 enum {
     PAIRS = 200, /* of the threads' test */
@@ -31,7 +31,10 @@ enum {
 
 /* --- the interface ---------------------------------------------------------------------------- */
 
-START_TEST(test_base_shows_a_checkpoint_once_it_is_committed_and_in_the_next_life)
+TEST_CASE("base", "base", .setup = base_setup, .teardown = base_teardown, .timeout_s = 120,
+          .tags = "disk");
+
+TEST(test_base_shows_a_checkpoint_once_it_is_committed_and_in_the_next_life)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -63,9 +66,8 @@ START_TEST(test_base_shows_a_checkpoint_once_it_is_committed_and_in_the_next_lif
     base_assert_image(base, "second");
     base_close(&lmdb);
 }
-END_TEST
 
-START_TEST(test_base_scans_in_byte_order_from_anywhere)
+TEST(test_base_scans_in_byte_order_from_anywhere)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -83,9 +85,8 @@ START_TEST(test_base_scans_in_byte_order_from_anywhere)
     base_assert_scan(base, "\xff", true, "");
     base_close(&lmdb);
 }
-END_TEST
 
-START_TEST(test_base_holds_the_longest_keys_and_values_and_large_images)
+TEST(test_base_holds_the_longest_keys_and_values_and_large_images)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -106,7 +107,6 @@ START_TEST(test_base_holds_the_longest_keys_and_values_and_large_images)
     buf_unref(&bytes);
     base_close(&lmdb);
 }
-END_TEST
 
 static struct span random_key(struct wire_random *random, char text[TEXT_BYTES])
 {
@@ -124,7 +124,7 @@ static void assert_same(const struct smr_base *one, const struct smr_base *other
     wire_writer_free(&others);
 }
 
-START_TEST(test_base_does_what_the_one_in_memory_does)
+TEST(test_base_does_what_the_one_in_memory_does)
 {
     struct base *lmdb = base_open_good();
     struct smr_base twin = smr_memory_base_new();
@@ -153,7 +153,6 @@ START_TEST(test_base_does_what_the_one_in_memory_does)
     base_close(&lmdb);
     smr_memory_base_free(&twin);
 }
-END_TEST
 
 /* --- snapshots --------------------------------------------------------------------------------- */
 
@@ -208,7 +207,7 @@ static void assert_mark(const struct smr_base *base, const char *expected)
     buf_unref(&mark);
 }
 
-START_TEST(test_base_keeps_what_is_staged_apart_until_it_is_installed)
+TEST_LOOP(test_base_keeps_what_is_staged_apart_until_it_is_installed, 0, KINDS)
 {
     const struct smr_base *base = begin_kind(_i);
     checkpoint(base, "old", "1", "first");
@@ -236,9 +235,8 @@ START_TEST(test_base_keeps_what_is_staged_apart_until_it_is_installed)
     base_assert_image(base, "again");
     end_kind();
 }
-END_TEST
 
-START_TEST(test_base_begins_a_stage_anew_and_drops_it)
+TEST_LOOP(test_base_begins_a_stage_anew_and_drops_it, 0, KINDS)
 {
     const struct smr_base *base = begin_kind(_i);
     checkpoint(base, "old", "1", "first");
@@ -255,9 +253,8 @@ START_TEST(test_base_begins_a_stage_anew_and_drops_it)
     base_assert_scan(base, "", false, "a=staged ");
     end_kind();
 }
-END_TEST
 
-START_TEST(test_base_view_stays_as_it_was_opened)
+TEST_LOOP(test_base_view_stays_as_it_was_opened, 0, KINDS)
 {
     const struct smr_base *base = begin_kind(_i);
     struct wire_writer out = {0};
@@ -282,11 +279,10 @@ START_TEST(test_base_view_stays_as_it_was_opened)
     base->ops->view_close(view);
     end_kind();
 }
-END_TEST
 
 /* The file of a base that is replaced by snapshots again and again: what was the base is room for the
  * next one, though somebody else died looking at it. */
-START_TEST(test_base_uses_the_room_of_what_it_replaced_again)
+TEST(test_base_uses_the_room_of_what_it_replaced_again)
 {
     enum { SNAPSHOTS = 8, PAIRS_EACH = 500, BYTES_EACH = 2000 };
     struct base *lmdb = base_open_good();
@@ -316,7 +312,6 @@ START_TEST(test_base_uses_the_room_of_what_it_replaced_again)
                   (int)SNAPSHOTS, (long long)after_two);
     base_close(&lmdb);
 }
-END_TEST
 
 /* --- two threads -------------------------------------------------------------------------------
  */
@@ -373,7 +368,7 @@ static bool see_pair(void *context, struct span key, struct span value)
     return true;
 }
 
-START_TEST(test_base_is_read_while_a_checkpoint_is_written)
+TEST(test_base_is_read_while_a_checkpoint_is_written)
 {
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
@@ -397,7 +392,6 @@ START_TEST(test_base_is_read_while_a_checkpoint_is_written)
     pthread_join(writer, NULL);
     base_close(&lmdb);
 }
-END_TEST
 
 /* --- the disk ----------------------------------------------------------------------------------
  */
@@ -439,11 +433,10 @@ static void fill_small(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_on_a_full_disk_keeps_the_checkpoint_before)
+TEST(test_base_on_a_full_disk_keeps_the_checkpoint_before)
 {
     small_disk_run(fill_small, NULL);
 }
-END_TEST
 
 enum {
     KEPT = 15000,            /* records that stay when somebody makes room */
@@ -511,11 +504,10 @@ static void change_after_deleting(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_on_a_nearly_full_disk_goes_on_in_the_room_of_what_was_deleted)
+TEST_LOOP(test_base_on_a_nearly_full_disk_goes_on_in_the_room_of_what_was_deleted, 0, 2)
 {
     small_disk_run(change_after_deleting, &_i);
 }
-END_TEST
 
 /* What was deleted is known to be free at once, and then a small checkpoint needs next to nothing of the disk. */
 static void save_in_what_was_deleted(void *context)
@@ -539,11 +531,10 @@ static void save_in_what_was_deleted(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_saves_in_what_was_deleted_though_the_disk_is_full)
+TEST(test_base_saves_in_what_was_deleted_though_the_disk_is_full)
 {
     small_disk_run(save_in_what_was_deleted, NULL);
 }
-END_TEST
 
 /* A checkpoint fits in as many free bytes as `need` says: with many small records, and with few large ones. */
 static void save_with_what_is_needed(void *context)
@@ -571,11 +562,10 @@ static void save_with_what_is_needed(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_needs_no_more_room_than_it_says)
+TEST_LOOP(test_base_needs_no_more_room_than_it_says, 0, 5)
 {
     small_disk_run(save_with_what_is_needed, &_i);
 }
-END_TEST
 
 /* Piece by piece, as a snapshot comes, until there is no room for more: less is left where the log has some of its own. */
 static void stage_until_full(void *context)
@@ -602,11 +592,10 @@ static void stage_until_full(void *context)
 }
 
 /* The logs on the same disk, of this replica and others, take nothing where little room is left. */
-START_TEST(test_base_does_not_take_the_room_of_the_logs_for_a_snapshot)
+TEST_LOOP(test_base_does_not_take_the_room_of_the_logs_for_a_snapshot, 0, 2)
 {
     small_disk_run(stage_until_full, &_i);
 }
-END_TEST
 
 /* As many as a replica may have to write at once that had no room for a while. LMDB cannot keep so many pages in
  * memory and writes some before the commit. */
@@ -624,11 +613,10 @@ static void change_very_many(void *context)
     base_close(&lmdb);
 }
 
-START_TEST(test_base_on_a_full_disk_refuses_more_changes_than_lmdb_keeps_in_memory)
+TEST(test_base_on_a_full_disk_refuses_more_changes_than_lmdb_keeps_in_memory)
 {
     small_disk_run(change_very_many, NULL);
 }
-END_TEST
 
 /* LMDB calls a write that the end of the disk cut short EIO, like one that a broken disk refused. */
 static void commit_past_the_end(void *context)
@@ -653,13 +641,12 @@ static void commit_past_the_end(void *context)
     mdb_env_close(env);
 }
 
-START_TEST(test_database_tells_a_full_disk_from_a_broken_one)
+TEST(test_database_tells_a_full_disk_from_a_broken_one)
 {
     small_disk_run(commit_past_the_end, NULL);
 }
-END_TEST
 
-START_TEST(test_base_that_is_wiped_is_empty)
+TEST(test_base_that_is_wiped_is_empty)
 {
     ck_assert_int_eq(aside_wipe(base_directory), 0); /* there is none yet */
     for (int life = 0; life < 2; life++) {
@@ -673,10 +660,9 @@ START_TEST(test_base_that_is_wiped_is_empty)
     base_assert_value(base_interface(lmdb), "k1", NULL);
     base_close(&lmdb);
 }
-END_TEST
 
 /* What it is told while it is written must not outgrow it. */
-START_TEST(test_base_rests_in_the_first_part_of_a_checkpoint_only)
+TEST(test_base_rests_in_the_first_part_of_a_checkpoint_only)
 {
     uint64_t rests = 0, first = 0, last = 0;
     for (uint64_t changes = 1; changes <= 1000000; changes++) {
@@ -688,33 +674,4 @@ START_TEST(test_base_rests_in_the_first_part_of_a_checkpoint_only)
     ck_assert_uint_eq(first, BASE_REST_EVERY);
     ck_assert_uint_eq(last, BASE_REST_UPTO);
     ck_assert_uint_eq(rests, BASE_REST_UPTO / BASE_REST_EVERY);
-}
-END_TEST
-
-Suite *base_suite(void)
-{
-    Suite *suite = suite_create("base");
-    TCase *tests = tcase_create("base");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, base_setup, base_teardown);
-    tcase_add_test(tests, test_base_shows_a_checkpoint_once_it_is_committed_and_in_the_next_life);
-    tcase_add_test(tests, test_base_scans_in_byte_order_from_anywhere);
-    tcase_add_test(tests, test_base_holds_the_longest_keys_and_values_and_large_images);
-    tcase_add_test(tests, test_base_does_what_the_one_in_memory_does);
-    tcase_add_loop_test(tests, test_base_keeps_what_is_staged_apart_until_it_is_installed, 0, KINDS);
-    tcase_add_loop_test(tests, test_base_begins_a_stage_anew_and_drops_it, 0, KINDS);
-    tcase_add_loop_test(tests, test_base_view_stays_as_it_was_opened, 0, KINDS);
-    tcase_add_test(tests, test_base_uses_the_room_of_what_it_replaced_again);
-    tcase_add_test(tests, test_base_is_read_while_a_checkpoint_is_written);
-    tcase_add_test(tests, test_base_on_a_full_disk_keeps_the_checkpoint_before);
-    tcase_add_loop_test(tests, test_base_on_a_nearly_full_disk_goes_on_in_the_room_of_what_was_deleted, 0, 2);
-    tcase_add_test(tests, test_base_saves_in_what_was_deleted_though_the_disk_is_full);
-    tcase_add_loop_test(tests, test_base_needs_no_more_room_than_it_says, 0, 5);
-    tcase_add_loop_test(tests, test_base_does_not_take_the_room_of_the_logs_for_a_snapshot, 0, 2);
-    tcase_add_test(tests, test_base_on_a_full_disk_refuses_more_changes_than_lmdb_keeps_in_memory);
-    tcase_add_test(tests, test_database_tells_a_full_disk_from_a_broken_one);
-    tcase_add_test(tests, test_base_that_is_wiped_is_empty);
-    tcase_add_test(tests, test_base_rests_in_the_first_part_of_a_checkpoint_only);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

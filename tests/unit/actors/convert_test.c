@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "tests/unit/actors/store_stand.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/hash.h"
 
@@ -162,16 +162,17 @@ static enum wire_error load(struct wire_hard_state *state)
     return stand.log.ops->load(stand.log.self, state, &highest);
 }
 
-START_TEST(test_conversion_keeps_the_last_vote_for_a_slot)
+TEST_CASE("convert", "convert", .setup = setup, .teardown = teardown, .tags = "disk");
+
+TEST(test_conversion_keeps_the_last_vote_for_a_slot)
 {
     write_commit(SLOT, 1, NULL, 0);
     write_commit(SLOT, 2, NULL, 0);
     open_old();
     ck_assert_uint_eq(round_of(SLOT), 2);
 }
-END_TEST
 
-START_TEST(test_conversion_keeps_the_last_promise)
+TEST(test_conversion_keeps_the_last_promise)
 {
     struct wire_hard_state state;
     write_commit(SLOT, 1, &(struct wire_hard_state){.promised = {7, 1}}, 0);
@@ -180,10 +181,9 @@ START_TEST(test_conversion_keeps_the_last_promise)
     ck_assert_int_eq(load(&state), WIRE_OK);
     ck_assert_uint_eq(state.promised.round, 9);
 }
-END_TEST
 
 /* A later commit without a promise does not replace the damaged one; a later promise does. */
-START_TEST(test_conversion_notices_a_damaged_promise)
+TEST_LOOP(test_conversion_notices_a_damaged_promise, 0, 2)
 {
     struct wire_hard_state state;
     write_commit(SLOT, 1, &(struct wire_hard_state){.promised = {9, 1}}, 0);
@@ -194,9 +194,8 @@ START_TEST(test_conversion_notices_a_damaged_promise)
     if (_i == 1)
         ck_assert_uint_eq(state.promised.round, 10);
 }
-END_TEST
 
-START_TEST(test_conversion_leaves_out_slots_that_were_cut)
+TEST(test_conversion_leaves_out_slots_that_were_cut)
 {
     write_commit(SLOT, 1, NULL, 0);
     write_commit(SLOT + 1, 1, NULL, 0);
@@ -206,28 +205,12 @@ START_TEST(test_conversion_leaves_out_slots_that_were_cut)
     ck_assert_uint_eq(round_of(SLOT + 1), 1);
     ck_assert_uint_eq(round_of(SLOT + 2), 1);
 }
-END_TEST
 
-START_TEST(test_conversion_reads_all_segments)
+TEST(test_conversion_reads_all_segments)
 {
     write_record(&earlier, 1, 3);
     write_commit(SLOT, 4, NULL, 0);
     open_old();
     ck_assert_uint_eq(round_of(1), 3);
     ck_assert_uint_eq(round_of(SLOT), 4);
-}
-END_TEST
-
-Suite *convert_suite(void)
-{
-    Suite *suite = suite_create("convert");
-    TCase *tests = tcase_create("convert");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_conversion_keeps_the_last_vote_for_a_slot);
-    tcase_add_test(tests, test_conversion_keeps_the_last_promise);
-    tcase_add_loop_test(tests, test_conversion_notices_a_damaged_promise, 0, 2);
-    tcase_add_test(tests, test_conversion_leaves_out_slots_that_were_cut);
-    tcase_add_test(tests, test_conversion_reads_all_segments);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

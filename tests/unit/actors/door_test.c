@@ -9,7 +9,7 @@
 #include "actors/clock.h"
 #include "actors/door_client.h"
 #include "tests/unit/actors/door_stand.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 enum {
     LARGE = 1024 * 1024, /* the largest value */
@@ -29,7 +29,9 @@ static void teardown(void)
     stand_close(&stand);
 }
 
-START_TEST(test_door_serves_dealers_with_messages_of_any_size)
+TEST_CASE("door", "door", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_door_serves_dealers_with_messages_of_any_size)
 {
     static const size_t sizes[] = {0, 1, 200, 256, 8192, 70000, LARGE};
     void *dealers[3];
@@ -47,9 +49,8 @@ START_TEST(test_door_serves_dealers_with_messages_of_any_size)
         zmq_close(dealers[i]);
     stand_serve_until(&stand, "clients.connected", 0);
 }
-END_TEST
 
-START_TEST(test_door_answers_many_requests_in_their_order)
+TEST(test_door_answers_many_requests_in_their_order)
 {
     void *dealer = stand_dealer(&stand, 0);
     for (uint64_t tag = 1; tag <= FLOOD; tag++)
@@ -58,10 +59,9 @@ START_TEST(test_door_answers_many_requests_in_their_order)
         stand_hear(&stand, dealer, tag, tag % 500);
     zmq_close(dealer);
 }
-END_TEST
 
 /* So they are not all kept, and the client reads some while others are made. */
-START_TEST(test_door_sends_much_before_the_round_is_over)
+TEST(test_door_sends_much_before_the_round_is_over)
 {
     uint8_t bytes[4096];
     void *dealer = stand_dealer(&stand, 0);
@@ -77,11 +77,10 @@ START_TEST(test_door_sends_much_before_the_round_is_over)
     stand_hear(&stand, dealer, 1, sizeof bytes);
     zmq_close(dealer);
 }
-END_TEST
 
 /* A heartbeat without its answer would end the connection, and the DEALER would make another one.
  */
-START_TEST(test_door_keeps_clients_that_send_heartbeats)
+TEST(test_door_keeps_clients_that_send_heartbeats)
 {
     void *dealer = stand_dealer(&stand, STAND_HEARTBEAT_MS);
     for (uint64_t tag = 1; tag <= 20; tag++) { /* heartbeats come amid these */
@@ -95,10 +94,9 @@ START_TEST(test_door_keeps_clients_that_send_heartbeats)
     ck_assert_uint_eq(stand_figure(&stand, "clients.connected"), 1);
     zmq_close(dealer);
 }
-END_TEST
 
 /* A session's CLOSE is said like that: nothing after it, and nobody who waits for the answer. */
-START_TEST(test_door_reads_what_came_before_a_hang_up)
+TEST(test_door_reads_what_came_before_a_hang_up)
 {
     enum { COUNT = 40 }; /* the kernel here has them all when the client hangs up */
     struct wire_writer requests = {0};
@@ -117,9 +115,8 @@ START_TEST(test_door_reads_what_came_before_a_hang_up)
     }
     wire_writer_free(&requests);
 }
-END_TEST
 
-START_TEST(test_door_refuses_answers_to_clients_that_are_gone)
+TEST(test_door_refuses_answers_to_clients_that_are_gone)
 {
     struct wire_message request;
     void *dealer = stand_dealer(&stand, 0);
@@ -132,10 +129,9 @@ START_TEST(test_door_refuses_answers_to_clients_that_are_gone)
     ck_assert_uint_eq(stand_figure(&stand, "clients.unread_bytes"), 0);
     wire_message_clear(&request);
 }
-END_TEST
 
 /* A late answer must never reach the next client at the same place. */
-START_TEST(test_door_never_uses_an_id_again)
+TEST(test_door_never_uses_an_id_again)
 {
     struct wire_message requests[LIVES];
     for (int i = 0; i < LIVES; i++) {
@@ -155,9 +151,8 @@ START_TEST(test_door_never_uses_an_id_again)
     for (int i = 0; i < LIVES; i++)
         wire_message_clear(&requests[i]);
 }
-END_TEST
 
-START_TEST(test_door_gives_each_client_its_turn)
+TEST(test_door_gives_each_client_its_turn)
 {
     struct wire_writer flood = {0}, one = {0};
     struct wire_message request;
@@ -178,9 +173,8 @@ START_TEST(test_door_gives_each_client_its_turn)
     wire_writer_free(&flood);
     wire_writer_free(&one);
 }
-END_TEST
 
-START_TEST(test_door_writes_answers_before_it_closes)
+TEST(test_door_writes_answers_before_it_closes)
 {
     struct wire_message request;
     void *dealer = stand_dealer(&stand, 0);
@@ -200,10 +194,9 @@ START_TEST(test_door_writes_answers_before_it_closes)
     }
     zmq_close(dealer);
 }
-END_TEST
 
 /* One that always has something unread, as a client with many calls in flight has. */
-START_TEST(test_door_forgets_answers_that_were_read)
+TEST(test_door_forgets_answers_that_were_read)
 {
     enum { PIECE = 64 * 1024, PIECES = 2000 };
     static char piece[PIECE];
@@ -223,25 +216,4 @@ START_TEST(test_door_forgets_answers_that_were_read)
     ck_assert_uint_lt(client.out.capacity / PIECE, 64);
     door_client_close(&client);
     close(ends[1]);
-}
-END_TEST
-
-Suite *door_suite(void)
-{
-    Suite *suite = suite_create("door");
-    TCase *tests = tcase_create("door");
-    tcase_set_timeout(tests, 60);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_door_serves_dealers_with_messages_of_any_size);
-    tcase_add_test(tests, test_door_answers_many_requests_in_their_order);
-    tcase_add_test(tests, test_door_sends_much_before_the_round_is_over);
-    tcase_add_test(tests, test_door_keeps_clients_that_send_heartbeats);
-    tcase_add_test(tests, test_door_reads_what_came_before_a_hang_up);
-    tcase_add_test(tests, test_door_refuses_answers_to_clients_that_are_gone);
-    tcase_add_test(tests, test_door_never_uses_an_id_again);
-    tcase_add_test(tests, test_door_gives_each_client_its_turn);
-    tcase_add_test(tests, test_door_writes_answers_before_it_closes);
-    tcase_add_test(tests, test_door_forgets_answers_that_were_read);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

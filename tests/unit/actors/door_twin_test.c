@@ -8,7 +8,7 @@
 #include <zmq.h>
 
 #include "tests/unit/actors/door_stand.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 enum {
     HEARD_MAX = 512, /* bytes of an answer that are compared */
@@ -103,7 +103,9 @@ static size_t talk(const char *address, const char *bytes, size_t size, char *he
     return STAND_HELLO_BYTES + more;
 }
 
-START_TEST(test_door_says_what_a_router_says)
+TEST_CASE("door_twin", "twin", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_door_says_what_a_router_says)
 {
     char endpoint[DOOR_ADDRESS_BYTES], theirs[2 * HEARD_MAX], ours[2 * HEARD_MAX];
     size_t size = sizeof endpoint;
@@ -115,16 +117,4 @@ START_TEST(test_door_says_what_a_router_says)
                       "number %d: libzmq says %d bytes, the door %d or others", (int)i,
                       (int)their_size, (int)our_size);
     }
-}
-END_TEST
-
-Suite *door_twin_suite(void)
-{
-    Suite *suite = suite_create("door_twin");
-    TCase *tests = tcase_create("twin");
-    tcase_set_timeout(tests, 60);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_door_says_what_a_router_says);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -4,8 +4,8 @@
 #include <zmq.h>
 
 #include "actors/frames.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/actors/toy.h"
+#include "tests/unit/support/test.h"
 
 static void *context;
 static void *left, *right; /* two ends */
@@ -93,19 +93,23 @@ static void check_round_trip(unsigned flags)
     }
 }
 
-START_TEST(test_frames_carry_payloads_of_every_size_inproc)
+TEST_CASE("frames", "inproc", .setup = setup_inproc, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_frames_carry_payloads_of_every_size_inproc)
 {
     check_round_trip(0);
 }
-END_TEST
 
-START_TEST(test_frames_carry_payloads_of_every_size_over_tcp)
+TEST_CASE("frames", "tcp", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_frames_carry_payloads_of_every_size_over_tcp)
 {
     check_round_trip(FRAMES_OUTSIDE);
 }
-END_TEST
 
-START_TEST(test_frames_pass_a_payload_inproc_without_a_copy)
+TEST_CASE("frames", "inproc", .setup = setup_inproc, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_frames_pass_a_payload_inproc_without_a_copy)
 {
     struct wire_message sent = learned_of(4096), got = {0};
     const uint8_t *bytes = sent.payload->data;
@@ -116,9 +120,8 @@ START_TEST(test_frames_pass_a_payload_inproc_without_a_copy)
     ck_assert_ptr_eq(got.payload->data, bytes);
     wire_message_clear(&got);
 }
-END_TEST
 
-START_TEST(test_frames_give_an_empty_payload_where_there_is_none)
+TEST(test_frames_give_an_empty_payload_where_there_is_none)
 {
     struct wire_message sent = {.type = WIRE_MESSAGE_RESULT}, got = {0};
     ck_assert(frames_send(left, NULL, &sent, &scratch));
@@ -128,7 +131,6 @@ START_TEST(test_frames_give_an_empty_payload_where_there_is_none)
     ck_assert_uint_eq(got.payload->size, 0);
     wire_message_clear(&got);
 }
-END_TEST
 
 /* --- parcels ---------------------------------------------------------------------------------- */
 
@@ -156,7 +158,7 @@ static void pack_learned(struct frames_parcel **parcel, size_t size)
     wire_message_clear(&learned);
 }
 
-START_TEST(test_frames_of_a_parcel_come_out_in_order_and_whole)
+TEST(test_frames_of_a_parcel_come_out_in_order_and_whole)
 {
     struct wire_message got = {0}, bare = {.type = WIRE_MESSAGE_APPLIED, .applied = {.slot = 7}};
     frames_inbox_init(&inbox);
@@ -181,9 +183,8 @@ START_TEST(test_frames_of_a_parcel_come_out_in_order_and_whole)
     }
     frames_inbox_free(&inbox);
 }
-END_TEST
 
-START_TEST(test_frames_pass_a_parcel_without_a_copy_of_payloads)
+TEST(test_frames_pass_a_parcel_without_a_copy_of_payloads)
 {
     struct wire_message sent = learned_of(100), got = {0};
     struct frames_parcel *parcel = NULL;
@@ -197,9 +198,8 @@ START_TEST(test_frames_pass_a_parcel_without_a_copy_of_payloads)
     wire_message_clear(&got);
     frames_inbox_free(&inbox);
 }
-END_TEST
 
-START_TEST(test_frames_give_an_empty_payload_in_a_parcel_where_there_is_none)
+TEST(test_frames_give_an_empty_payload_in_a_parcel_where_there_is_none)
 {
     struct wire_message sent = {.type = WIRE_MESSAGE_RESULT}, got = {0};
     struct frames_parcel *parcel = NULL;
@@ -211,10 +211,9 @@ START_TEST(test_frames_give_an_empty_payload_in_a_parcel_where_there_is_none)
     wire_message_clear(&got);
     frames_inbox_free(&inbox);
 }
-END_TEST
 
 /* Wherever a parcel is left: in hand, on the way, half unpacked, or refused. */
-START_TEST(test_frames_of_a_parcel_that_nobody_takes_are_released)
+TEST(test_frames_of_a_parcel_that_nobody_takes_are_released)
 {
     struct wire_message sent = learned_of(5000), got = {0};
     struct frames_parcel *parcel = NULL;
@@ -244,9 +243,8 @@ START_TEST(test_frames_of_a_parcel_that_nobody_takes_are_released)
     ck_assert_uint_eq(atomic_load(&sent.payload->refs), 1);
     wire_message_clear(&sent);
 }
-END_TEST
 
-START_TEST(test_frames_take_what_is_no_parcel_for_a_fault)
+TEST(test_frames_take_what_is_no_parcel_for_a_fault)
 {
     struct wire_message got = {0};
     frames_inbox_init(&inbox);
@@ -255,7 +253,6 @@ START_TEST(test_frames_take_what_is_no_parcel_for_a_fault)
     ck_assert_int_eq(unpack(&got), FRAMES_NOTHING);
     frames_inbox_free(&inbox);
 }
-END_TEST
 
 /* Sends frames as they are: parts[i] of sizes[i] bytes. */
 static void send_raw(void *socket, int count, const void *const *parts, const size_t *part_sizes)
@@ -265,7 +262,7 @@ static void send_raw(void *socket, int count, const void *const *parts, const si
                          0);
 }
 
-START_TEST(test_frames_tell_every_fault_and_lose_nothing_after_it)
+TEST(test_frames_tell_every_fault_and_lose_nothing_after_it)
 {
     static uint8_t zeros[WIRE_HEAD_BYTES_MAX + 1];
     struct wire_message learn = {.type = WIRE_MESSAGE_LEARN}, learned = {0}, got = {0};
@@ -301,9 +298,8 @@ START_TEST(test_frames_tell_every_fault_and_lose_nothing_after_it)
     wire_writer_free(&bare);
     wire_writer_free(&full);
 }
-END_TEST
 
-START_TEST(test_frames_route_by_client_and_refuse_strangers)
+TEST(test_frames_route_by_client_and_refuse_strangers)
 {
     int on = 1;
     void *router = new_socket(ZMQ_ROUTER);
@@ -331,9 +327,8 @@ START_TEST(test_frames_route_by_client_and_refuse_strangers)
     zmq_close(dealers[0]);
     zmq_close(dealers[1]);
 }
-END_TEST
 
-START_TEST(test_frames_release_a_refused_payload)
+TEST(test_frames_release_a_refused_payload)
 {
     int one = 1, on = 1;
     void *dealer = new_socket(ZMQ_DEALER);
@@ -346,10 +341,9 @@ START_TEST(test_frames_release_a_refused_payload)
     wire_message_clear(&message);
     zmq_close(dealer);
 }
-END_TEST
 
 /* Sessions may keep more answers than fit a frame of the network. */
-START_TEST(test_frames_pass_an_image_larger_than_any_frame_between_actors)
+TEST(test_frames_pass_an_image_larger_than_any_frame_between_actors)
 {
     struct wire_message got, message = {.type = WIRE_MESSAGE_CHECKPOINT};
     struct frames_parcel *parcel = NULL;
@@ -364,32 +358,4 @@ START_TEST(test_frames_pass_an_image_larger_than_any_frame_between_actors)
     wire_message_clear(&got);
     wire_message_clear(&message);
     frames_inbox_free(&inbox);
-}
-END_TEST
-
-Suite *frames_suite(void)
-{
-    Suite *suite = suite_create("frames");
-    TCase *tcp = tcase_create("tcp");
-    tcase_add_checked_fixture(tcp, setup, teardown);
-    tcase_set_timeout(tcp, 60);
-    tcase_add_test(tcp, test_frames_carry_payloads_of_every_size_over_tcp);
-    suite_add_tcase(suite, tcp);
-    TCase *inproc = tcase_create("inproc");
-    tcase_add_checked_fixture(inproc, setup_inproc, teardown);
-    tcase_set_timeout(inproc, 60);
-    tcase_add_test(inproc, test_frames_carry_payloads_of_every_size_inproc);
-    tcase_add_test(inproc, test_frames_pass_a_payload_inproc_without_a_copy);
-    tcase_add_test(inproc, test_frames_pass_an_image_larger_than_any_frame_between_actors);
-    tcase_add_test(inproc, test_frames_give_an_empty_payload_where_there_is_none);
-    tcase_add_test(inproc, test_frames_tell_every_fault_and_lose_nothing_after_it);
-    tcase_add_test(inproc, test_frames_route_by_client_and_refuse_strangers);
-    tcase_add_test(inproc, test_frames_release_a_refused_payload);
-    tcase_add_test(inproc, test_frames_of_a_parcel_come_out_in_order_and_whole);
-    tcase_add_test(inproc, test_frames_pass_a_parcel_without_a_copy_of_payloads);
-    tcase_add_test(inproc, test_frames_give_an_empty_payload_in_a_parcel_where_there_is_none);
-    tcase_add_test(inproc, test_frames_of_a_parcel_that_nobody_takes_are_released);
-    tcase_add_test(inproc, test_frames_take_what_is_no_parcel_for_a_fault);
-    suite_add_tcase(suite, inproc);
-    return suite;
 }

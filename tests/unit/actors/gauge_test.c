@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "actors/gauge.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { SMALLEST_ROOM = 1 }; /* the kernel makes it some 2 KB: less than what is sent */
 
@@ -50,8 +50,10 @@ static int measure(void)
     return said;
 }
 
+TEST_CASE("gauge", "gauge", .timeout_s = 60);
+
 /* The socket has no room for a large packet, as if it had got lost. */
-START_TEST(test_gauge_finds_that_only_small_packets_arrive)
+TEST(test_gauge_finds_that_only_small_packets_arrive)
 {
     begin(SMALLEST_ROOM);
     ck_assert_int_eq(measure(), 1);
@@ -60,17 +62,15 @@ START_TEST(test_gauge_finds_that_only_small_packets_arrive)
     ck_assert_int_eq(measure(), 1);
     end();
 }
-END_TEST
 
-START_TEST(test_gauge_says_nothing_of_a_process_that_stands_still)
+TEST(test_gauge_says_nothing_of_a_process_that_stands_still)
 {
     begin(0);
     ck_assert_int_eq(measure(), 0);
     end();
 }
-END_TEST
 
-START_TEST(test_gauge_says_nothing_of_a_process_that_has_ended)
+TEST(test_gauge_says_nothing_of_a_process_that_has_ended)
 {
     begin(0);
     close(listener);
@@ -83,27 +83,12 @@ START_TEST(test_gauge_says_nothing_of_a_process_that_has_ended)
     ck_assert_int_eq(measure(), 0);
     gauge_end(&gauge);
 }
-END_TEST
 
-START_TEST(test_gauge_does_nothing_while_the_peer_speaks)
+TEST(test_gauge_does_nothing_while_the_peer_speaks)
 {
     begin(SMALLEST_ROOM);
     for (int i = 0; i < 10; i++, now += GAUGE_STEP)
         ck_assert(!gauge_look(&gauge, now, false, &dial));
     ck_assert(!gauge.is_open);
     end();
-}
-END_TEST
-
-Suite *gauge_suite(void)
-{
-    Suite *suite = suite_create("gauge");
-    TCase *tests = tcase_create("gauge");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_gauge_finds_that_only_small_packets_arrive);
-    tcase_add_test(tests, test_gauge_says_nothing_of_a_process_that_stands_still);
-    tcase_add_test(tests, test_gauge_says_nothing_of_a_process_that_has_ended);
-    tcase_add_test(tests, test_gauge_does_nothing_while_the_peer_speaks);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,19 +2,20 @@
 
 #include <stdio.h>
 
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 #include "wire/histogram.h"
 
-START_TEST(test_histogram_of_nothing_is_zero)
+TEST_CASE("histogram", "all", .tags = "disk");
+
+TEST(test_histogram_of_nothing_is_zero)
 {
     static struct wire_histogram h;
     ck_assert_uint_eq(wire_histogram_percentile(&h, 0.5), 0);
     ck_assert_uint_eq(wire_histogram_percentile(&h, 1), 0);
 }
-END_TEST
 
-START_TEST(test_histogram_percentile_is_at_most_a_32nd_above_the_truth)
+TEST(test_histogram_percentile_is_at_most_a_32nd_above_the_truth)
 {
     for (uint64_t value = 1; value < (uint64_t)1 << 39; value = value * 9 / 8 + 1) {
         struct wire_histogram *h = calloc(1, sizeof *h);
@@ -27,9 +28,8 @@ START_TEST(test_histogram_percentile_is_at_most_a_32nd_above_the_truth)
         free(h);
     }
 }
-END_TEST
 
-START_TEST(test_histogram_ranks_count_values)
+TEST(test_histogram_ranks_count_values)
 {
     static struct wire_histogram h;
     for (int i = 1; i <= 100; i++)
@@ -39,9 +39,8 @@ START_TEST(test_histogram_ranks_count_values)
     ck_assert_uint_eq(wire_histogram_percentile(&h, 0.99), 30);
     ck_assert_uint_eq(h.sum, 98 * 10 + 2 * 30);
 }
-END_TEST
 
-START_TEST(test_histogram_takes_absurd_values)
+TEST(test_histogram_takes_absurd_values)
 {
     static struct wire_histogram h;
     wire_histogram_add(&h, -5);
@@ -50,9 +49,8 @@ START_TEST(test_histogram_takes_absurd_values)
     ck_assert_uint_eq(wire_histogram_percentile(&h, 0.5), 0);
     ck_assert_uint_eq(h.max, ((uint64_t)1 << WIRE_HISTOGRAM_VALUE_BITS) - 1);
 }
-END_TEST
 
-START_TEST(test_histogram_merge_is_exact)
+TEST(test_histogram_merge_is_exact)
 {
     static struct wire_histogram one, other, all;
     uint64_t x = 88172645463325252u;
@@ -65,7 +63,6 @@ START_TEST(test_histogram_merge_is_exact)
     wire_histogram_merge(&one, &other);
     ck_assert_mem_eq(&one, &all, sizeof all);
 }
-END_TEST
 
 /* The text of NAME_buckets of the histogram. */
 static void assert_buckets(const struct wire_histogram *h, const char *text)
@@ -83,7 +80,7 @@ static void assert_buckets(const struct wire_histogram *h, const char *text)
     wire_writer_free(&out);
 }
 
-START_TEST(test_histogram_shows_its_buckets_four_to_a_power_of_two)
+TEST(test_histogram_shows_its_buckets_four_to_a_power_of_two)
 {
     static struct wire_histogram h;
     wire_histogram_add(&h, 31);
@@ -92,9 +89,8 @@ START_TEST(test_histogram_shows_its_buckets_four_to_a_power_of_two)
     wire_histogram_add(&h, 1000);
     assert_buckets(&h, "31:1,39:2,1023:1");
 }
-END_TEST
 
-START_TEST(test_histogram_shows_coarser_buckets_if_they_are_many)
+TEST(test_histogram_shows_coarser_buckets_if_they_are_many)
 {
     static struct wire_histogram h;
     struct wire_writer text = {0};
@@ -109,9 +105,8 @@ START_TEST(test_histogram_shows_coarser_buckets_if_they_are_many)
     assert_buckets(&h, (const char *)text.data);
     wire_writer_free(&text);
 }
-END_TEST
 
-START_TEST(test_histogram_shows_its_figures)
+TEST(test_histogram_shows_its_figures)
 {
     static struct wire_histogram h;
     struct wire_writer out = {0};
@@ -128,21 +123,4 @@ START_TEST(test_histogram_shows_its_figures)
     ck_assert(wire_figure_next(&in, &figure) && figure.is_text);
     ck_assert(!wire_figure_next(&in, &figure) && !in.bad);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *histogram_suite(void)
-{
-    Suite *suite = suite_create("histogram");
-    TCase *tests = tcase_create("all");
-    tcase_add_test(tests, test_histogram_of_nothing_is_zero);
-    tcase_add_test(tests, test_histogram_percentile_is_at_most_a_32nd_above_the_truth);
-    tcase_add_test(tests, test_histogram_ranks_count_values);
-    tcase_add_test(tests, test_histogram_takes_absurd_values);
-    tcase_add_test(tests, test_histogram_merge_is_exact);
-    tcase_add_test(tests, test_histogram_shows_its_figures);
-    tcase_add_test(tests, test_histogram_shows_its_buckets_four_to_a_power_of_two);
-    tcase_add_test(tests, test_histogram_shows_coarser_buckets_if_they_are_many);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

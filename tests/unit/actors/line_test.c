@@ -7,7 +7,7 @@
 
 #include "actors/line.h"
 #include "actors/socket.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 static const char *const hosts[] = {"127.0.0.1", "[::1]"};
 
@@ -54,7 +54,9 @@ static bool look_to_the_end(void)
     return changed;
 }
 
-START_TEST(test_line_of_a_process_that_has_ended_is_refused)
+TEST_CASE("line", "line", .timeout_s = 60);
+
+TEST_LOOP(test_line_of_a_process_that_has_ended_is_refused, 0, 2)
 {
     if (!begin(hosts[_i]))
         return;
@@ -66,10 +68,9 @@ START_TEST(test_line_of_a_process_that_has_ended_is_refused)
     ck_assert(line_look(&line, now, true, &dial));
     ck_assert(!line.refused);
 }
-END_TEST
 
 /* As long as it listens, even if it takes up nothing, it may go on. */
-START_TEST(test_line_of_a_process_that_stands_still_is_not_refused)
+TEST_LOOP(test_line_of_a_process_that_stands_still_is_not_refused, 0, 2)
 {
     if (!begin(hosts[_i]))
         return;
@@ -77,26 +78,12 @@ START_TEST(test_line_of_a_process_that_stands_still_is_not_refused)
     close(listener);
     ck_assert(!line_look(&line, now, false, &dial)); /* by now its silence tells */
 }
-END_TEST
 
-START_TEST(test_line_that_never_was_is_not_tried)
+TEST(test_line_that_never_was_is_not_tried)
 {
     ck_assert(begin(hosts[0]));
     close(listener);
     line = (struct line){0};
     ck_assert(!look_to_the_end());
     ck_assert(!line.is_trying);
-}
-END_TEST
-
-Suite *line_suite(void)
-{
-    Suite *suite = suite_create("line");
-    TCase *tests = tcase_create("line");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_line_of_a_process_that_has_ended_is_refused, 0, 2);
-    tcase_add_loop_test(tests, test_line_of_a_process_that_stands_still_is_not_refused, 0, 2);
-    tcase_add_test(tests, test_line_that_never_was_is_not_tried);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

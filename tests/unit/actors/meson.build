@@ -17,7 +17,6 @@ actors_test_exe = executable(
   'histogram_test.c',
   'gauge_test.c',
   'line_test.c',
-  'main.c',
   'notify_test.c',
   'page_test.c',
   'places_test.c',
@@ -36,8 +35,10 @@ actors_test_exe = executable(
   include_directories: root_inc,
   dependencies: [actors_dep, support_dep, check_dep],
 )
-foreach half : ['wire', 'disk'] # they take longest
-  test('actors-' + half, actors_test_exe, args: half, timeout: 300, suite: 'threads', priority: 1)
+# They take longest, so two halves run at a time. Some tests end their process, so each gets its own.
+foreach half, filter : {'wire': 'CK_EXCLUDE_TAGS', 'disk': 'CK_INCLUDE_TAGS'}
+  test('actors-' + half, actors_test_exe, env: [filter + '=disk', 'CK_FORK=yes'], timeout: 300, suite: 'threads',
+       priority: 1)
 endforeach
 
 # The log's directory through thousands of deaths.

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "actors/notify.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 /* A socket under `name`, as a service manager holds it. */
 static int listen_as(const char *name)
@@ -31,7 +31,9 @@ static void check_told(int handle, const char *expected)
     ck_assert_str_eq(told, expected);
 }
 
-START_TEST(test_notify_tells_a_socket_with_a_path)
+TEST_CASE("notify", "notify");
+
+TEST(test_notify_tells_a_socket_with_a_path)
 {
     char name[] = "/tmp/madkv-notify-XXXXXX";
     ck_assert_ptr_nonnull(mkdtemp(name));
@@ -47,9 +49,8 @@ START_TEST(test_notify_tells_a_socket_with_a_path)
     unlink(path);
     rmdir(name);
 }
-END_TEST
 
-START_TEST(test_notify_tells_an_abstract_socket)
+TEST(test_notify_tells_an_abstract_socket)
 {
     char name[64];
     snprintf(name, sizeof name, "@madkv-notify-%d", (int)getpid());
@@ -59,18 +60,16 @@ START_TEST(test_notify_tells_an_abstract_socket)
     check_told(handle, "READY=1");
     close(handle);
 }
-END_TEST
 
-START_TEST(test_notify_tells_nobody_who_did_not_ask)
+TEST(test_notify_tells_nobody_who_did_not_ask)
 {
     unsetenv("NOTIFY_SOCKET");
     ck_assert(!notify_send(NOTIFY_READY));
     setenv("NOTIFY_SOCKET", "", 1);
     ck_assert(!notify_send(NOTIFY_READY));
 }
-END_TEST
 
-START_TEST(test_notify_goes_on_where_nobody_listens)
+TEST(test_notify_goes_on_where_nobody_listens)
 {
     char too_long[200] = "/";
     memset(too_long + 1, 'x', sizeof too_long - 2);
@@ -79,17 +78,4 @@ START_TEST(test_notify_goes_on_where_nobody_listens)
         setenv("NOTIFY_SOCKET", names[i], 1);
         ck_assert(!notify_send(NOTIFY_READY));
     }
-}
-END_TEST
-
-Suite *notify_suite(void)
-{
-    Suite *suite = suite_create("notify");
-    TCase *tests = tcase_create("notify");
-    tcase_add_test(tests, test_notify_tells_a_socket_with_a_path);
-    tcase_add_test(tests, test_notify_tells_an_abstract_socket);
-    tcase_add_test(tests, test_notify_tells_nobody_who_did_not_ask);
-    tcase_add_test(tests, test_notify_goes_on_where_nobody_listens);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "tests/unit/actors/base_stand.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 #include "wire/hash.h"
 #include "wire/random.h"
 
@@ -156,8 +156,11 @@ static void use_state(void *context)
     base_close(&lmdb);
 }
 
+TEST_CASE("page", "page", .setup = base_setup, .teardown = base_teardown, .timeout_s = 240,
+          .tags = "disk");
+
 /* LMDB may die of it: then there is no answer at all. */
-START_TEST(test_state_with_a_flipped_bit_anywhere_is_right_once_it_was_compared)
+TEST(test_state_with_a_flipped_bit_anywhere_is_right_once_it_was_compared)
 {
     char state[128], aside[128];
     unsigned noticed = 0;
@@ -173,16 +176,4 @@ START_TEST(test_state_with_a_flipped_bit_anywhere_is_right_once_it_was_compared)
     }
     ck_assert_uint_gt(noticed, 20);
     free(sound.bytes);
-}
-END_TEST
-
-Suite *page_suite(void)
-{
-    Suite *suite = suite_create("page");
-    TCase *tests = tcase_create("page");
-    tcase_set_timeout(tests, 240);
-    tcase_add_checked_fixture(tests, base_setup, base_teardown);
-    tcase_add_test(tests, test_state_with_a_flipped_bit_anywhere_is_right_once_it_was_compared);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

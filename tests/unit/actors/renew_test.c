@@ -2,7 +2,6 @@
  * them. */
 #include "actors/renew.h"
 
-#include <check.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -14,8 +13,8 @@
 #include "actors/database.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/store_stand.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 
 enum file { LOG, STATE, FILES };
 
@@ -279,7 +278,9 @@ static void assert_serves(enum file which)
 
 /* --- tests ------------------------------------------------------------------------------------ */
 
-START_TEST(test_file_with_a_lost_page_is_written_anew)
+TEST_CASE("renew", "renew", .setup = setup, .teardown = teardown, .timeout_s = 120, .tags = "disk");
+
+TEST_LOOP(test_file_with_a_lost_page_is_written_anew, 0, FILES)
 {
     lose_page(_i);
     ck_assert(is_miscounted(_i));
@@ -292,10 +293,9 @@ START_TEST(test_file_with_a_lost_page_is_written_anew)
     ck_assert_ptr_eq(strchr(capture.err, '\n'), capture.err + strlen(capture.err) - 1);
     assert_serves(_i);
 }
-END_TEST
 
 /* Unless the file is written anew, the next values destroy the one in that page. */
-START_TEST(test_page_that_is_in_use_and_listed_as_free_is_saved)
+TEST_LOOP(test_page_that_is_in_use_and_listed_as_free_is_saved, 0, 2 * FILES)
 {
     bool in_doubt = _i >= FILES;
     enum file which = _i % FILES;
@@ -308,9 +308,8 @@ START_TEST(test_page_that_is_in_use_and_listed_as_free_is_saved)
     if (in_doubt)
         assert_serves(which);
 }
-END_TEST
 
-START_TEST(test_file_is_written_anew_again_by_the_next_process_if_one_dies_amid_it)
+TEST_LOOP(test_file_is_written_anew_again_by_the_next_process_if_one_dies_amid_it, 0, 2 * FILES)
 {
     static const char *const places[] = {"renew.copied", "renew.placed"};
     enum file which = _i % FILES;
@@ -321,9 +320,8 @@ START_TEST(test_file_is_written_anew_again_by_the_next_process_if_one_dies_amid_
     unsetenv("MADKV_CRASH_AT");
     assert_serves(which);
 }
-END_TEST
 
-START_TEST(test_file_with_a_lost_page_and_a_damaged_record_is_damaged)
+TEST_LOOP(test_file_with_a_lost_page_and_a_damaged_record_is_damaged, 0, FILES)
 {
     lose_page(_i);
     flip_last_value(_i);
@@ -333,7 +331,6 @@ START_TEST(test_file_with_a_lost_page_and_a_damaged_record_is_damaged)
     ck_assert_msg(_i == LOG || strstr(capture.err, "the rest is not whole") != NULL, "%s",
                   capture.err);
 }
-END_TEST
 
 /* --- a disk without room ---------------------------------------------------------------------- */
 
@@ -391,27 +388,8 @@ static void renew_without_room(void *context)
     write_and_check(NULL);
 }
 
-START_TEST(test_file_waits_for_room_to_be_written_anew)
+TEST_LOOP(test_file_waits_for_room_to_be_written_anew, 0, FILES)
 {
     enum file which = _i;
     small_disk_run(renew_without_room, &which);
-}
-END_TEST
-
-Suite *renew_suite(void)
-{
-    Suite *suite = suite_create("renew");
-    TCase *tests = tcase_create("renew");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, test_file_with_a_lost_page_is_written_anew, 0, FILES);
-    tcase_add_loop_test(tests, test_page_that_is_in_use_and_listed_as_free_is_saved, 0, 2 * FILES);
-    tcase_add_loop_test(tests,
-                        test_file_is_written_anew_again_by_the_next_process_if_one_dies_amid_it, 0,
-                        2 * FILES);
-    tcase_add_loop_test(tests, test_file_with_a_lost_page_and_a_damaged_record_is_damaged, 0,
-                        FILES);
-    tcase_add_loop_test(tests, test_file_waits_for_room_to_be_written_anew, 0, FILES);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

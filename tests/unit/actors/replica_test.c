@@ -10,8 +10,8 @@
 #include "actors/actor.h"
 #include "actors/frames.h"
 #include "actors/replica.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/actors/toy.h"
+#include "tests/unit/support/test.h"
 
 static void *context;
 static struct wire_writer scratch;
@@ -178,7 +178,9 @@ static void applier_receives(struct toy *self, wire_time now, const struct wire_
                  self->sender.replica);
 }
 
-START_TEST(test_replica_reaches_every_actor_of_every_replica)
+TEST_CASE("replica", "all", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST_LOOP(test_replica_reaches_every_actor_of_every_replica, 0, 2)
 {
     for (int r = 0; r < 3; r++) {
         trio.toys[r][REPLICA_PROPOSER].wake = proposer_wakes;
@@ -190,7 +192,6 @@ START_TEST(test_replica_reaches_every_actor_of_every_replica)
     make_three(_i == 0 ? NULL : &replica_fused);
     tally_wait(&tally, 3 * (EDGES_PROPOSER + 1 + EDGES_LEARNER));
 }
-END_TEST
 
 /* --- clients ---------------------------------------------------------------------------------- */
 
@@ -268,7 +269,7 @@ static uint64_t api_figure(void *client, const char *name)
     return number;
 }
 
-START_TEST(test_replica_answers_each_client_on_its_own_connection)
+TEST_LOOP(test_replica_answers_each_client_on_its_own_connection, 0, 2)
 {
     trio.toys[0][REPLICA_API].receive = echo;
     make(0, 1, _i == 0 ? NULL : &replica_fused);
@@ -280,7 +281,6 @@ START_TEST(test_replica_answers_each_client_on_its_own_connection)
     zmq_close(clients[0]);
     zmq_close(clients[1]);
 }
-END_TEST
 
 /* A connection that speaks no ZeroMQ at all. */
 static int connect_raw(wire_replica r)
@@ -295,7 +295,7 @@ static int connect_raw(wire_replica r)
     return raw;
 }
 
-START_TEST(test_replica_survives_garbage_and_counts_it)
+TEST(test_replica_survives_garbage_and_counts_it)
 {
     trio.toys[0][REPLICA_API].receive = echo;
     make(0, 1, NULL);
@@ -331,9 +331,8 @@ START_TEST(test_replica_survives_garbage_and_counts_it)
     close(raws[0]);
     close(raws[1]);
 }
-END_TEST
 
-START_TEST(test_replica_cuts_who_sends_too_large_a_frame)
+TEST(test_replica_cuts_who_sends_too_large_a_frame)
 {
     trio.toys[0][REPLICA_API].receive = echo;
     make(0, 1, NULL);
@@ -357,7 +356,6 @@ START_TEST(test_replica_cuts_who_sends_too_large_a_frame)
     zmq_close(other);
     zmq_close(monitor);
 }
-END_TEST
 
 /* --- peers ------------------------------------------------------------------------------------ */
 
@@ -405,7 +403,7 @@ static void ask_acceptor(struct toy *self, wire_time now, struct smr_out *out)
              self->sender.replica);
 }
 
-START_TEST(test_replica_drops_peers_under_a_false_name)
+TEST(test_replica_drops_peers_under_a_false_name)
 {
     static struct tally dropped = TALLY_INIT;
     struct wire_client own = actor_peer_identity(WIRE_ROLE_PROPOSER, 0, 7);
@@ -438,7 +436,6 @@ START_TEST(test_replica_drops_peers_under_a_false_name)
         zmq_close(dealers[i]);
     zmq_close(good);
 }
-END_TEST
 
 static void tell_streamer(struct toy *self, wire_time now, const struct wire_message *message,
                           struct smr_out *out)
@@ -448,7 +445,7 @@ static void tell_streamer(struct toy *self, wire_time now, const struct wire_mes
 }
 
 /* It is asked for a snapshot before it has sent anything, so it is known by its replica's other connections. */
-START_TEST(test_replica_reaches_a_streamer_that_has_not_spoken)
+TEST(test_replica_reaches_a_streamer_that_has_not_spoken)
 {
     struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1, 7);
     struct wire_client streamer = actor_peer_identity(WIRE_ROLE_STREAMER, 1, 7);
@@ -470,7 +467,6 @@ START_TEST(test_replica_reaches_a_streamer_that_has_not_spoken)
     ck_assert_int_eq(item.revents, ZMQ_POLLIN);
     zmq_close(silent);
 }
-END_TEST
 
 /* --- managers --------------------------------------------------------------------------------- */
 
@@ -511,7 +507,7 @@ static void courier_hears(struct toy *self, wire_time now, const struct wire_mes
 }
 
 /* Three replicas play the managers of a fourth one. */
-START_TEST(test_courier_speaks_with_managers_through_their_clients_port)
+TEST_LOOP(test_courier_speaks_with_managers_through_their_clients_port, 0, 2)
 {
     static struct toy courier, others[REPLICA_ACTORS];
     courier = (struct toy){.sender = toy_sender(WIRE_ROLE_COURIER, 0),
@@ -540,11 +536,10 @@ START_TEST(test_courier_speaks_with_managers_through_their_clients_port)
     tally_wait(&tally, 2);
     replica_destroy(&replica);
 }
-END_TEST
 
 /* --- addresses -------------------------------------------------------------------------------- */
 
-START_TEST(test_replica_names_the_flag_of_an_address_in_use)
+TEST(test_replica_names_the_flag_of_an_address_in_use)
 {
     char taken[SOCKET_ENDPOINT_BYTES];
     make(0, 3, NULL);
@@ -564,23 +559,4 @@ START_TEST(test_replica_names_the_flag_of_an_address_in_use)
     config.api_listen = "192.0.2.1:0"; /* RFC 5737: nobody's */
     ck_assert_ptr_null(replica_new(&config, problem));
     ck_assert_ptr_nonnull(strstr(problem, "not an address of this machine"));
-}
-END_TEST
-
-Suite *replica_suite(void)
-{
-    Suite *suite = suite_create("replica");
-    TCase *tests = tcase_create("all");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_replica_reaches_every_actor_of_every_replica, 0, 2);
-    tcase_add_loop_test(tests, test_replica_answers_each_client_on_its_own_connection, 0, 2);
-    tcase_add_test(tests, test_replica_survives_garbage_and_counts_it);
-    tcase_add_test(tests, test_replica_cuts_who_sends_too_large_a_frame);
-    tcase_add_test(tests, test_replica_drops_peers_under_a_false_name);
-    tcase_add_test(tests, test_replica_reaches_a_streamer_that_has_not_spoken);
-    tcase_add_loop_test(tests, test_courier_speaks_with_managers_through_their_clients_port, 0, 2);
-    tcase_add_test(tests, test_replica_names_the_flag_of_an_address_in_use);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -6,8 +6,8 @@
 #include "actors/clock.h"
 #include "actors/runtime.h"
 #include "actors/socket.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/actors/toy.h"
+#include "tests/unit/support/test.h"
 
 static void *context;
 static struct runtime *runtime;
@@ -89,7 +89,9 @@ static void play_on(struct toy *self, wire_time now, const struct wire_message *
         submit(self, out, message->refused.tag + 1);
 }
 
-START_TEST(test_runtime_carries_a_ball_to_and_fro)
+TEST_CASE("runtime", "all", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST_LOOP(test_runtime_carries_a_ball_to_and_fro, 0, VARIANTS)
 {
     struct toy api = {.wake = serve, .receive = play_on}, proposer = {.receive = return_ball};
     host_variant(&api, &proposer, _i);
@@ -98,7 +100,6 @@ START_TEST(test_runtime_carries_a_ball_to_and_fro)
     runtime_stop(runtime);
     ck_assert_uint_eq(tally_get(&tally), ROUND_TRIPS);
 }
-END_TEST
 
 /* What it hands over takes a message to and fro. */
 static void hand_over(struct toy *self, wire_time now, struct smr_out *out)
@@ -117,7 +118,7 @@ static void go_when_told(struct toy *self, wire_time now, const struct wire_mess
     self->stays = false;
 }
 
-START_TEST(test_runtime_waits_until_roles_have_handed_over)
+TEST_LOOP(test_runtime_waits_until_roles_have_handed_over, 0, VARIANTS)
 {
     struct toy api = {.leave = hand_over, .receive = go_when_told, .stays = true};
     struct toy proposer = {.receive = return_ball};
@@ -128,9 +129,8 @@ START_TEST(test_runtime_waits_until_roles_have_handed_over)
     ck_assert_uint_eq(tally_get(&tally), 1);
     runtime_stop(runtime);
 }
-END_TEST
 
-START_TEST(test_runtime_waits_no_longer_than_it_is_told)
+TEST_LOOP(test_runtime_waits_no_longer_than_it_is_told, 0, VARIANTS)
 {
     struct toy api = {.stays = true}, proposer = {0};
     host_variant(&api, &proposer, _i);
@@ -140,7 +140,6 @@ START_TEST(test_runtime_waits_no_longer_than_it_is_told)
     ck_assert_int_ge(clock_now() - begun, SHORT_PATIENCE_MS * WIRE_MS);
     runtime_stop(runtime);
 }
-END_TEST
 
 /* Each message makes another for ever; many are on their way at any time. */
 static void play_for_ever(struct toy *self, wire_time now, const struct wire_message *message,
@@ -158,7 +157,7 @@ static void serve_many(struct toy *self, wire_time now, struct smr_out *out)
         submit(self, out, 1);
 }
 
-START_TEST(test_runtime_stops_within_a_second_while_busy)
+TEST_LOOP(test_runtime_stops_within_a_second_while_busy, 0, VARIANTS)
 {
     struct toy api = {.wake = serve_many, .receive = play_for_ever};
     struct toy proposer = {.receive = return_ball};
@@ -169,7 +168,6 @@ START_TEST(test_runtime_stops_within_a_second_while_busy)
     runtime_stop(runtime);
     ck_assert_int_lt(clock_now() - begin, WIRE_SECOND);
 }
-END_TEST
 
 static void tick(struct toy *self, wire_time now, struct smr_out *out)
 {
@@ -178,7 +176,7 @@ static void tick(struct toy *self, wire_time now, struct smr_out *out)
     self->deadline = now + 5 * WIRE_MS;
 }
 
-START_TEST(test_runtime_wakes_roles_by_deadline_without_spinning)
+TEST_LOOP(test_runtime_wakes_roles_by_deadline_without_spinning, 0, VARIANTS)
 {
     struct toy api = {.wake = tick}, proposer = {0};
     host_variant(&api, &proposer, _i);
@@ -199,30 +197,12 @@ START_TEST(test_runtime_wakes_roles_by_deadline_without_spinning)
                      (after.ru_stime.tv_usec - before.ru_stime.tv_usec);
     ck_assert_int_lt(used, took / 2);
 }
-END_TEST
 
-START_TEST(test_runtime_stops_when_nothing_ever_happens)
+TEST(test_runtime_stops_when_nothing_ever_happens)
 {
     struct toy api = {0}, proposer = {0};
     host_two(&api, &proposer, 3, 5);
     ck_assert(runtime_start(runtime));
     runtime_stop(runtime);
     runtime_stop(runtime);
-}
-END_TEST
-
-Suite *runtime_suite(void)
-{
-    Suite *suite = suite_create("runtime");
-    TCase *tests = tcase_create("all");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_runtime_carries_a_ball_to_and_fro, 0, VARIANTS);
-    tcase_add_loop_test(tests, test_runtime_waits_until_roles_have_handed_over, 0, VARIANTS);
-    tcase_add_loop_test(tests, test_runtime_waits_no_longer_than_it_is_told, 0, VARIANTS);
-    tcase_add_loop_test(tests, test_runtime_stops_within_a_second_while_busy, 0, VARIANTS);
-    tcase_add_loop_test(tests, test_runtime_wakes_roles_by_deadline_without_spinning, 0, VARIANTS);
-    tcase_add_test(tests, test_runtime_stops_when_nothing_ever_happens);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

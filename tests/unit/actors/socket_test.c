@@ -10,7 +10,7 @@
 #include <zmq.h>
 
 #include "actors/socket.h"
-#include "tests/unit/actors/suites.h"
+#include "tests/unit/support/test.h"
 
 enum {
     FLOOD_MESSAGES = 100000, /* more than a queue and the kernel's buffers take */
@@ -91,7 +91,9 @@ static void flood(int peer)
     }
 }
 
-START_TEST(test_socket_survives_a_flood_that_ends_in_a_reset)
+TEST_CASE("socket", "hostile", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_socket_survives_a_flood_that_ends_in_a_reset)
 {
     int peer = connect_by_hand();
     flood(peer);
@@ -100,7 +102,6 @@ START_TEST(test_socket_survives_a_flood_that_ends_in_a_reset)
     reset(peer);
     poll(NULL, 0, WATCH_MS); /* what must not happen in that time is an abort */
 }
-END_TEST
 
 /* More messages than a bounded queue would take, a heartbeat that wants an answer behind them, and nobody there to take
  * it by the time that the messages are read. */
@@ -128,17 +129,16 @@ static void read_all(void *socket)
         size = zmq_recv(socket, bytes, sizeof bytes, ZMQ_DONTWAIT);
 }
 
-START_TEST(test_socket_survives_a_heartbeat_behind_a_full_queue)
+TEST(test_socket_survives_a_heartbeat_behind_a_full_queue)
 {
     for (int i = 0; i < 5; i++) {
         ping_and_go(connect_by_hand(), socket_under_test);
         read_all(socket_under_test);
     }
 }
-END_TEST
 
 /* The same of a stranger who listens at a peer's address. */
-START_TEST(test_peer_socket_survives_a_heartbeat_behind_a_full_queue)
+TEST_LOOP(test_peer_socket_survives_a_heartbeat_behind_a_full_queue, 0, 5)
 {
     char problem[SOCKET_PROBLEM_BYTES], endpoint[SOCKET_ENDPOINT_BYTES];
     int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -157,10 +157,9 @@ START_TEST(test_peer_socket_survives_a_heartbeat_behind_a_full_queue)
     zmq_close(dealer);
     close(listener);
 }
-END_TEST
 
 /* Some tunnels lose larger packets without a word. */
-START_TEST(test_connections_of_a_listening_socket_use_small_packets)
+TEST(test_connections_of_a_listening_socket_use_small_packets)
 {
     int peer = connect_by_hand(), bytes = 0;
     socklen_t size = sizeof bytes;
@@ -168,19 +167,4 @@ START_TEST(test_connections_of_a_listening_socket_use_small_packets)
     ck_assert_int_gt(bytes, 500);
     ck_assert_int_le(bytes, 1280 - 60); /* of an IPv6 packet of the smallest size, without its heads */
     close(peer);
-}
-END_TEST
-
-Suite *socket_suite(void)
-{
-    Suite *suite = suite_create("socket");
-    TCase *hostile = tcase_create("hostile");
-    tcase_set_timeout(hostile, 60);
-    tcase_add_checked_fixture(hostile, setup, teardown);
-    tcase_add_test(hostile, test_socket_survives_a_flood_that_ends_in_a_reset);
-    tcase_add_test(hostile, test_socket_survives_a_heartbeat_behind_a_full_queue);
-    tcase_add_loop_test(hostile, test_peer_socket_survives_a_heartbeat_behind_a_full_queue, 0, 5);
-    tcase_add_test(hostile, test_connections_of_a_listening_socket_use_small_packets);
-    suite_add_tcase(suite, hostile);
-    return suite;
 }

@@ -6,9 +6,9 @@
 #include "actors/actor_private.h"
 #include "actors/clock.h"
 #include "actors/socket.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 
 enum { MESSAGES = 20, OTHER_CLUSTER = 2, OTHER_GROUP = 3 };
 
@@ -103,7 +103,9 @@ static void speak(void *argument)
     wire_writer_free(&scratch);
 }
 
-START_TEST(test_peers_port_tells_of_strangers_and_of_nothing_ordinary)
+TEST_CASE("speaker", "all", .timeout_s = 60);
+
+TEST_EACH(test_peers_port_tells_of_strangers_and_of_nothing_ordinary, speeches)
 {
     struct speech speech = speeches[_i];
     struct capture seen = capture_run(speak, &speech);
@@ -117,16 +119,4 @@ START_TEST(test_peers_port_tells_of_strangers_and_of_nothing_ordinary)
     ck_assert_msg(strstr(seen.err, line) != NULL, "%s", seen.err);
     ck_assert_ptr_nonnull(
         strstr(seen.err, "): it is no peer of this replica; correct --peer_addrs there\n"));
-}
-END_TEST
-
-Suite *speaker_suite(void)
-{
-    Suite *suite = suite_create("speaker");
-    TCase *tests = tcase_create("all");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_peers_port_tells_of_strangers_and_of_nothing_ordinary, 0,
-                        sizeof speeches / sizeof speeches[0]);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -6,8 +6,8 @@
 #include "tests/unit/actors/dead_reader.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/store_stand.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 #include "wire/hash.h"
 
@@ -67,7 +67,10 @@ static void assert_slots(wire_slot from, wire_slot to)
     }
 }
 
-START_TEST(test_store_cut_takes_effect_with_the_commit_and_for_good)
+TEST_CASE("store_cut", "store_cut", .setup = setup, .teardown = teardown, .timeout_s = 120,
+          .tags = "disk");
+
+TEST(test_store_cut_takes_effect_with_the_commit_and_for_good)
 {
     fill(1, 300);
     stand.log.ops->cut(stand.log.self, 100);
@@ -83,10 +86,9 @@ START_TEST(test_store_cut_takes_effect_with_the_commit_and_for_good)
     fill(302, 310);
     assert_slots(251, 310);
 }
-END_TEST
 
 /* One transaction does not take all of them out, and nobody cuts again. */
-START_TEST(test_store_cut_of_many_slots_is_for_good_in_every_life)
+TEST(test_store_cut_of_many_slots_is_for_good_in_every_life)
 {
     enum { MANY = 5000 };
     struct wire_hard_state state = {.chosen = MANY, .cut = MANY};
@@ -101,9 +103,8 @@ START_TEST(test_store_cut_of_many_slots_is_for_good_in_every_life)
     }
     ck_assert_uint_lt(stand.log.ops->bytes(stand.log.self), 100000);
 }
-END_TEST
 
-START_TEST(test_store_cut_that_was_not_committed_never_was)
+TEST(test_store_cut_that_was_not_committed_never_was)
 {
     fill(1, 30);
     stand.log.ops->cut(stand.log.self, 10);
@@ -111,9 +112,8 @@ START_TEST(test_store_cut_that_was_not_committed_never_was)
     store_stand_commit(&stand);
     assert_slots(1, 30);
 }
-END_TEST
 
-START_TEST(test_store_goes_on_after_everything_was_cut)
+TEST(test_store_goes_on_after_everything_was_cut)
 {
     struct wire_hard_state state = {.chosen = 30, .cut = 30};
     wire_slot highest;
@@ -130,9 +130,8 @@ START_TEST(test_store_goes_on_after_everything_was_cut)
     ck_assert_int_eq(stand.log.ops->load(stand.log.self, &state, &highest), WIRE_OK);
     ck_assert_uint_eq(highest, 40);
 }
-END_TEST
 
-START_TEST(test_store_keeps_a_cut_queued_while_there_is_no_room)
+TEST(test_store_keeps_a_cut_queued_while_there_is_no_room)
 {
     fill(1, 30);
     uint64_t reserve = stand.store->reserve_bytes;
@@ -147,7 +146,6 @@ START_TEST(test_store_keeps_a_cut_queued_while_there_is_no_room)
     store_stand_commit(&stand);
     assert_slots(21, 31);
 }
-END_TEST
 
 static uint64_t file_bytes(void)
 {
@@ -165,7 +163,7 @@ static uint64_t file_bytes(void)
 }
 
 /* Records of all sizes, so that the room of what was cut comes in pieces; and somebody else died looking at them. */
-START_TEST(test_store_file_stays_bounded_while_it_is_cut)
+TEST(test_store_file_stays_bounded_while_it_is_cut)
 {
     struct wire_random random = {.state = 3};
     uint64_t written = 0, half = 0;
@@ -190,7 +188,6 @@ START_TEST(test_store_file_stays_bounded_while_it_is_cut)
     store_stand_reopen(&stand);
     ck_assert(!holds(SLOTS - TAIL) && holds(SLOTS - TAIL + 1) && holds(SLOTS));
 }
-END_TEST
 
 /* The file never shrinks: what is cut has to count as room by itself. */
 static void fill_and_cut(void *context)
@@ -221,11 +218,10 @@ static void fill_and_cut(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_on_a_small_disk_has_room_again_once_it_is_cut)
+TEST(test_store_on_a_small_disk_has_room_again_once_it_is_cut)
 {
     small_disk_run(fill_and_cut, &stand);
 }
-END_TEST
 
 static void put_until_low(struct store_stand *small, wire_slot *slot)
 {
@@ -256,11 +252,10 @@ static void leave_room_for_the_state(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_leaves_room_on_the_disk_for_the_state)
+TEST(test_store_leaves_room_on_the_disk_for_the_state)
 {
     small_disk_run(leave_room_for_the_state, &stand);
 }
-END_TEST
 
 /* Somebody else takes the rest of the disk but for that. */
 static void leave_room(const struct store_stand *small, uint64_t left)
@@ -294,11 +289,10 @@ static void count_what_the_state_has(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_counts_what_is_free_in_the_file_of_the_state)
+TEST(test_store_counts_what_is_free_in_the_file_of_the_state)
 {
     small_disk_run(count_what_the_state_has, &stand);
 }
-END_TEST
 
 /* The tables have no room for it at once: it waits in the journal and goes there in parts, or all of it has to wait. */
 static void outgrow(void *context)
@@ -334,11 +328,10 @@ static void outgrow(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_that_would_outgrow_its_disk_is_full_not_broken)
+TEST(test_store_that_would_outgrow_its_disk_is_full_not_broken)
 {
     small_disk_run(outgrow, &stand);
 }
-END_TEST
 
 /* What is in the journal stays there, so a start needs next to no room, though somebody else has taken it. */
 static void start_without_room(void *context)
@@ -358,11 +351,10 @@ static void start_without_room(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_starts_where_there_is_no_room_for_its_journal_again)
+TEST(test_store_starts_where_there_is_no_room_for_its_journal_again)
 {
     small_disk_run(start_without_room, &stand);
 }
-END_TEST
 
 /* The log takes most of a disk that somebody else has filled, and much was put while there was no room. What makes
  * room is the cut. */
@@ -398,30 +390,7 @@ static void cut_when_much_is_put(void *context)
     store_close(&small->store);
 }
 
-START_TEST(test_store_is_cut_though_there_is_no_room_for_all_that_is_put)
+TEST(test_store_is_cut_though_there_is_no_room_for_all_that_is_put)
 {
     small_disk_run(cut_when_much_is_put, &stand);
-}
-END_TEST
-
-Suite *store_cut_suite(void)
-{
-    Suite *suite = suite_create("store_cut");
-    TCase *tests = tcase_create("store_cut");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_store_cut_takes_effect_with_the_commit_and_for_good);
-    tcase_add_test(tests, test_store_cut_of_many_slots_is_for_good_in_every_life);
-    tcase_add_test(tests, test_store_cut_that_was_not_committed_never_was);
-    tcase_add_test(tests, test_store_goes_on_after_everything_was_cut);
-    tcase_add_test(tests, test_store_keeps_a_cut_queued_while_there_is_no_room);
-    tcase_add_test(tests, test_store_file_stays_bounded_while_it_is_cut);
-    tcase_add_test(tests, test_store_on_a_small_disk_has_room_again_once_it_is_cut);
-    tcase_add_test(tests, test_store_leaves_room_on_the_disk_for_the_state);
-    tcase_add_test(tests, test_store_counts_what_is_free_in_the_file_of_the_state);
-    tcase_add_test(tests, test_store_that_would_outgrow_its_disk_is_full_not_broken);
-    tcase_add_test(tests, test_store_starts_where_there_is_no_room_for_its_journal_again);
-    tcase_add_test(tests, test_store_is_cut_though_there_is_no_room_for_all_that_is_put);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "tests/unit/actors/store_stand.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/random.h"
 
@@ -158,7 +158,9 @@ static int use_until_it_is_told(size_t at)
     return -1;
 }
 
-START_TEST(test_log_with_a_flipped_bit_anywhere_forgets_no_vote)
+TEST_CASE("store_damage", "store_damage", .timeout_s = 120, .tags = "disk");
+
+TEST_LOOP(test_log_with_a_flipped_bit_anywhere_forgets_no_vote, 0, 2)
 {
     struct wire_random random = {.state = 11};
     unsigned told = 0, refused = 0;
@@ -184,15 +186,4 @@ START_TEST(test_log_with_a_flipped_bit_anywhere_forgets_no_vote)
     free(files[0].bytes);
     free(files[1].bytes);
     store_stand_end(&stand);
-}
-END_TEST
-
-Suite *store_damage_suite(void)
-{
-    Suite *suite = suite_create("store_damage");
-    TCase *tests = tcase_create("store_damage");
-    tcase_set_timeout(tests, 120);
-    tcase_add_loop_test(tests, test_log_with_a_flipped_bit_anywhere_forgets_no_vote, 0, 2);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

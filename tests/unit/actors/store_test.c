@@ -9,8 +9,8 @@
 #include <unistd.h>
 
 #include "actors/store_private.h"
-#include "tests/unit/actors/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/message.h"
 
@@ -107,7 +107,9 @@ static wire_slot highest_of(struct smr_log log)
 
 /* --- both kinds of log ------------------------------------------------------------------------ */
 
-START_TEST(test_store_reads_only_what_is_committed)
+TEST_CASE("store", "both kinds", .setup = setup, .teardown = teardown, .tags = "disk");
+
+TEST_LOOP(test_store_reads_only_what_is_committed, 0, KINDS)
 {
     struct store_config config = config_of(_i);
     struct store *store = open_good(&config);
@@ -122,9 +124,8 @@ START_TEST(test_store_reads_only_what_is_committed)
     ck_assert_uint_eq(highest_of(log), 1);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_replaces_a_slot_and_fills_gaps)
+TEST_LOOP(test_store_replaces_a_slot_and_fills_gaps, 0, KINDS)
 {
     struct store_config config = config_of(_i);
     struct store *store = open_good(&config);
@@ -144,9 +145,8 @@ START_TEST(test_store_replaces_a_slot_and_fills_gaps)
     ck_assert_uint_eq(highest_of(log), 301);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_keeps_the_last_hard_state)
+TEST_LOOP(test_store_keeps_the_last_hard_state, 0, KINDS)
 {
     struct store_config config = config_of(_i);
     struct store *store = open_good(&config);
@@ -170,9 +170,8 @@ START_TEST(test_store_keeps_the_last_hard_state)
     ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_drops_what_is_queued_when_closed)
+TEST_LOOP(test_store_drops_what_is_queued_when_closed, 0, KINDS)
 {
     struct store_config config = config_of(_i);
     struct store *store = open_good(&config);
@@ -183,9 +182,8 @@ START_TEST(test_store_drops_what_is_queued_when_closed)
     ck_assert_uint_eq(highest_of(store_log(store)), 0);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_counts_up_nothing_but_start)
+TEST_LOOP(test_store_counts_up_nothing_but_start, 0, KINDS)
 {
     struct store_config config = config_of(_i);
     struct store *store = open_good(&config);
@@ -199,11 +197,12 @@ START_TEST(test_store_counts_up_nothing_but_start)
     ck_assert_uint_eq(store_identity(store)->cluster, 77);
     store_close(&store);
 }
-END_TEST
 
 /* --- the directory ---------------------------------------------------------------------------- */
 
-START_TEST(test_store_finds_everything_again)
+TEST_CASE("store", "directory", .setup = setup, .teardown = teardown, .tags = "disk");
+
+TEST(test_store_finds_everything_again)
 {
     struct store_config config = config_of(ON_DISK);
     for (uint64_t start = 1; start <= 3; start++) {
@@ -225,9 +224,8 @@ START_TEST(test_store_finds_everything_again)
         store_close(&store);
     }
 }
-END_TEST
 
-START_TEST(test_store_keeps_its_files_private)
+TEST(test_store_keeps_its_files_private)
 {
     snprintf(path, sizeof path, "%s/a/b/c/", directory);
     struct store_config config = config_of(ON_DISK);
@@ -244,9 +242,8 @@ START_TEST(test_store_keeps_its_files_private)
     }
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_refuses_second_process)
+TEST(test_store_refuses_second_process)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -267,7 +264,6 @@ START_TEST(test_store_refuses_second_process)
     ck_assert_uint_eq(store_identity(store)->start, 2);
     store_close(&store);
 }
-END_TEST
 
 static void check_refused(const struct store_config *config, enum wire_error expected,
                           const char *words)
@@ -289,7 +285,7 @@ static void make_directory(const struct store_config *config)
     store_close(&store);
 }
 
-START_TEST(test_store_is_anybodys_until_it_has_a_birth)
+TEST(test_store_is_anybodys_until_it_has_a_birth)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -302,9 +298,8 @@ START_TEST(test_store_is_anybodys_until_it_has_a_birth)
     ck_assert_uint_eq(store_identity(store)->start, 2);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_refuses_foreign_identity)
+TEST(test_store_refuses_foreign_identity)
 {
     struct store_config config = config_of(ON_DISK);
     config.self.cluster = 0xabc;
@@ -326,9 +321,8 @@ START_TEST(test_store_refuses_foreign_identity)
     ck_assert_uint_eq(store_identity(store)->start, 2);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_names_both_topologies)
+TEST(test_store_names_both_topologies)
 {
     struct store_config config = config_of(ON_DISK);
     config.self.topology = 11;
@@ -338,9 +332,8 @@ START_TEST(test_store_names_both_topologies)
     config.topology = "server_rf 5";
     check_refused(&config, WIRE_USAGE, "founded with server_rf 3; the flags say server_rf 5");
 }
-END_TEST
 
-START_TEST(test_store_refuses_what_is_no_directory)
+TEST(test_store_refuses_what_is_no_directory)
 {
     FILE *file = fopen(path, "w");
     fputs("a file", file);
@@ -352,9 +345,8 @@ START_TEST(test_store_refuses_what_is_no_directory)
     config.path = below;
     check_refused(&config, WIRE_FAILED, "cannot make the directory");
 }
-END_TEST
 
-START_TEST(test_store_refuses_a_file_that_is_no_database)
+TEST(test_store_refuses_a_file_that_is_no_database)
 {
     char name[128];
     ck_assert_int_eq(mkdir(path, 0700), 0);
@@ -366,10 +358,9 @@ START_TEST(test_store_refuses_a_file_that_is_no_database)
     struct store_config config = config_of(ON_DISK);
     check_refused(&config, WIRE_DAMAGED, "not LMDB's");
 }
-END_TEST
 
 /* As one whose disk does not answer at the moment. Here it is a link to itself. */
-START_TEST(test_store_replaces_no_file_that_it_cannot_look_at)
+TEST(test_store_replaces_no_file_that_it_cannot_look_at)
 {
     char name[128];
     ck_assert_int_eq(mkdir(path, 0700), 0);
@@ -378,10 +369,9 @@ START_TEST(test_store_replaces_no_file_that_it_cannot_look_at)
     struct store_config config = config_of(ON_DISK);
     check_refused(&config, WIRE_FAILED, "data.mdb cannot be opened");
 }
-END_TEST
 
 /* In a child, because root may write anywhere and who gave root up cannot clean up. */
-START_TEST(test_store_refuses_a_directory_it_may_not_write)
+TEST(test_store_refuses_a_directory_it_may_not_write)
 {
     pid_t child = fork();
     if (child == 0) {
@@ -402,7 +392,6 @@ START_TEST(test_store_refuses_a_directory_it_may_not_write)
     ck_assert(WIFEXITED(status));
     ck_assert_int_eq(WEXITSTATUS(status), 0);
 }
-END_TEST
 
 /* Flips a bit of the `at`th place where `text` stands in the file. */
 static int damage(const char *text)
@@ -424,7 +413,7 @@ static int damage(const char *text)
     return found;
 }
 
-START_TEST(test_store_tells_damaged_from_absent)
+TEST(test_store_tells_damaged_from_absent)
 {
     struct store_config config = config_of(ON_DISK);
     config.journal_bytes = 1; /* all goes into the tables at once */
@@ -448,7 +437,6 @@ START_TEST(test_store_tells_damaged_from_absent)
     check_slot(log, 2, 3, "repaired", 10);
     store_close(&store);
 }
-END_TEST
 
 /* Flips bits in a slot's record, so many bytes behind the beginning of its key: its size stands before that, and
  * LMDB's flags of the record before its size. */
@@ -468,7 +456,7 @@ static void damage_record(wire_slot slot, int at, uint8_t bits)
 }
 
 /* LMDB would not find such a vote. It cannot be told which one it was: the disk begins anew. */
-START_TEST(test_store_calls_a_log_damaged_that_may_lack_a_vote)
+TEST_LOOP(test_store_calls_a_log_damaged_that_may_lack_a_vote, 0, 4)
 {
     static const struct {
         wire_slot slot;
@@ -492,9 +480,8 @@ START_TEST(test_store_calls_a_log_damaged_that_may_lack_a_vote)
     ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_DAMAGED);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_says_when_hard_state_is_damaged)
+TEST(test_store_says_when_hard_state_is_damaged)
 {
     struct store_config config = config_of(ON_DISK);
     config.journal_bytes = 1;
@@ -513,7 +500,6 @@ START_TEST(test_store_says_when_hard_state_is_damaged)
     ck_assert_uint_eq(highest, 42);
     store_close(&store);
 }
-END_TEST
 
 /* Takes the hard state out, as damage to a page above it may. */
 static void lose_hard_state(struct store *store)
@@ -525,7 +511,7 @@ static void lose_hard_state(struct store *store)
     ck_assert_int_eq(mdb_txn_commit(txn), 0);
 }
 
-START_TEST(test_store_calls_a_hard_state_that_is_gone_damaged)
+TEST(test_store_calls_a_hard_state_that_is_gone_damaged)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -547,9 +533,8 @@ START_TEST(test_store_calls_a_hard_state_that_is_gone_damaged)
     }
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_that_is_wiped_is_empty_and_somebodys)
+TEST(test_store_that_is_wiped_is_empty_and_somebodys)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -581,9 +566,8 @@ START_TEST(test_store_that_is_wiped_is_empty_and_somebodys)
     check_slot(store_log(store), 1, 9, "anew", 10);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_refuses_a_damaged_identity)
+TEST(test_store_refuses_a_damaged_identity)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -595,9 +579,8 @@ START_TEST(test_store_refuses_a_damaged_identity)
     ck_assert_int_ge(damage("ZZZZZZZZ"), 1);
     check_refused(&config, WIRE_DAMAGED, "damaged");
 }
-END_TEST
 
-START_TEST(test_store_keeps_the_queue_while_there_is_no_room)
+TEST(test_store_keeps_the_queue_while_there_is_no_room)
 {
     struct store_config config = config_of(ON_DISK);
     config.map_bytes = 256 * 1024;
@@ -627,10 +610,9 @@ START_TEST(test_store_keeps_the_queue_while_there_is_no_room)
     check_slot(log, 11, 1, "large", 60000);
     store_close(&store);
 }
-END_TEST
 
 /* Room appears while the process runs: once in the map, once on the file system. */
-START_TEST(test_store_commits_once_there_is_room)
+TEST(test_store_commits_once_there_is_room)
 {
     struct store_config config = config_of(ON_DISK);
     config.map_bytes = 512 * 1024;
@@ -663,9 +645,8 @@ START_TEST(test_store_commits_once_there_is_room)
     ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_refuses_to_start_on_a_full_disk)
+TEST(test_store_refuses_to_start_on_a_full_disk)
 {
     struct store_config config = config_of(ON_DISK);
     config.reserve_bytes = UINT64_MAX / 2;
@@ -675,9 +656,8 @@ START_TEST(test_store_refuses_to_start_on_a_full_disk)
     ck_assert_uint_eq(store_identity(store)->start, 1);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_store_shows_figures)
+TEST(test_store_shows_figures)
 {
     struct store_config config = config_of(ON_DISK);
     struct store *store = open_good(&config);
@@ -686,42 +666,4 @@ START_TEST(test_store_shows_figures)
     ck_assert_uint_gt(out.size, 100);
     wire_writer_free(&out);
     store_close(&store);
-}
-END_TEST
-
-Suite *store_suite(void)
-{
-    Suite *suite = suite_create("store");
-    TCase *both = tcase_create("both kinds");
-    tcase_add_checked_fixture(both, setup, teardown);
-    tcase_add_loop_test(both, test_store_reads_only_what_is_committed, 0, KINDS);
-    tcase_add_loop_test(both, test_store_replaces_a_slot_and_fills_gaps, 0, KINDS);
-    tcase_add_loop_test(both, test_store_keeps_the_last_hard_state, 0, KINDS);
-    tcase_add_loop_test(both, test_store_drops_what_is_queued_when_closed, 0, KINDS);
-    tcase_add_loop_test(both, test_store_counts_up_nothing_but_start, 0, KINDS);
-    suite_add_tcase(suite, both);
-    TCase *disk = tcase_create("directory");
-    tcase_add_checked_fixture(disk, setup, teardown);
-    tcase_add_test(disk, test_store_finds_everything_again);
-    tcase_add_test(disk, test_store_keeps_its_files_private);
-    tcase_add_test(disk, test_store_refuses_second_process);
-    tcase_add_test(disk, test_store_is_anybodys_until_it_has_a_birth);
-    tcase_add_test(disk, test_store_refuses_foreign_identity);
-    tcase_add_test(disk, test_store_names_both_topologies);
-    tcase_add_test(disk, test_store_refuses_what_is_no_directory);
-    tcase_add_test(disk, test_store_refuses_a_file_that_is_no_database);
-    tcase_add_test(disk, test_store_replaces_no_file_that_it_cannot_look_at);
-    tcase_add_test(disk, test_store_refuses_a_directory_it_may_not_write);
-    tcase_add_test(disk, test_store_tells_damaged_from_absent);
-    tcase_add_loop_test(disk, test_store_calls_a_log_damaged_that_may_lack_a_vote, 0, 4);
-    tcase_add_test(disk, test_store_says_when_hard_state_is_damaged);
-    tcase_add_test(disk, test_store_calls_a_hard_state_that_is_gone_damaged);
-    tcase_add_test(disk, test_store_that_is_wiped_is_empty_and_somebodys);
-    tcase_add_test(disk, test_store_refuses_a_damaged_identity);
-    tcase_add_test(disk, test_store_keeps_the_queue_while_there_is_no_room);
-    tcase_add_test(disk, test_store_commits_once_there_is_room);
-    tcase_add_test(disk, test_store_refuses_to_start_on_a_full_disk);
-    tcase_add_test(disk, test_store_shows_figures);
-    suite_add_tcase(suite, disk);
-    return suite;
 }

@@ -6,7 +6,7 @@
 #include <unistd.h>
 
 #include "smr/snapshot.h"
-#include "tests/unit/admin/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/admin/archive.h"
 #include "wire/error.h"
 #include "wire/hash.h"
@@ -82,15 +82,16 @@ static int read_all(void)
     return status;
 }
 
-START_TEST(test_backup_is_read_as_it_was_written)
+TEST_CASE("archive", "archive", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_backup_is_read_as_it_was_written)
 {
     ck_assert_int_eq(read_all(), WIRE_EXIT_OK);
     ck_assert_uint_eq(archive.parts[1].totals.pairs, (uint64_t)PAIRS * BLOCKS);
 }
-END_TEST
 
 /* Each file, at every byte. */
-START_TEST(test_backup_that_was_cut_anywhere_is_refused)
+TEST_LOOP(test_backup_that_was_cut_anywhere_is_refused, 0, 3)
 {
     static const char *const names[] = {"manifest", "partition-0000", "partition-0001"};
     char name[128];
@@ -103,9 +104,8 @@ START_TEST(test_backup_that_was_cut_anywhere_is_refused)
             ck_abort_msg("%s of %d bytes passes", names[_i], (int)size);
     }
 }
-END_TEST
 
-START_TEST(test_backup_with_a_flipped_bit_is_refused)
+TEST_LOOP(test_backup_with_a_flipped_bit_is_refused, 0, 3)
 {
     static const char *const names[] = {"manifest", "partition-0000", "partition-0001"};
     struct wire_random random = {.state = (uint64_t)_i};
@@ -126,9 +126,8 @@ START_TEST(test_backup_with_a_flipped_bit_is_refused)
     close(file);
     ck_assert_int_eq(read_all(), WIRE_EXIT_OK);
 }
-END_TEST
 
-START_TEST(test_interrupted_backup_is_begun_anew_and_a_whole_one_is_kept)
+TEST(test_interrupted_backup_is_begun_anew_and_a_whole_one_is_kept)
 {
     struct archive_place place;
     char name[128];
@@ -142,10 +141,9 @@ START_TEST(test_interrupted_backup_is_begun_anew_and_a_whole_one_is_kept)
     ck_assert_int_eq(archive_create(path, &other), WIRE_EXIT_IDENTITY); /* in use */
     archive_close(&place);
 }
-END_TEST
 
 /* Anything at all behind a good checksum. */
-START_TEST(test_manifest_of_any_bytes_is_read_in_bounds)
+TEST(test_manifest_of_any_bytes_is_read_in_bounds)
 {
     static struct archive read;
     struct wire_random random = {.state = 1};
@@ -166,20 +164,4 @@ START_TEST(test_manifest_of_any_bytes_is_read_in_bounds)
         free(copy);
     }
     wire_writer_free(&good);
-}
-END_TEST
-
-Suite *archive_suite(void)
-{
-    Suite *suite = suite_create("archive");
-    TCase *tests = tcase_create("archive");
-    tcase_set_timeout(tests, 60);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_backup_is_read_as_it_was_written);
-    tcase_add_loop_test(tests, test_backup_that_was_cut_anywhere_is_refused, 0, 3);
-    tcase_add_loop_test(tests, test_backup_with_a_flipped_bit_is_refused, 0, 3);
-    tcase_add_test(tests, test_interrupted_backup_is_begun_anew_and_a_whole_one_is_kept);
-    tcase_add_test(tests, test_manifest_of_any_bytes_is_read_in_bounds);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

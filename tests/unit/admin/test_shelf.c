@@ -9,7 +9,7 @@
 #include <unistd.h>
 
 #include "tests/unit/admin/command.h"
-#include "tests/unit/admin/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/admin/archive.h"
 #include "tools/admin/shelf.h"
 #include "wire/error.h"
@@ -90,7 +90,9 @@ static void make_leftover(const char *name, enum progress progress)
 
 /* --- what a backup leaves --------------------------------------------------------------------- */
 
-START_TEST(test_failed_backup_takes_away_what_it_wrote)
+TEST_CASE("shelf", "shelf", .setup = setup, .teardown = teardown);
+
+TEST(test_failed_backup_takes_away_what_it_wrote)
 {
     struct archive_place place;
     back_up("new", WRITTEN, &place);
@@ -102,9 +104,8 @@ START_TEST(test_failed_backup_takes_away_what_it_wrote)
     ck_assert(is_there("given"));
     ck_assert_int_eq(rmdir(path_of("given")), 0); /* it is empty */
 }
-END_TEST
 
-START_TEST(test_killed_backup_goes_with_the_next_one)
+TEST(test_killed_backup_goes_with_the_next_one)
 {
     make_leftover("begun", BEGUN);
     make_leftover("written", WRITTEN);
@@ -114,7 +115,6 @@ START_TEST(test_killed_backup_goes_with_the_next_one)
     ck_assert(!is_there("begun") && !is_there("written"));
     ck_assert(is_there("again/manifest"));
 }
-END_TEST
 
 static void make_whole_one(void)
 {
@@ -176,7 +176,7 @@ static const struct {
     {"a file", make_file},
 };
 
-START_TEST(test_nothing_but_leftovers_is_tidied_away)
+TEST_EACH(test_nothing_but_leftovers_is_tidied_away, NO_LEFTOVERS)
 {
     NO_LEFTOVERS[_i].make();
     shelf_tidy(shelf);
@@ -184,7 +184,6 @@ START_TEST(test_nothing_but_leftovers_is_tidied_away)
     ck_assert(!is_there("it/letter") || is_there("it/partition-0000"));
     ck_assert(!is_there(".hidden") || is_there(".hidden/partition-0000"));
 }
-END_TEST
 
 /* --- how many stay ---------------------------------------------------------------------------- */
 
@@ -205,7 +204,7 @@ static void prune(uint64_t kept, unsigned stay, unsigned go, unsigned broken)
     ck_assert_uint_eq(fates[SHELF_BROKEN], broken);
 }
 
-START_TEST(test_prune_refuses_a_directory_without_backups)
+TEST(test_prune_refuses_a_directory_without_backups)
 {
     make_whole("before-upgrade");
     ck_assert_int_eq(shelf_prune(path_of("nowhere"), 1, count_fate), WIRE_EXIT_IDENTITY);
@@ -213,9 +212,8 @@ START_TEST(test_prune_refuses_a_directory_without_backups)
     ck_assert_int_eq(shelf_prune(shelf, 1, count_fate), WIRE_EXIT_IDENTITY);
     ck_assert(is_there("before-upgrade/partition-0000"));
 }
-END_TEST
 
-START_TEST(test_newest_whole_backups_stay)
+TEST(test_newest_whole_backups_stay)
 {
     make_whole("2026-01-01");
     make_whole("2026-01-02T02-30-00");
@@ -230,9 +228,8 @@ START_TEST(test_newest_whole_backups_stay)
     ck_assert(is_there("2026-01-02T02-30-00") && is_there("2026-01-03"));
     ck_assert(is_there("before-upgrade/manifest") && is_there("2026-01-05/manifest"));
 }
-END_TEST
 
-START_TEST(test_old_backup_stays_while_it_is_read_or_holds_other_files)
+TEST(test_old_backup_stays_while_it_is_read_or_holds_other_files)
 {
     static struct archive archive;
     struct archive_place place;
@@ -247,21 +244,4 @@ START_TEST(test_old_backup_stays_while_it_is_read_or_holds_other_files)
     archive_close(&place);
     prune(1, 1, 1, 1);
     ck_assert(!is_there("2026-01-02"));
-}
-END_TEST
-
-Suite *shelf_suite(void)
-{
-    Suite *suite = suite_create("shelf");
-    TCase *tests = tcase_create("shelf");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_failed_backup_takes_away_what_it_wrote);
-    tcase_add_test(tests, test_killed_backup_goes_with_the_next_one);
-    tcase_add_loop_test(tests, test_nothing_but_leftovers_is_tidied_away, 0,
-                        (int)(sizeof NO_LEFTOVERS / sizeof NO_LEFTOVERS[0]));
-    tcase_add_test(tests, test_prune_refuses_a_directory_without_backups);
-    tcase_add_test(tests, test_newest_whole_backups_stay);
-    tcase_add_test(tests, test_old_backup_stays_while_it_is_read_or_holds_other_files);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

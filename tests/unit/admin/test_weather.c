@@ -14,8 +14,8 @@
 #include "smr/image.h"
 #include "smr/snapshot.h"
 #include "tests/unit/admin/command.h"
-#include "tests/unit/admin/suites.h"
 #include "tests/unit/admin/world.h"
+#include "tests/unit/support/test.h"
 #include "tools/admin/archive.h"
 #include "wire/error.h"
 #include "wire/fill.h"
@@ -245,95 +245,6 @@ static pid_t begin(const struct command *command, enum weather_kind kind, unsign
     _exit(0);
 }
 
-START_TEST(test_command_survives_trouble_at_each_step)
-{
-    static const char *const kinds[] = {"no trouble", "a refusal", "a late answer"};
-    const struct command *command = &COMMANDS[_i];
-    size_t size = (1 + (size_t)WEATHER_KINDS * STEPS_MAX) * sizeof(struct outcome);
-    struct outcome *outcomes =
-        mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    ck_assert_ptr_ne(outcomes, MAP_FAILED);
-    waitpid(begin(command, WEATHER_CALM, 0, &outcomes[0]), NULL, 0);
-    unsigned steps = outcomes[0].steps, open = 0;
-    ck_assert_msg(outcomes[0].problem[0] == '\0', "%s: %s", command->words, outcomes[0].problem);
-    ck_assert_uint_gt(steps, 0);
-    ck_assert_uint_le(steps, STEPS_MAX);
-    for (unsigned i = steps; i < WEATHER_KINDS * steps; i++) {
-        begin(command, (enum weather_kind)(i / steps), i % steps, &outcomes[i]);
-        if (++open == AT_ONCE) {
-            wait(NULL);
-            open--;
-        }
-    }
-    while (open-- > 0)
-        wait(NULL);
-    for (unsigned i = steps; i < WEATHER_KINDS * steps; i++)
-        ck_assert_msg(outcomes[i].problem[0] == '\0', "%s with %s at step %u of %u: %s",
-                      command->words, kinds[i / steps], i % steps, steps, outcomes[i].problem);
-    munmap(outcomes, size);
-}
-END_TEST
-
-/* --- a restore that was interrupted ----------------------------------------------------------- */
-
-/* The first pair is there. */
-static void begin_restore(const struct world *world)
-{
-    static char value[VALUE_BYTES];
-    struct wire_writer pairs = {0}, body = {0};
-    memset(value, 'v', sizeof value);
-    wire_fill_add(
-        &(struct wire_fill_pair){.key = span_text("k00"), .value = span_of(value, sizeof value)},
-        &pairs);
-    wire_fill_encode(&(struct wire_fill){.id = BACKUP, .era = 1, .pairs = wire_writer_span(&pairs)},
-                     &body);
-    call(world, &(struct client_call){
-                    .op = WIRE_KV_FILL, .key = span_text("k00"), .value = wire_writer_span(&body)});
-    wire_writer_free(&pairs);
-    wire_writer_free(&body);
-}
-
-static void restart(struct world *world, bool with_checkpoint)
-{
-    char output[TEXT_BYTES];
-    if (with_checkpoint)
-        ck_assert_int_eq(run_admin(world, "checkpoint", "", output), 0);
-    world_restart_server(world);
-}
-
-START_TEST(test_repeated_restore_undoes_nothing_that_clients_did)
-{
-    static const struct {
-        const char *removed; /* by a client since; NULL: it changed nothing */
-        bool restarts;       /* the only server did ... */
-        bool has_checkpoint; /* ... after it had saved its state */
-        uint64_t pairs;      /* that there are after all */
-        const char *refused; /* what the command says then; NULL: it ends well */
-    } cases[] = {
-        {NULL, false, false, PAIRS, NULL},
-        {"k01", false, false, 1, "clients have changed pairs since"}, /* not there yet */
-        {"k00", false, false, PAIRS, NULL}, /* the only one, so that the cluster is empty again */
-        {NULL, true, false, PAIRS, NULL},
-        {"k01", true, false, 1, "clients have changed pairs since"},
-        {NULL, true, true, 1, "cannot be told whether clients have changed"},
-    };
-    char output[TEXT_BYTES];
-    struct world *world = world_start(1);
-    begin_restore(world);
-    if (cases[_i].removed != NULL)
-        remove_key(world, cases[_i].removed);
-    if (cases[_i].restarts)
-        restart(world, cases[_i].has_checkpoint);
-    int status = run_admin(world, "restore %s/backup", directory, output);
-    ck_assert_msg((status == 0) == (cases[_i].refused == NULL), "%s", output);
-    ck_assert_msg(status == 0 || strstr(output, cases[_i].refused) != NULL, "%s", output);
-    ck_assert_uint_eq(world_figure(world, 0, "kv.records"), cases[_i].pairs);
-    world_stop(&world);
-}
-END_TEST
-
-/* --- the backup ------------------------------------------------------------------------------- */
-
 static void make_backup(void)
 {
     static struct archive archive = {.cluster = 5, .id = BACKUP, .partition_count = 1};
@@ -371,15 +282,91 @@ static void teardown(void)
     command_remove(directory);
 }
 
-Suite *weather_suite(void)
+TEST_CASE("weather", "weather", .setup = setup, .teardown = teardown, .timeout_s = 300);
+
+TEST_EACH(test_command_survives_trouble_at_each_step, COMMANDS)
 {
-    Suite *suite = suite_create("weather");
-    TCase *tests = tcase_create("weather");
-    tcase_set_timeout(tests, 300);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, test_command_survives_trouble_at_each_step, 0,
-                        (int)(sizeof COMMANDS / sizeof COMMANDS[0]));
-    tcase_add_loop_test(tests, test_repeated_restore_undoes_nothing_that_clients_did, 0, 6);
-    suite_add_tcase(suite, tests);
-    return suite;
+    static const char *const kinds[] = {"no trouble", "a refusal", "a late answer"};
+    const struct command *command = &COMMANDS[_i];
+    size_t size = (1 + (size_t)WEATHER_KINDS * STEPS_MAX) * sizeof(struct outcome);
+    struct outcome *outcomes =
+        mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    ck_assert_ptr_ne(outcomes, MAP_FAILED);
+    waitpid(begin(command, WEATHER_CALM, 0, &outcomes[0]), NULL, 0);
+    unsigned steps = outcomes[0].steps, open = 0;
+    ck_assert_msg(outcomes[0].problem[0] == '\0', "%s: %s", command->words, outcomes[0].problem);
+    ck_assert_uint_gt(steps, 0);
+    ck_assert_uint_le(steps, STEPS_MAX);
+    for (unsigned i = steps; i < WEATHER_KINDS * steps; i++) {
+        begin(command, (enum weather_kind)(i / steps), i % steps, &outcomes[i]);
+        if (++open == AT_ONCE) {
+            wait(NULL);
+            open--;
+        }
+    }
+    while (open-- > 0)
+        wait(NULL);
+    for (unsigned i = steps; i < WEATHER_KINDS * steps; i++)
+        ck_assert_msg(outcomes[i].problem[0] == '\0', "%s with %s at step %u of %u: %s",
+                      command->words, kinds[i / steps], i % steps, steps, outcomes[i].problem);
+    munmap(outcomes, size);
 }
+
+/* --- a restore that was interrupted ----------------------------------------------------------- */
+
+/* The first pair is there. */
+static void begin_restore(const struct world *world)
+{
+    static char value[VALUE_BYTES];
+    struct wire_writer pairs = {0}, body = {0};
+    memset(value, 'v', sizeof value);
+    wire_fill_add(
+        &(struct wire_fill_pair){.key = span_text("k00"), .value = span_of(value, sizeof value)},
+        &pairs);
+    wire_fill_encode(&(struct wire_fill){.id = BACKUP, .era = 1, .pairs = wire_writer_span(&pairs)},
+                     &body);
+    call(world, &(struct client_call){
+                    .op = WIRE_KV_FILL, .key = span_text("k00"), .value = wire_writer_span(&body)});
+    wire_writer_free(&pairs);
+    wire_writer_free(&body);
+}
+
+static void restart(struct world *world, bool with_checkpoint)
+{
+    char output[TEXT_BYTES];
+    if (with_checkpoint)
+        ck_assert_int_eq(run_admin(world, "checkpoint", "", output), 0);
+    world_restart_server(world);
+}
+
+TEST_LOOP(test_repeated_restore_undoes_nothing_that_clients_did, 0, 6)
+{
+    static const struct {
+        const char *removed; /* by a client since; NULL: it changed nothing */
+        bool restarts;       /* the only server did ... */
+        bool has_checkpoint; /* ... after it had saved its state */
+        uint64_t pairs;      /* that there are after all */
+        const char *refused; /* what the command says then; NULL: it ends well */
+    } cases[] = {
+        {NULL, false, false, PAIRS, NULL},
+        {"k01", false, false, 1, "clients have changed pairs since"}, /* not there yet */
+        {"k00", false, false, PAIRS, NULL}, /* the only one, so that the cluster is empty again */
+        {NULL, true, false, PAIRS, NULL},
+        {"k01", true, false, 1, "clients have changed pairs since"},
+        {NULL, true, true, 1, "cannot be told whether clients have changed"},
+    };
+    char output[TEXT_BYTES];
+    struct world *world = world_start(1);
+    begin_restore(world);
+    if (cases[_i].removed != NULL)
+        remove_key(world, cases[_i].removed);
+    if (cases[_i].restarts)
+        restart(world, cases[_i].has_checkpoint);
+    int status = run_admin(world, "restore %s/backup", directory, output);
+    ck_assert_msg((status == 0) == (cases[_i].refused == NULL), "%s", output);
+    ck_assert_msg(status == 0 || strstr(output, cases[_i].refused) != NULL, "%s", output);
+    ck_assert_uint_eq(world_figure(world, 0, "kv.records"), cases[_i].pairs);
+    world_stop(&world);
+}
+
+/* --- the backup ------------------------------------------------------------------------------- */

@@ -2,7 +2,7 @@
 #include <math.h>
 #include <stdlib.h>
 
-#include "tests/unit/bench/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/bench/ycsb.h"
 #include "wire/kv.h"
 
@@ -29,7 +29,10 @@ static void end(struct fixture *self)
     ycsb_keys_destroy(&self->keys);
 }
 
-START_TEST(test_keys_are_ycsbs)
+/* The timeout allows for sanitizers on a busy machine. */
+TEST_CASE("generator", "generator", .timeout_s = 120);
+
+TEST(test_keys_are_ycsbs)
 {
     const struct {
         uint64_t record;
@@ -48,7 +51,6 @@ START_TEST(test_keys_are_ycsbs)
         ck_assert_str_eq(key, known[i].key);
     }
 }
-END_TEST
 
 static int descending(const void *a, const void *b)
 {
@@ -82,7 +84,7 @@ static void expect_percent(unsigned count, double percent, double slack)
     ck_assert_msg(fabs(got - percent) <= slack, "%.3f %%, expected %.2f", got, percent);
 }
 
-START_TEST(test_zipfian_hot_records_are_ycsbs)
+TEST(test_zipfian_hot_records_are_ycsbs)
 {
     unsigned *counts = draw_records("a");
     expect_percent(counts[144], 3.86, 0.1);
@@ -96,9 +98,8 @@ START_TEST(test_zipfian_hot_records_are_ycsbs)
     expect_percent(ten, 12.6, 0.2);
     free(counts);
 }
-END_TEST
 
-START_TEST(test_latest_prefers_the_newest)
+TEST(test_latest_prefers_the_newest)
 {
     unsigned *counts = draw_records("d");
     expect_percent(counts[999], 12.94, 0.2);
@@ -106,9 +107,8 @@ START_TEST(test_latest_prefers_the_newest)
     ck_assert_uint_eq(counts[0], 0); /* YCSB never reads the oldest with it */
     free(counts);
 }
-END_TEST
 
-START_TEST(test_latest_follows_acknowledged_inserts)
+TEST(test_latest_follows_acknowledged_inserts)
 {
     struct fixture fixture;
     begin(&fixture, "d", 1);
@@ -127,9 +127,8 @@ START_TEST(test_latest_follows_acknowledged_inserts)
     expect_percent(10 * newest, 95 / zeta, 0.5);
     end(&fixture);
 }
-END_TEST
 
-START_TEST(test_zipfian_never_draws_what_is_not_acknowledged)
+TEST(test_zipfian_never_draws_what_is_not_acknowledged)
 {
     struct fixture fixture;
     ycsb_workload_builtin("e", &fixture.workload);
@@ -151,9 +150,8 @@ START_TEST(test_zipfian_never_draws_what_is_not_acknowledged)
     ck_assert_uint_gt(beyond, 0);
     end(&fixture);
 }
-END_TEST
 
-START_TEST(test_uniform_reaches_every_record_alike)
+TEST(test_uniform_reaches_every_record_alike)
 {
     struct fixture fixture;
     ycsb_workload_builtin("c", &fixture.workload);
@@ -167,9 +165,8 @@ START_TEST(test_uniform_reaches_every_record_alike)
         ck_assert(counts[i] > 800 && counts[i] < 1200);
     end(&fixture);
 }
-END_TEST
 
-START_TEST(test_mix_is_as_asked)
+TEST(test_mix_is_as_asked)
 {
     const char *letters[] = {"a", "b", "c", "d", "e", "f", "w"};
     for (size_t i = 0; i < sizeof letters / sizeof letters[0]; i++) {
@@ -183,9 +180,8 @@ START_TEST(test_mix_is_as_asked)
         end(&fixture);
     }
 }
-END_TEST
 
-START_TEST(test_scan_lengths_are_uniform_from_1_to_100)
+TEST(test_scan_lengths_are_uniform_from_1_to_100)
 {
     struct fixture fixture;
     begin(&fixture, "e", 5);
@@ -201,9 +197,8 @@ START_TEST(test_scan_lengths_are_uniform_from_1_to_100)
         ck_assert(counts[i] > 760 && counts[i] < 1140);
     end(&fixture);
 }
-END_TEST
 
-START_TEST(test_zipfian_scan_lengths_stay_in_bounds)
+TEST(test_zipfian_scan_lengths_stay_in_bounds)
 {
     struct fixture fixture;
     ycsb_workload_builtin("e", &fixture.workload);
@@ -223,9 +218,8 @@ START_TEST(test_zipfian_scan_lengths_stay_in_bounds)
     ck_assert(counts[5] > counts[6] && counts[6] > counts[8]);
     end(&fixture);
 }
-END_TEST
 
-START_TEST(test_same_seed_gives_the_same_operations)
+TEST(test_same_seed_gives_the_same_operations)
 {
     struct fixture one, two, other;
     begin(&one, "e", 1);
@@ -244,9 +238,8 @@ START_TEST(test_same_seed_gives_the_same_operations)
     end(&two);
     end(&other);
 }
-END_TEST
 
-START_TEST(test_one_record_is_enough_for_every_distribution)
+TEST(test_one_record_is_enough_for_every_distribution)
 {
     for (int request = YCSB_UNIFORM; request <= YCSB_LATEST; request++) {
         struct fixture fixture;
@@ -260,9 +253,8 @@ START_TEST(test_one_record_is_enough_for_every_distribution)
         end(&fixture);
     }
 }
-END_TEST
 
-START_TEST(test_values_are_legal_and_differ)
+TEST(test_values_are_legal_and_differ)
 {
     struct wire_random random = {4};
     uint8_t one[1003], two[1003];
@@ -272,26 +264,4 @@ START_TEST(test_values_are_legal_and_differ)
     }
     ycsb_value_fill(&random, two, sizeof two);
     ck_assert(memcmp(one, two, 1000) != 0);
-}
-END_TEST
-
-Suite *generator_suite(void)
-{
-    Suite *suite = suite_create("generator");
-    TCase *tests = tcase_create("generator");
-    tcase_set_timeout(tests, 120); /* sanitizers on a busy machine */
-    tcase_add_test(tests, test_keys_are_ycsbs);
-    tcase_add_test(tests, test_zipfian_hot_records_are_ycsbs);
-    tcase_add_test(tests, test_latest_prefers_the_newest);
-    tcase_add_test(tests, test_latest_follows_acknowledged_inserts);
-    tcase_add_test(tests, test_zipfian_never_draws_what_is_not_acknowledged);
-    tcase_add_test(tests, test_uniform_reaches_every_record_alike);
-    tcase_add_test(tests, test_mix_is_as_asked);
-    tcase_add_test(tests, test_scan_lengths_are_uniform_from_1_to_100);
-    tcase_add_test(tests, test_zipfian_scan_lengths_stay_in_bounds);
-    tcase_add_test(tests, test_same_seed_gives_the_same_operations);
-    tcase_add_test(tests, test_one_record_is_enough_for_every_distribution);
-    tcase_add_test(tests, test_values_are_legal_and_differ);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

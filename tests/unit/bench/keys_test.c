@@ -2,7 +2,7 @@
 #include <pthread.h>
 #include <stdlib.h>
 
-#include "tests/unit/bench/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/bench/keys.h"
 
 static struct ycsb_keys *keys_of(struct ycsb_workload *workload, uint64_t records)
@@ -12,7 +12,9 @@ static struct ycsb_keys *keys_of(struct ycsb_workload *workload, uint64_t record
     return ycsb_keys_new(workload);
 }
 
-START_TEST(test_keys_newest_waits_for_all_before_it)
+TEST_CASE("keys", "keys", .timeout_s = 60);
+
+TEST(test_keys_newest_waits_for_all_before_it)
 {
     struct ycsb_workload workload;
     struct ycsb_keys *keys = keys_of(&workload, 10);
@@ -29,7 +31,6 @@ START_TEST(test_keys_newest_waits_for_all_before_it)
     ycsb_keys_destroy(&keys);
     ck_assert_ptr_null(keys);
 }
-END_TEST
 
 static int by_bytes(const void *a, const void *b)
 {
@@ -56,16 +57,15 @@ static void expect_ends(struct ycsb_keys *keys, const struct ycsb_workload *work
     free(sorted);
 }
 
-START_TEST(test_scan_ends_at_nth_known_key_or_the_last)
+TEST(test_scan_ends_at_nth_known_key_or_the_last)
 {
     struct ycsb_workload workload;
     struct ycsb_keys *keys = keys_of(&workload, 200);
     expect_ends(keys, &workload, 200);
     ycsb_keys_destroy(&keys);
 }
-END_TEST
 
-START_TEST(test_scan_end_knows_acknowledged_inserts_only)
+TEST(test_scan_end_knows_acknowledged_inserts_only)
 {
     struct ycsb_workload workload;
     struct ycsb_keys *keys = keys_of(&workload, 50);
@@ -77,9 +77,8 @@ START_TEST(test_scan_end_knows_acknowledged_inserts_only)
     expect_ends(keys, &workload, 70);
     ycsb_keys_destroy(&keys);
 }
-END_TEST
 
-START_TEST(test_scan_end_follows_byte_order_not_numbers)
+TEST(test_scan_end_follows_byte_order_not_numbers)
 {
     struct ycsb_workload workload;
     ycsb_workload_builtin("e", &workload);
@@ -93,9 +92,8 @@ START_TEST(test_scan_end_follows_byte_order_not_numbers)
     ck_assert_str_eq(end, "user2");
     ycsb_keys_destroy(&keys);
 }
-END_TEST
 
-START_TEST(test_scan_from_behind_all_keys_ends_at_its_start)
+TEST(test_scan_from_behind_all_keys_ends_at_its_start)
 {
     struct ycsb_workload workload;
     struct ycsb_keys *keys = keys_of(&workload, 3);
@@ -104,7 +102,6 @@ START_TEST(test_scan_from_behind_all_keys_ends_at_its_start)
     ck_assert_str_eq(end, "userx");
     ycsb_keys_destroy(&keys);
 }
-END_TEST
 
 enum {
     THREADS = 4,
@@ -123,7 +120,7 @@ static void *insert_many(void *argument)
     return NULL;
 }
 
-START_TEST(test_keys_are_shared_by_threads)
+TEST(test_keys_are_shared_by_threads)
 {
     struct ycsb_workload workload;
     struct ycsb_keys *keys = keys_of(&workload, 100);
@@ -134,20 +131,4 @@ START_TEST(test_keys_are_shared_by_threads)
         pthread_join(threads[i], NULL);
     ck_assert_uint_eq(ycsb_keys_last(keys), 99 + THREADS * TAKEN_EACH);
     ycsb_keys_destroy(&keys);
-}
-END_TEST
-
-Suite *keys_suite(void)
-{
-    Suite *suite = suite_create("keys");
-    TCase *tests = tcase_create("keys");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_keys_newest_waits_for_all_before_it);
-    tcase_add_test(tests, test_scan_ends_at_nth_known_key_or_the_last);
-    tcase_add_test(tests, test_scan_end_knows_acknowledged_inserts_only);
-    tcase_add_test(tests, test_scan_end_follows_byte_order_not_numbers);
-    tcase_add_test(tests, test_scan_from_behind_all_keys_ends_at_its_start);
-    tcase_add_test(tests, test_keys_are_shared_by_threads);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

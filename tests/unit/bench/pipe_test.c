@@ -6,7 +6,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
-#include "tests/unit/bench/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/bench/pipe.h"
 
 static const struct {
@@ -42,7 +42,9 @@ static const struct {
     {WIRE_KV_SCAN, false, "ERROR timeout: nothing was read or changed", BENCH_ANSWER_FAILED},
 };
 
-START_TEST(test_lines_mean_what_the_client_means)
+TEST_CASE("pipe", "pipe", .timeout_s = 120);
+
+TEST(test_lines_mean_what_the_client_means)
 {
     struct span key = span_text("k1");
     for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
@@ -51,7 +53,6 @@ START_TEST(test_lines_mean_what_the_client_means)
         ck_assert_msg(got == lines[i].expected, "line %zu, '%s': %d", i, lines[i].line, (int)got);
     }
 }
-END_TEST
 
 /* --- programs -------------------------------------------------------------------------------- */
 
@@ -100,7 +101,7 @@ static void end(int epoll, struct bench_caller *caller)
     close(epoll);
 }
 
-START_TEST(test_calls_go_through_a_program)
+TEST(test_calls_go_through_a_program)
 {
     int epoll = epoll_create1(EPOLL_CLOEXEC);
     struct bench_caller *caller = begin(
@@ -119,9 +120,8 @@ START_TEST(test_calls_go_through_a_program)
     ck_assert_ptr_null(bench_caller_trouble(caller));
     end(epoll, caller);
 }
-END_TEST
 
-START_TEST(test_a_value_longer_than_a_pipe_goes_through)
+TEST(test_a_value_longer_than_a_pipe_goes_through)
 {
     enum { BYTES = 1000 * 1000 };
     static uint8_t value[BYTES];
@@ -133,9 +133,8 @@ START_TEST(test_a_value_longer_than_a_pipe_goes_through)
     ck_assert(last.outcome == CLIENT_OK && last.found);
     end(epoll, caller);
 }
-END_TEST
 
-START_TEST(test_a_program_that_ends_is_trouble)
+TEST(test_a_program_that_ends_is_trouble)
 {
     static const char *const scripts[] = {"exit 3", "read -r line", "exec /no/such/program",
                                           "echo GET k v; echo GET k v; read -r line; exec cat",
@@ -149,9 +148,8 @@ START_TEST(test_a_program_that_ends_is_trouble)
         end(epoll, caller);
     }
 }
-END_TEST
 
-START_TEST(test_a_program_that_does_not_end_is_ended)
+TEST(test_a_program_that_does_not_end_is_ended)
 {
     int epoll = epoll_create1(EPOLL_CLOEXEC);
     struct bench_caller *caller =
@@ -159,19 +157,4 @@ START_TEST(test_a_program_that_does_not_end_is_ended)
     struct epoll_event event;
     ck_assert_int_eq(epoll_wait(epoll, &event, 1, 60000), 1);
     end(epoll, caller);
-}
-END_TEST
-
-Suite *pipe_suite(void)
-{
-    Suite *suite = suite_create("pipe");
-    TCase *tests = tcase_create("pipe");
-    tcase_set_timeout(tests, 120);
-    tcase_add_test(tests, test_lines_mean_what_the_client_means);
-    tcase_add_test(tests, test_calls_go_through_a_program);
-    tcase_add_test(tests, test_a_value_longer_than_a_pipe_goes_through);
-    tcase_add_test(tests, test_a_program_that_ends_is_trouble);
-    tcase_add_test(tests, test_a_program_that_does_not_end_is_ended);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

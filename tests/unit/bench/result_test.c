@@ -1,7 +1,7 @@
 /* Counting, merging and showing. */
 #include <stdlib.h>
 
-#include "tests/unit/bench/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/random.h"
 #include "tools/bench/result.h"
 
@@ -27,7 +27,9 @@ static int ascending(const void *a, const void *b)
     return x < y ? -1 : x > y;
 }
 
-START_TEST(test_merged_results_are_those_of_all_values)
+TEST_CASE("result", "result");
+
+TEST(test_merged_results_are_those_of_all_values)
 {
     enum { VALUES = 10000, PARTS = 7 };
     static struct bench_result parts[PARTS], merged, whole;
@@ -52,9 +54,8 @@ START_TEST(test_merged_results_are_those_of_all_values)
         ck_assert(shown >= exact && shown <= exact + exact / 32 + 1);
     }
 }
-END_TEST
 
-START_TEST(test_merging_keeps_the_rest)
+TEST(test_merging_keeps_the_rest)
 {
     static struct bench_result a, b;
     a.elapsed = 5;
@@ -75,7 +76,6 @@ START_TEST(test_merging_keeps_the_rest)
     ck_assert_int_eq(a.cpu, 6);
     ck_assert(a.partial);
 }
-END_TEST
 
 static void fill(struct bench_result *result)
 {
@@ -85,7 +85,7 @@ static void fill(struct bench_result *result)
     result->kinds[YCSB_UPDATE].errors = 1;
 }
 
-START_TEST(test_json_is_one_line_of_all_figures)
+TEST(test_json_is_one_line_of_all_figures)
 {
     static struct bench_result result;
     fill(&result);
@@ -103,9 +103,8 @@ START_TEST(test_json_is_one_line_of_all_figures)
               "\"p99_us\":0,\"p999_us\":0,\"max_us\":0,\"errors\":1,\"missing\":0}}}\n");
     free(text);
 }
-END_TEST
 
-START_TEST(test_json_of_nothing_is_whole)
+TEST(test_json_of_nothing_is_whole)
 {
     static struct bench_result result;
     result.partial = true;
@@ -114,9 +113,8 @@ START_TEST(test_json_of_nothing_is_whole)
     ck_assert_ptr_nonnull(strstr(text, "\"partial\":true,\"by_op\":{}}\n"));
     free(text);
 }
-END_TEST
 
-START_TEST(test_text_names_what_went_wrong)
+TEST(test_text_names_what_went_wrong)
 {
     static struct bench_result result;
     fill(&result);
@@ -137,9 +135,8 @@ START_TEST(test_text_names_what_went_wrong)
     ck_assert_ptr_nonnull(strstr(text, "PARTIAL: the run ended early, with 8 operations"));
     free(text);
 }
-END_TEST
 
-START_TEST(test_histogram_file_adds_up)
+TEST(test_histogram_file_adds_up)
 {
     static struct bench_result result;
     fill(&result);
@@ -154,7 +151,6 @@ START_TEST(test_histogram_file_adds_up)
                            "READ 10 1\nREAD 20 1\nREAD 30 1\nREAD 40 1\nREAD 65 2\n");
     free(text);
 }
-END_TEST
 
 /* A phase in the layout that scripts parse. */
 static void check_phase(const struct bench_result *result, const char *expected)
@@ -168,7 +164,7 @@ static void check_phase(const struct bench_result *result, const char *expected)
     free(text);
 }
 
-START_TEST(test_phase_counts_calls_and_operations)
+TEST(test_phase_counts_calls_and_operations)
 {
     static struct bench_result result;
     fill(&result);
@@ -181,9 +177,8 @@ START_TEST(test_phase_counts_calls_and_operations)
                          "    Latency:    UPDATE  ops 1  avg 25  min 25  max 25  p99 25  us\n"
                          "                READ  ops 5  avg 21  min 5  max 40  p99 40  us\n");
 }
-END_TEST
 
-START_TEST(test_partial_phase_says_so)
+TEST(test_partial_phase_says_so)
 {
     static struct bench_result result;
     fill(&result);
@@ -194,21 +189,4 @@ START_TEST(test_partial_phase_says_so)
                          "    Latency:    READ  ops 4  avg 25  min 10  max 40  p99 40  us\n"
                          "    ERRORS: 1 calls failed\n"
                          "    PARTIAL: the phase ended early, with 3 calls unanswered\n");
-}
-END_TEST
-
-Suite *result_suite(void)
-{
-    Suite *suite = suite_create("result");
-    TCase *tests = tcase_create("result");
-    tcase_add_test(tests, test_merged_results_are_those_of_all_values);
-    tcase_add_test(tests, test_merging_keeps_the_rest);
-    tcase_add_test(tests, test_json_is_one_line_of_all_figures);
-    tcase_add_test(tests, test_json_of_nothing_is_whole);
-    tcase_add_test(tests, test_text_names_what_went_wrong);
-    tcase_add_test(tests, test_histogram_file_adds_up);
-    tcase_add_test(tests, test_phase_counts_calls_and_operations);
-    tcase_add_test(tests, test_partial_phase_says_so);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

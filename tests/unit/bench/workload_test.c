@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "tests/unit/bench/suites.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/test.h"
 #include "tools/bench/workload.h"
 
 static enum wire_error of_text(const char *text, struct ycsb_workload *workload,
@@ -33,7 +33,9 @@ static struct ycsb_workload builtin(const char *letter)
     return workload;
 }
 
-START_TEST(test_workload_letters_have_ycsbs_mixes)
+TEST_CASE("workload", "workload");
+
+TEST(test_workload_letters_have_ycsbs_mixes)
 {
     const struct {
         const char *letter;
@@ -57,18 +59,16 @@ START_TEST(test_workload_letters_have_ycsbs_mixes)
     ck_assert_uint_eq(builtin("E").scan_max, 100);
     ck_assert_uint_eq(builtin("e").scan_min, 1);
 }
-END_TEST
 
-START_TEST(test_workload_no_other_letter_is_built_in)
+TEST(test_workload_no_other_letter_is_built_in)
 {
     struct ycsb_workload workload;
     const char *letters[] = {"g", "", "aa", "A ", "/"};
     for (size_t i = 0; i < sizeof letters / sizeof letters[0]; i++)
         ck_assert_int_eq(ycsb_workload_builtin(letters[i], &workload), WIRE_NOT_FOUND);
 }
-END_TEST
 
-START_TEST(test_workload_reads_ycsbs_own_file)
+TEST(test_workload_reads_ycsbs_own_file)
 {
     struct ycsb_workload workload;
     struct ycsb_problem problem;
@@ -90,9 +90,8 @@ START_TEST(test_workload_reads_ycsbs_own_file)
     ck_assert_uint_eq(ycsb_workload_key(&workload, 42, key), 10);
     ck_assert_str_eq(key, "user000042");
 }
-END_TEST
 
-START_TEST(test_workload_without_properties_has_ycsbs_defaults)
+TEST(test_workload_without_properties_has_ycsbs_defaults)
 {
     struct ycsb_workload workload;
     struct ycsb_problem problem;
@@ -102,9 +101,8 @@ START_TEST(test_workload_without_properties_has_ycsbs_defaults)
     ck_assert_int_eq(workload.request, YCSB_UNIFORM);
     ck_assert_uint_eq(workload.scan_max, 1000);
 }
-END_TEST
 
-START_TEST(test_workload_bad_numbers_are_refused_with_one_line)
+TEST(test_workload_bad_numbers_are_refused_with_one_line)
 {
     expect_refused("recordcount=many",
                    "recordcount: given 'many', expected a number from 1 to 100000000");
@@ -122,9 +120,8 @@ START_TEST(test_workload_bad_numbers_are_refused_with_one_line)
                    "fieldlength: given '2000', expected a number from 1 to 1048");
     expect_refused("zeropadding=1\x01", "zeropadding: given '1?', expected a number from 0 to 40");
 }
-END_TEST
 
-START_TEST(test_workload_bad_shares_are_refused)
+TEST(test_workload_bad_shares_are_refused)
 {
     const char *shares[] = {"-0.1", "nan", "inf", "half", "0.5x", ""};
     for (size_t i = 0; i < sizeof shares / sizeof shares[0]; i++) {
@@ -137,9 +134,8 @@ START_TEST(test_workload_bad_shares_are_refused)
     expect_refused("readproportion=0\nupdateproportion=0",
                    "readproportion and the others: given '0', expected a sum above 0");
 }
-END_TEST
 
-START_TEST(test_workload_unknown_words_are_refused)
+TEST(test_workload_unknown_words_are_refused)
 {
     expect_refused("workload=site.ycsb.workloads.TimeSeriesWorkload",
                    "workload: given 'site.ycsb.workloads.TimeSeriesWorkload', expected "
@@ -148,9 +144,8 @@ START_TEST(test_workload_unknown_words_are_refused)
                    "requestdistribution: given 'hotspot', expected uniform or zipfian or latest");
     expect_refused("insertstart=5", "insertstart: given '5', expected a number from 0 to 0");
 }
-END_TEST
 
-START_TEST(test_workload_what_is_not_done_here_is_refused)
+TEST(test_workload_what_is_not_done_here_is_refused)
 {
     expect_refused("dataintegrity=true", "dataintegrity: given 'true', expected false");
     expect_refused("dotransactions=false", "dotransactions: given 'false', expected true");
@@ -159,9 +154,8 @@ START_TEST(test_workload_what_is_not_done_here_is_refused)
     expect_refused("recordcount=9\ninsertcount=5",
                    "insertcount: given '5', expected a number from 9 to 9");
 }
-END_TEST
 
-START_TEST(test_workload_length_and_clients_are_said_or_not)
+TEST(test_workload_length_and_clients_are_said_or_not)
 {
     struct ycsb_workload workload;
     struct ycsb_problem problem;
@@ -176,7 +170,6 @@ START_TEST(test_workload_length_and_clients_are_said_or_not)
     ck_assert_uint_eq(workload.operation_count + workload.seconds_max, 0);
     ck_assert_uint_eq(workload.client_count + workload.rate, 0);
 }
-END_TEST
 
 static void find_workload(void *path)
 {
@@ -199,7 +192,7 @@ static struct capture said_of(const char *text)
     return said;
 }
 
-START_TEST(test_workload_unknown_names_get_a_line_each)
+TEST(test_workload_unknown_names_get_a_line_each)
 {
     struct capture said = said_of("# a comment\r\nreadproportion=1\r\n\r\nupdatepropotion=0\r\n"
                                   "workload site.ycsb.workloads.\\\r\n  CoreWorkload\r\n"
@@ -216,9 +209,8 @@ START_TEST(test_workload_unknown_names_get_a_line_each)
     ck_assert_ptr_null(strstr(said.err, "colour10"));
     ck_assert_ptr_nonnull(strstr(said.err, ": 2 more names are ignored\n"));
 }
-END_TEST
 
-START_TEST(test_workload_names_that_change_no_call_are_passed_over)
+TEST(test_workload_names_that_change_no_call_are_passed_over)
 {
     struct capture said =
         said_of("db=site.ycsb.BasicDB\ndb.url=x\nmeasurementtype=histogram\nexporter=y\n"
@@ -226,16 +218,14 @@ START_TEST(test_workload_names_that_change_no_call_are_passed_over)
                 "basicdb.verbose=false\ntable=usertable\nhotspotdatafraction=0.2\nstatus=true\n");
     ck_assert_str_eq(said.err, "");
 }
-END_TEST
 
-START_TEST(test_workload_first_problem_is_the_one_named)
+TEST(test_workload_first_problem_is_the_one_named)
 {
     expect_refused("fieldcount=x\nreadproportion=y",
                    "readproportion: given 'y', expected a number that is not negative");
 }
-END_TEST
 
-START_TEST(test_workload_is_found_by_letter_or_file)
+TEST(test_workload_is_found_by_letter_or_file)
 {
     struct ycsb_workload workload;
     struct ycsb_problem problem;
@@ -258,26 +248,4 @@ START_TEST(test_workload_is_found_by_letter_or_file)
                                    "(No such file or directory)");
     ck_assert_int_eq(ycsb_workload_find("/", &workload, &problem), WIRE_USAGE);
     ck_assert_int_eq(ycsb_workload_find("B", &workload, &problem), WIRE_OK);
-}
-END_TEST
-
-Suite *workload_suite(void)
-{
-    Suite *suite = suite_create("workload");
-    TCase *tests = tcase_create("workload");
-    tcase_add_test(tests, test_workload_letters_have_ycsbs_mixes);
-    tcase_add_test(tests, test_workload_no_other_letter_is_built_in);
-    tcase_add_test(tests, test_workload_reads_ycsbs_own_file);
-    tcase_add_test(tests, test_workload_without_properties_has_ycsbs_defaults);
-    tcase_add_test(tests, test_workload_bad_numbers_are_refused_with_one_line);
-    tcase_add_test(tests, test_workload_bad_shares_are_refused);
-    tcase_add_test(tests, test_workload_unknown_words_are_refused);
-    tcase_add_test(tests, test_workload_what_is_not_done_here_is_refused);
-    tcase_add_test(tests, test_workload_length_and_clients_are_said_or_not);
-    tcase_add_test(tests, test_workload_unknown_names_get_a_line_each);
-    tcase_add_test(tests, test_workload_names_that_change_no_call_are_passed_over);
-    tcase_add_test(tests, test_workload_first_problem_is_the_one_named);
-    tcase_add_test(tests, test_workload_is_found_by_letter_or_file);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

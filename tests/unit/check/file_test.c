@@ -5,7 +5,7 @@
 
 #include "tests/unit/check/build.h"
 #include "tests/unit/check/generate.h"
-#include "tests/unit/check/suites.h"
+#include "tests/unit/support/test.h"
 
 #define HEADER "# madkv-history 1\n"
 
@@ -36,7 +36,9 @@ static void assert_refused(const char *text, size_t line, const char *reason)
     assert_refused_bytes(text, strlen(text), line, reason);
 }
 
-START_TEST(test_history_reads_back_what_it_wrote)
+TEST_CASE("file", "file");
+
+TEST(test_history_reads_back_what_it_wrote)
 {
     struct generator generator = {
         .seed = 3,
@@ -62,9 +64,8 @@ START_TEST(test_history_reads_back_what_it_wrote)
     history_free(&history);
     history_free(&copy);
 }
-END_TEST
 
-START_TEST(test_history_keeps_odd_bytes_apart)
+TEST(test_history_keeps_odd_bytes_apart)
 {
     static const char text[] = HEADER "1\t10\t20\tPUT\t-\t==\tok\tnot_found\n"
                                       "1\t30\t40\tSWAP\t-\t=-\tok\t==\n"
@@ -81,9 +82,8 @@ START_TEST(test_history_keeps_odd_bytes_apart)
     free(copy);
     history_free(&history);
 }
-END_TEST
 
-START_TEST(test_history_skips_comments_and_blank_lines)
+TEST(test_history_skips_comments_and_blank_lines)
 {
     struct history *history = history_new();
     struct history_error error;
@@ -92,10 +92,9 @@ START_TEST(test_history_skips_comments_and_blank_lines)
     ck_assert_uint_eq(history_count(history), 1);
     history_free(&history);
 }
-END_TEST
 
 /* The line ends of Windows, the mark of UTF-8, and both byte orders of UTF-16. */
-START_TEST(test_history_means_the_same_however_it_was_saved)
+TEST(test_history_means_the_same_however_it_was_saved)
 {
     static const char text[] = HEADER "1\t10\t20\tPUT\tk\t=a\tok\tnot_found\n"
                                       "1\t30\t40\tGET\tk\t-\tok\t=a\n";
@@ -131,19 +130,17 @@ START_TEST(test_history_means_the_same_however_it_was_saved)
         history_free(&history);
     }
 }
-END_TEST
 
-START_TEST(test_history_names_characters_that_look_right)
+TEST(test_history_names_characters_that_look_right)
 {
     assert_refused(HEADER "\xe2\x80\x8b" "1\t10\t20\tGET\tk\t-\tok\t-\n", 2,
                    "; the line holds U+200B (zero-width space)");
     assert_refused(HEADER "1\t10\t20\tGET\tk\t\xe2\x80\x93\tok\t-\n", 2, "U+2013 (dash)");
     assert_refused(HEADER "# a\n\xef\xbb\xbf# b\n", 3, "U+FEFF (byte-order mark)");
 }
-END_TEST
 
 /* Longer than what is read at once, so that lines begin and end anywhere in it. */
-START_TEST(test_history_reads_lines_of_any_length)
+TEST(test_history_reads_lines_of_any_length)
 {
     size_t size = 0;
     char *text = NULL;
@@ -164,32 +161,28 @@ START_TEST(test_history_reads_lines_of_any_length)
     free(text);
     history_free(&history);
 }
-END_TEST
 
-START_TEST(test_history_refuses_wrong_header)
+TEST(test_history_refuses_wrong_header)
 {
     assert_refused("", 0, "empty");
     assert_refused("# madkv-history 2\n", 1, "expected \"# madkv-history 1\"");
     assert_refused("1\t10\t20\tGET\tk\t-\tok\t-\n", 1, "begins with");
 }
-END_TEST
 
-START_TEST(test_history_refuses_cut_line)
+TEST(test_history_refuses_cut_line)
 {
     assert_refused(HEADER "1\t10\t20\tGET\tk\t-\tok\t=abc", 2, "cut short");
     assert_refused("# madkv-history 1", 1, "cut short");
 }
-END_TEST
 
-START_TEST(test_history_refuses_wrong_number_of_fields)
+TEST(test_history_refuses_wrong_number_of_fields)
 {
     assert_refused(HEADER "# ok\n1\t10\t20\tGET\tk\t-\tok\n", 3, "fewer than 8");
     assert_refused(HEADER "1\t10\t20\tGET\tk\t-\tok\t-\t\n", 2, "more than 8");
     assert_refused(HEADER "1 10 20 GET k - ok -\n", 2, "fewer than 8");
 }
-END_TEST
 
-START_TEST(test_history_refuses_wrong_words_and_numbers)
+TEST(test_history_refuses_wrong_words_and_numbers)
 {
     assert_refused(HEADER "x\t10\t20\tGET\tk\t-\tok\t-\n", 2, "client is \"x\"");
     assert_refused(HEADER "1\t-1\t20\tGET\tk\t-\tok\t-\n", 2, "invoke_ns is \"-1\"");
@@ -201,9 +194,8 @@ START_TEST(test_history_refuses_wrong_words_and_numbers)
     assert_refused(HEADER "1\t10\t20\tget\tk\t-\tok\t-\n", 2, "op is \"get\"");
     assert_refused(HEADER "1\t10\t20\tGET\tk\t-\tmaybe\t-\n", 2, "outcome is \"maybe\"");
 }
-END_TEST
 
-START_TEST(test_history_refuses_wrong_arguments_and_results)
+TEST(test_history_refuses_wrong_arguments_and_results)
 {
     assert_refused(HEADER "1\t10\t20\tGET\t\t-\tok\t-\n", 2, "key is \"\"");
     assert_refused(HEADER "1\t10\t20\tGET\ta b\t-\tok\t-\n", 2, "key is \"a b\"");
@@ -220,9 +212,8 @@ START_TEST(test_history_refuses_wrong_arguments_and_results)
     assert_refused(HEADER "1\t10\t20\tSCAN\ta\t=b\tok\t=a 1 \n", 2, "result is");
     assert_refused(HEADER "1\t10\t20\tSCAN\ta\t=b\tok\t=\n", 2, "result is \"=\"");
 }
-END_TEST
 
-START_TEST(test_history_refuses_nul_and_cuts_long_text_in_message)
+TEST(test_history_refuses_nul_and_cuts_long_text_in_message)
 {
     static const char nul[] = HEADER "1\t10\t20\tGET\ta\0b\t-\tok\t-\n";
     assert_refused_bytes(nul, sizeof(nul) - 1, 2, "key is \"a\\x00b\"");
@@ -233,9 +224,8 @@ START_TEST(test_history_refuses_nul_and_cuts_long_text_in_message)
     strcpy(text + sizeof(text) - 20, "\tk\t-\tok\t-\n");
     assert_refused(text, 2, "xxx...\", expected PUT");
 }
-END_TEST
 
-START_TEST(test_history_built_live_equals_appended_one)
+TEST(test_history_built_live_equals_appended_one)
 {
     struct history *history = history_new();
     struct history_record put = {
@@ -259,26 +249,4 @@ START_TEST(test_history_built_live_equals_appended_one)
     history_end(history, put_call, &put);
     ck_assert_int_eq(check_history(history, NULL, NULL), CHECK_VIOLATION);
     history_free(&history);
-}
-END_TEST
-
-Suite *file_suite(void)
-{
-    Suite *suite = suite_create("file");
-    TCase *tcase = tcase_create("file");
-    tcase_add_test(tcase, test_history_reads_back_what_it_wrote);
-    tcase_add_test(tcase, test_history_keeps_odd_bytes_apart);
-    tcase_add_test(tcase, test_history_skips_comments_and_blank_lines);
-    tcase_add_test(tcase, test_history_means_the_same_however_it_was_saved);
-    tcase_add_test(tcase, test_history_names_characters_that_look_right);
-    tcase_add_test(tcase, test_history_reads_lines_of_any_length);
-    tcase_add_test(tcase, test_history_refuses_wrong_header);
-    tcase_add_test(tcase, test_history_refuses_cut_line);
-    tcase_add_test(tcase, test_history_refuses_wrong_number_of_fields);
-    tcase_add_test(tcase, test_history_refuses_wrong_words_and_numbers);
-    tcase_add_test(tcase, test_history_refuses_wrong_arguments_and_results);
-    tcase_add_test(tcase, test_history_refuses_nul_and_cuts_long_text_in_message);
-    tcase_add_test(tcase, test_history_built_live_equals_appended_one);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

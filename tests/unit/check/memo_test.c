@@ -1,7 +1,6 @@
 /* The memo: equal keys are found, and what spent more is covered by what spent less. */
-#include <check.h>
 
-#include "tests/unit/check/suites.h"
+#include "tests/unit/support/test.h"
 #include "tools/check/memo.h"
 
 /* Adds a configuration with a key of two words and `spent` as its bit set, if not 0. */
@@ -12,7 +11,9 @@ static enum memo_answer add(struct memo *memo, uint64_t a, uint64_t b, uint64_t 
     return memo_add(memo, &entry);
 }
 
-START_TEST(test_memo_finds_what_was_added)
+TEST_CASE("memo", "memo");
+
+TEST(test_memo_finds_what_was_added)
 {
     struct memo *memo = memo_new(1 << 20);
     for (unsigned round = 0; round < 2; round++) {
@@ -24,9 +25,8 @@ START_TEST(test_memo_finds_what_was_added)
     memo_free(&memo);
     ck_assert_ptr_null(memo);
 }
-END_TEST
 
-START_TEST(test_memo_covers_supersets_of_what_was_spent)
+TEST(test_memo_covers_supersets_of_what_was_spent)
 {
     struct memo *memo = memo_new(1 << 20);
     ck_assert_int_eq(add(memo, 1, 2, 5), MEMO_NEW);
@@ -35,9 +35,8 @@ START_TEST(test_memo_covers_supersets_of_what_was_spent)
     ck_assert_int_eq(add(memo, 1, 3, 7), MEMO_NEW);
     memo_free(&memo);
 }
-END_TEST
 
-START_TEST(test_memo_keeps_subsets_and_others_apart)
+TEST(test_memo_keeps_subsets_and_others_apart)
 {
     struct memo *memo = memo_new(1 << 20);
     ck_assert_int_eq(add(memo, 1, 2, 6), MEMO_NEW);
@@ -48,9 +47,8 @@ START_TEST(test_memo_keeps_subsets_and_others_apart)
     ck_assert_int_eq(add(memo, 1, 2, 1), MEMO_SEEN);
     memo_free(&memo);
 }
-END_TEST
 
-START_TEST(test_memo_compares_bit_sets_of_different_size)
+TEST(test_memo_compares_bit_sets_of_different_size)
 {
     struct memo *memo = memo_new(1 << 20);
     uint64_t key = 1;
@@ -64,9 +62,8 @@ START_TEST(test_memo_compares_bit_sets_of_different_size)
     ck_assert_int_eq(memo_add(memo, &entry), MEMO_SEEN);
     memo_free(&memo);
 }
-END_TEST
 
-START_TEST(test_memo_tells_word_from_next_part)
+TEST(test_memo_tells_word_from_next_part)
 {
     struct memo *memo = memo_new(1 << 20);
     uint64_t words[] = {1, 2};
@@ -76,9 +73,8 @@ START_TEST(test_memo_tells_word_from_next_part)
     ck_assert_int_eq(memo_add(memo, &long_key), MEMO_NEW);
     memo_free(&memo);
 }
-END_TEST
 
-START_TEST(test_memo_says_when_it_is_full)
+TEST(test_memo_says_when_it_is_full)
 {
     struct memo *memo = memo_new(16384);
     uint64_t i = 0;
@@ -90,19 +86,4 @@ START_TEST(test_memo_says_when_it_is_full)
     ck_assert_int_eq(add(memo, i, i, 0), MEMO_FULL);
     ck_assert_int_eq(add(memo, 0, 0, 0), MEMO_SEEN);
     memo_free(&memo);
-}
-END_TEST
-
-Suite *memo_suite(void)
-{
-    Suite *suite = suite_create("memo");
-    TCase *tcase = tcase_create("memo");
-    tcase_add_test(tcase, test_memo_finds_what_was_added);
-    tcase_add_test(tcase, test_memo_covers_supersets_of_what_was_spent);
-    tcase_add_test(tcase, test_memo_keeps_subsets_and_others_apart);
-    tcase_add_test(tcase, test_memo_compares_bit_sets_of_different_size);
-    tcase_add_test(tcase, test_memo_tells_word_from_next_part);
-    tcase_add_test(tcase, test_memo_says_when_it_is_full);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

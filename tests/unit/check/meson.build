@@ -6,7 +6,6 @@ check_test_exe = executable(
   'explain_test.c',
   'file_test.c',
   'generate.c',
-  'main.c',
   'memo_test.c',
   'naive.c',
   'random_test.c',

@@ -3,7 +3,7 @@
 #include "tests/unit/check/build.h"
 #include "tests/unit/check/generate.h"
 #include "tests/unit/check/naive.h"
-#include "tests/unit/check/suites.h"
+#include "tests/unit/support/test.h"
 
 /* Rounds of each kind of small history. */
 #define ROUND_COUNT 4000
@@ -31,7 +31,10 @@ static bool assert_same_verdict(const struct history *history, uint64_t seed)
     return given;
 }
 
-START_TEST(test_checker_accepts_random_linearizable_histories)
+/* No assertion on time; but the default limit of 4 s is too near under sanitizers. */
+TEST_CASE("random", "random", .timeout_s = 120);
+
+TEST(test_checker_accepts_random_linearizable_histories)
 {
     for (uint64_t seed = 1; seed <= 60; seed++) {
         struct generator generator = {
@@ -47,9 +50,8 @@ START_TEST(test_checker_accepts_random_linearizable_histories)
         assert_accepted(&generator);
     }
 }
-END_TEST
 
-START_TEST(test_checker_agrees_with_naive_on_arbitrary_histories)
+TEST(test_checker_agrees_with_naive_on_arbitrary_histories)
 {
     struct generator generator = {.seed = 42, .time_step_max = 8};
     unsigned good = 0;
@@ -64,9 +66,8 @@ START_TEST(test_checker_agrees_with_naive_on_arbitrary_histories)
     ck_assert_uint_gt(good, ROUND_COUNT / 10);
     ck_assert_uint_lt(good, 4 * ROUND_COUNT);
 }
-END_TEST
 
-START_TEST(test_checker_agrees_with_naive_on_mutated_histories)
+TEST(test_checker_agrees_with_naive_on_mutated_histories)
 {
     struct generator generator = {.seed = 4711, .client_count = 4, .key_count = 1};
     unsigned good = 0;
@@ -86,7 +87,6 @@ START_TEST(test_checker_agrees_with_naive_on_mutated_histories)
     ck_assert_uint_gt(good, ROUND_COUNT / 10);
     ck_assert_uint_lt(good, ROUND_COUNT - ROUND_COUNT / 10);
 }
-END_TEST
 
 /* Appends to `reads` what `scan` says of `key`, as a GET. */
 static void append_read(struct history *reads, const struct history *history,
@@ -142,7 +142,7 @@ static struct history *spell_out_scans(const struct history *history, unsigned k
     return reads;
 }
 
-START_TEST(test_checker_treats_scans_as_reads_of_each_key)
+TEST(test_checker_treats_scans_as_reads_of_each_key)
 {
     struct generator generator = {.seed = 99, .client_count = 4, .scan_percent = 40};
     unsigned good = 0;
@@ -165,9 +165,8 @@ START_TEST(test_checker_treats_scans_as_reads_of_each_key)
     ck_assert_uint_gt(good, 0);
     ck_assert_uint_lt(good, ROUND_COUNT / 4);
 }
-END_TEST
 
-START_TEST(test_checker_finishes_long_history_on_one_key)
+TEST(test_checker_finishes_long_history_on_one_key)
 {
     struct generator generator = {
         .seed = 5,
@@ -179,9 +178,8 @@ START_TEST(test_checker_finishes_long_history_on_one_key)
     };
     assert_accepted(&generator);
 }
-END_TEST
 
-START_TEST(test_checker_finishes_long_history_on_many_keys_with_scans)
+TEST(test_checker_finishes_long_history_on_many_keys_with_scans)
 {
     struct generator generator = {
         .seed = 6,
@@ -193,21 +191,4 @@ START_TEST(test_checker_finishes_long_history_on_many_keys_with_scans)
         .time_step_max = 1000,
     };
     assert_accepted(&generator);
-}
-END_TEST
-
-Suite *random_suite(void)
-{
-    Suite *suite = suite_create("random");
-    TCase *tcase = tcase_create("random");
-    /* No assertion on time; but the default limit of 4 s is too near under sanitizers. */
-    tcase_set_timeout(tcase, 120);
-    tcase_add_test(tcase, test_checker_accepts_random_linearizable_histories);
-    tcase_add_test(tcase, test_checker_agrees_with_naive_on_arbitrary_histories);
-    tcase_add_test(tcase, test_checker_agrees_with_naive_on_mutated_histories);
-    tcase_add_test(tcase, test_checker_treats_scans_as_reads_of_each_key);
-    tcase_add_test(tcase, test_checker_finishes_long_history_on_one_key);
-    tcase_add_test(tcase, test_checker_finishes_long_history_on_many_keys_with_scans);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

@@ -1,9 +1,12 @@
 /* Calls, sessions and the window of the client core. */
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 #include <stdio.h>
 
-START_TEST(test_core_puts_under_a_session_and_number)
+TEST_CASE("client", "core_calls");
+
+TEST(test_core_puts_under_a_session_and_number)
 {
     struct world *world = world_new(0, 1);
     uint64_t call = world_call(world, WIRE_KV_PUT, "k", "v");
@@ -20,9 +23,8 @@ START_TEST(test_core_puts_under_a_session_and_number)
     ck_assert_int_eq(client_core_deadline(world->core), WIRE_NEVER);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_reads_without_a_session)
+TEST(test_core_reads_without_a_session)
 {
     struct world *world = world_new(0, 1);
     uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
@@ -35,9 +37,8 @@ START_TEST(test_core_reads_without_a_session)
     buf_unref(&done.result);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_sends_calls_on_one_key_one_after_the_other)
+TEST(test_core_sends_calls_on_one_key_one_after_the_other)
 {
     struct world *world = world_new(0, 1);
     uint64_t first = world_call(world, WIRE_KV_SWAP, "k", "1");
@@ -66,9 +67,8 @@ START_TEST(test_core_sends_calls_on_one_key_one_after_the_other)
     world_expect_done(world, third, CLIENT_OK, CLIENT_REASON_NONE);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_lets_unordered_calls_on_one_key_pass_each_other)
+TEST(test_core_lets_unordered_calls_on_one_key_pass_each_other)
 {
     struct world *world = world_new(0, 1);
     uint64_t ordered = world_call(world, WIRE_KV_GET, "k", NULL);
@@ -86,9 +86,8 @@ START_TEST(test_core_lets_unordered_calls_on_one_key_pass_each_other)
     sent_free(&second);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_keeps_within_the_window_of_a_session)
+TEST(test_core_keeps_within_the_window_of_a_session)
 {
     struct world *world = world_new(0, 1);
     struct sent sents[WIRE_SESSION_WINDOW + 2];
@@ -120,9 +119,8 @@ START_TEST(test_core_keeps_within_the_window_of_a_session)
         sent_free(&sents[i]);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_refuses_calls_past_its_bound)
+TEST(test_core_refuses_calls_past_its_bound)
 {
     struct world *world = world_new(1, 1);
     char key[16];
@@ -135,9 +133,8 @@ START_TEST(test_core_refuses_calls_past_its_bound)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_close_ends_calls_and_sessions)
+TEST(test_core_close_ends_calls_and_sessions)
 {
     struct world *world = world_new(0, 1);
     uint64_t put = world_call(world, WIRE_KV_PUT, "k", "v");
@@ -158,9 +155,8 @@ START_TEST(test_core_close_ends_calls_and_sessions)
     ck_assert_int_eq(client_core_deadline(world->core), WIRE_NEVER);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_gives_up_a_call_at_its_deadline)
+TEST(test_core_gives_up_a_call_at_its_deadline)
 {
     struct world *world = world_new(0, 3);
     uint64_t put = world_call_for(world, WIRE_KV_PUT, "k", "v", 2500 * WIRE_MS);
@@ -176,9 +172,8 @@ START_TEST(test_core_gives_up_a_call_at_its_deadline)
     ck_assert_int_eq(client_core_deadline(world->core), WIRE_NEVER);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_gives_up_a_refused_write_as_not_applied)
+TEST(test_core_gives_up_a_refused_write_as_not_applied)
 {
     struct world *world = world_new(0, 1);
     uint64_t put = world_call_for(world, WIRE_KV_PUT, "k", "v", WIRE_SECOND);
@@ -199,9 +194,8 @@ START_TEST(test_core_gives_up_a_refused_write_as_not_applied)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_does_not_reuse_the_number_of_a_call_given_up)
+TEST(test_core_does_not_reuse_the_number_of_a_call_given_up)
 {
     struct world *world = world_new(0, 1);
     uint64_t first = world_call_for(world, WIRE_KV_PUT, "k", "v", 100 * WIRE_MS);
@@ -223,9 +217,8 @@ START_TEST(test_core_does_not_reuse_the_number_of_a_call_given_up)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_reports_an_answer_that_makes_no_sense)
+TEST(test_core_reports_an_answer_that_makes_no_sense)
 {
     struct world *world = world_new(0, 1);
     uint64_t put = world_call(world, WIRE_KV_PUT, "k", "v");
@@ -245,22 +238,4 @@ START_TEST(test_core_reports_an_answer_that_makes_no_sense)
     sent_free(&sent);
     world_expect_done(world, again, CLIENT_FAILED, CLIENT_REASON_REFUSED);
     world_free(world);
-}
-END_TEST
-
-TCase *core_calls_case(void)
-{
-    TCase *tcase = tcase_create("core_calls");
-    tcase_add_test(tcase, test_core_puts_under_a_session_and_number);
-    tcase_add_test(tcase, test_core_reads_without_a_session);
-    tcase_add_test(tcase, test_core_sends_calls_on_one_key_one_after_the_other);
-    tcase_add_test(tcase, test_core_lets_unordered_calls_on_one_key_pass_each_other);
-    tcase_add_test(tcase, test_core_keeps_within_the_window_of_a_session);
-    tcase_add_test(tcase, test_core_refuses_calls_past_its_bound);
-    tcase_add_test(tcase, test_core_close_ends_calls_and_sessions);
-    tcase_add_test(tcase, test_core_gives_up_a_call_at_its_deadline);
-    tcase_add_test(tcase, test_core_gives_up_a_refused_write_as_not_applied);
-    tcase_add_test(tcase, test_core_does_not_reuse_the_number_of_a_call_given_up);
-    tcase_add_test(tcase, test_core_reports_an_answer_that_makes_no_sense);
-    return tcase;
 }

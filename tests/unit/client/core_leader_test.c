@@ -1,5 +1,6 @@
 /* What the client core does while a leader is silent: it asks others who leads. */
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 enum { SESSION = 9, ROUND = 5 };
 
@@ -32,7 +33,9 @@ static void end(struct world *world, struct sent *sent)
     world_free(world);
 }
 
-START_TEST(test_core_asks_another_replica_who_leads)
+TEST_CASE("client", "core_leader");
+
+TEST(test_core_asks_another_replica_who_leads)
 {
     uint64_t call;
     struct sent sent;
@@ -47,9 +50,8 @@ START_TEST(test_core_asks_another_replica_who_leads)
     world_expect_nothing(world);
     end(world, &sent);
 }
-END_TEST
 
-START_TEST(test_core_asks_in_turn_and_ever_more_rarely)
+TEST(test_core_asks_in_turn_and_ever_more_rarely)
 {
     uint64_t call;
     struct sent sent;
@@ -72,9 +74,8 @@ START_TEST(test_core_asks_in_turn_and_ever_more_rarely)
     ck_assert(asked[1] && asked[2]);
     end(world, &sent);
 }
-END_TEST
 
-START_TEST(test_core_asks_nobody_about_a_leader_that_answers)
+TEST(test_core_asks_nobody_about_a_leader_that_answers)
 {
     uint64_t call;
     struct sent sent;
@@ -91,10 +92,9 @@ START_TEST(test_core_asks_nobody_about_a_leader_that_answers)
     ck_assert_uint_eq(world->questions, 0);
     end(world, &sent);
 }
-END_TEST
 
 /* The call keeps its number, and its outcome stays unknown should the session be gone. */
-START_TEST(test_core_moves_to_a_newer_leader_at_once)
+TEST_LOOP(test_core_moves_to_a_newer_leader_at_once, 0, 3)
 {
     uint64_t call;
     struct sent first;
@@ -118,10 +118,9 @@ START_TEST(test_core_moves_to_a_newer_leader_at_once)
     sent_free(&first);
     end(world, &sent);
 }
-END_TEST
 
 /* What does not make it move: the same leader, an older one, none, and one that there is not. */
-START_TEST(test_core_stays_with_a_leader_that_has_no_successor)
+TEST_LOOP(test_core_stays_with_a_leader_that_has_no_successor, 0, 4)
 {
     static const struct {
         wire_replica leader;
@@ -140,9 +139,8 @@ START_TEST(test_core_stays_with_a_leader_that_has_no_successor)
     ck_assert(_i == 0 ? sent.to.replica == 0 : sent.to.replica != 0);
     end(world, &sent);
 }
-END_TEST
 
-START_TEST(test_core_learns_who_leads_from_servers_that_do_not_know_the_question)
+TEST(test_core_learns_who_leads_from_servers_that_do_not_know_the_question)
 {
     uint64_t call;
     struct sent sent;
@@ -162,9 +160,8 @@ START_TEST(test_core_learns_who_leads_from_servers_that_do_not_know_the_question
     ck_assert_uint_eq(sent.to.replica, 1);
     end(world, &sent);
 }
-END_TEST
 
-START_TEST(test_core_asks_on_if_the_replica_that_it_asked_is_dead)
+TEST(test_core_asks_on_if_the_replica_that_it_asked_is_dead)
 {
     uint64_t call;
     struct sent sent;
@@ -182,9 +179,8 @@ START_TEST(test_core_asks_on_if_the_replica_that_it_asked_is_dead)
     ck_assert_uint_eq(sent.to.replica, 3 - dead);
     end(world, &sent);
 }
-END_TEST
 
-START_TEST(test_core_asks_nobody_where_there_is_one_replica)
+TEST(test_core_asks_nobody_where_there_is_one_replica)
 {
     struct world *world = world_new(0, 1);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -193,11 +189,10 @@ START_TEST(test_core_asks_nobody_where_there_is_one_replica)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
 /* The managers were given in another order: places 0 and 1 are taken by managers 1 and 0. Manager 0
  * is dead, and the others name manager 1. */
-START_TEST(test_core_does_not_wait_for_a_dead_manager_whose_place_is_the_leaders_number)
+TEST(test_core_does_not_wait_for_a_dead_manager_whose_place_is_the_leaders_number)
 {
     enum { LEADER = 1, DEAD_PLACE = 1 };
     struct world *world = world_new(1, 3);
@@ -233,21 +228,4 @@ START_TEST(test_core_does_not_wait_for_a_dead_manager_whose_place_is_the_leaders
     }
     ck_assert_int_le(world->now - since, CLIENT_TRY_TIMEOUT + CLIENT_BACKOFF_MAX);
     end(world, &sent);
-}
-END_TEST
-
-TCase *core_leader_case(void)
-{
-    TCase *tcase = tcase_create("core_leader");
-    tcase_add_test(tcase, test_core_asks_another_replica_who_leads);
-    tcase_add_test(tcase, test_core_asks_in_turn_and_ever_more_rarely);
-    tcase_add_test(tcase, test_core_asks_nobody_about_a_leader_that_answers);
-    tcase_add_loop_test(tcase, test_core_moves_to_a_newer_leader_at_once, 0, 3);
-    tcase_add_loop_test(tcase, test_core_stays_with_a_leader_that_has_no_successor, 0, 4);
-    tcase_add_test(tcase, test_core_learns_who_leads_from_servers_that_do_not_know_the_question);
-    tcase_add_test(tcase, test_core_asks_on_if_the_replica_that_it_asked_is_dead);
-    tcase_add_test(tcase, test_core_asks_nobody_where_there_is_one_replica);
-    tcase_add_test(tcase,
-                   test_core_does_not_wait_for_a_dead_manager_whose_place_is_the_leaders_number);
-    return tcase;
 }

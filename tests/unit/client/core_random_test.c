@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 
 enum { STEPS = 1500 };
 
@@ -111,7 +112,9 @@ static size_t count_ends(struct world *world)
     return count;
 }
 
-START_TEST(test_core_survives_any_answers)
+TEST_CASE("client", "core_random", .timeout_s = 120);
+
+TEST_LOOP(test_core_survives_any_answers, 1, 40)
 {
     struct wire_random random = {(uint64_t)_i};
     struct world *world = world_new(_i % 4 == 0 ? 0 : 2, 3);
@@ -131,13 +134,4 @@ START_TEST(test_core_survives_any_answers)
     ck_assert_uint_eq(client_core_unfinished(world->core), 0);
     world_forget(world);
     world_free(world);
-}
-END_TEST
-
-TCase *core_random_case(void)
-{
-    TCase *tcase = tcase_create("core_random");
-    tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, test_core_survives_any_answers, 1, 40);
-    return tcase;
 }

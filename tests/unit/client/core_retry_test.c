@@ -1,5 +1,6 @@
 /* Retries of the client core: leaders, redirects, back-off, doubt. */
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 /* A world with a session in which one put has been sent. */
 static struct world *world_with_put(uint8_t rf, uint64_t *call, struct sent *sent)
@@ -24,7 +25,9 @@ static wire_replica other_than(wire_replica replica, uint8_t rf, unsigned step)
     return (wire_replica)((replica + step) % rf);
 }
 
-START_TEST(test_core_follows_a_hint_with_a_newer_ballot_at_once)
+TEST_CASE("client", "core_retry");
+
+TEST(test_core_follows_a_hint_with_a_newer_ballot_at_once)
 {
     struct world *world = world_new(0, 5);
     uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
@@ -44,9 +47,8 @@ START_TEST(test_core_follows_a_hint_with_a_newer_ballot_at_once)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_waits_and_goes_round_when_the_hint_is_old)
+TEST(test_core_waits_and_goes_round_when_the_hint_is_old)
 {
     struct world *world = world_new(0, 5);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -64,9 +66,8 @@ START_TEST(test_core_waits_and_goes_round_when_the_hint_is_old)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_does_not_follow_a_replica_that_names_itself)
+TEST(test_core_does_not_follow_a_replica_that_names_itself)
 {
     struct world *world = world_new(0, 3);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -79,9 +80,8 @@ START_TEST(test_core_does_not_follow_a_replica_that_names_itself)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_asks_a_leader_that_was_not_ready_again_soon)
+TEST(test_core_asks_a_leader_that_was_not_ready_again_soon)
 {
     struct world *world = world_new(0, 5);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -103,9 +103,8 @@ START_TEST(test_core_asks_a_leader_that_was_not_ready_again_soon)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_gives_every_replica_its_turn_while_all_name_a_dead_one)
+TEST(test_core_gives_every_replica_its_turn_while_all_name_a_dead_one)
 {
     struct world *world = world_new(0, 5);
     unsigned visits[5] = {0};
@@ -127,9 +126,8 @@ START_TEST(test_core_gives_every_replica_its_turn_while_all_name_a_dead_one)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_says_that_the_one_who_leads_was_not_given)
+TEST_LOOP(test_core_says_that_the_one_who_leads_was_not_given, 0, 2)
 {
     struct world *world = world_new(1, 1);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -140,7 +138,6 @@ START_TEST(test_core_says_that_the_one_who_leads_was_not_given)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
 /* Sends within a second when each replica answers at once that the next one leads; ballots rise by
  * `step` an answer. */
@@ -167,14 +164,13 @@ static int sends_of_a_loop(uint64_t step)
     return sends;
 }
 
-START_TEST(test_core_does_not_loop_between_two_that_name_each_other)
+TEST(test_core_does_not_loop_between_two_that_name_each_other)
 {
     ck_assert_int_lt(sends_of_a_loop(0), 25);
     ck_assert_int_lt(sends_of_a_loop(1), 25 * (CLIENT_HOPS_MAX + 1));
 }
-END_TEST
 
-START_TEST(test_core_keeps_the_number_over_all_sends)
+TEST(test_core_keeps_the_number_over_all_sends)
 {
     uint64_t call;
     struct sent sent;
@@ -204,9 +200,8 @@ START_TEST(test_core_keeps_the_number_over_all_sends)
     ck_assert_int_eq(client_core_health(world->core).trouble, CLIENT_TROUBLE_NONE);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_stays_with_a_busy_replica)
+TEST(test_core_stays_with_a_busy_replica)
 {
     struct world *world = world_new(0, 3);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -227,9 +222,8 @@ START_TEST(test_core_stays_with_a_busy_replica)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_goes_on_under_a_new_session_if_every_send_was_refused)
+TEST(test_core_goes_on_under_a_new_session_if_every_send_was_refused)
 {
     uint64_t call;
     struct sent sent;
@@ -262,12 +256,11 @@ START_TEST(test_core_goes_on_under_a_new_session_if_every_send_was_refused)
     world_expect_done(world, second, CLIENT_OK, CLIENT_REASON_NONE);
     world_free(world);
 }
-END_TEST
 
 /* What puts a send in doubt. */
 enum doubt { DOUBT_TIMEOUT, DOUBT_LOST, DOUBT_IN_DOUBT, DOUBTS };
 
-START_TEST(test_core_does_not_know_what_became_of_a_doubtful_write_of_a_gone_session)
+TEST_LOOP(test_core_does_not_know_what_became_of_a_doubtful_write_of_a_gone_session, 0, DOUBTS)
 {
     uint64_t call;
     struct sent sent;
@@ -285,9 +278,8 @@ START_TEST(test_core_does_not_know_what_became_of_a_doubtful_write_of_a_gone_ses
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_SESSION_GONE);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_takes_a_late_refusal_for_nothing)
+TEST(test_core_takes_a_late_refusal_for_nothing)
 {
     uint64_t call;
     struct sent early;
@@ -302,9 +294,8 @@ START_TEST(test_core_takes_a_late_refusal_for_nothing)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_takes_a_stale_write_for_unknown)
+TEST(test_core_takes_a_stale_write_for_unknown)
 {
     uint64_t call;
     struct sent sent;
@@ -314,9 +305,8 @@ START_TEST(test_core_takes_a_stale_write_for_unknown)
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_STALE);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_accepts_the_answer_to_an_earlier_send_once)
+TEST(test_core_accepts_the_answer_to_an_earlier_send_once)
 {
     uint64_t call;
     struct sent early;
@@ -335,7 +325,6 @@ START_TEST(test_core_accepts_the_answer_to_an_earlier_send_once)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
 /* The key that a write is about. */
 static char key_written(const struct sent *sent)
@@ -348,7 +337,7 @@ static char key_written(const struct sent *sent)
 
 /* Session 5 is gone, which one of two writes under it was told, and session 6 is in use: whatever the other one is
  * told, and that is the last word on session 5, the next write goes under session 6, beside the first. */
-START_TEST(test_core_heeds_the_session_before_no_more)
+TEST_LOOP(test_core_heeds_the_session_before_no_more, 0, WIRE_STATUS_COUNT)
 {
     struct world *world = world_new(0, 3);
     world_call(world, WIRE_KV_PUT, "a", "1");
@@ -385,9 +374,8 @@ START_TEST(test_core_heeds_the_session_before_no_more)
     }
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_drops_answers_of_strangers)
+TEST(test_core_drops_answers_of_strangers)
 {
     struct world *world = world_new(1, 1);
     uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
@@ -412,9 +400,8 @@ START_TEST(test_core_drops_answers_of_strangers)
     sent_free(&sent);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_moves_all_calls_away_from_a_lost_replica_with_one_pause)
+TEST(test_core_moves_all_calls_away_from_a_lost_replica_with_one_pause)
 {
     struct world *world = world_new(0, 3);
     world_call(world, WIRE_KV_GET, "a", NULL);
@@ -435,7 +422,6 @@ START_TEST(test_core_moves_all_calls_away_from_a_lost_replica_with_one_pause)
     ck_assert_uint_eq(health.group, 0);
     world_free(world);
 }
-END_TEST
 
 /* What may come of a send besides the statuses of an answer. */
 enum { TROUBLE_LOST = WIRE_STATUS_COUNT, TROUBLE_UNSENT, TROUBLE_TIMEOUT, TROUBLE_ELECTION, TROUBLES };
@@ -448,7 +434,7 @@ static bool is_trouble_of_a_read(int trouble)
 
 /* The same trouble again and again, and each time all is well after it: no pause is longer than the first may be, and
  * people are told of none while the next call is under way. */
-START_TEST(test_core_forgets_a_trouble_that_is_over)
+TEST_LOOP(test_core_forgets_a_trouble_that_is_over, 0, TROUBLES)
 {
     if (!is_trouble_of_a_read(_i))
         return;
@@ -482,31 +468,4 @@ START_TEST(test_core_forgets_a_trouble_that_is_over)
     }
     world_forget(world);
     world_free(world);
-}
-END_TEST
-
-TCase *core_retry_case(void)
-{
-    TCase *tcase = tcase_create("core_retry");
-    tcase_add_test(tcase, test_core_follows_a_hint_with_a_newer_ballot_at_once);
-    tcase_add_test(tcase, test_core_waits_and_goes_round_when_the_hint_is_old);
-    tcase_add_test(tcase, test_core_does_not_follow_a_replica_that_names_itself);
-    tcase_add_test(tcase, test_core_asks_a_leader_that_was_not_ready_again_soon);
-    tcase_add_test(tcase, test_core_gives_every_replica_its_turn_while_all_name_a_dead_one);
-    tcase_add_test(tcase, test_core_does_not_loop_between_two_that_name_each_other);
-    tcase_add_test(tcase, test_core_keeps_the_number_over_all_sends);
-    tcase_add_test(tcase, test_core_stays_with_a_busy_replica);
-    tcase_add_test(tcase, test_core_goes_on_under_a_new_session_if_every_send_was_refused);
-    tcase_add_loop_test(tcase,
-                        test_core_does_not_know_what_became_of_a_doubtful_write_of_a_gone_session,
-                        0, DOUBTS);
-    tcase_add_loop_test(tcase, test_core_says_that_the_one_who_leads_was_not_given, 0, 2);
-    tcase_add_test(tcase, test_core_takes_a_late_refusal_for_nothing);
-    tcase_add_test(tcase, test_core_takes_a_stale_write_for_unknown);
-    tcase_add_test(tcase, test_core_accepts_the_answer_to_an_earlier_send_once);
-    tcase_add_loop_test(tcase, test_core_heeds_the_session_before_no_more, 0, WIRE_STATUS_COUNT);
-    tcase_add_loop_test(tcase, test_core_forgets_a_trouble_that_is_over, 0, TROUBLES);
-    tcase_add_test(tcase, test_core_drops_answers_of_strangers);
-    tcase_add_test(tcase, test_core_moves_all_calls_away_from_a_lost_replica_with_one_pause);
-    return tcase;
 }

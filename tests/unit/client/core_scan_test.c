@@ -1,5 +1,6 @@
 /* Scans of the client core. */
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,8 +73,10 @@ static int count_pairs(const struct client_done *done)
     return count;
 }
 
+TEST_CASE("client", "core_scan");
+
 /* The loop index is the size of a page. */
-START_TEST(test_core_merges_a_scan_over_partitions_and_pages)
+TEST_LOOP(test_core_merges_a_scan_over_partitions_and_pages, 1, 40)
 {
     struct world *world = world_new(PARTITIONS, 1);
     uint64_t call = world_call(world, WIRE_KV_SCAN, "k010", "k089");
@@ -89,9 +92,8 @@ START_TEST(test_core_merges_a_scan_over_partitions_and_pages)
     check_result(&done, 10, 89);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_resumes_a_scan_behind_the_last_page)
+TEST(test_core_resumes_a_scan_behind_the_last_page)
 {
     struct world *world = world_new(PARTITIONS, 3);
     uint64_t call = world_call(world, WIRE_KV_SCAN, "k000", "k099");
@@ -112,10 +114,9 @@ START_TEST(test_core_resumes_a_scan_behind_the_last_page)
     check_result(&done, 0, 99);
     world_free(world);
 }
-END_TEST
 
 /* The loop index is the size of a page. */
-START_TEST(test_core_scans_one_page_at_a_time)
+TEST_LOOP(test_core_scans_one_page_at_a_time, 1, 40)
 {
     struct world *world = world_new(PARTITIONS, 1);
     char from[16] = "k010";
@@ -143,9 +144,8 @@ START_TEST(test_core_scans_one_page_at_a_time)
     ck_assert_int_eq(next, 90);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_scans_nothing)
+TEST(test_core_scans_nothing)
 {
     struct world *world = world_new(PARTITIONS, 1);
     uint64_t call = world_call(world, WIRE_KV_SCAN, "x", "y");
@@ -159,7 +159,6 @@ START_TEST(test_core_scans_nothing)
     check_result(&done, 0, -1);
     world_free(world);
 }
-END_TEST
 
 /* Answers all questions for pages, as a server of an older version if it is one. */
 static struct client_done answer_scan(struct world *world, uint64_t call, int page, bool is_old)
@@ -213,7 +212,7 @@ static struct span make_key(const struct made_key *key, char bytes[WIRE_KEY_BYTE
 }
 
 /* So it is answered while other partitions are down. */
-START_TEST(test_core_asks_only_the_owner_where_a_scan_can_find_one_key)
+TEST_EACH(test_core_asks_only_the_owner_where_a_scan_can_find_one_key, RANGES)
 {
     struct world *world = world_new(PARTITIONS, 1);
     char from[WIRE_KEY_BYTES_MAX], to[WIRE_KEY_BYTES_MAX];
@@ -231,10 +230,9 @@ START_TEST(test_core_asks_only_the_owner_where_a_scan_can_find_one_key)
     check_result(&done, 0, -1);
     world_free(world);
 }
-END_TEST
 
 /* An odd loop index: the servers are of an older version. */
-START_TEST(test_core_ends_a_scan_at_its_limit)
+TEST_LOOP(test_core_ends_a_scan_at_its_limit, 0, 12)
 {
     for (int limit = 1; limit <= 30; limit++) {
         struct world *world = world_new(PARTITIONS, 1);
@@ -246,9 +244,8 @@ START_TEST(test_core_ends_a_scan_at_its_limit)
         world_free(world);
     }
 }
-END_TEST
 
-START_TEST(test_core_leaves_values_out_of_a_scan)
+TEST_LOOP(test_core_leaves_values_out_of_a_scan, 0, 2)
 {
     struct world *world = world_new(PARTITIONS, 1);
     uint64_t call = world_scan(world, "k000", "k099", (struct client_call){.keys_only = true});
@@ -264,10 +261,9 @@ START_TEST(test_core_leaves_values_out_of_a_scan)
     buf_unref(&done.result);
     world_free(world);
 }
-END_TEST
 
 /* From behind the last key each time; no page is larger than one of each partition. */
-START_TEST(test_core_scans_a_page_at_a_time)
+TEST_LOOP(test_core_scans_a_page_at_a_time, 1, 40)
 {
     struct world *world = world_new(PARTITIONS, 1);
     char from[16] = "k010";
@@ -292,7 +288,6 @@ START_TEST(test_core_scans_a_page_at_a_time)
     ck_assert_int_eq(next, 90);
     world_free(world);
 }
-END_TEST
 
 /* Pages that no server may give for SCAN b d: one string each, "more" first. */
 static const char *const BAD_PAGES[] = {
@@ -304,7 +299,7 @@ static const char *const BAD_PAGES[] = {
     "0b ", /* not a legal key */
 };
 
-START_TEST(test_core_refuses_a_page_that_makes_no_sense)
+TEST_EACH(test_core_refuses_a_page_that_makes_no_sense, BAD_PAGES)
 {
     struct world *world = world_new(0, 1);
     uint64_t call = world_call(world, WIRE_KV_SCAN, "b", "d");
@@ -320,9 +315,8 @@ START_TEST(test_core_refuses_a_page_that_makes_no_sense)
     world_expect_done(world, call, CLIENT_FAILED, CLIENT_REASON_BAD_ANSWER);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_gives_up_a_scan_at_its_deadline)
+TEST(test_core_gives_up_a_scan_at_its_deadline)
 {
     struct world *world = world_new(PARTITIONS, 1);
     uint64_t call = world_call_for(world, WIRE_KV_SCAN, "k000", "k099", WIRE_SECOND / 2);
@@ -334,23 +328,4 @@ START_TEST(test_core_gives_up_a_scan_at_its_deadline)
     world_expect_done(world, call, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
     world_forget(world);
     world_free(world);
-}
-END_TEST
-
-TCase *core_scan_case(void)
-{
-    TCase *tcase = tcase_create("core_scan");
-    tcase_add_loop_test(tcase, test_core_merges_a_scan_over_partitions_and_pages, 1, 40);
-    tcase_add_test(tcase, test_core_resumes_a_scan_behind_the_last_page);
-    tcase_add_loop_test(tcase, test_core_scans_one_page_at_a_time, 1, 40);
-    tcase_add_test(tcase, test_core_scans_nothing);
-    tcase_add_loop_test(tcase, test_core_asks_only_the_owner_where_a_scan_can_find_one_key, 0,
-                        (int)(sizeof RANGES / sizeof RANGES[0]));
-    tcase_add_loop_test(tcase, test_core_ends_a_scan_at_its_limit, 0, 12);
-    tcase_add_loop_test(tcase, test_core_leaves_values_out_of_a_scan, 0, 2);
-    tcase_add_loop_test(tcase, test_core_scans_a_page_at_a_time, 1, 40);
-    tcase_add_loop_test(tcase, test_core_refuses_a_page_that_makes_no_sense, 0,
-                        (int)(sizeof BAD_PAGES / sizeof BAD_PAGES[0]));
-    tcase_add_test(tcase, test_core_gives_up_a_scan_at_its_deadline);
-    return tcase;
 }

@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 #include "wire/seat.h"
 
 /* What manager 2 says in its STATUS of a group of three, in which manager 0 was moved. */
@@ -27,7 +28,9 @@ static const char *address_of(const struct world *world, wire_replica manager)
     return client_core_address(world->core, (struct client_endpoint){WIRE_GROUP_MANAGERS, manager});
 }
 
-START_TEST(test_core_asks_who_was_moved_once_a_manager_does_not_answer)
+TEST_CASE("client", "core_seats");
+
+TEST(test_core_asks_who_was_moved_once_a_manager_does_not_answer)
 {
     struct world *world = world_new(1, 3);
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -42,9 +45,8 @@ START_TEST(test_core_asks_who_was_moved_once_a_manager_does_not_answer)
     world_forget(world);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_finds_a_manager_where_it_was_moved)
+TEST(test_core_finds_a_manager_where_it_was_moved)
 {
     struct world *world = world_new(1, 3);
     tell(world, WIRE_GROUP_MANAGERS, "moved:1");
@@ -53,10 +55,9 @@ START_TEST(test_core_finds_a_manager_where_it_was_moved)
     ck_assert_ptr_null(address_of(world, 3));
     world_free(world);
 }
-END_TEST
 
 /* A list that leaves managers out says nothing about who is who. */
-START_TEST(test_core_adds_a_manager_to_a_list_that_does_not_name_all)
+TEST(test_core_adds_a_manager_to_a_list_that_does_not_name_all)
 {
     struct world *world = world_new(1, 1);
     tell(world, WIRE_GROUP_MANAGERS, "moved:1");
@@ -66,24 +67,12 @@ START_TEST(test_core_adds_a_manager_to_a_list_that_does_not_name_all)
     ck_assert_ptr_null(address_of(world, 2));
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_takes_the_word_of_managers_only)
+TEST(test_core_takes_the_word_of_managers_only)
 {
     struct world *world = world_new(1, 3);
     tell(world, 0, "moved:1");
     tell(world, WIRE_GROUP_MANAGERS, "no address");
     ck_assert_str_eq(address_of(world, 0), "a:1");
     world_free(world);
-}
-END_TEST
-
-TCase *core_seats_case(void)
-{
-    TCase *tcase = tcase_create("core_seats");
-    tcase_add_test(tcase, test_core_asks_who_was_moved_once_a_manager_does_not_answer);
-    tcase_add_test(tcase, test_core_finds_a_manager_where_it_was_moved);
-    tcase_add_test(tcase, test_core_adds_a_manager_to_a_list_that_does_not_name_all);
-    tcase_add_test(tcase, test_core_takes_the_word_of_managers_only);
-    return tcase;
 }

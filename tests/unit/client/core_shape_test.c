@@ -3,6 +3,7 @@
 
 #include "client/core_watch.h"
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 #include "wire/move.h"
 
 static struct world *world;
@@ -120,7 +121,9 @@ static void finish_put(uint64_t call, uint32_t group, uint64_t session, uint64_t
     world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
 }
 
-START_TEST(test_shape_is_asked_by_the_older_call_of_older_managers)
+TEST_CASE("client", "core_shape", .setup = setup, .teardown = teardown);
+
+TEST(test_shape_is_asked_by_the_older_call_of_older_managers)
 {
     struct wire_map_call call;
     world_call(world, WIRE_KV_GET, "k", NULL);
@@ -132,9 +135,8 @@ START_TEST(test_shape_is_asked_by_the_older_call_of_older_managers)
     world_reply_map(world, &sent, WORLD_CLUSTER, 1, 3);
     expect(WIRE_CALL_READ, 0);
 }
-END_TEST
 
-START_TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner)
+TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner)
 {
     uint64_t call = put_in_doubt(1);
     refuse(&sent, 0);
@@ -143,9 +145,8 @@ START_TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new
     finish_put(call, 1, 10, 1);
     finish_put(world_call(world, WIRE_KV_PUT, key_in(0), "v"), 0, 9, 2); /* the session was kept */
 }
-END_TEST
 
-START_TEST(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers)
+TEST_LOOP(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers, 0, 3)
 {
     uint64_t call = put_in_doubt(1);
     if (_i == 0)
@@ -157,9 +158,8 @@ START_TEST(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers
     give_shape(1, 2, 3);
     finish_put(call, 0, 9, 1);
 }
-END_TEST
 
-START_TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
+TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
 {
     uint64_t call = put_in_doubt(2);
     doubt_shape();
@@ -171,7 +171,6 @@ START_TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
     world_give_session(world, 0, 10);
     finish_put(call, 0, 10, 1);
 }
-END_TEST
 
 /* Refuses all sends to servers, and answers the managers' with a single partition. */
 static void stop_second_partition(void)
@@ -191,16 +190,15 @@ static void stop_second_partition(void)
     }
 }
 
-START_TEST(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped)
+TEST(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped)
 {
     uint64_t call = put_in_doubt(2);
     world_unsent(world, &sent);
     stop_second_partition();
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_MOVED);
 }
-END_TEST
 
-START_TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
+TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
 {
     uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
     give_shape(1, 2, 3);
@@ -210,9 +208,8 @@ START_TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
     world_pass(world, 60 * WIRE_SECOND);
     world_expect_nothing(world); /* nor does it ask for a session there */
 }
-END_TEST
 
-START_TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
+TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
 {
     finish_put(put_in_doubt(2), 1, 9, 1);
     doubt_shape();
@@ -222,9 +219,8 @@ START_TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
     world_give_session(world, 1, 10);
     finish_put(call, 1, 10, 1);
 }
-END_TEST
 
-START_TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)
+TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)
 {
     uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
     give_shape(0, 1, 3);
@@ -249,7 +245,6 @@ START_TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)
     world_reply_value(world, &sent, WIRE_KV_GET, NULL);
     world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
 }
-END_TEST
 
 /* --- scans and watches ------------------------------------------------------------------------ */
 
@@ -270,7 +265,7 @@ static void give_page(const char *key, bool more)
     wire_writer_free(&page);
 }
 
-START_TEST(test_shape_scan_goes_on_behind_its_last_key_after_a_move)
+TEST(test_shape_scan_goes_on_behind_its_last_key_after_a_move)
 {
     struct span key, value;
     uint64_t scan = world_call(world, WIRE_KV_SCAN, "a", "z");
@@ -293,9 +288,8 @@ START_TEST(test_shape_scan_goes_on_behind_its_last_key_after_a_move)
     ck_assert(!wire_kv_page_next(&in, &key, &value));
     buf_unref(&done.result);
 }
-END_TEST
 
-START_TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
+TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
 {
     world_free(world);
     world = world_new(0, 3);
@@ -304,9 +298,8 @@ START_TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
     refuse(&sent, 0);
     ck_assert_uint_eq(expect_read(0).share, WIRE_SHARE_ANY);
 }
-END_TEST
 
-START_TEST(test_shape_watch_begins_anew_when_its_keys_have_moved)
+TEST_LOOP(test_shape_watch_begins_anew_when_its_keys_have_moved, 0, 2)
 {
     bool is_prefix = _i == 0;
     const struct client_watching what = {.topic = {span_text(key_in(1)), is_prefix}};
@@ -328,10 +321,9 @@ START_TEST(test_shape_watch_begins_anew_when_its_keys_have_moved)
         ck_assert_uint_eq(question.share, is_prefix ? share_of(i, 2) : 0);
     }
 }
-END_TEST
 
 /* The place was saved when the cluster had one partition, or (_i) when it had two already. */
-START_TEST(test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay)
+TEST_LOOP(test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay, 0, 2)
 {
     struct client_watching what = {.topic.key = span_text(key_in(1))};
     struct wire_writer place = {0};
@@ -352,28 +344,4 @@ START_TEST(test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay)
     ck_assert(client_core_next_event(world->core, watch, &event) == (_i == 0));
     ck_assert(_i == 1 || event.kind == CLIENT_EVENT_RESET);
     wire_writer_free(&place);
-}
-END_TEST
-
-TCase *core_shape_case(void)
-{
-    TCase *tcase = tcase_create("core_shape");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, test_shape_is_asked_by_the_older_call_of_older_managers);
-    tcase_add_test(tcase,
-                   test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner);
-    tcase_add_loop_test(
-        tcase, test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers, 0, 3);
-    tcase_add_test(tcase, test_shape_lets_an_emptied_partition_end_the_doubt);
-    tcase_add_test(tcase,
-                   test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped);
-    tcase_add_test(tcase, test_shape_takes_other_writes_away_from_a_stopped_partition);
-    tcase_add_test(tcase, test_shape_opens_another_session_at_a_partition_that_began_anew);
-    tcase_add_test(tcase, test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas);
-    tcase_add_test(tcase, test_shape_scan_goes_on_behind_its_last_key_after_a_move);
-    tcase_add_test(tcase, test_shape_scan_without_managers_takes_what_its_servers_own);
-    tcase_add_loop_test(tcase, test_shape_watch_begins_anew_when_its_keys_have_moved, 0, 2);
-    tcase_add_loop_test(tcase, test_shape_watch_goes_on_from_a_saved_place_only_where_its_keys_lay,
-                        0, 2);
-    return tcase;
 }

@@ -1,5 +1,6 @@
 /* The client core where every replica answers reads: they take turns, and none is waited for. */
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 #define STEP (50 * WIRE_MS) /* from one read to the next */
 
@@ -76,7 +77,9 @@ static struct world *world_of_turns(void)
     return world;
 }
 
-START_TEST(test_core_spreads_reads)
+TEST_CASE("client", "core_turns");
+
+TEST(test_core_spreads_reads)
 {
     struct world *world = world_of_turns();
     unsigned copies = 0, all = 0;
@@ -92,10 +95,9 @@ START_TEST(test_core_spreads_reads)
     ck_assert_uint_eq(copies, all / 3);
     world_free(world);
 }
-END_TEST
 
 /* For two minutes: one read waits, and not for long. */
-START_TEST(test_core_soon_leaves_a_silent_replica_alone)
+TEST(test_core_soon_leaves_a_silent_replica_alone)
 {
     struct world *world = world_of_turns();
     unsigned waits = 0, tries = 0;
@@ -120,9 +122,8 @@ START_TEST(test_core_soon_leaves_a_silent_replica_alone)
     ck_assert_uint_ge(tries, 12);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_core_reads_again_where_a_replica_is_back)
+TEST(test_core_reads_again_where_a_replica_is_back)
 {
     struct world *world = world_of_turns();
     unsigned copies, seen = 0;
@@ -144,10 +145,9 @@ START_TEST(test_core_reads_again_where_a_replica_is_back)
     ck_assert_uint_gt(seen, 100);
     world_free(world);
 }
-END_TEST
 
 /* It goes to the leader at once, and the follower keeps its turns. */
-START_TEST(test_core_asks_the_leader_what_a_follower_cannot_answer)
+TEST(test_core_asks_the_leader_what_a_follower_cannot_answer)
 {
     struct world *world = world_of_turns();
     unsigned refused = 0;
@@ -168,10 +168,9 @@ START_TEST(test_core_asks_the_leader_what_a_follower_cannot_answer)
     ck_assert_uint_eq(refused, 20);
     world_free(world);
 }
-END_TEST
 
 /* All are slow: asking elsewhere makes them slower still, so that ends. */
-START_TEST(test_core_gives_slow_replicas_more_time)
+TEST(test_core_gives_slow_replicas_more_time)
 {
     struct world *world = world_of_turns();
     unsigned sends = 0;
@@ -193,16 +192,4 @@ START_TEST(test_core_gives_slow_replicas_more_time)
             ck_assert_uint_eq(sends, 1);
     }
     world_free(world);
-}
-END_TEST
-
-TCase *core_turns_case(void)
-{
-    TCase *tcase = tcase_create("core_turns");
-    tcase_add_test(tcase, test_core_spreads_reads);
-    tcase_add_test(tcase, test_core_soon_leaves_a_silent_replica_alone);
-    tcase_add_test(tcase, test_core_reads_again_where_a_replica_is_back);
-    tcase_add_test(tcase, test_core_asks_the_leader_what_a_follower_cannot_answer);
-    tcase_add_test(tcase, test_core_gives_slow_replicas_more_time);
-    return tcase;
 }

@@ -1,6 +1,7 @@
 /* Watches of the client core: what it asks when, and of whom. The simulator judges the events. */
 #include "client/core_watch.h"
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 static struct world *world;
 static uint64_t watch;
@@ -87,7 +88,9 @@ static void begin_current(bool spread)
     asked(0, WIRE_WATCH_WAIT, 10);
 }
 
-START_TEST(test_watch_asks_again_only_when_its_events_were_taken)
+TEST_CASE("client", "core watch", .teardown = teardown);
+
+TEST(test_watch_asks_again_only_when_its_events_were_taken)
 {
     begin_current(false);
     tell(WIRE_WATCH_CURRENT, 20, NULL);
@@ -101,9 +104,8 @@ START_TEST(test_watch_asks_again_only_when_its_events_were_taken)
     assert_event(CLIENT_EVENT_REMOVED);
     asked(0, WIRE_WATCH_WAIT, 30);
 }
-END_TEST
 
-START_TEST(test_watch_bears_silence_for_as_long_as_a_question_may_wait)
+TEST(test_watch_bears_silence_for_as_long_as_a_question_may_wait)
 {
     begin_current(false);
     wire_replica silent = sent.to.replica;
@@ -114,9 +116,8 @@ START_TEST(test_watch_bears_silence_for_as_long_as_a_question_may_wait)
     asked(0, WIRE_WATCH_NOW, 10);
     ck_assert_uint_ne(sent.to.replica, silent);
 }
-END_TEST
 
-START_TEST(test_watch_follows_a_leader_that_another_call_has_found)
+TEST(test_watch_follows_a_leader_that_another_call_has_found)
 {
     begin_current(false);
     wire_replica leader = (wire_replica)((sent.to.replica + 1) % 3);
@@ -131,9 +132,8 @@ START_TEST(test_watch_follows_a_leader_that_another_call_has_found)
     asked(0, WIRE_WATCH_NOW, 10);
     ck_assert_uint_eq(sent.to.replica, leader);
 }
-END_TEST
 
-START_TEST(test_watch_stays_with_a_replica_and_is_reset_only_when_none_has_its_place)
+TEST(test_watch_stays_with_a_replica_and_is_reset_only_when_none_has_its_place)
 {
     begin_current(true);
     wire_replica first = sent.to.replica;
@@ -151,9 +151,8 @@ START_TEST(test_watch_stays_with_a_replica_and_is_reset_only_when_none_has_its_p
     asked(0, WIRE_WATCH_SYNC, 0);
     ck_assert(!question.progress.listed);
 }
-END_TEST
 
-START_TEST(test_watch_is_synced_by_no_answer_to_an_earlier_question)
+TEST(test_watch_is_synced_by_no_answer_to_an_earlier_question)
 {
     begin_current(false);
     uint64_t number = sent.message.request.number;
@@ -166,9 +165,8 @@ START_TEST(test_watch_is_synced_by_no_answer_to_an_earlier_question)
     tell(WIRE_WATCH_CURRENT, 20, NULL);
     assert_event(CLIENT_EVENT_CURRENT);
 }
-END_TEST
 
-START_TEST(test_watch_with_a_place_of_another_cluster_is_reset)
+TEST(test_watch_with_a_place_of_another_cluster_is_reset)
 {
     struct wire_writer place = {0};
     begin_current(false);
@@ -180,9 +178,8 @@ START_TEST(test_watch_with_a_place_of_another_cluster_is_reset)
     asked(1, WIRE_WATCH_SYNC, 0);
     wire_writer_free(&place);
 }
-END_TEST
 
-START_TEST(test_watch_takes_no_place_with_a_digit_changed_or_missing)
+TEST(test_watch_takes_no_place_with_a_digit_changed_or_missing)
 {
     const struct wire_topic topic = {span_text("k"), true};
     struct wire_writer place = {0};
@@ -201,9 +198,8 @@ START_TEST(test_watch_takes_no_place_with_a_digit_changed_or_missing)
     }
     wire_writer_free(&place);
 }
-END_TEST
 
-START_TEST(test_watch_fails_at_an_answer_that_makes_no_sense)
+TEST_LOOP(test_watch_fails_at_an_answer_that_makes_no_sense, 0, 4)
 {
     begin_current(false);
     if (_i == 0)
@@ -220,9 +216,8 @@ START_TEST(test_watch_fails_at_an_answer_that_makes_no_sense)
     world_expect_nothing(world);
     ck_assert_uint_eq(client_core_watching(world->core), 0);
 }
-END_TEST
 
-START_TEST(test_watch_times_out_unless_each_partition_has_answered)
+TEST(test_watch_times_out_unless_each_partition_has_answered)
 {
     begin(2, (struct client_watching){.timeout = WIRE_SECOND});
     asked(0, WIRE_WATCH_SYNC, 0);
@@ -230,9 +225,8 @@ START_TEST(test_watch_times_out_unless_each_partition_has_answered)
     world_pass(world, WIRE_SECOND);
     world_expect_done(world, watch, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
 }
-END_TEST
 
-START_TEST(test_time_that_the_caller_takes_over_events_does_not_count)
+TEST(test_time_that_the_caller_takes_over_events_does_not_count)
 {
     begin(2, (struct client_watching){.timeout = WIRE_SECOND});
     asked(0, WIRE_WATCH_SYNC, 0);
@@ -247,9 +241,8 @@ START_TEST(test_time_that_the_caller_takes_over_events_does_not_count)
     world_pass(world, WIRE_MS);
     world_expect_done(world, watch, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
 }
-END_TEST
 
-START_TEST(test_watches_of_a_client_are_bounded_and_numbered)
+TEST(test_watches_of_a_client_are_bounded_and_numbered)
 {
     const struct client_watching what = {.topic.is_prefix = true};
     begin(0, what);
@@ -264,24 +257,4 @@ START_TEST(test_watches_of_a_client_are_bounded_and_numbered)
     world_carry_out(world);
     asked(0, WIRE_WATCH_SYNC, 0);
     ck_assert_uint_eq(sent.message.request.number, 0);
-}
-END_TEST
-
-TCase *core_watch_case(void)
-{
-    TCase *tests = tcase_create("core watch");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests, test_watch_asks_again_only_when_its_events_were_taken);
-    tcase_add_test(tests, test_watch_bears_silence_for_as_long_as_a_question_may_wait);
-    tcase_add_test(tests, test_watch_follows_a_leader_that_another_call_has_found);
-    tcase_add_test(tests,
-                   test_watch_stays_with_a_replica_and_is_reset_only_when_none_has_its_place);
-    tcase_add_test(tests, test_watch_is_synced_by_no_answer_to_an_earlier_question);
-    tcase_add_test(tests, test_watch_with_a_place_of_another_cluster_is_reset);
-    tcase_add_test(tests, test_watch_takes_no_place_with_a_digit_changed_or_missing);
-    tcase_add_loop_test(tests, test_watch_fails_at_an_answer_that_makes_no_sense, 0, 4);
-    tcase_add_test(tests, test_watch_times_out_unless_each_partition_has_answered);
-    tcase_add_test(tests, test_time_that_the_caller_takes_over_events_does_not_count);
-    tcase_add_test(tests, test_watches_of_a_client_are_bounded_and_numbered);
-    return tests;
 }

@@ -11,7 +11,11 @@
 
 #include "client/madkv.h"
 #include "tests/unit/client/fake.h"
+#include "tests/unit/support/test.h"
 #include "wire/names.h"
+
+/* A sanitizer's allocator may be locked in a child for ever, if another thread was using it. */
+#if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 
 enum {
     CHILDREN = 30,    /* forked amid calls of another thread */
@@ -158,8 +162,10 @@ static struct madkv *open_at(const struct fake *fake)
     return kv;
 }
 
+TEST_CASE("client", "fork", .timeout_s = 60);
+
 /* The parent has calls in flight, one that has ended, and half of a scan's pairs. */
-START_TEST(test_any_function_may_be_the_first_of_a_child)
+TEST_EACH(test_any_function_may_be_the_first_of_a_child, FIRST)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct madkv *kv = open_at(fake);
@@ -184,7 +190,6 @@ START_TEST(test_any_function_may_be_the_first_of_a_child)
     madkv_close(&kv);
     fake_stop(&fake);
 }
-END_TEST
 
 /* --- a fork at any moment --------------------------------------------------------------------- */
 
@@ -206,7 +211,7 @@ static void *call_on(void *kv)
     return NULL;
 }
 
-START_TEST(test_child_works_whatever_the_parents_threads_did)
+TEST(test_child_works_whatever_the_parents_threads_did)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct madkv *kv = open_at(fake);
@@ -228,7 +233,6 @@ START_TEST(test_child_works_whatever_the_parents_threads_did)
     madkv_close(&kv);
     fake_stop(&fake);
 }
-END_TEST
 
 /* --- names ----------------------------------------------------------------------------------- */
 
@@ -265,7 +269,7 @@ static int fork_amid_look_up(int process)
     return status;
 }
 
-START_TEST(test_names_are_found_by_a_child_of_a_process_that_looks_them_up)
+TEST(test_names_are_found_by_a_child_of_a_process_that_looks_them_up)
 {
     for (int i = 0; i < PROCESSES; i++) {
         int status;
@@ -276,24 +280,5 @@ START_TEST(test_names_are_found_by_a_child_of_a_process_that_looks_them_up)
         ck_assert_int_eq(status, 0);
     }
 }
-END_TEST
 
-/* A sanitizer's allocator may be locked in a child for ever, if another thread was using it. */
-#if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
-static const bool may_fork = false;
-#else
-static const bool may_fork = true;
 #endif
-
-TCase *fork_case(void)
-{
-    TCase *tcase = tcase_create("fork");
-    tcase_set_timeout(tcase, 60);
-    if (!may_fork)
-        return tcase;
-    tcase_add_loop_test(tcase, test_any_function_may_be_the_first_of_a_child, 0,
-                        sizeof FIRST / sizeof FIRST[0]);
-    tcase_add_test(tcase, test_child_works_whatever_the_parents_threads_did);
-    tcase_add_test(tcase, test_names_are_found_by_a_child_of_a_process_that_looks_them_up);
-    return tcase;
-}

@@ -5,6 +5,7 @@
 
 #include "client/line.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 
 static const struct {
     const char *text;    /* the line */
@@ -52,7 +53,9 @@ static const struct {
     {"where k", LINE_ERROR, 0, NULL, NULL},
 };
 
-START_TEST(test_line_is_what_the_contract_says)
+TEST_CASE("client", "line", .timeout_s = 60);
+
+TEST_EACH(test_line_is_what_the_contract_says, LINES)
 {
     struct line line = line_parse(span_text(LINES[_i].text));
     ck_assert_int_eq(line.kind, LINES[_i].kind);
@@ -65,18 +68,16 @@ START_TEST(test_line_is_what_the_contract_says)
     const char *value = LINES[_i].value == NULL ? "" : LINES[_i].value;
     ck_assert(span_equal(line.call.value, span_text(value)));
 }
-END_TEST
 
-START_TEST(test_line_says_what_a_change_depends_on)
+TEST(test_line_says_what_a_change_depends_on)
 {
     ck_assert(span_equal(line_parse(span_text("CAS k old new")).call.old, span_text("old")));
     ck_assert_int_eq(line_parse(span_text("INCR k")).call.amount, 1);
     ck_assert_int_eq(line_parse(span_text("INCR k -9223372036854775808")).call.amount, INT64_MIN);
 }
-END_TEST
 
 /* The plain protocol answers as it did before there was such a call. */
-START_TEST(test_line_is_where_only_with_escapes_or_quotes)
+TEST(test_line_is_where_only_with_escapes_or_quotes)
 {
     uint8_t text[] = "WHERE a", again[] = "WHERE a";
     const struct line lines[] = {line_parse_escaped(text, sizeof text - 1), line_parse_quoted(again, sizeof again - 1)};
@@ -87,15 +88,13 @@ START_TEST(test_line_is_where_only_with_escapes_or_quotes)
     ck_assert_str_eq(line_parse(span_text("where k")).problem, line_parse(span_text("fly k")).problem);
     ck_assert_ptr_null(strstr(line_parse(span_text("WHERE k")).problem, "WHERE"));
 }
-END_TEST
 
-START_TEST(test_line_with_a_nul_is_an_error)
+TEST(test_line_with_a_nul_is_an_error)
 {
     ck_assert_int_eq(line_parse(span_of("GET k\0", 6)).kind, LINE_ERROR);
     ck_assert_int_eq(line_parse(span_of("\0", 1)).kind, LINE_ERROR);
     ck_assert_int_eq(line_parse(span_of("PUT k a\0b", 9)).kind, LINE_ERROR);
 }
-END_TEST
 
 /* A line that is PUT with that key and value, or none: key NULL. */
 static void assert_put(struct line line, const char *key, const char *value, size_t value_size)
@@ -139,23 +138,21 @@ static const struct {
     {"PUT k a b", NULL, NULL, 0},
 };
 
-START_TEST(test_line_with_escapes_holds_any_bytes)
+TEST_EACH(test_line_with_escapes_holds_any_bytes, ESCAPED)
 {
     uint8_t bytes[64];
     memcpy(bytes, ESCAPED[_i].text, strlen(ESCAPED[_i].text));
     struct line line = line_parse_escaped(bytes, strlen(ESCAPED[_i].text));
     assert_put(line, ESCAPED[_i].key, ESCAPED[_i].value, ESCAPED[_i].size);
 }
-END_TEST
 
-START_TEST(test_line_with_quotes_is_read_as_by_a_shell)
+TEST_EACH(test_line_with_quotes_is_read_as_by_a_shell, QUOTED)
 {
     uint8_t bytes[64];
     memcpy(bytes, QUOTED[_i].text, strlen(QUOTED[_i].text));
     struct line line = line_parse_quoted(bytes, strlen(QUOTED[_i].text));
     assert_put(line, QUOTED[_i].key, QUOTED[_i].value, QUOTED[_i].size);
 }
-END_TEST
 
 static const struct {
     const char *text;                    /* the line */
@@ -175,7 +172,7 @@ static const struct {
     {"SCAN --long", LINE_ERROR, "", "", "", 0, false},
 };
 
-START_TEST(test_line_with_quotes_has_the_flags_of_a_scan)
+TEST_EACH(test_line_with_quotes_has_the_flags_of_a_scan, SCANS)
 {
     uint8_t bytes[64];
     memcpy(bytes, SCANS[_i].text, strlen(SCANS[_i].text));
@@ -190,7 +187,6 @@ START_TEST(test_line_with_quotes_has_the_flags_of_a_scan)
     ck_assert_uint_eq(line.call.limit, SCANS[_i].limit);
     ck_assert_int_eq(line.call.keys_only, SCANS[_i].keys_only);
 }
-END_TEST
 
 /* "<head><size times c>" as one line. */
 static enum line_kind kind_of_long(const char *head, size_t size, const char *tail)
@@ -213,7 +209,7 @@ static enum line_kind kind_of_long(const char *head, size_t size, const char *ta
     return kind;
 }
 
-START_TEST(test_line_limits_are_exact)
+TEST(test_line_limits_are_exact)
 {
     ck_assert_int_eq(kind_of_long("GET ", WIRE_KEY_BYTES_MAX, ""), LINE_CALL);
     ck_assert_int_eq(kind_of_long("GET ", WIRE_KEY_BYTES_MAX + 1, ""), LINE_ERROR);
@@ -223,9 +219,8 @@ START_TEST(test_line_limits_are_exact)
     ck_assert_int_eq(kind_of_long("PUT k ", WIRE_VALUE_BYTES_MAX + 1, ""), LINE_ERROR);
     ck_assert_int_eq(kind_of_long("PUT k ", 3 * WIRE_VALUE_BYTES_MAX, ""), LINE_ERROR);
 }
-END_TEST
 
-START_TEST(test_line_takes_any_number_of_blanks)
+TEST(test_line_takes_any_number_of_blanks)
 {
     struct line_reader reader = {0};
     struct wire_writer blanks = {0};
@@ -245,10 +240,9 @@ START_TEST(test_line_takes_any_number_of_blanks)
     line_reader_free(&reader);
     wire_writer_free(&blanks);
 }
-END_TEST
 
 /* However the bytes are cut, the lines are the same. */
-START_TEST(test_line_reader_does_not_care_how_bytes_arrive)
+TEST_LOOP(test_line_reader_does_not_care_how_bytes_arrive, 0, 50)
 {
     static const char text[] = "PUT k v\n\n  GET\tk\r\nx\nSTOP\nDELETE k";
     static const enum line_kind kinds[] = {LINE_CALL,  LINE_EMPTY, LINE_CALL,
@@ -272,9 +266,8 @@ START_TEST(test_line_reader_does_not_care_how_bytes_arrive)
     ck_assert_uint_eq(lines, sizeof kinds / sizeof kinds[0]);
     line_reader_free(&reader);
 }
-END_TEST
 
-START_TEST(test_line_calls_are_always_legal)
+TEST_LOOP(test_line_calls_are_always_legal, 0, 300)
 {
     static const char *const pieces[] = {"PUT", "GET", "SWAP", "SCAN", "DELETE", "STOP", " ",
                                          "\t",  "k",   "v",    "\r",   "\xff",   " ",    " "};
@@ -292,27 +285,4 @@ START_TEST(test_line_calls_are_always_legal)
             ck_assert(wire_kv_value_ok(line.call.value));
     }
     wire_writer_free(&bytes);
-}
-END_TEST
-
-TCase *line_case(void)
-{
-    TCase *tcase = tcase_create("line");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_loop_test(tcase, test_line_is_what_the_contract_says, 0,
-                        (int)(sizeof LINES / sizeof LINES[0]));
-    tcase_add_test(tcase, test_line_says_what_a_change_depends_on);
-    tcase_add_test(tcase, test_line_is_where_only_with_escapes_or_quotes);
-    tcase_add_test(tcase, test_line_with_a_nul_is_an_error);
-    tcase_add_loop_test(tcase, test_line_with_escapes_holds_any_bytes, 0,
-                        (int)(sizeof ESCAPED / sizeof ESCAPED[0]));
-    tcase_add_loop_test(tcase, test_line_with_quotes_is_read_as_by_a_shell, 0,
-                        (int)(sizeof QUOTED / sizeof QUOTED[0]));
-    tcase_add_loop_test(tcase, test_line_with_quotes_has_the_flags_of_a_scan, 0,
-                        (int)(sizeof SCANS / sizeof SCANS[0]));
-    tcase_add_test(tcase, test_line_limits_are_exact);
-    tcase_add_test(tcase, test_line_takes_any_number_of_blanks);
-    tcase_add_loop_test(tcase, test_line_reader_does_not_care_how_bytes_arrive, 0, 50);
-    tcase_add_loop_test(tcase, test_line_calls_are_always_legal, 0, 300);
-    return tcase;
 }

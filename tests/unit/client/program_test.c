@@ -12,6 +12,7 @@
 
 #include "client/link.h"
 #include "tests/unit/client/fake.h"
+#include "tests/unit/support/test.h"
 
 enum {
     ARGUMENTS_MAX = 8,
@@ -134,7 +135,15 @@ static void expect_end(struct child *child, const char *output, int status)
     ck_assert_str_eq(errors, "");
 }
 
-START_TEST(test_program_answers_as_the_contract_says)
+/* A write to a program that has ended must fail, and not end the test. */
+__attribute__((constructor)) static void ignore_broken_pipes(void)
+{
+    signal(SIGPIPE, SIG_IGN);
+}
+
+TEST_CASE("client", "program", .timeout_s = 60);
+
+TEST(test_program_answers_as_the_contract_says)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct child child = start("--manager_addrs", fake_address(fake), NULL);
@@ -149,9 +158,8 @@ START_TEST(test_program_answers_as_the_contract_says)
                0);
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_answers_each_line_before_it_reads_the_next)
+TEST(test_program_answers_each_line_before_it_reads_the_next)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct child child = start("--server-addrs", fake_address(fake), NULL);
@@ -169,10 +177,9 @@ START_TEST(test_program_answers_each_line_before_it_reads_the_next)
     expect_end(&child, "STOP\n", 1);
     fake_stop(&fake);
 }
-END_TEST
 
 /* As an editor under Windows saves them. */
-START_TEST(test_program_takes_calls_in_utf16)
+TEST(test_program_takes_calls_in_utf16)
 {
     static const char calls[] = "\xff\xfeP\0U\0T\0 \0k\0 \0\xe9\0\r\0\n\0G\0E\0T\0 \0k\0";
     struct fake *fake = fake_start(FAKE_SERVES);
@@ -182,9 +189,8 @@ START_TEST(test_program_takes_calls_in_utf16)
     expect_end(&child, "PUT k not_found\nGET k \xc3\xa9\n", 0);
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_names_a_character_that_looks_right)
+TEST(test_program_names_a_character_that_looks_right)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct child child = start("--server_addrs", fake_address(fake), NULL);
@@ -193,9 +199,8 @@ START_TEST(test_program_names_a_character_that_looks_right)
                "ERROR PUT takes a key and a value; the line holds U+00A0 (no-break space)\nSTOP\n", 1);
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_says_error_once_a_bad_line)
+TEST(test_program_says_error_once_a_bad_line)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct child child = start("--server_addrs", fake_address(fake), NULL);
@@ -220,9 +225,8 @@ START_TEST(test_program_says_error_once_a_bad_line)
     ck_assert_ptr_null(strtok(NULL, "\n"));
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_stops_without_the_service)
+TEST(test_program_stops_without_the_service)
 {
     char address[WIRE_ADDRESS_TEXT_MAX];
     int port = dead_port_take(address);
@@ -237,9 +241,8 @@ START_TEST(test_program_stops_without_the_service)
     ck_assert_int_lt(client_clock() - begin, 5 * WIRE_SECOND);
     close(port);
 }
-END_TEST
 
-START_TEST(test_program_ends_when_nobody_reads_its_answers)
+TEST(test_program_ends_when_nobody_reads_its_answers)
 {
     char address[WIRE_ADDRESS_TEXT_MAX];
     int port = dead_port_take(address);
@@ -251,9 +254,8 @@ START_TEST(test_program_ends_when_nobody_reads_its_answers)
     ck_assert_int_eq(end(&child, output, errors), 1); /* its stdin is open all the time */
     close(port);
 }
-END_TEST
 
-START_TEST(test_program_answers_the_last_line_before_it_ends)
+TEST(test_program_answers_the_last_line_before_it_ends)
 {
     struct fake *fake = fake_start(FAKE_MUTE);
     struct child child = start("--server_addrs", fake_address(fake), NULL);
@@ -267,7 +269,6 @@ START_TEST(test_program_answers_the_last_line_before_it_ends)
     ck_assert_str_eq(output, "");
     fake_stop(&fake);
 }
-END_TEST
 
 static int occurrences(const char *text, const char *part)
 {
@@ -279,7 +280,7 @@ static int occurrences(const char *text, const char *part)
     return count;
 }
 
-START_TEST(test_program_gives_up_when_told_to_and_says_so)
+TEST(test_program_gives_up_when_told_to_and_says_so)
 {
     char address[WIRE_ADDRESS_TEXT_MAX];
     int port = dead_port_take(address);
@@ -293,9 +294,8 @@ START_TEST(test_program_gives_up_when_told_to_and_says_so)
     ck_assert_int_eq(occurrences(errors, "madkv-client: waiting for the managers at "), 1);
     close(port);
 }
-END_TEST
 
-START_TEST(test_program_says_once_that_it_waits_and_once_that_it_is_over)
+TEST(test_program_says_once_that_it_waits_and_once_that_it_is_over)
 {
     struct fake *fake = fake_start(FAKE_NOT_LEADER);
     struct child child = start("--server_addrs", fake_address(fake), NULL);
@@ -310,7 +310,6 @@ START_TEST(test_program_says_once_that_it_waits_and_once_that_it_is_over)
     ck_assert_int_eq(occurrences(errors, "connected again after "), 1);
     fake_stop(&fake);
 }
-END_TEST
 
 static struct child start_call(const struct fake *fake, const char *a, const char *b, const char *c)
 {
@@ -321,7 +320,7 @@ static struct child start_call(const struct fake *fake, const char *a, const cha
 }
 
 /* As from a script whose first variable was never set. */
-START_TEST(test_program_takes_the_words_of_one_call_as_they_were_given)
+TEST(test_program_takes_the_words_of_one_call_as_they_were_given)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     struct child child = start_call(fake, "put", "", "hello world");
@@ -332,9 +331,8 @@ START_TEST(test_program_takes_the_words_of_one_call_as_they_were_given)
     ck_assert_int_eq(end(&child, output, errors), 8);
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_names_what_was_given_in_place_of_one_call)
+TEST_LOOP(test_program_names_what_was_given_in_place_of_one_call, 0, 2)
 {
     static const char *const words[] = {"fetch", "stop"}; /* STOP ends a pipe, and is no call */
     struct fake *fake = fake_start(FAKE_SERVES);
@@ -346,9 +344,8 @@ START_TEST(test_program_names_what_was_given_in_place_of_one_call)
     ck_assert_ptr_null(strstr(errors, "STOP"));
     fake_stop(&fake);
 }
-END_TEST
 
-START_TEST(test_program_does_not_know_what_became_of_a_call_whose_reader_left)
+TEST(test_program_does_not_know_what_became_of_a_call_whose_reader_left)
 {
     struct fake *fake = fake_start(FAKE_SERVES);
     fake_set_mood(fake, FAKE_MUTE);
@@ -360,7 +357,6 @@ START_TEST(test_program_does_not_know_what_became_of_a_call_whose_reader_left)
     ck_assert_int_eq(end(&child, output, errors), 9);
     fake_stop(&fake);
 }
-END_TEST
 
 static const char *const BAD_FLAGS[][3] = {
     {NULL},
@@ -373,7 +369,7 @@ static const char *const BAD_FLAGS[][3] = {
     {"--manager_addrs=127.0.0.1:1", "--timeout=x"},
 };
 
-START_TEST(test_program_refuses_bad_flags_in_one_line)
+TEST_EACH(test_program_refuses_bad_flags_in_one_line, BAD_FLAGS)
 {
     char *arguments[ARGUMENTS_MAX] = {getenv("MADKV_CLIENT")};
     ck_assert_ptr_nonnull(arguments[0]);
@@ -385,28 +381,4 @@ START_TEST(test_program_refuses_bad_flags_in_one_line)
     ck_assert_str_eq(output, "");
     ck_assert_int_eq(occurrences(errors, "\n"), 1);
     ck_assert_int_eq(occurrences(errors, "expected"), 1);
-}
-END_TEST
-
-TCase *program_case(void)
-{
-    TCase *tcase = tcase_create("program");
-    signal(SIGPIPE, SIG_IGN);
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, test_program_answers_as_the_contract_says);
-    tcase_add_test(tcase, test_program_answers_each_line_before_it_reads_the_next);
-    tcase_add_test(tcase, test_program_takes_calls_in_utf16);
-    tcase_add_test(tcase, test_program_names_a_character_that_looks_right);
-    tcase_add_test(tcase, test_program_says_error_once_a_bad_line);
-    tcase_add_test(tcase, test_program_stops_without_the_service);
-    tcase_add_test(tcase, test_program_ends_when_nobody_reads_its_answers);
-    tcase_add_test(tcase, test_program_answers_the_last_line_before_it_ends);
-    tcase_add_test(tcase, test_program_gives_up_when_told_to_and_says_so);
-    tcase_add_test(tcase, test_program_says_once_that_it_waits_and_once_that_it_is_over);
-    tcase_add_test(tcase, test_program_takes_the_words_of_one_call_as_they_were_given);
-    tcase_add_loop_test(tcase, test_program_names_what_was_given_in_place_of_one_call, 0, 2);
-    tcase_add_test(tcase, test_program_does_not_know_what_became_of_a_call_whose_reader_left);
-    tcase_add_loop_test(tcase, test_program_refuses_bad_flags_in_one_line, 0,
-                        (int)(sizeof BAD_FLAGS / sizeof BAD_FLAGS[0]));
-    return tcase;
 }

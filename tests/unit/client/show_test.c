@@ -3,6 +3,7 @@
 #include "client/show.h"
 
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 static void assert_safe(const char *bytes, const char *shown)
 {
@@ -13,7 +14,9 @@ static void assert_safe(const char *bytes, const char *shown)
     wire_writer_free(&out);
 }
 
-START_TEST(test_show_safe_sends_no_control_byte)
+TEST_CASE("client", "show");
+
+TEST(test_show_safe_sends_no_control_byte)
 {
     assert_safe("", "");
     assert_safe("plain \\ text~", "plain \\ text~");
@@ -26,10 +29,9 @@ START_TEST(test_show_safe_sends_no_control_byte)
     assert_safe("\xc3", "\\xc3");
     assert_safe("\xff\xe2\x82", "\\xff\\xe2\\x82");
 }
-END_TEST
 
 /* What is shown with escapes, a line reads as the same bytes. */
-START_TEST(test_show_escaped_is_one_word_that_can_be_read_back)
+TEST(test_show_escaped_is_one_word_that_can_be_read_back)
 {
     static const struct span fields[] = {
         {(const uint8_t *)"", 0},          {(const uint8_t *)"plain", 5},
@@ -46,7 +48,6 @@ START_TEST(test_show_escaped_is_one_word_that_can_be_read_back)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
 static void assert_json(struct line_call call, struct call_answer answer, const char *expected)
 {
@@ -57,7 +58,7 @@ static void assert_json(struct line_call call, struct call_answer answer, const 
     wire_writer_free(&out);
 }
 
-START_TEST(test_show_json_loses_no_byte)
+TEST(test_show_json_loses_no_byte)
 {
     struct line_call get = {.verb = VERB_GET, .key = span_text("k\"")};
     struct call_answer answer = {.found = true, .value = {.data = "p\xc3\xa4r", .size = 4}};
@@ -76,9 +77,8 @@ START_TEST(test_show_json_loses_no_byte)
     assert_json(put, (struct call_answer){0},
                 "{\"call\":\"PUT\",\"key\":\"k\",\"outcome\":\"ok\",\"found\":false}\n");
 }
-END_TEST
 
-START_TEST(test_show_json_says_what_a_check_came_to)
+TEST(test_show_json_says_what_a_check_came_to)
 {
     struct line_call call = {.verb = VERB_CAS, .key = span_text("k")};
     assert_json(call, (struct call_answer){.found = true, .version = 7},
@@ -95,9 +95,8 @@ START_TEST(test_show_json_says_what_a_check_came_to)
     assert_json(call, (struct call_answer){.outcome = MADKV_FAILED, .problem = "why"},
                 "{\"call\":\"INCR\",\"key\":\"k\",\"outcome\":\"failed\",\"problem\":\"why\"}\n");
 }
-END_TEST
 
-START_TEST(test_show_json_says_where_a_key_is)
+TEST(test_show_json_says_where_a_key_is)
 {
     const struct line_call call = {.verb = VERB_WHERE, .key = span_text("k")};
     struct call_answer answer = {
@@ -109,16 +108,4 @@ START_TEST(test_show_json_says_where_a_key_is)
     assert_json(call, answer,
                 "{\"call\":\"WHERE\",\"key\":\"k\",\"outcome\":\"ok\",\"partition\":\"s1\","
                 "\"leader\":null,\"address\":null}\n");
-}
-END_TEST
-
-TCase *show_case(void)
-{
-    TCase *tcase = tcase_create("show");
-    tcase_add_test(tcase, test_show_safe_sends_no_control_byte);
-    tcase_add_test(tcase, test_show_escaped_is_one_word_that_can_be_read_back);
-    tcase_add_test(tcase, test_show_json_loses_no_byte);
-    tcase_add_test(tcase, test_show_json_says_what_a_check_came_to);
-    tcase_add_test(tcase, test_show_json_says_where_a_key_is);
-    return tcase;
 }

@@ -5,6 +5,7 @@
 
 #include "tests/unit/client/fake.h"
 #include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
 
 enum {
     LIST_BYTES = 1024,
@@ -31,8 +32,10 @@ static void expect_listed(struct state *state, const char *server)
     ck_assert_msg(line != NULL && strstr(line, "up") != NULL, "%s is not up in: %s", server, list);
 }
 
+TEST_CASE("client", "state", .timeout_s = 60);
+
 /* The cluster was founded anew behind the same manager, with its server elsewhere. */
-START_TEST(test_state_looks_for_servers_that_went_elsewhere)
+TEST(test_state_looks_for_servers_that_went_elsewhere)
 {
     struct fake *manager = fake_start(FAKE_SERVES);
     struct fake *before = fake_start(FAKE_SERVES), *after = fake_start(FAKE_SERVES);
@@ -46,9 +49,8 @@ START_TEST(test_state_looks_for_servers_that_went_elsewhere)
     fake_stop(&after);
     fake_stop(&manager);
 }
-END_TEST
 
-START_TEST(test_state_tells_that_writes_are_refused)
+TEST(test_state_tells_that_writes_are_refused)
 {
     struct fake *manager = fake_start(FAKE_FULL);
     struct state *state = state_new(fake_address(manager), NULL);
@@ -58,14 +60,4 @@ START_TEST(test_state_tells_that_writes_are_refused)
     ck_assert_str_eq(text, "disks of managers full");
     state_free(&state);
     fake_stop(&manager);
-}
-END_TEST
-
-TCase *state_case(void)
-{
-    TCase *tcase = tcase_create("state");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, test_state_looks_for_servers_that_went_elsewhere);
-    tcase_add_test(tcase, test_state_tells_that_writes_are_refused);
-    return tcase;
 }

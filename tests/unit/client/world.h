@@ -82,21 +82,4 @@ void world_expect_done(struct world *world, uint64_t call, enum client_outcome o
                        enum client_reason reason);
 void world_expect_nothing(const struct world *world);
 
-TCase *core_calls_case(void);
-TCase *core_retry_case(void);
-TCase *core_leader_case(void);
-TCase *core_turns_case(void);
-TCase *core_watch_case(void);
-TCase *core_route_case(void);
-TCase *core_seats_case(void);
-TCase *core_shape_case(void);
-TCase *core_scan_case(void);
-TCase *core_random_case(void);
-TCase *line_case(void);
-TCase *show_case(void);
-TCase *state_case(void);
-TCase *library_case(void);
-TCase *fork_case(void);
-TCase *program_case(void);
-
 #endif

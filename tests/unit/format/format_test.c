@@ -3,7 +3,7 @@
  * Each record is written with fixed content, and the hash of its bytes compared with the one noted
  * below for the format number that the bytes carry. So neither can change without the other, and a
  * number is never used twice. */
-#include <check.h>
+#include "tests/unit/support/test.h"
 #include <ftw.h>
 #include <inttypes.h>
 #include <lmdb.h>
@@ -314,7 +314,9 @@ static unsigned format_of(int number)
     return format;
 }
 
-START_TEST(test_bytes_of_a_record_change_only_with_its_format_number)
+TEST_CASE("format", "format");
+
+TEST_EACH(test_bytes_of_a_record_change_only_with_its_format_number, records)
 {
     const char *name = records[_i].name, *number = numbers[records[_i].number];
     unsigned format = format_of(records[_i].number);
@@ -340,19 +342,4 @@ START_TEST(test_bytes_of_a_record_change_only_with_its_format_number)
                   "%s: its bytes changed. Format %u was not released yet, so correct the line in "
                   "`noted`:\n    {\"%s\", %u, 0x%016" PRIx64 "},",
                   name, format, name, format, hash);
-}
-END_TEST
-
-int main(void)
-{
-    Suite *suite = suite_create("format");
-    TCase *tests = tcase_create("format");
-    tcase_add_loop_test(tests, test_bytes_of_a_record_change_only_with_its_format_number, 0,
-                        sizeof records / sizeof records[0]);
-    suite_add_tcase(suite, tests);
-    SRunner *runner = srunner_create(suite);
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

@@ -1,6 +1,5 @@
 /* What madkv-inspect makes of a directory that the store wrote, whole and damaged in all kinds of
  * ways; and what the store itself makes of the damaged ones: neither may crash. */
-#include <check.h>
 #include <fcntl.h>
 #include <ftw.h>
 #include <stdio.h>
@@ -17,6 +16,7 @@
 #include "smr/image.h"
 #include "smr/session.h"
 #include "tests/unit/support/seeds.h"
+#include "tests/unit/support/test.h"
 #include "tools/inspect/report.h"
 #include "wire/hash.h"
 
@@ -245,7 +245,9 @@ static void check_one_damage(const char *file, wire_slot slot, const char *what)
 
 /* --- tests ------------------------------------------------------------------------------------ */
 
-START_TEST(test_inspect_tells_what_a_whole_directory_holds)
+TEST_CASE("inspect", "records", .setup = setup, .teardown = teardown);
+
+TEST(test_inspect_tells_what_a_whole_directory_holds)
 {
     ck_assert_msg(look() == WIRE_OK, "%s", problem);
     ck_assert_msg(report.damage_count == 0, "%s", report.damage[0].what);
@@ -265,9 +267,8 @@ START_TEST(test_inspect_tells_what_a_whole_directory_holds)
     ck_assert_uint_le(report.log.live_bytes, report.log.bytes);
     ck_assert_uint_gt(report.state.live_bytes, 0);
 }
-END_TEST
 
-START_TEST(test_inspect_prints_json_with_each_number)
+TEST(test_inspect_prints_json_with_each_number)
 {
     struct wire_writer line = {0};
     ck_assert_int_eq(look(), WIRE_OK);
@@ -291,7 +292,6 @@ START_TEST(test_inspect_prints_json_with_each_number)
         ck_assert_msg(strstr(text, parts[i]) != NULL, "no %s in %s", parts[i], text);
     wire_writer_free(&line);
 }
-END_TEST
 
 /* What the next start has the tables take counts as if it were there: also a slot that they have already. */
 static void put_until(const struct smr_base *base, const char *key, uint64_t expiry)
@@ -303,7 +303,7 @@ static void put_until(const struct smr_base *base, const char *key, uint64_t exp
 }
 
 /* The checkpoint is of log time 5000. */
-START_TEST(test_inspect_writes_no_call_for_a_pair_that_has_expired)
+TEST(test_inspect_writes_no_call_for_a_pair_that_has_expired)
 {
     struct base *base = NULL;
     char why[STORE_PROBLEM_BYTES], first[16];
@@ -324,9 +324,8 @@ START_TEST(test_inspect_writes_no_call_for_a_pair_that_has_expired)
     ck_assert_str_eq(first, "PUT b v\n");
     fclose(calls);
 }
-END_TEST
 
-START_TEST(test_inspect_reads_the_journal_too)
+TEST(test_inspect_reads_the_journal_too)
 {
     struct store_config config = config_of();
     struct store *store = NULL;
@@ -357,10 +356,9 @@ START_TEST(test_inspect_reads_the_journal_too)
     ck_assert_uint_eq(report.log_last, highest + 2);
     ck_assert_uint_eq(report.log_count, SLOTS - CUT - 5 + 2);
 }
-END_TEST
 
 /* In the journal, and once the tables have it. */
-START_TEST(test_inspect_misses_no_slot_that_was_dropped)
+TEST(test_inspect_misses_no_slot_that_was_dropped)
 {
     struct store_config config = config_of();
     char why[STORE_PROBLEM_BYTES];
@@ -378,40 +376,35 @@ START_TEST(test_inspect_misses_no_slot_that_was_dropped)
         inspect_report_free(&report);
     }
 }
-END_TEST
 
-START_TEST(test_inspect_names_the_slot_of_a_damaged_record)
+TEST(test_inspect_names_the_slot_of_a_damaged_record)
 {
     change_log("log", key_of(123), flip_last_byte);
     check_one_damage("data.mdb", 123, "checksum");
     ck_assert_uint_eq(report.log_count, SLOTS - CUT);
 }
-END_TEST
 
-START_TEST(test_inspect_tells_a_record_of_another_slot)
+TEST(test_inspect_tells_a_record_of_another_slot)
 {
     change_log("log", key_of(77), put_another_slots_record);
     check_one_damage("data.mdb", 77, "belongs to slot 150");
 }
-END_TEST
 
-START_TEST(test_inspect_misses_a_chosen_slot)
+TEST(test_inspect_misses_a_chosen_slot)
 {
     change_log("log", key_of(222), take_away);
     check_one_damage("data.mdb", 222, "no record");
 }
-END_TEST
 
-START_TEST(test_inspect_does_not_miss_what_was_never_chosen)
+TEST(test_inspect_does_not_miss_what_was_never_chosen)
 {
     change_log("log", key_of(CHOSEN + 3), take_away);
     change_log("log", key_of(SLOTS), take_away);
     ck_assert_int_eq(look(), WIRE_OK);
     ck_assert_uint_eq(report.damage_count, 0);
 }
-END_TEST
 
-START_TEST(test_inspect_checks_hard_state_and_identity)
+TEST(test_inspect_checks_hard_state_and_identity)
 {
     change_log("meta", name_of("hard_state"), flip_last_byte);
     check_one_damage("data.mdb", 0, "hard state");
@@ -419,7 +412,6 @@ START_TEST(test_inspect_checks_hard_state_and_identity)
     change_log("meta", name_of("identity"), flip_last_byte);
     check_one_damage("data.mdb", 0, "identity");
 }
-END_TEST
 
 static uint64_t hash_of_file(void)
 {
@@ -445,16 +437,15 @@ static void refuse_format(const char *expected)
     ck_assert_uint_eq(hash_of_file(), before); /* nothing of it was touched */
 }
 
-START_TEST(test_directory_of_another_format_is_refused_by_name)
+TEST(test_directory_of_another_format_is_refused_by_name)
 {
     char expected[32];
     snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_ELECTORATE + 1);
     change_log("meta", name_of("identity"), raise_format);
     refuse_format(expected);
 }
-END_TEST
 
-START_TEST(test_inspect_refuses_a_directory_in_use)
+TEST(test_inspect_refuses_a_directory_in_use)
 {
     struct store_config config = config_of();
     struct store *store = NULL;
@@ -465,9 +456,8 @@ START_TEST(test_inspect_refuses_a_directory_in_use)
     ck_assert_msg(strstr(problem, pid) != NULL, "%s", problem);
     store_close(&store);
 }
-END_TEST
 
-START_TEST(test_inspect_refuses_what_is_no_directory_of_madkv)
+TEST(test_inspect_refuses_what_is_no_directory_of_madkv)
 {
     report.path = "/nonexistent/madkv";
     ck_assert_int_eq(inspect_look(&report, problem), WIRE_IDENTITY);
@@ -477,7 +467,6 @@ START_TEST(test_inspect_refuses_what_is_no_directory_of_madkv)
     ck_assert_int_eq(inspect_look(&report, problem), WIRE_IDENTITY);
     ck_assert_msg(strstr(problem, "not a directory of MadKV") != NULL, "%s", problem);
 }
-END_TEST
 
 /* --- files that are whole and cannot be read ------------------------------------------------------ */
 
@@ -502,7 +491,7 @@ static void look_with_limit(int resource, rlim_t most, const char *cause)
     _exit(TOLD_CAUSE);
 }
 
-START_TEST(test_inspect_takes_no_limit_for_damage)
+TEST_LOOP(test_inspect_takes_no_limit_for_damage, 0, 2)
 {
     int status, next = dup(0);
     close(next);
@@ -520,7 +509,6 @@ START_TEST(test_inspect_takes_no_limit_for_damage)
     ck_assert(WIFEXITED(status));
     ck_assert_int_eq(WEXITSTATUS(status), TOLD_CAUSE);
 }
-END_TEST
 
 /* --- files that are broken -------------------------------------------------------------------- */
 
@@ -534,7 +522,9 @@ static uint64_t extent_of_log(void)
     return extent;
 }
 
-START_TEST(test_good_file_may_be_short_of_pages_that_were_never_written)
+TEST_CASE("inspect", "files", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_good_file_may_be_short_of_pages_that_were_never_written)
 {
     struct stat status;
     change_log("meta", name_of("aside"), put_and_take_away);
@@ -548,7 +538,6 @@ START_TEST(test_good_file_may_be_short_of_pages_that_were_never_written)
     ck_assert_msg(store_open(&config, &store, why) == WIRE_OK, "%s", why);
     store_close(&store);
 }
-END_TEST
 
 /* A start of the replica on the directory as it is, after others ended in quick succession, in a process of its own: it
  * may be refused with a line or go on, but never end by a signal. */
@@ -616,7 +605,7 @@ static const char *file_of(int which)
     return which == 0 ? log_file : state_file;
 }
 
-START_TEST(test_truncated_file_is_told_and_crashes_nobody)
+TEST_LOOP(test_truncated_file_is_told_and_crashes_nobody, 0, 2)
 {
     const char *name = file_of(_i);
     struct wire_writer whole = read_file(name);
@@ -632,9 +621,10 @@ START_TEST(test_truncated_file_is_told_and_crashes_nobody)
     }
     wire_writer_free(&whole);
 }
-END_TEST
 
-START_TEST(test_inspect_tells_a_lost_log_from_none_yet)
+TEST_CASE("inspect", "records", .setup = setup, .teardown = teardown);
+
+TEST(test_inspect_tells_a_lost_log_from_none_yet)
 {
     ck_assert_int_eq(truncate(log_file, 0), 0);
     ck_assert_int_eq(look(), WIRE_IDENTITY);
@@ -643,10 +633,9 @@ START_TEST(test_inspect_tells_a_lost_log_from_none_yet)
     ck_assert_int_eq(look(), WIRE_IDENTITY);
     ck_assert_msg(strstr(problem, "holds nothing yet") != NULL, "%s", problem);
 }
-END_TEST
 
 /* The start refuses it, so nobody is told to start. */
-START_TEST(test_state_of_another_group_is_to_be_replaced)
+TEST(test_state_of_another_group_is_to_be_replaced)
 {
     struct store_config config = config_of();
     char why[STORE_PROBLEM_BYTES];
@@ -659,10 +648,11 @@ START_TEST(test_state_of_another_group_is_to_be_replaced)
     check_one_damage("state/data.mdb", 0, "another cluster or group");
     ck_assert_ptr_nonnull(strstr(report.damage[0].advice, "give it back its own state"));
 }
-END_TEST
+
+TEST_CASE("inspect", "files", .setup = setup, .teardown = teardown, .timeout_s = 60);
 
 /* Bytes that nothing refers to may be anything: so not every flip is damage. */
-START_TEST(test_flipped_bits_crash_nobody)
+TEST_LOOP(test_flipped_bits_crash_nobody, 0, 2)
 {
     const char *name = file_of(_i);
     struct wire_writer whole = read_file(name), other = read_file(file_of(!_i));
@@ -683,46 +673,4 @@ START_TEST(test_flipped_bits_crash_nobody)
     ck_assert_int_gt(told, FLIPS / 20);
     wire_writer_free(&whole);
     wire_writer_free(&other);
-}
-END_TEST
-
-static Suite *inspect_suite(void)
-{
-    Suite *suite = suite_create("inspect");
-    TCase *whole = tcase_create("records");
-    tcase_add_checked_fixture(whole, setup, teardown);
-    tcase_add_test(whole, test_inspect_tells_what_a_whole_directory_holds);
-    tcase_add_test(whole, test_inspect_prints_json_with_each_number);
-    tcase_add_test(whole, test_inspect_writes_no_call_for_a_pair_that_has_expired);
-    tcase_add_test(whole, test_inspect_reads_the_journal_too);
-    tcase_add_test(whole, test_inspect_misses_no_slot_that_was_dropped);
-    tcase_add_test(whole, test_inspect_names_the_slot_of_a_damaged_record);
-    tcase_add_test(whole, test_inspect_tells_a_record_of_another_slot);
-    tcase_add_test(whole, test_inspect_misses_a_chosen_slot);
-    tcase_add_test(whole, test_inspect_does_not_miss_what_was_never_chosen);
-    tcase_add_test(whole, test_inspect_checks_hard_state_and_identity);
-    tcase_add_test(whole, test_directory_of_another_format_is_refused_by_name);
-    tcase_add_test(whole, test_inspect_refuses_a_directory_in_use);
-    tcase_add_test(whole, test_inspect_refuses_what_is_no_directory_of_madkv);
-    tcase_add_test(whole, test_inspect_tells_a_lost_log_from_none_yet);
-    tcase_add_test(whole, test_state_of_another_group_is_to_be_replaced);
-    tcase_add_loop_test(whole, test_inspect_takes_no_limit_for_damage, 0, 2);
-    suite_add_tcase(suite, whole);
-    TCase *broken = tcase_create("files");
-    tcase_set_timeout(broken, 60);
-    tcase_add_checked_fixture(broken, setup, teardown);
-    tcase_add_test(broken, test_good_file_may_be_short_of_pages_that_were_never_written);
-    tcase_add_loop_test(broken, test_truncated_file_is_told_and_crashes_nobody, 0, 2);
-    tcase_add_loop_test(broken, test_flipped_bits_crash_nobody, 0, 2);
-    suite_add_tcase(suite, broken);
-    return suite;
-}
-
-int main(void)
-{
-    SRunner *runner = srunner_create(inspect_suite());
-    srunner_run_all(runner, CK_ENV);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

@@ -6,7 +6,7 @@
 
 #include "actors/placard.h"
 #include "manager/claim.h"
-#include "tests/unit/keys/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/seat.h"
 
 static const char ELSEWHERE[] = "192.0.2.1"; /* only compared, never connected to */
@@ -61,7 +61,9 @@ static bool moves(uint32_t group, wire_replica replica)
     return passes(&body, ELSEWHERE);
 }
 
-START_TEST(test_new_disk_counts_once_it_is_shown_at_the_listed_address)
+TEST_CASE("keys", "claims", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST(test_new_disk_counts_once_it_is_shown_at_the_listed_address)
 {
     ck_assert(!registers(NEW, ELSEWHERE));
     ck_assert_ptr_nonnull(strstr(line, "--trust_new_disks"));
@@ -74,9 +76,8 @@ START_TEST(test_new_disk_counts_once_it_is_shown_at_the_listed_address)
     placard_lower(&placard);
     ck_assert(!registers(NEW, ELSEWHERE));
 }
-END_TEST
 
-START_TEST(test_released_server_registers_from_its_machine_while_its_port_is_vacant)
+TEST(test_released_server_registers_from_its_machine_while_its_port_is_vacant)
 {
     ck_assert(registers(NEW, "127.0.0.1"));
     ck_assert(registers(NEW, "127.0.0.2"));
@@ -84,40 +85,24 @@ START_TEST(test_released_server_registers_from_its_machine_while_its_port_is_vac
     ck_assert(!registers(NEW, "127.0.0.1"));
     ck_assert_ptr_nonnull(strstr(line, "another process answers"));
 }
-END_TEST
 
-START_TEST(test_disk_that_is_not_later_needs_no_look)
+TEST(test_disk_that_is_not_later_needs_no_look)
 {
     ck_assert(registers(servers[1].birth, ELSEWHERE));
     ck_assert(registers((struct wire_birth){.generation = 1, .nonce = 1}, ELSEWHERE));
 }
-END_TEST
 
-START_TEST(test_disk_of_a_seat_that_may_yet_be_added_does_not_count)
+TEST(test_disk_of_a_seat_that_may_yet_be_added_does_not_count)
 {
     map.server_rf = 1;
     ck_assert(!registers(NEW, "127.0.0.1"));
 }
-END_TEST
 
-START_TEST(test_server_that_is_alone_in_its_group_is_not_moved)
+TEST(test_server_that_is_alone_in_its_group_is_not_moved)
 {
     ck_assert(moves(0, 1));
     ck_assert(moves(9, 0)); /* the machine refuses it */
     map.server_rf = 1;
     ck_assert(!moves(1, 0));
     ck_assert(moves(WIRE_GROUP_MANAGERS, 0));
-}
-END_TEST
-
-TCase *claims_case(void)
-{
-    TCase *tests = tcase_create("claims");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_new_disk_counts_once_it_is_shown_at_the_listed_address);
-    tcase_add_test(tests, test_released_server_registers_from_its_machine_while_its_port_is_vacant);
-    tcase_add_test(tests, test_disk_that_is_not_later_needs_no_look);
-    tcase_add_test(tests, test_disk_of_a_seat_that_may_yet_be_added_does_not_count);
-    tcase_add_test(tests, test_server_that_is_alone_in_its_group_is_not_moved);
-    return tests;
 }

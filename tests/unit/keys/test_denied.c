@@ -1,6 +1,6 @@
 /* What the client's core makes of a key that is denied or refused. */
 #include "tests/unit/client/world.h"
-#include "tests/unit/keys/suites.h"
+#include "tests/unit/support/test.h"
 
 static void answer(struct world *world, enum wire_call_kind kind, enum wire_status status)
 {
@@ -9,7 +9,9 @@ static void answer(struct world *world, enum wire_call_kind kind, enum wire_stat
     sent_free(&sent);
 }
 
-START_TEST(test_denied_session_fails_every_write_that_waits_for_it)
+TEST_CASE("keys", "denied", .timeout_s = 120);
+
+TEST(test_denied_session_fails_every_write_that_waits_for_it)
 {
     struct world *world = world_new(0, 1);
     uint64_t one = world_call(world, WIRE_KV_PUT, "a", "v"),
@@ -19,9 +21,8 @@ START_TEST(test_denied_session_fails_every_write_that_waits_for_it)
     world_expect_done(world, two, CLIENT_FAILED, CLIENT_REASON_DENIED);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_write_in_doubt_stays_unknown_when_it_is_denied)
+TEST(test_write_in_doubt_stays_unknown_when_it_is_denied)
 {
     struct world *world = world_new(0, 1);
     uint64_t call = world_call(world, WIRE_KV_PUT, "a", "v");
@@ -32,9 +33,8 @@ START_TEST(test_write_in_doubt_stays_unknown_when_it_is_denied)
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_DENIED);
     world_free(world);
 }
-END_TEST
 
-START_TEST(test_client_that_is_shut_out_tells_sent_writes_from_others)
+TEST(test_client_that_is_shut_out_tells_sent_writes_from_others)
 {
     struct world *world = world_new(0, 1);
     uint64_t sent = world_call(world, WIRE_KV_PUT, "a", "v");
@@ -46,14 +46,4 @@ START_TEST(test_client_that_is_shut_out_tells_sent_writes_from_others)
     world_expect_done(world, sent, CLIENT_UNKNOWN, CLIENT_REASON_KEY);
     world_expect_done(world, behind, CLIENT_FAILED, CLIENT_REASON_KEY);
     world_free(world);
-}
-END_TEST
-
-TCase *denied_case(void)
-{
-    TCase *tests = tcase_create("denied");
-    tcase_add_test(tests, test_denied_session_fails_every_write_that_waits_for_it);
-    tcase_add_test(tests, test_write_in_doubt_stays_unknown_when_it_is_denied);
-    tcase_add_test(tests, test_client_that_is_shut_out_tells_sent_writes_from_others);
-    return tests;
 }

@@ -1,6 +1,6 @@
 /* CURVE between our own two sides, and what a person in the middle can do to it. */
-#include "tests/unit/keys/suites.h"
 #include "tests/unit/keys/talk.h"
+#include "tests/unit/support/test.h"
 #include "wire/curve.h"
 
 static struct wire_keys *cluster, *client;
@@ -26,7 +26,9 @@ static void begin_again(const struct wire_keys *with)
     talk_begin(&talk, cluster, with);
 }
 
-START_TEST(test_listed_client_talks_in_secret_byte_by_byte)
+TEST_CASE("keys", "handshake", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST(test_listed_client_talks_in_secret_byte_by_byte)
 {
     struct span text = span_text("a value that is for the cluster alone");
     ck_assert(talk_shake_hands(&talk));
@@ -40,9 +42,8 @@ START_TEST(test_listed_client_talks_in_secret_byte_by_byte)
     talk_carry(&talk.door, &talk.client);
     ck_assert(talk.client.messages == 1 && talk.client.tag == 8 && talk.client.bytes == 0);
 }
-END_TEST
 
-START_TEST(test_door_takes_the_old_key_and_no_third_one)
+TEST(test_door_takes_the_old_key_and_no_third_one)
 {
     client->ways[0].cluster = cluster->ways[1].cluster;
     begin_again(client);
@@ -52,25 +53,22 @@ START_TEST(test_door_takes_the_old_key_and_no_third_one)
     ck_assert(!talk_shake_hands(&talk));
     ck_assert_int_eq(talk.client.zmtp.refusal, ZMTP_OTHER_CLUSTER);
 }
-END_TEST
 
-START_TEST(test_door_refuses_a_key_that_is_not_listed)
+TEST(test_door_refuses_a_key_that_is_not_listed)
 {
     talk.listed.bytes[0] ^= 1;
     ck_assert(!talk_shake_hands(&talk) && talk.door.is_closed);
     ck_assert_int_eq(talk.client.zmtp.refusal, ZMTP_UNLISTED);
 }
-END_TEST
 
-START_TEST(test_door_refuses_a_listed_public_key_without_its_secret)
+TEST(test_door_refuses_a_listed_public_key_without_its_secret)
 {
     client->ways[0].own.secret.bytes[5] ^= 1;
     begin_again(client);
     ck_assert(!talk_shake_hands(&talk) && talk.door.is_closed);
 }
-END_TEST
 
-START_TEST(test_door_takes_a_plain_client_only_if_keys_are_optional)
+TEST(test_door_takes_a_plain_client_only_if_keys_are_optional)
 {
     begin_again(NULL);
     ck_assert(!talk_shake_hands(&talk) && talk.door.is_closed);
@@ -81,9 +79,8 @@ START_TEST(test_door_takes_a_plain_client_only_if_keys_are_optional)
     begin_again(client);
     ck_assert(talk_shake_hands(&talk) && talk.door.zmtp.keys != NULL);
 }
-END_TEST
 
-START_TEST(test_client_with_a_key_refuses_a_plain_door)
+TEST(test_client_with_a_key_refuses_a_plain_door)
 {
     struct wire_writer hello = {0};
     zmtp_write_hello(ZMTP_ROUTER, &hello);
@@ -91,9 +88,8 @@ START_TEST(test_client_with_a_key_refuses_a_plain_door)
     ck_assert(talk.client.is_closed && talk.client.zmtp.refusal == ZMTP_PEER_IS_PLAIN);
     wire_writer_free(&hello);
 }
-END_TEST
 
-START_TEST(test_recorded_connection_does_not_open_again)
+TEST(test_recorded_connection_does_not_open_again)
 {
     struct wire_writer recorded = {0};
     for (int i = 0; i < 2; i++) {
@@ -107,10 +103,9 @@ START_TEST(test_recorded_connection_does_not_open_again)
     ck_assert(talk.door.is_closed && talk.door.zmtp.stage != ZMTP_OPEN);
     wire_writer_free(&recorded);
 }
-END_TEST
 
 /* Else two connections that begin with one recorded HELLO would have the same key. */
-START_TEST(test_door_makes_a_new_pair_for_each_connection)
+TEST(test_door_makes_a_new_pair_for_each_connection)
 {
     struct curve asking = {.keys = client}, doors[2] = {{.keys = cluster}, {.keys = cluster}};
     struct curve_command hello = {0}, welcomes[2] = {0};
@@ -119,10 +114,9 @@ START_TEST(test_door_makes_a_new_pair_for_each_connection)
         ck_assert(curve_take_hello(&doors[i], span_of(hello.bytes, hello.size), &welcomes[i]));
     ck_assert(!wire_key_equal(&doors[0].brief.public, &doors[1].brief.public));
 }
-END_TEST
 
 /* The last frame alone, so that its count equals the last one. */
-START_TEST(test_doubled_box_closes_the_connection)
+TEST(test_doubled_box_closes_the_connection)
 {
     const size_t frame = 2 + CURVE_MESSAGE_OVERHEAD;
     ck_assert(talk_shake_hands(&talk));
@@ -131,10 +125,9 @@ START_TEST(test_doubled_box_closes_the_connection)
     talk_hear(&talk.door, span_of(talk.client.out.data + talk.client.out.size - frame, frame));
     ck_assert(talk.door.is_closed && talk.door.messages == 1);
 }
-END_TEST
 
 /* The door's second message, whose counts are higher than any that it has received. */
-START_TEST(test_box_that_is_sent_back_closes_the_connection)
+TEST(test_box_that_is_sent_back_closes_the_connection)
 {
     ck_assert(talk_shake_hands(&talk));
     talk_say(&talk.door, 1, span_text("x"));
@@ -143,9 +136,8 @@ START_TEST(test_box_that_is_sent_back_closes_the_connection)
     talk_carry(&talk.door, &talk.door);
     ck_assert(talk.door.is_closed && talk.door.messages == 0);
 }
-END_TEST
 
-START_TEST(test_no_changed_byte_of_a_message_passes)
+TEST(test_no_changed_byte_of_a_message_passes)
 {
     for (size_t at = 0, size = 1; at < size; at++) {
         begin_again(client);
@@ -157,18 +149,16 @@ START_TEST(test_no_changed_byte_of_a_message_passes)
         ck_assert_msg(talk.door.messages == 0, "byte %zu", at);
     }
 }
-END_TEST
 
-START_TEST(test_stranger_cannot_make_the_door_keep_a_long_frame)
+TEST(test_stranger_cannot_make_the_door_keep_a_long_frame)
 {
     const uint8_t frame[2 * CURVE_COMMAND_BYTES_MAX] = {6, 0, 0, 0, 0, 0, 1, 0, 0};
     talk_carry(&talk.client, &talk.door);
     talk_hear(&talk.door, span_of(frame, sizeof frame));
     ck_assert(talk.door.is_closed);
 }
-END_TEST
 
-START_TEST(test_no_cut_list_is_taken)
+TEST(test_no_cut_list_is_taken)
 {
     struct wire_list list = {0}, read = {0};
     struct wire_writer text = {0};
@@ -184,25 +174,4 @@ START_TEST(test_no_cut_list_is_taken)
     wire_list_free(&list);
     wire_list_free(&read);
     wire_writer_free(&text);
-}
-END_TEST
-
-TCase *handshake_case(void)
-{
-    TCase *tests = tcase_create("handshake");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_listed_client_talks_in_secret_byte_by_byte);
-    tcase_add_test(tests, test_door_takes_the_old_key_and_no_third_one);
-    tcase_add_test(tests, test_door_refuses_a_key_that_is_not_listed);
-    tcase_add_test(tests, test_door_refuses_a_listed_public_key_without_its_secret);
-    tcase_add_test(tests, test_door_takes_a_plain_client_only_if_keys_are_optional);
-    tcase_add_test(tests, test_client_with_a_key_refuses_a_plain_door);
-    tcase_add_test(tests, test_recorded_connection_does_not_open_again);
-    tcase_add_test(tests, test_door_makes_a_new_pair_for_each_connection);
-    tcase_add_test(tests, test_doubled_box_closes_the_connection);
-    tcase_add_test(tests, test_box_that_is_sent_back_closes_the_connection);
-    tcase_add_test(tests, test_no_changed_byte_of_a_message_passes);
-    tcase_add_test(tests, test_stranger_cannot_make_the_door_keep_a_long_frame);
-    tcase_add_test(tests, test_no_cut_list_is_taken);
-    return tests;
 }

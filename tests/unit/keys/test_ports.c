@@ -11,8 +11,8 @@
 #include "actors/link.h"
 #include "actors/socket.h"
 #include "actors/warden.h"
-#include "tests/unit/keys/suites.h"
 #include "tests/unit/keys/talk.h"
+#include "tests/unit/support/test.h"
 #include "wire/connection.h"
 #include "wire/dial.h"
 #include "wire/figures.h"
@@ -159,7 +159,9 @@ static int echo(void *dealer, size_t size)
     return last_right;
 }
 
-START_TEST(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters)
+TEST_CASE("keys", "ports", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST_LOOP(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters, 0, 2)
 {
     const int often = 1, patience = 60000; /* so that PINGs come amid messages */
     cluster->is_optional = _i;
@@ -170,9 +172,8 @@ START_TEST(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters)
     ck_assert_int_eq(echo(client, LARGE_BYTES), WIRE_RIGHT_ADMIN);
     ck_assert_int_eq(echo(node, 300), WIRE_RIGHT_NODE);
 }
-END_TEST
 
-START_TEST(test_libzmq_stays_out_with_a_fresh_key_and_without_one)
+TEST_LOOP(test_libzmq_stays_out_with_a_fresh_key_and_without_one, 0, 2)
 {
     void *dealer = connected(new_dealer(_i == 0 ? fresh : NULL), address);
     ask(dealer, 1);
@@ -182,18 +183,16 @@ START_TEST(test_libzmq_stays_out_with_a_fresh_key_and_without_one)
         serve(&rounds);
     ck_assert_int_eq(last_right, -1);
 }
-END_TEST
 
-START_TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
+TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
 {
     cluster->is_optional = true;
     void *dealer = connected(new_dealer(NULL), address);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_KEYLESS);
     ck_assert_uint_eq(figure_of("clients.without_key"), 1);
 }
-END_TEST
 
-START_TEST(test_open_connection_follows_the_list)
+TEST(test_open_connection_follows_the_list)
 {
     void *dealer = connected(new_dealer(listed), address);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_ADMIN);
@@ -211,9 +210,8 @@ START_TEST(test_open_connection_follows_the_list)
         serve(&rounds);
     ck_assert_int_eq(last_right, -1);
 }
-END_TEST
 
-START_TEST(test_round_has_time_for_few_handshakes)
+TEST(test_round_has_time_for_few_handshakes)
 {
     enum { STRANGERS = 20 };
     struct talk talk;
@@ -233,7 +231,6 @@ START_TEST(test_round_has_time_for_few_handshakes)
         close(files[i]);
     talk_end(&talk);
 }
-END_TEST
 
 /* One attempt of our own client. True: it is open. */
 static bool attempt(struct wire_connection *connection)
@@ -256,7 +253,7 @@ static bool attempt(struct wire_connection *connection)
     return is_open;
 }
 
-START_TEST(test_only_a_node_with_optional_keys_goes_on_without_them)
+TEST(test_only_a_node_with_optional_keys_goes_on_without_them)
 {
     struct wire_connection connection = {.keys = cluster};
     door_set_keys(door, NULL, NULL);
@@ -266,7 +263,6 @@ START_TEST(test_only_a_node_with_optional_keys_goes_on_without_them)
     ck_assert(!attempt(&connection) && attempt(&connection));
     ck_assert_uint_eq(connection.way, 0); /* keys first, the next time */
 }
-END_TEST
 
 /* What became of the first handshake of a DEALER with those keys: one of libzmq's events. */
 static int handshake_at(const char *port, const struct wire_keys *keys, const char *endpoint)
@@ -281,7 +277,7 @@ static int handshake_at(const char *port, const struct wire_keys *keys, const ch
     return event;
 }
 
-START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
+TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
 {
     char port[SOCKET_ENDPOINT_BYTES];
     wire_keys_set_default(cluster);
@@ -295,10 +291,9 @@ START_TEST(test_peers_port_takes_the_clusters_key_and_no_clients)
         ck_assert_int_eq(events[i],
                          i == 0 ? ZMQ_EVENT_HANDSHAKE_SUCCEEDED : ZMQ_EVENT_DISCONNECTED);
 }
-END_TEST
 
 /* The door stands in for a peer with keys; libzmq alone would never connect to it again. */
-START_TEST(test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks)
+TEST(test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks)
 {
     const wire_time began = WIRE_SECOND, met = 2 * WIRE_SECOND;
     int rounds = 0;
@@ -316,9 +311,8 @@ START_TEST(test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks)
     ck_assert_int_eq(link->dial.down_since, met + LINK_RETURN);
     link_free(&link);
 }
-END_TEST
 
-START_TEST(test_secret_file_is_private_and_must_stay_so)
+TEST(test_secret_file_is_private_and_must_stay_so)
 {
     mode_t before = umask(0);
     ck_assert(key_files_write(path, cluster, problem));
@@ -330,21 +324,4 @@ START_TEST(test_secret_file_is_private_and_must_stay_so)
     ck_assert_int_eq(chmod(path, 0640), 0);
     ck_assert_ptr_null(key_files_read(path, true, problem));
     ck_assert_ptr_nonnull(strstr(problem, "chmod 600"));
-}
-END_TEST
-
-TCase *ports_case(void)
-{
-    TCase *tests = tcase_create("ports");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters, 0, 2);
-    tcase_add_loop_test(tests, test_libzmq_stays_out_with_a_fresh_key_and_without_one, 0, 2);
-    tcase_add_test(tests, test_plain_libzmq_gets_in_while_keys_are_optional);
-    tcase_add_test(tests, test_open_connection_follows_the_list);
-    tcase_add_test(tests, test_round_has_time_for_few_handshakes);
-    tcase_add_test(tests, test_only_a_node_with_optional_keys_goes_on_without_them);
-    tcase_add_test(tests, test_peers_port_takes_the_clusters_key_and_no_clients);
-    tcase_add_test(tests, test_link_to_a_peer_with_other_keys_is_renewed_when_that_peer_speaks);
-    tcase_add_test(tests, test_secret_file_is_private_and_must_stay_so);
-    return tests;
 }

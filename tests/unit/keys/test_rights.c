@@ -1,7 +1,7 @@
 /* Every call with every right, at the API; and the ration of pauses for clients without a key. */
 #include "smr/api.h"
-#include "tests/unit/keys/suites.h"
 #include "tests/unit/smr/stand.h"
+#include "tests/unit/support/test.h"
 #include "wire/chain.h"
 #include "wire/feature.h"
 #include "wire/map.h"
@@ -71,7 +71,9 @@ static void assert_needs(enum wire_right needed, enum wire_call_kind kind, struc
     wire_writer_free(body);
 }
 
-START_TEST(test_calls_without_a_body_need_their_right)
+TEST_CASE("keys", "rights", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST(test_calls_without_a_body_need_their_right)
 {
     struct wire_writer none = {0};
     assert_needs(W, WIRE_CALL_OPEN, &none);
@@ -80,9 +82,8 @@ START_TEST(test_calls_without_a_body_need_their_right)
     assert_needs(A, WIRE_CALL_RESUME, &none);
     assert_needs(R, WIRE_CALL_LEADER, &none);
 }
-END_TEST
 
-START_TEST(test_call_that_the_gate_holds_back_has_to_come_again)
+TEST(test_call_that_the_gate_holds_back_has_to_come_again)
 {
     class = SMR_BODY_PLAIN;
     stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
@@ -93,9 +94,8 @@ START_TEST(test_call_that_the_gate_holds_back_has_to_come_again)
     ck_assert_int_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
     ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_BUSY);
 }
-END_TEST
 
-START_TEST(test_calls_of_servers_need_their_right)
+TEST(test_calls_of_servers_need_their_right)
 {
     static const enum wire_right table[WIRE_KV_OPS] = {
         [WIRE_KV_WATCH] = R, [WIRE_KV_GET] = R,   [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
@@ -117,9 +117,8 @@ START_TEST(test_calls_of_servers_need_their_right)
     wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_SWEEP}, &body);
     assert_needs(N, WIRE_CALL_PLAIN, &body);
 }
-END_TEST
 
-START_TEST(test_calls_of_managers_need_their_right)
+TEST(test_calls_of_managers_need_their_right)
 {
     struct wire_map_server server = {.address = "a:1"};
     struct wire_map_call call = {
@@ -156,10 +155,9 @@ START_TEST(test_calls_of_managers_need_their_right)
         &body);
     assert_needs(A, WIRE_CALL_PLAIN, &body);
 }
-END_TEST
 
 /* Without --allow_admin. */
-START_TEST(test_orders_and_snapshots_need_the_right_admin)
+TEST_LOOP(test_orders_and_snapshots_need_the_right_admin, WIRE_RIGHT_KEYLESS, N + 1)
 {
     enum wire_right right = (enum wire_right)_i;
     feed_as(right, (struct wire_message){.type = WIRE_MESSAGE_ADMIN,
@@ -172,7 +170,6 @@ START_TEST(test_orders_and_snapshots_need_the_right_admin)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SNAPSHOT_ASK),
                       right >= A || right == WIRE_RIGHT_KEYLESS);
 }
-END_TEST
 
 /* True: it was ordered, and the applier has answered with that slot. */
 static bool order(enum wire_right right, enum wire_call_kind kind, wire_slot slot)
@@ -194,7 +191,7 @@ static void use_backups(void)
                     .features = {.known = WIRE_FEATURE_BACKUP, .used = WIRE_FEATURE_BACKUP}));
 }
 
-START_TEST(test_pauses_without_a_key_take_a_small_part_of_the_time)
+TEST(test_pauses_without_a_key_take_a_small_part_of_the_time)
 {
     const unsigned seconds = 200;
     unsigned pauses = 0;
@@ -209,9 +206,8 @@ START_TEST(test_pauses_without_a_key_take_a_small_part_of_the_time)
     for (wire_slot slot = 1; slot <= seconds; slot++)
         ck_assert(order(A, WIRE_CALL_PAUSE, slot));
 }
-END_TEST
 
-START_TEST(test_short_pauses_of_backups_are_never_refused)
+TEST(test_short_pauses_of_backups_are_never_refused)
 {
     use_backups();
     for (wire_slot slot = 1; slot <= 200; slot++) {
@@ -219,20 +215,4 @@ START_TEST(test_short_pauses_of_backups_are_never_refused)
         stand->now += 10 * WIRE_MS;
         ck_assert(order(WIRE_RIGHT_KEYLESS, WIRE_CALL_RESUME, slot));
     }
-}
-END_TEST
-
-TCase *rights_case(void)
-{
-    TCase *tests = tcase_create("rights");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_calls_without_a_body_need_their_right);
-    tcase_add_test(tests, test_call_that_the_gate_holds_back_has_to_come_again);
-    tcase_add_test(tests, test_calls_of_servers_need_their_right);
-    tcase_add_test(tests, test_calls_of_managers_need_their_right);
-    tcase_add_loop_test(tests, test_orders_and_snapshots_need_the_right_admin, WIRE_RIGHT_KEYLESS,
-                        N + 1);
-    tcase_add_test(tests, test_pauses_without_a_key_take_a_small_part_of_the_time);
-    tcase_add_test(tests, test_short_pauses_of_backups_are_never_refused);
-    return tests;
 }

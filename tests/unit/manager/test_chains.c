@@ -1,7 +1,6 @@
 /* The chains in the managers' state. */
-#include <check.h>
-#include "tests/unit/manager/suites.h"
 #include "tests/unit/manager/three.h"
+#include "tests/unit/support/test.h"
 
 struct wire_map map;
 struct chains chains;
@@ -31,7 +30,9 @@ static enum wire_chain_verdict change(uint64_t term, uint64_t epoch, uint64_t dr
     return chains_run(&chains, &map, &call).verdict;
 }
 
-START_TEST(test_chains_first_epoch_holds_everything)
+TEST_CASE("chains", "chains");
+
+TEST(test_chains_first_epoch_holds_everything)
 {
     begin_three();
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
@@ -41,9 +42,8 @@ START_TEST(test_chains_first_epoch_holds_everything)
     ck_assert(chain->members[0].whole && chain->members[2].whole);
     end_three();
 }
-END_TEST
 
-START_TEST(test_chains_refuse_another_term_or_epoch)
+TEST(test_chains_refuse_another_term_or_epoch)
 {
     begin_three();
     ck_assert_int_eq(change(4, 0, 0, 7), WIRE_CHAIN_REFUSED);
@@ -53,9 +53,8 @@ START_TEST(test_chains_refuse_another_term_or_epoch)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     end_three();
 }
-END_TEST
 
-START_TEST(test_chains_keep_one_that_holds_everything)
+TEST(test_chains_keep_one_that_holds_everything)
 {
     begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
@@ -69,9 +68,8 @@ START_TEST(test_chains_keep_one_that_holds_everything)
     ck_assert_uint_eq(chains.chains[0].members[0].replica, 2);
     end_three();
 }
-END_TEST
 
-START_TEST(test_chains_know_registered_disks_only)
+TEST(test_chains_know_registered_disks_only)
 {
     begin_three();
     map.servers[2].birth.generation = 0;
@@ -82,7 +80,6 @@ START_TEST(test_chains_know_registered_disks_only)
     ck_assert_int_eq(chains_run(&chains, &map, &pulse).verdict, WIRE_CHAIN_UNKNOWN);
     end_three();
 }
-END_TEST
 
 void register_next(wire_replica replica)
 {
@@ -90,7 +87,7 @@ void register_next(wire_replica replica)
     *birth = (struct wire_birth){.generation = birth->generation + 1, .nonce = birth->nonce + 100};
 }
 
-START_TEST(test_chains_count_those_whose_holders_lost_their_disks)
+TEST(test_chains_count_those_whose_holders_lost_their_disks)
 {
     begin_three();
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
@@ -106,10 +103,9 @@ START_TEST(test_chains_count_those_whose_holders_lost_their_disks)
     ck_assert_int_eq(change(5, 2, 5, 5), WIRE_CHAIN_REFUSED);
     end_three();
 }
-END_TEST
 
 /* It had all, and its replica was registered with an empty disk since. */
-START_TEST(test_chains_are_left_to_no_disk_that_another_one_took_the_place_of)
+TEST(test_chains_are_left_to_no_disk_that_another_one_took_the_place_of)
 {
     begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
@@ -118,9 +114,8 @@ START_TEST(test_chains_are_left_to_no_disk_that_another_one_took_the_place_of)
     ck_assert_int_eq(change(5, 1, 2, 0), WIRE_CHAIN_OK);
     end_three();
 }
-END_TEST
 
-START_TEST(test_chains_never_begin_anew_where_others_might_bring_a_replica_back)
+TEST(test_chains_never_begin_anew_where_others_might_bring_a_replica_back)
 {
     begin_three();
     ck_assert_int_eq(change(5, 0, 0, 1), WIRE_CHAIN_OK);
@@ -129,9 +124,8 @@ START_TEST(test_chains_never_begin_anew_where_others_might_bring_a_replica_back)
     ck_assert_uint_eq(chains_lost(&chains, &map), 1);
     end_three();
 }
-END_TEST
 
-START_TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
+TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
 {
     begin_three();
     map.server_rf = 1;
@@ -143,21 +137,4 @@ START_TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
     ck_assert(birth_equal(chains.chains[0].members[0].birth, map.servers[0].birth));
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
     end_three();
-}
-END_TEST
-
-Suite *chains_suite(void)
-{
-    Suite *suite = suite_create("chains");
-    TCase *tests = tcase_create("chains");
-    tcase_add_test(tests, test_chains_first_epoch_holds_everything);
-    tcase_add_test(tests, test_chains_refuse_another_term_or_epoch);
-    tcase_add_test(tests, test_chains_keep_one_that_holds_everything);
-    tcase_add_test(tests, test_chains_know_registered_disks_only);
-    tcase_add_test(tests, test_chains_count_those_whose_holders_lost_their_disks);
-    tcase_add_test(tests, test_chains_are_left_to_no_disk_that_another_one_took_the_place_of);
-    tcase_add_test(tests, test_chains_never_begin_anew_where_others_might_bring_a_replica_back);
-    tcase_add_test(tests, test_chains_with_one_replica_for_each_begin_anew_on_another_disk);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

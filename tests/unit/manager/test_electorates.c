@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "manager/electorates.h"
-#include "tests/unit/manager/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { CLUSTER = 11 };
 
@@ -66,7 +66,9 @@ static void assert_plan(struct wire_plan plan, uint32_t number, uint8_t voters, 
     ck_assert_uint_eq(shape_replicas(&shape), seats);
 }
 
-START_TEST(test_seats_stay_in_use_until_they_retire_and_late_commands_change_nothing)
+TEST_CASE("electorates", "electorates", .teardown = teardown);
+
+TEST(test_seats_stay_in_use_until_they_retire_and_late_commands_change_nothing)
 {
     found(5, WIRE_PROTOCOL_RAFT);
     assert_plan(step(WIRE_ELECTORATE_BEGIN, 1, 3), 0, 5, 0, 5);
@@ -80,9 +82,8 @@ START_TEST(test_seats_stay_in_use_until_they_retire_and_late_commands_change_not
     assert_plan(step(WIRE_ELECTORATE_SETTLE, 1, 3), 1, 3, 0, 3);
     assert_plan(step(WIRE_ELECTORATE_BEGIN, 1, 3), 1, 3, 0, 3);
 }
-END_TEST
 
-START_TEST(test_next_change_waits_until_the_last_is_settled)
+TEST(test_next_change_waits_until_the_last_is_settled)
 {
     found(3, WIRE_PROTOCOL_MULTIPAXOS);
     wish(5);
@@ -92,9 +93,8 @@ START_TEST(test_next_change_waits_until_the_last_is_settled)
     step(WIRE_ELECTORATE_SETTLE, 1, 5);
     assert_plan(step(WIRE_ELECTORATE_BEGIN, 2, 1), 2, 1, 5, 5);
 }
-END_TEST
 
-START_TEST(test_change_needs_the_registered_disks_of_its_voters_and_names_all)
+TEST(test_change_needs_the_registered_disks_of_its_voters_and_names_all)
 {
     found(5, WIRE_PROTOCOL_MULTIPAXOS);
     wish(3);
@@ -103,9 +103,8 @@ START_TEST(test_change_needs_the_registered_disks_of_its_voters_and_names_all)
     disk(2)->generation = 1;
     ck_assert_uint_eq(step(WIRE_ELECTORATE_BEGIN, 1, 3).electorate.disks[4], 2);
 }
-END_TEST
 
-START_TEST(test_new_disk_waits_while_a_change_is_not_settled_and_while_seats_follow_an_only_voter)
+TEST(test_new_disk_waits_while_a_change_is_not_settled_and_while_seats_follow_an_only_voter)
 {
     found(1, WIRE_PROTOCOL_MULTIPAXOS);
     ck_assert(electorates_spare(&shape, 0, 0));
@@ -116,9 +115,8 @@ START_TEST(test_new_disk_waits_while_a_change_is_not_settled_and_while_seats_fol
     step(WIRE_ELECTORATE_SETTLE, 1, 3);
     ck_assert(electorates_spare(&shape, 0, 0) && electorates_spare(&shape, 0, 1));
 }
-END_TEST
 
-START_TEST(test_only_voter_that_begins_anew_puts_the_other_disks_out_of_date)
+TEST(test_only_voter_that_begins_anew_puts_the_other_disks_out_of_date)
 {
     found(1, WIRE_PROTOCOL_MULTIPAXOS);
     wish(3);
@@ -129,9 +127,8 @@ START_TEST(test_only_voter_that_begins_anew_puts_the_other_disks_out_of_date)
     assert_plan(plan, 1, 1, 0, 1);
     ck_assert(disk(2)->generation == 2 && plan.electorate.disks[2] == 2);
 }
-END_TEST
 
-START_TEST(test_electorate_of_a_chain_follows_the_wish_and_then_the_members)
+TEST(test_electorate_of_a_chain_follows_the_wish_and_then_the_members)
 {
     struct wire_chain chain = {.epoch = 1,
                                .count = 3,
@@ -148,9 +145,8 @@ START_TEST(test_electorate_of_a_chain_follows_the_wish_and_then_the_members)
     electorates_follow_chains(&shape, &chains);
     assert_plan(step(WIRE_ELECTORATE_ASK, 0, 0), 2, 1, 0, 1);
 }
-END_TEST
 
-START_TEST(test_another_cluster_or_partition_has_no_plan)
+TEST(test_another_cluster_or_partition_has_no_plan)
 {
     found(3, WIRE_PROTOCOL_MULTIPAXOS);
     const struct wire_electorate_call calls[] = {
@@ -159,9 +155,8 @@ START_TEST(test_another_cluster_or_partition_has_no_plan)
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++)
         ck_assert_uint_eq(electorates_run(&shape, &calls[i]).cluster, 0);
 }
-END_TEST
 
-START_TEST(test_checkpoint_keeps_a_change_that_is_under_way)
+TEST(test_checkpoint_keeps_a_change_that_is_under_way)
 {
     struct wire_writer out = {0};
     found(5, WIRE_PROTOCOL_MULTIPAXOS);
@@ -175,25 +170,4 @@ START_TEST(test_checkpoint_keeps_a_change_that_is_under_way)
     ck_assert(shape_decode(&shape, &in));
     assert_plan(step(WIRE_ELECTORATE_ASK, 0, 0), 1, 3, 0, 5);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *electorates_suite(void)
-{
-    Suite *suite = suite_create("electorates");
-    TCase *tests = tcase_create("electorates");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests,
-                   test_seats_stay_in_use_until_they_retire_and_late_commands_change_nothing);
-    tcase_add_test(tests, test_next_change_waits_until_the_last_is_settled);
-    tcase_add_test(tests, test_change_needs_the_registered_disks_of_its_voters_and_names_all);
-    tcase_add_test(
-        tests,
-        test_new_disk_waits_while_a_change_is_not_settled_and_while_seats_follow_an_only_voter);
-    tcase_add_test(tests, test_only_voter_that_begins_anew_puts_the_other_disks_out_of_date);
-    tcase_add_test(tests, test_electorate_of_a_chain_follows_the_wish_and_then_the_members);
-    tcase_add_test(tests, test_another_cluster_or_partition_has_no_plan);
-    tcase_add_test(tests, test_checkpoint_keeps_a_change_that_is_under_way);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

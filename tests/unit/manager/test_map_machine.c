@@ -1,8 +1,7 @@
-#include <check.h>
 #include <stdio.h>
 #include "manager/map_machine.h"
 #include "smr/memory_base.h"
-#include "tests/unit/manager/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 
 static struct wire_map map_of(uint64_t cluster, uint8_t server_rf, uint32_t server_count)
@@ -78,7 +77,9 @@ static const struct wire_birth first_disk = {.generation = 1, .nonce = 7};
 static const struct wire_birth other_disk = {.generation = 1, .nonce = 8};
 static const struct wire_birth second_disk = {.generation = 2, .nonce = 9};
 
-START_TEST(test_map_machine_knows_nothing_before_it_is_founded)
+TEST_CASE("map_machine", "map_machine");
+
+TEST(test_map_machine_knows_nothing_before_it_is_founded)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct wire_map map = get(machine, WIRE_MAP_NOT_FOUNDED);
@@ -87,9 +88,8 @@ START_TEST(test_map_machine_knows_nothing_before_it_is_founded)
     ck_assert_int_eq(register_server(machine, 5, 0, 0, first_disk), WIRE_MAP_NOT_FOUNDED);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_is_founded_by_the_first)
+TEST(test_map_machine_is_founded_by_the_first)
 {
     struct smr_machine machine = map_machine_new(NULL);
     found(machine, 11, 3, 6);
@@ -105,10 +105,9 @@ START_TEST(test_map_machine_is_founded_by_the_first)
     wire_map_free(&map);
     end(machine);
 }
-END_TEST
 
 /* Clients and servers of commit d6bf024 could not read anything else. */
-START_TEST(test_map_machine_calls_raft_multipaxos_unless_asked_to_show_all)
+TEST(test_map_machine_calls_raft_multipaxos_unless_asked_to_show_all)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct wire_map_call call = {.op = WIRE_MAP_FOUND};
@@ -128,9 +127,8 @@ START_TEST(test_map_machine_calls_raft_multipaxos_unless_asked_to_show_all)
     wire_map_free(&map);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_records_one_disk_of_each_generation)
+TEST(test_map_machine_records_one_disk_of_each_generation)
 {
     struct smr_machine machine = map_machine_new(NULL);
     found(machine, 11, 3, 6);
@@ -149,10 +147,9 @@ START_TEST(test_map_machine_records_one_disk_of_each_generation)
     ck_assert_uint_ne(machine.ops->digest(machine.self), digest);
     end(machine);
 }
-END_TEST
 
 /* A disk that says it is not the first is none, even where no other is known (any more). */
-START_TEST(test_map_machine_takes_the_word_of_a_later_generation)
+TEST(test_map_machine_takes_the_word_of_a_later_generation)
 {
     struct smr_machine machine = map_machine_new(NULL);
     found(machine, 11, 1, 1);
@@ -160,7 +157,6 @@ START_TEST(test_map_machine_takes_the_word_of_a_later_generation)
     ck_assert_int_eq(register_server(machine, 0, 0, 0, first_disk), WIRE_MAP_REBORN);
     end(machine);
 }
-END_TEST
 
 static void run_chain_call(struct smr_machine machine, const struct wire_chain_call *call)
 {
@@ -177,7 +173,7 @@ static void run_chain_call(struct smr_machine machine, const struct wire_chain_c
 }
 
 /* Its owner may have started the replica on a wrong directory, or the others left since it was wiped. */
-START_TEST(test_map_machine_keeps_the_last_disk_that_holds_all_of_a_chain)
+TEST(test_map_machine_keeps_the_last_disk_that_holds_all_of_a_chain)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct wire_map_call founding = {.op = WIRE_MAP_FOUND, .map = map_of(11, 3, 3)};
@@ -199,9 +195,8 @@ START_TEST(test_map_machine_keeps_the_last_disk_that_holds_all_of_a_chain)
     ck_assert_int_eq(register_server(machine, 0, 0, 2, second_disk), WIRE_MAP_REBORN);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_turns_strangers_away)
+TEST(test_map_machine_turns_strangers_away)
 {
     struct smr_machine machine = map_machine_new(NULL);
     found(machine, 11, 3, 6);
@@ -214,9 +209,8 @@ START_TEST(test_map_machine_turns_strangers_away)
     ck_assert_uint_eq(machine.ops->digest(machine.self), digest);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_classifies_by_bytes_alone)
+TEST(test_map_machine_classifies_by_bytes_alone)
 {
     struct smr_machine machine = map_machine_new(NULL);
     static const enum smr_body expected[] = {SMR_BODY_PLAIN, SMR_BODY_PLAIN, SMR_BODY_QUERY,
@@ -233,9 +227,8 @@ START_TEST(test_map_machine_classifies_by_bytes_alone)
     ck_assert_int_eq(machine.ops->classify(span_text("what")), SMR_BODY_MALFORMED);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_refuses_malformed_bodies)
+TEST(test_map_machine_refuses_malformed_bodies)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct smr_moment moment = {.slot = 1};
@@ -252,7 +245,6 @@ START_TEST(test_map_machine_refuses_malformed_bodies)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
 /* --- flags that contradict the map ----------------------------------------------------------- */
 
@@ -280,7 +272,7 @@ static struct smr_machine machine_with(struct wire_map flags, struct conflicts *
     return machine;
 }
 
-START_TEST(test_map_machine_accepts_flags_that_agree)
+TEST(test_map_machine_accepts_flags_that_agree)
 {
     struct conflicts seen = {0};
     struct smr_machine machine = machine_with(map_of(0, 3, 6), &seen);
@@ -288,9 +280,8 @@ START_TEST(test_map_machine_accepts_flags_that_agree)
     ck_assert_uint_eq(seen.count, 0);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_reports_flags_that_differ)
+TEST(test_map_machine_reports_flags_that_differ)
 {
     for (int i = 0; i < 3; i++) {
         struct conflicts seen = {0};
@@ -309,10 +300,9 @@ START_TEST(test_map_machine_reports_flags_that_differ)
         end(quiet);
     }
 }
-END_TEST
 
 /* The flags of a manager lose against a map that another manager founded first. */
-START_TEST(test_map_machine_compares_flags_with_the_map_and_not_with_the_call)
+TEST(test_map_machine_compares_flags_with_the_map_and_not_with_the_call)
 {
     struct conflicts seen = {0};
     struct smr_machine machine = machine_with(map_of(0, 1, 2), &seen);
@@ -322,9 +312,8 @@ START_TEST(test_map_machine_compares_flags_with_the_map_and_not_with_the_call)
     ck_assert_uint_eq(seen.founded_rf, 3);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_figures_follow_the_map)
+TEST(test_map_machine_figures_follow_the_map)
 {
     static const struct {
         const char *name;
@@ -355,9 +344,8 @@ START_TEST(test_map_machine_figures_follow_the_map)
     wire_writer_free(&out);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_map_machine_is_the_same_after_a_checkpoint)
+TEST(test_map_machine_is_the_same_after_a_checkpoint)
 {
     struct smr_base base = smr_memory_base_new();
     struct map_flags flags = {.base = &base};
@@ -388,9 +376,8 @@ START_TEST(test_map_machine_is_the_same_after_a_checkpoint)
     wire_writer_free(&part);
     smr_memory_base_free(&base);
 }
-END_TEST
 
-START_TEST(test_map_machine_is_frozen_and_restored_before_it_is_founded)
+TEST(test_map_machine_is_frozen_and_restored_before_it_is_founded)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct smr_machine other = map_machine_new(NULL);
@@ -404,9 +391,8 @@ START_TEST(test_map_machine_is_frozen_and_restored_before_it_is_founded)
     end(other);
     wire_writer_free(&part);
 }
-END_TEST
 
-START_TEST(test_map_machine_refuses_a_part_of_something_else)
+TEST(test_map_machine_refuses_a_part_of_something_else)
 {
     struct smr_machine machine = map_machine_new(NULL);
     struct wire_writer part = {0};
@@ -419,43 +405,4 @@ START_TEST(test_map_machine_refuses_a_part_of_something_else)
     get(machine, WIRE_MAP_NOT_FOUNDED);
     end(machine);
     wire_writer_free(&part);
-}
-END_TEST
-
-static Suite *map_machine_suite(void)
-{
-    Suite *suite = suite_create("map_machine");
-    TCase *tests = tcase_create("map_machine");
-    tcase_add_test(tests, test_map_machine_knows_nothing_before_it_is_founded);
-    tcase_add_test(tests, test_map_machine_is_founded_by_the_first);
-    tcase_add_test(tests, test_map_machine_calls_raft_multipaxos_unless_asked_to_show_all);
-    tcase_add_test(tests, test_map_machine_records_one_disk_of_each_generation);
-    tcase_add_test(tests, test_map_machine_takes_the_word_of_a_later_generation);
-    tcase_add_test(tests, test_map_machine_keeps_the_last_disk_that_holds_all_of_a_chain);
-    tcase_add_test(tests, test_map_machine_turns_strangers_away);
-    tcase_add_test(tests, test_map_machine_classifies_by_bytes_alone);
-    tcase_add_test(tests, test_map_machine_refuses_malformed_bodies);
-    tcase_add_test(tests, test_map_machine_accepts_flags_that_agree);
-    tcase_add_test(tests, test_map_machine_reports_flags_that_differ);
-    tcase_add_test(tests, test_map_machine_compares_flags_with_the_map_and_not_with_the_call);
-    tcase_add_test(tests, test_map_machine_figures_follow_the_map);
-    tcase_add_test(tests, test_map_machine_is_the_same_after_a_checkpoint);
-    tcase_add_test(tests, test_map_machine_is_frozen_and_restored_before_it_is_founded);
-    tcase_add_test(tests, test_map_machine_refuses_a_part_of_something_else);
-    suite_add_tcase(suite, tests);
-    return suite;
-}
-
-int main(void)
-{
-    SRunner *runner = srunner_create(map_machine_suite());
-    srunner_add_suite(runner, chains_suite());
-    srunner_add_suite(runner, shape_suite());
-    srunner_add_suite(runner, electorates_suite());
-    srunner_add_suite(runner, oracle_suite());
-    srunner_add_suite(runner, seats_suite());
-    srunner_run_all(runner, CK_NORMAL);
-    int failed = srunner_ntests_failed(runner);
-    srunner_free(runner);
-    return failed == 0 ? 0 : 1;
 }

@@ -1,9 +1,8 @@
 /* The oracle that changes the chains in the managers' state. */
 #include "manager/oracle.h"
 
-#include <check.h>
-#include "tests/unit/manager/suites.h"
 #include "tests/unit/manager/three.h"
+#include "tests/unit/support/test.h"
 
 /* Has its wish carried out, if it has one; returns which, or WIRE_CHAIN_OPS. */
 static enum wire_chain_op grant(struct smr_overseer oracle, wire_time now)
@@ -77,7 +76,9 @@ static wire_time pass(struct smr_overseer oracle, wire_time from, wire_time unti
     return pass_saying(oracle, from, until, alive, WIRE_PULSE_WHOLE);
 }
 
-START_TEST(test_oracle_cuts_a_silent_member_out_after_its_lease)
+TEST_CASE("oracle", "oracle");
+
+TEST(test_oracle_cuts_a_silent_member_out_after_its_lease)
 {
     begin_three();
     struct smr_overseer oracle = oracle_new(1, 3, 1);
@@ -93,9 +94,8 @@ START_TEST(test_oracle_cuts_a_silent_member_out_after_its_lease)
     oracle.ops->destroy(oracle.self);
     end_three();
 }
-END_TEST
 
-START_TEST(test_oracle_changes_nothing_when_all_are_silent)
+TEST(test_oracle_changes_nothing_when_all_are_silent)
 {
     begin_three();
     struct smr_overseer oracle = oracle_new(1, 3, 1);
@@ -108,9 +108,8 @@ START_TEST(test_oracle_changes_nothing_when_all_are_silent)
     oracle.ops->destroy(oracle.self);
     end_three();
 }
-END_TEST
 
-START_TEST(test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything)
+TEST(test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything)
 {
     begin_three();
     struct smr_overseer oracle = oracle_new(1, 3, 1);
@@ -125,7 +124,6 @@ START_TEST(test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything)
     oracle.ops->destroy(oracle.self);
     end_three();
 }
-END_TEST
 
 /* An oracle that leads, and a chain of all three, which hold everything, at *now. */
 static struct smr_overseer begin_formed(wire_time *now)
@@ -150,7 +148,7 @@ static void dissolve(struct smr_overseer oracle)
 }
 
 /* One that was wiped is cut out as who it was, and comes back as one that holds nothing. */
-START_TEST(test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner)
+TEST(test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -169,9 +167,8 @@ START_TEST(test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner)
     ck_assert(!chain->members[2].whole);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another)
+TEST(test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -183,11 +180,10 @@ START_TEST(test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another)
     ck_assert_uint_eq(chains_lost(&chains, &map), 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* Another process was started on an empty disk, was registered, and ended; the first one knows
  * nothing of it. */
-START_TEST(test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_taken)
+TEST(test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_taken)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -204,9 +200,8 @@ START_TEST(test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_ta
     ck_assert_int_ge(now - from, SMR_CHAIN_LEASE_MAX);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_hears_no_disk_that_another_one_took_the_place_of)
+TEST(test_oracle_hears_no_disk_that_another_one_took_the_place_of)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -225,7 +220,6 @@ START_TEST(test_oracle_hears_no_disk_that_another_one_took_the_place_of)
     ck_assert_int_eq(wire_chain_place(&chains.chains[0], 0), -1);
     dissolve(oracle);
 }
-END_TEST
 
 /* Replica 2 is silent, cut out, and back as the tail. */
 static wire_time rejoin_last(struct smr_overseer oracle, wire_time now)
@@ -234,7 +228,7 @@ static wire_time rejoin_last(struct smr_overseer oracle, wire_time now)
     return pass_saying(oracle, now, now + WIRE_SECOND, 4, WIRE_PULSE_READY);
 }
 
-START_TEST(test_oracle_calls_a_joiner_whole_once_it_says_so)
+TEST(test_oracle_calls_a_joiner_whole_once_it_says_so)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -247,9 +241,8 @@ START_TEST(test_oracle_calls_a_joiner_whole_once_it_says_so)
     ck_assert(chain->members[2].whole);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk)
+TEST(test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -260,9 +253,8 @@ START_TEST(test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk)
     ck_assert(!chains.chains[0].members[2].whole);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk)
+TEST(test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk)
 {
     begin_three();
     map.server_rf = 1;
@@ -278,7 +270,6 @@ START_TEST(test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk)
     oracle.ops->destroy(oracle.self);
     end_three();
 }
-END_TEST
 
 /* A chain of three that has gone on for longer than a lease of an earlier manager. */
 static struct smr_overseer formed(wire_time *now)
@@ -289,7 +280,7 @@ static struct smr_overseer formed(wire_time *now)
     return oracle;
 }
 
-START_TEST(test_oracle_cuts_out_at_once_who_leaves)
+TEST(test_oracle_cuts_out_at_once_who_leaves)
 {
     wire_time now, left;
     struct smr_overseer oracle = formed(&now);
@@ -301,9 +292,8 @@ START_TEST(test_oracle_cuts_out_at_once_who_leaves)
     ck_assert_uint_eq(oracle_counters(oracle)->members_left, 1);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_keeps_those_that_leave_together)
+TEST(test_oracle_keeps_those_that_leave_together)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -316,10 +306,9 @@ START_TEST(test_oracle_keeps_those_that_leave_together)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* A later life holds leases, whatever comes late from an earlier one. */
-START_TEST(test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of)
+TEST(test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -334,11 +323,10 @@ START_TEST(test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* The directory was put back from a copy, and its lives count from there; 0: the same number again.
  */
-START_TEST(test_oracle_hears_the_lives_of_a_directory_that_was_put_back)
+TEST(test_oracle_hears_the_lives_of_a_directory_that_was_put_back)
 {
     for (uint64_t earlier = 0; earlier < 2; earlier++) {
         wire_time now;
@@ -355,10 +343,9 @@ START_TEST(test_oracle_hears_the_lives_of_a_directory_that_was_put_back)
         dissolve(oracle);
     }
 }
-END_TEST
 
 /* Whoever gets an answer has a lease, believed or not. */
-START_TEST(test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe)
+TEST(test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe)
 {
     wire_time now;
     starts[1] = 3;
@@ -374,9 +361,8 @@ START_TEST(test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe)
     ck_assert_uint_eq(chains.chains[0].epoch, 2);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves)
+TEST(test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -390,7 +376,6 @@ START_TEST(test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves)
     ck_assert_uint_eq(chains.chains[0].epoch, 2);
     dissolve(oracle);
 }
-END_TEST
 
 /* Replica 2 asks for the last time at `now`, and from then on the others say that its process has
  * ended, for so long. How long it is a member still. */
@@ -413,7 +398,7 @@ static wire_time outlive(struct smr_overseer oracle, wire_time now, wire_time sa
     return now - step - from;
 }
 
-START_TEST(test_oracle_cuts_out_a_member_that_has_ended_when_the_lease_it_asked_for_is_over)
+TEST(test_oracle_cuts_out_a_member_that_has_ended_when_the_lease_it_asked_for_is_over)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -427,10 +412,9 @@ START_TEST(test_oracle_cuts_out_a_member_that_has_ended_when_the_lease_it_asked_
     ck_assert_uint_eq(oracle_counters(oracle)->members_ended, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* Members of commit c9a539e say no length, and reckon with the longest. */
-START_TEST(test_oracle_waits_for_the_longest_lease_of_a_member_that_asked_for_none)
+TEST(test_oracle_waits_for_the_longest_lease_of_a_member_that_asked_for_none)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -439,10 +423,9 @@ START_TEST(test_oracle_waits_for_the_longest_lease_of_a_member_that_asked_for_no
                      smr_lease_granted(SMR_CHAIN_LEASE_MAX));
     dissolve(oracle);
 }
-END_TEST
 
 /* It ran an older program a moment ago. */
-START_TEST(test_oracle_waits_for_the_longest_of_all_leases_that_a_member_asked_for)
+TEST(test_oracle_waits_for_the_longest_of_all_leases_that_a_member_asked_for)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -455,10 +438,9 @@ START_TEST(test_oracle_waits_for_the_longest_of_all_leases_that_a_member_asked_f
     ck_assert_int_lt(now + took - asked, smr_lease_granted(SMR_CHAIN_LEASE_MAX) + 50 * WIRE_MS);
     dissolve(oracle);
 }
-END_TEST
 
 /* All were killed, one a moment before the other: they are members when they return. */
-START_TEST(test_oracle_forgets_word_of_an_end_that_is_not_repeated)
+TEST(test_oracle_forgets_word_of_an_end_that_is_not_repeated)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -469,10 +451,9 @@ START_TEST(test_oracle_forgets_word_of_an_end_that_is_not_repeated)
     ck_assert_int_ge(outlive(oracle, now, 100 * WIRE_MS), smr_lease_granted(SMR_CHAIN_LEASE_MAX));
     dissolve(oracle);
 }
-END_TEST
 
 /* A firewall refuses connections between members, and each speaks with the managers. */
-START_TEST(test_oracle_cuts_out_nobody_that_asks_whatever_others_say)
+TEST(test_oracle_cuts_out_nobody_that_asks_whatever_others_say)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -485,10 +466,9 @@ START_TEST(test_oracle_cuts_out_nobody_that_asks_whatever_others_say)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* The head speaks with the managers and with nobody else. */
-START_TEST(test_oracle_cuts_out_who_reaches_nobody)
+TEST(test_oracle_cuts_out_who_reaches_nobody)
 {
     wire_time now, cut;
     struct smr_overseer oracle = formed(&now);
@@ -507,10 +487,9 @@ START_TEST(test_oracle_cuts_out_who_reaches_nobody)
     ck_assert_uint_eq(chains.chains[0].count, 3);
     dissolve(oracle);
 }
-END_TEST
 
 /* One link is cut, and in one direction only. */
-START_TEST(test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other)
+TEST(test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -520,9 +499,8 @@ START_TEST(test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other)
     ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), -1);
     dissolve(oracle);
 }
-END_TEST
 
-START_TEST(test_oracle_forgets_what_was_mended_in_time)
+TEST(test_oracle_forgets_what_was_mended_in_time)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -534,11 +512,10 @@ START_TEST(test_oracle_forgets_what_was_mended_in_time)
     ck_assert(pulse(oracle, now, 0, WIRE_PULSE_WHOLE));
     dissolve(oracle);
 }
-END_TEST
 
 /* What it ordered may be applied later still, so that an answer might grant a lease to one it
  * drops. */
-START_TEST(test_oracle_takes_a_new_term_after_a_command_in_doubt)
+TEST(test_oracle_takes_a_new_term_after_a_command_in_doubt)
 {
     begin_three();
     struct smr_overseer oracle = oracle_new(1, 3, 1);
@@ -562,11 +539,10 @@ START_TEST(test_oracle_takes_a_new_term_after_a_command_in_doubt)
     oracle.ops->destroy(oracle.self);
     end_three();
 }
-END_TEST
 
 /* The head can speak and hears nobody, not even that it was cut out or who was: it has no lease,
  * and says so. */
-START_TEST(test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_lease)
+TEST(test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_lease)
 {
     wire_time now;
     struct smr_overseer oracle = formed(&now);
@@ -584,11 +560,10 @@ START_TEST(test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_le
     ck_assert_int_eq(wire_chain_place(&chains.chains[0], 1), 0);
     dissolve(oracle);
 }
-END_TEST
 
 /* The way between the managers and all members was cut, and is open to one of them a little sooner.
  */
-START_TEST(test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_other)
+TEST(test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_other)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -598,10 +573,9 @@ START_TEST(test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_ot
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* The manager's process stood still. What was said meanwhile it hears one by one. */
-START_TEST(test_oracle_cuts_out_nobody_because_it_did_not_listen)
+TEST(test_oracle_cuts_out_nobody_because_it_did_not_listen)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -610,10 +584,9 @@ START_TEST(test_oracle_cuts_out_nobody_because_it_did_not_listen)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* The first disk's process was not to be seen when another one was registered, and lives on. */
-START_TEST(test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_its_next_disk)
+TEST(test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_its_next_disk)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -632,11 +605,10 @@ START_TEST(test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_i
     ck_assert_int_ge(now - from, SMR_CHAIN_LEASE_MAX);
     dissolve(oracle);
 }
-END_TEST
 
 /* A process of another cluster, with a directory that was founded there, asks these managers once.
  */
-START_TEST(test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name)
+TEST(test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -645,11 +617,10 @@ START_TEST(test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name)
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
     dissolve(oracle);
 }
-END_TEST
 
 /* The manager hands over while what it ordered is on its way to its applier, and a question of the
  * member that it cuts out was answered there before. That answer would be a lease. */
-START_TEST(test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more)
+TEST(test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more)
 {
     wire_time now;
     struct smr_overseer oracle = begin_formed(&now);
@@ -669,46 +640,4 @@ START_TEST(test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_mor
     ck_assert(!pulse(oracle, now, 2, WIRE_PULSE_WHOLE));
     wire_writer_free(&body);
     dissolve(oracle);
-}
-END_TEST
-
-Suite *oracle_suite(void)
-{
-    Suite *suite = suite_create("oracle");
-    TCase *tests = tcase_create("oracle");
-    tcase_add_test(tests, test_oracle_cuts_a_silent_member_out_after_its_lease);
-    tcase_add_test(tests, test_oracle_cuts_out_a_wiped_member_and_takes_it_back_as_a_joiner);
-    tcase_add_test(tests, test_oracle_leaves_no_chain_to_a_disk_that_took_the_place_of_another);
-    tcase_add_test(tests, test_oracle_cuts_out_a_member_that_lives_on_a_disk_whose_place_was_taken);
-    tcase_add_test(tests, test_oracle_hears_no_disk_that_another_one_took_the_place_of);
-    tcase_add_test(tests, test_oracle_calls_a_joiner_whole_once_it_says_so);
-    tcase_add_test(tests, test_oracle_calls_no_joiner_whole_on_the_word_of_its_next_disk);
-    tcase_add_test(tests, test_oracle_renews_a_chain_of_one_after_the_lease_of_its_old_disk);
-    tcase_add_test(tests, test_oracle_changes_nothing_when_all_are_silent);
-    tcase_add_test(tests, test_oracle_leaves_a_chain_to_one_that_says_it_holds_everything);
-    tcase_add_test(tests, test_oracle_cuts_out_at_once_who_leaves);
-    tcase_add_test(tests, test_oracle_keeps_those_that_leave_together);
-    tcase_add_test(tests, test_oracle_hears_of_no_leaving_that_a_later_life_knows_nothing_of);
-    tcase_add_test(tests, test_oracle_hears_the_lives_of_a_directory_that_was_put_back);
-    tcase_add_test(tests, test_oracle_waits_for_the_lease_of_a_life_that_it_does_not_believe);
-    tcase_add_test(tests, test_oracle_of_a_new_term_waits_for_leases_also_of_who_leaves);
-    tcase_add_test(tests, test_oracle_cuts_out_who_reaches_nobody);
-    tcase_add_test(tests, test_oracle_cuts_out_the_further_one_of_two_that_miss_each_other);
-    tcase_add_test(tests, test_oracle_forgets_what_was_mended_in_time);
-    tcase_add_test(tests, test_oracle_takes_a_new_term_after_a_command_in_doubt);
-    tcase_add_test(tests, test_oracle_cuts_out_of_two_that_miss_each_other_the_one_without_a_lease);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_when_all_are_heard_again_one_after_the_other);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_because_it_did_not_listen);
-    tcase_add_test(
-        tests, test_oracle_cuts_out_a_member_that_has_ended_when_the_lease_it_asked_for_is_over);
-    tcase_add_test(tests, test_oracle_waits_for_the_longest_lease_of_a_member_that_asked_for_none);
-    tcase_add_test(tests, test_oracle_waits_for_the_longest_of_all_leases_that_a_member_asked_for);
-    tcase_add_test(tests, test_oracle_forgets_word_of_an_end_that_is_not_repeated);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_that_asks_whatever_others_say);
-    tcase_add_test(
-        tests, test_oracle_cuts_out_a_member_whose_process_lives_on_beside_that_of_its_next_disk);
-    tcase_add_test(tests, test_oracle_cuts_out_nobody_because_a_stranger_spoke_in_its_name);
-    tcase_add_test(tests, test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
 #include <stdio.h>
 
 #include "manager/map_machine.h"
-#include "tests/unit/manager/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/feature.h"
 
 static struct smr_machine machine;
@@ -108,7 +108,9 @@ static struct wire_seats list(void)
     return seats;
 }
 
-START_TEST(test_server_is_found_where_it_was_moved)
+TEST_CASE("seats", "seats", .setup = setup, .teardown = teardown);
+
+TEST(test_server_is_found_where_it_was_moved)
 {
     ck_assert_int_eq(move(1, 2, "new:1", "new:2"), WIRE_SEAT_NOT_FOUNDED);
     found();
@@ -122,9 +124,8 @@ START_TEST(test_server_is_found_where_it_was_moved)
     ck_assert_str_eq(seats.seats[0].founded, "old5:1");
     wire_seats_free(&seats);
 }
-END_TEST
 
-START_TEST(test_a_move_counts_once_however_often_it_is_ordered)
+TEST(test_a_move_counts_once_however_often_it_is_ordered)
 {
     found();
     for (int i = 0; i < 3; i++)
@@ -135,9 +136,8 @@ START_TEST(test_a_move_counts_once_however_often_it_is_ordered)
     ck_assert_uint_eq(seats.seats[0].number, 2);
     wire_seats_free(&seats);
 }
-END_TEST
 
-START_TEST(test_a_move_that_makes_no_sense_changes_nothing)
+TEST(test_a_move_that_makes_no_sense_changes_nothing)
 {
     found();
     ck_assert_int_eq(move(1, 2, "new:1", "new:2"), WIRE_SEAT_OK);
@@ -151,11 +151,10 @@ START_TEST(test_a_move_that_makes_no_sense_changes_nothing)
     ck_assert_uint_eq(machine.ops->digest(machine.self), digest);
     ck_assert_int_eq(move(0, 0, "old5:1", "x:2"), WIRE_SEAT_OK); /* nobody is there any more */
 }
-END_TEST
 
 /* A manager is started with the flags that the cluster was founded with, whoever was moved since.
  */
-START_TEST(test_flags_are_held_against_the_founding)
+TEST(test_flags_are_held_against_the_founding)
 {
     found();
     ck_assert_int_eq(move(0, 0, "new:1", "new:2"), WIRE_SEAT_OK);
@@ -163,9 +162,8 @@ START_TEST(test_flags_are_held_against_the_founding)
     found();
     ck_assert_int_eq(conflicts, 0);
 }
-END_TEST
 
-START_TEST(test_moves_are_part_of_a_checkpoint)
+TEST(test_moves_are_part_of_a_checkpoint)
 {
     struct wire_writer part = {0};
     found();
@@ -179,19 +177,4 @@ START_TEST(test_moves_are_part_of_a_checkpoint)
     ck_assert_int_eq(moves_told, 1);
     ck_assert_int_eq(conflicts, 0);
     wire_writer_free(&part);
-}
-END_TEST
-
-Suite *seats_suite(void)
-{
-    Suite *suite = suite_create("seats");
-    TCase *tests = tcase_create("seats");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_server_is_found_where_it_was_moved);
-    tcase_add_test(tests, test_a_move_counts_once_however_often_it_is_ordered);
-    tcase_add_test(tests, test_a_move_that_makes_no_sense_changes_nothing);
-    tcase_add_test(tests, test_flags_are_held_against_the_founding);
-    tcase_add_test(tests, test_moves_are_part_of_a_checkpoint);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

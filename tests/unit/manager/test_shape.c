@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "manager/map_machine.h"
-#include "tests/unit/manager/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/feature.h"
 #include "wire/shape.h"
 
@@ -185,7 +185,9 @@ static uint64_t figure(const char *name)
     return found.number;
 }
 
-START_TEST(test_shape_stays_the_founded_one_for_released_programs)
+TEST_CASE("shape", "shape", .teardown = teardown, .timeout_s = 60);
+
+TEST(test_shape_stays_the_founded_one_for_released_programs)
 {
     enum wire_seat_verdict verdict;
     struct wire_seats listed;
@@ -213,7 +215,6 @@ START_TEST(test_shape_stays_the_founded_one_for_released_programs)
     ck_assert(call_map((struct wire_map_call){.op = WIRE_MAP_SHOW}, &seats) == WIRE_MAP_OK &&
               seats == 6);
 }
-END_TEST
 
 static void refused(struct wire_shape_call call, enum wire_shape_verdict verdict, uint32_t group,
                     wire_replica replica)
@@ -224,7 +225,7 @@ static void refused(struct wire_shape_call call, enum wire_shape_verdict verdict
     ck_assert_uint_eq(machine.ops->digest(machine.self), digest);
 }
 
-START_TEST(test_shape_refuses_bad_orders_and_changes_nothing)
+TEST(test_shape_refuses_bad_orders_and_changes_nothing)
 {
     const struct wire_shape_call three = {.partitions = 3};
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
@@ -255,9 +256,8 @@ START_TEST(test_shape_refuses_bad_orders_and_changes_nothing)
     errand_of(WIRE_SHAPE_CLAIM, 3, 0, false);
     ck_assert_int_eq(answer.verdict, WIRE_SHAPE_STRANGER);
 }
-END_TEST
 
-START_TEST(test_shape_needs_its_feature_for_commands_only)
+TEST(test_shape_needs_its_feature_for_commands_only)
 {
     const struct smr_moment moment = {.slot = 1, .features = WIRE_FEATURE_SEATS};
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
@@ -269,9 +269,8 @@ START_TEST(test_shape_needs_its_feature_for_commands_only)
                          asks ? WIRE_STATUS_OK : WIRE_STATUS_MALFORMED);
     }
 }
-END_TEST
 
-START_TEST(test_shape_keeps_a_partition_in_one_move_until_that_is_reported)
+TEST_LOOP(test_shape_keeps_a_partition_in_one_move_until_that_is_reported, 0, 2)
 {
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
     name_partition(2);
@@ -296,9 +295,8 @@ START_TEST(test_shape_keeps_a_partition_in_one_move_until_that_is_reported)
     }
     ck_assert(partitions_in_use() == 2 && !wire_shape_is_moving(&shape));
 }
-END_TEST
 
-START_TEST(test_shape_lets_one_source_give_to_one_target_at_a_time)
+TEST(test_shape_lets_one_source_give_to_one_target_at_a_time)
 {
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
     wish(1);
@@ -310,9 +308,8 @@ START_TEST(test_shape_lets_one_source_give_to_one_target_at_a_time)
     move_all();
     ck_assert_uint_eq(wire_table_reach(&shape.table), 3);
 }
-END_TEST
 
-START_TEST(test_shape_remembers_the_disks_of_a_partition_that_comes_back)
+TEST_LOOP(test_shape_remembers_the_disks_of_a_partition_that_comes_back, 0, 2)
 {
     uint32_t seats;
     found(WIRE_PROTOCOL_CHAIN, false);
@@ -334,9 +331,8 @@ START_TEST(test_shape_remembers_the_disks_of_a_partition_that_comes_back)
     ck_assert_int_eq(register_disk(2, 1, &seats), WIRE_MAP_REBORN);
     ck_assert_int_eq(claim(2).id == 0, _i == 1); /* by a server of its earlier life */
 }
-END_TEST
 
-START_TEST(test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_from_there)
+TEST(test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_from_there)
 {
     uint32_t seats;
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
@@ -358,9 +354,8 @@ START_TEST(test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_
     ck_assert_uint_eq(shape.map.servers[2 * 5 + 3].birth.generation, 2);
     ck_assert_uint_eq(shape.map.servers[1 * 5 + 3].birth.generation, 0);
 }
-END_TEST
 
-START_TEST(test_shape_has_tags_from_its_founding_or_from_a_single_partition_on)
+TEST_LOOP(test_shape_has_tags_from_its_founding_or_from_a_single_partition_on, 0, 2)
 {
     uint32_t seats;
     found(WIRE_PROTOCOL_MULTIPAXOS, _i == 1);
@@ -373,9 +368,8 @@ START_TEST(test_shape_has_tags_from_its_founding_or_from_a_single_partition_on)
     ck_assert(shape.has_tags && shape.founded_tags == (_i == 1));
     ck_assert(errand_of(WIRE_SHAPE_ERRAND, 0, 0, false).has_tags);
 }
-END_TEST
 
-START_TEST(test_shape_counts_older_clients_for_an_hour)
+TEST(test_shape_counts_older_clients_for_an_hour)
 {
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
     for (uint64_t i = 0; i < 3; i++) {
@@ -387,27 +381,4 @@ START_TEST(test_shape_counts_older_clients_for_an_hour)
     run_at(HOUR_MS + HOUR_MS / 2);
     ck_assert_uint_eq(figure("map.old_calls_hour"), 1);
     ck_assert_uint_eq(figure("map.old_calls"), 3);
-}
-END_TEST
-
-Suite *shape_suite(void)
-{
-    Suite *suite = suite_create("shape");
-    TCase *tcase = tcase_create("shape");
-    tcase_set_timeout(tcase, 60);
-    tcase_add_checked_fixture(tcase, NULL, teardown);
-    tcase_add_test(tcase, test_shape_stays_the_founded_one_for_released_programs);
-    tcase_add_test(tcase, test_shape_refuses_bad_orders_and_changes_nothing);
-    tcase_add_test(tcase, test_shape_needs_its_feature_for_commands_only);
-    tcase_add_loop_test(tcase, test_shape_keeps_a_partition_in_one_move_until_that_is_reported, 0,
-                        2);
-    tcase_add_test(tcase, test_shape_lets_one_source_give_to_one_target_at_a_time);
-    tcase_add_loop_test(tcase, test_shape_remembers_the_disks_of_a_partition_that_comes_back, 0, 2);
-    tcase_add_loop_test(tcase, test_shape_has_tags_from_its_founding_or_from_a_single_partition_on,
-                        0, 2);
-    tcase_add_test(tcase,
-                   test_seat_that_is_added_to_a_partition_founded_anew_counts_its_disks_from_there);
-    tcase_add_test(tcase, test_shape_counts_older_clients_for_an_hour);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

@@ -1,5 +1,5 @@
 unit_monitor = executable('unit-monitor', files(
-  'canned.c', 'main.c', 'test_json.c', 'test_buckets.c', 'test_metrics.c', 'test_picture.c', 'test_poller.c', 'test_screen.c',
+  'canned.c', 'test_json.c', 'test_buckets.c', 'test_metrics.c', 'test_picture.c', 'test_poller.c', 'test_screen.c',
   'test_text.c', 'test_trouble.c', 'test_watch.c', '../../../tools/monitor/gather.c', '../../../tools/monitor/poller.c',
 ), include_directories: root_inc, dependencies: [monitor_dep, client_dep, czmq_dep, check_dep])
 test('unit-monitor', unit_monitor, timeout: 120,

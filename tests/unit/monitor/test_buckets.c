@@ -1,6 +1,7 @@
 #include <stdio.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/buckets.h"
 #include "tools/monitor/words.h"
 
@@ -16,15 +17,16 @@ static bool add(const char *text, int times)
     return buckets_add(&buckets, span_text(text), times);
 }
 
-START_TEST(test_buckets_of_nothing_know_no_percentile)
+TEST_CASE("monitor buckets", "buckets", .setup = begin);
+
+TEST(test_buckets_of_nothing_know_no_percentile)
 {
     ck_assert(add("", 1));
     ck_assert(!buckets_percentile(&buckets, 0.5).known);
     ck_assert_uint_eq(buckets_total(&buckets), 0);
 }
-END_TEST
 
-START_TEST(test_buckets_percentiles_are_ends_of_buckets)
+TEST(test_buckets_percentiles_are_ends_of_buckets)
 {
     ck_assert(add("31:50,40:49,1000:1", 1));
     ck_assert_uint_eq(buckets_percentile(&buckets, 0.50).value, 31);
@@ -35,9 +37,8 @@ START_TEST(test_buckets_percentiles_are_ends_of_buckets)
     ck_assert_uint_eq(buckets_between(&buckets, 32, 1000), 49);
     ck_assert_uint_eq(buckets_between(&buckets, 32, 1001), 50);
 }
-END_TEST
 
-START_TEST(test_buckets_of_a_span_are_a_difference)
+TEST(test_buckets_of_a_span_are_a_difference)
 {
     ck_assert(add("31:60,40:40,90:5", 1));
     ck_assert(add("31:60,40:10", -1));
@@ -46,9 +47,8 @@ START_TEST(test_buckets_of_a_span_are_a_difference)
     ck_assert(add("15:100", 1)); /* of another replica, in any order */
     ck_assert_uint_eq(buckets_percentile(&buckets, 0.01).value, 15);
 }
-END_TEST
 
-START_TEST(test_buckets_take_no_nonsense)
+TEST(test_buckets_take_no_nonsense)
 {
     static const char *const bad[] = {
         "x", "1", "1:", "1:2,", ":1", "1:2;3:4", "-1:2", "1: 2", "99999999999999999999:1"};
@@ -62,9 +62,8 @@ START_TEST(test_buckets_take_no_nonsense)
     begin();
     ck_assert(!add(many, 1));
 }
-END_TEST
 
-START_TEST(test_words_are_short)
+TEST(test_words_are_short)
 {
     char text[WORDS_BYTES];
     struct picture_number number = {.known = true, .value = 1234567};
@@ -82,19 +81,4 @@ START_TEST(test_words_are_short)
     ck_assert_str_eq(words_rate(text, 12345678), "12M");
     ck_assert_str_eq(words_rate(text, 1e30), "1000000000000E");
     ck_assert_str_eq(words_safe(text, sizeof text, span_text("a\033[31m\n\x80")), "a?[31m??");
-}
-END_TEST
-
-Suite *buckets_suite(void)
-{
-    Suite *suite = suite_create("monitor buckets");
-    TCase *tests = tcase_create("buckets");
-    tcase_add_checked_fixture(tests, begin, NULL);
-    tcase_add_test(tests, test_buckets_of_nothing_know_no_percentile);
-    tcase_add_test(tests, test_buckets_percentiles_are_ends_of_buckets);
-    tcase_add_test(tests, test_buckets_of_a_span_are_a_difference);
-    tcase_add_test(tests, test_buckets_take_no_nonsense);
-    tcase_add_test(tests, test_words_are_short);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "wire/json.h"
 #include "tools/monitor/render.h"
 
@@ -46,7 +47,10 @@ static void ck_assert_python(const char *text, const char *expression)
     ck_assert_msg(status == 0, "%s: not so in %s", expression, text);
 }
 
-START_TEST(test_json_of_a_small_cluster)
+/* Each test starts a Python. */
+TEST_CASE("monitor json", "json", .setup = begin, .teardown = end, .timeout_s = 60);
+
+TEST(test_json_of_a_small_cluster)
 {
     canned.plan.server_count = 0;
     canned_silence(&canned, M1);
@@ -74,27 +78,24 @@ START_TEST(test_json_of_a_small_cluster)
         "{\"process.pid\":77}}]}],\"problems\":[{\"problem\":\"silent\",\"group\":\"m\",\"node\":\"m.1\","
         "\"text\":\"m.1 does not answer\",\"remedy\":\"start it; if it runs, read its log\"}]}\n");
 }
-END_TEST
 
-START_TEST(test_json_of_a_whole_cluster_is_read_by_python)
+TEST(test_json_of_a_whole_cluster_is_read_by_python)
 {
     ck_assert_python(draw(), "p[\"healthy\"] and p[\"reason\"] == \"\" and "
                              "[g[\"group\"] for g in p[\"groups\"]] == [\"m\", \"s0\", \"s1\"] and "
                              "[g[\"leader\"] for g in p[\"groups\"]] == [0, 1, 2] and "
                              "p[\"groups\"][2][\"replicas\"][1][\"pid\"] == 1007");
 }
-END_TEST
 
-START_TEST(test_json_without_leader_says_null)
+TEST(test_json_without_leader_says_null)
 {
     canned_say(&canned, S01, "claiming", 5, 1, 120, 120);
     ck_assert_python(draw(), "p[\"groups\"][1][\"leader\"] is None and "
                              "p[\"groups\"][1][\"replicas\"][1][\"role\"] == \"candidate\" and "
                              "p[\"reason\"] == \"s0: no leader\"");
 }
-END_TEST
 
-START_TEST(test_json_numbers_arrive_exactly)
+TEST(test_json_numbers_arrive_exactly)
 {
     wire_figure_number(&canned.answers[S00].figures, "largest", UINT64_MAX);
     wire_figure_number(&canned.answers[S00].figures, "odd", (UINT64_C(1) << 53) + 1);
@@ -102,9 +103,8 @@ START_TEST(test_json_numbers_arrive_exactly)
                              "2**64 - 1 and p[\"groups\"][1][\"replicas\"][0][\"figures\"]"
                              "[\"odd\"] == 2**53 + 1");
 }
-END_TEST
 
-START_TEST(test_json_escapes_every_byte)
+TEST(test_json_escapes_every_byte)
 {
     uint8_t all[256];
     struct json json = {.out = &out};
@@ -120,18 +120,16 @@ START_TEST(test_json_escapes_every_byte)
     ck_assert_python((const char *)out.data,
                      "p == {\"\".join(map(chr, range(256))): \"\".join(map(chr, range(256)))}");
 }
-END_TEST
 
-START_TEST(test_json_escapes_what_nodes_say)
+TEST(test_json_escapes_what_nodes_say)
 {
     wire_figure_text(&canned.answers[S00].figures, "a\"b\\", "\"},\n\033[2J\xff");
     ck_assert_python(draw(), "p[\"groups\"][1][\"replicas\"][0][\"figures\"][chr(97) + chr(34) + "
                              "chr(98) + chr(92)] == chr(34) + \"},\" + chr(10) + chr(27) + "
                              "\"[2J\" + chr(255)");
 }
-END_TEST
 
-START_TEST(test_json_sets_commas_between_values_only)
+TEST(test_json_sets_commas_between_values_only)
 {
     struct json json = {.out = &out};
     json_open(&json, '[');
@@ -153,9 +151,8 @@ START_TEST(test_json_sets_commas_between_values_only)
     wire_write_raw(&out, span_of("", 1));
     ck_assert_str_eq((const char *)out.data, "[[],0,true,null,{\"a\":[\"\",\"x\"],\"b\":false}]");
 }
-END_TEST
 
-START_TEST(test_json_knows_utf8_from_other_bytes)
+TEST(test_json_knows_utf8_from_other_bytes)
 {
     static const char *const good[] = {"",
                                        "a",
@@ -187,23 +184,4 @@ START_TEST(test_json_knows_utf8_from_other_bytes)
     json_utf8(&json, span_text("p\xc3\xa4r \"\x1b"));
     wire_write_raw(&out, span_of("", 1));
     ck_assert_str_eq((const char *)out.data, "\"p\xc3\xa4r \\\"\\u001b\"");
-}
-END_TEST
-
-Suite *json_suite(void)
-{
-    Suite *suite = suite_create("monitor json");
-    TCase *tcase = tcase_create("json");
-    tcase_set_timeout(tcase, 60); /* each starts a Python */
-    tcase_add_checked_fixture(tcase, begin, end);
-    tcase_add_test(tcase, test_json_of_a_small_cluster);
-    tcase_add_test(tcase, test_json_of_a_whole_cluster_is_read_by_python);
-    tcase_add_test(tcase, test_json_without_leader_says_null);
-    tcase_add_test(tcase, test_json_numbers_arrive_exactly);
-    tcase_add_test(tcase, test_json_escapes_every_byte);
-    tcase_add_test(tcase, test_json_escapes_what_nodes_say);
-    tcase_add_test(tcase, test_json_sets_commas_between_values_only);
-    tcase_add_test(tcase, test_json_knows_utf8_from_other_bytes);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

@@ -1,7 +1,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/render.h"
 
 static struct canned canned;
@@ -34,7 +35,10 @@ static void assert_has(const char *text, const char *line)
     ck_assert_msg(strstr(text, line) != NULL, "no %s", line);
 }
 
-START_TEST(test_metrics_tell_of_groups_and_replicas)
+/* One test starts a Python. */
+TEST_CASE("monitor metrics", "metrics", .setup = begin, .teardown = end, .timeout_s = 60);
+
+TEST(test_metrics_tell_of_groups_and_replicas)
 {
     canned_silence(&canned, S00);
     const char *text = draw();
@@ -49,9 +53,8 @@ START_TEST(test_metrics_tell_of_groups_and_replicas)
     assert_has(text, "\nmadkv_calls_in_doubt_total{group=\"s0\",node=\"s0.1\"} 0\n"); /* not in STATUS */
     ck_assert_ptr_null(strstr(text, "madkv_calls_in_doubt_total{group=\"s0\",node=\"s0.0\"}"));
 }
-END_TEST
 
-START_TEST(test_metrics_histograms_are_cumulative_and_end_in_infinity)
+TEST(test_metrics_histograms_are_cumulative_and_end_in_infinity)
 {
     const char *text = draw();
     assert_has(text, "# TYPE madkv_call_seconds histogram\n");
@@ -65,10 +68,9 @@ START_TEST(test_metrics_histograms_are_cumulative_and_end_in_infinity)
     assert_has(text, "\nmadkv_call_seconds_count{group=\"s0\",node=\"s0.1\",op=\"put\"} 10000\n");
     assert_has(text, "\nmadkv_commit_seconds_count{group=\"s0\",node=\"s0.2\"} 5000\n");
 }
-END_TEST
 
 /* Every line by the grammar of the text format, and every family in one piece. */
-START_TEST(test_metrics_follow_the_exposition_format)
+TEST(test_metrics_follow_the_exposition_format)
 {
     canned_silence(&canned, S00);
     canned_event(&canned, S01, "op.we\"ird\n_us_buckets", "1:2");
@@ -80,18 +82,4 @@ START_TEST(test_metrics_follow_the_exposition_format)
     ck_assert_int_ge(fputs(text, python), 0);
     int status = pclose(python);
     ck_assert_msg(status == 0, "status %d", status);
-}
-END_TEST
-
-Suite *metrics_suite(void)
-{
-    Suite *suite = suite_create("monitor metrics");
-    TCase *tests = tcase_create("metrics");
-    tcase_set_timeout(tests, 60); /* one starts a Python */
-    tcase_add_checked_fixture(tests, begin, end);
-    tcase_add_test(tests, test_metrics_tell_of_groups_and_replicas);
-    tcase_add_test(tests, test_metrics_histograms_are_cumulative_and_end_in_infinity);
-    tcase_add_test(tests, test_metrics_follow_the_exposition_format);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,4 +1,5 @@
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 
@@ -24,7 +25,9 @@ static void ck_assert_unhealthy(const char *reason)
     ck_assert_str_eq(picture->reason, reason);
 }
 
-START_TEST(test_picture_of_a_whole_cluster_is_healthy)
+TEST_CASE("monitor picture", "picture", .setup = begin, .teardown = end);
+
+TEST(test_picture_of_a_whole_cluster_is_healthy)
 {
     picture = canned_picture(&canned);
     ck_assert(picture->healthy);
@@ -42,9 +45,8 @@ START_TEST(test_picture_of_a_whole_cluster_is_healthy)
         ck_assert_uint_eq(group->lag.value, 2);
     }
 }
-END_TEST
 
-START_TEST(test_picture_names_the_replica_that_does_not_answer)
+TEST(test_picture_names_the_replica_that_does_not_answer)
 {
     canned_silence(&canned, S10);
     ck_assert_unhealthy("s1.0 does not answer");
@@ -57,9 +59,8 @@ START_TEST(test_picture_names_the_replica_that_does_not_answer)
     ck_assert_int_eq(group->replicas[0].role, PICTURE_ROLE_NONE);
     ck_assert_uint_eq(picture->groups[1].can_lose, 1);
 }
-END_TEST
 
-START_TEST(test_picture_names_a_group_without_leader_before_a_missing_replica)
+TEST(test_picture_names_a_group_without_leader_before_a_missing_replica)
 {
     canned_silence(&canned, M2);
     canned_say(&canned, S01, "asking", 4, 1, 120, 120);
@@ -68,9 +69,8 @@ START_TEST(test_picture_names_a_group_without_leader_before_a_missing_replica)
     ck_assert_int_eq(picture->groups[1].replicas[1].role, PICTURE_ROLE_CANDIDATE);
     ck_assert_uint_eq(picture->groups[1].applied.value, 120);
 }
-END_TEST
 
-START_TEST(test_picture_names_a_lost_majority_of_managers)
+TEST(test_picture_names_a_lost_majority_of_managers)
 {
     canned_silence(&canned, M0);
     canned_silence(&canned, M2);
@@ -83,17 +83,15 @@ START_TEST(test_picture_names_a_lost_majority_of_managers)
     /* The one that is left still knows which cluster it belongs to. */
     ck_assert_uint_eq(picture->cluster, CANNED_CLUSTER);
 }
-END_TEST
 
-START_TEST(test_picture_names_a_map_that_did_not_come)
+TEST(test_picture_names_a_map_that_did_not_come)
 {
     canned.plan.map_problem = "no cluster is founded yet";
     canned.plan.server_count = 0;
     ck_assert_unhealthy("managers: no cluster is founded yet");
 }
-END_TEST
 
-START_TEST(test_picture_believes_the_leader_of_the_highest_ballot)
+TEST(test_picture_believes_the_leader_of_the_highest_ballot)
 {
     canned_say(&canned, S00, "leading", 7, 0, 121, 121);
     canned_say(&canned, S02, "leading", 6, 2, 119, 119);
@@ -104,24 +102,21 @@ START_TEST(test_picture_believes_the_leader_of_the_highest_ballot)
     ck_assert_uint_eq(group->leader_round, 7);
     ck_assert_int_eq(group->replicas[1].role, PICTURE_ROLE_LEADER);
 }
-END_TEST
 
-START_TEST(test_picture_breaks_a_tie_of_rounds_by_replica)
+TEST(test_picture_breaks_a_tie_of_rounds_by_replica)
 {
     canned_say(&canned, S02, "leading", 4, 2, 120, 120);
     picture = canned_picture(&canned);
     ck_assert_uint_eq(picture->groups[1].leader, 2);
 }
-END_TEST
 
-START_TEST(test_picture_shows_the_newest_ballot_also_without_its_leader)
+TEST(test_picture_shows_the_newest_ballot_also_without_its_leader)
 {
     canned_silence(&canned, S01);
     canned_say(&canned, S02, "preparing", 9, 0, 120, 120);
     ck_assert_unhealthy("s0: no leader");
     ck_assert_uint_eq(picture->groups[1].leader_round, 9);
 }
-END_TEST
 
 static void in_chain(int node, uint64_t whole)
 {
@@ -129,7 +124,7 @@ static void in_chain(int node, uint64_t whole)
     wire_figure_number(&canned.answers[node].figures, "chain.whole", whole);
 }
 
-START_TEST(test_picture_of_a_chain_can_lose_all_but_one)
+TEST(test_picture_of_a_chain_can_lose_all_but_one)
 {
     in_chain(S00, 1);
     in_chain(S01, 1);
@@ -139,9 +134,8 @@ START_TEST(test_picture_of_a_chain_can_lose_all_but_one)
     ck_assert_uint_eq(picture->groups[1].can_lose, 2);
     ck_assert_uint_eq(picture->groups[2].can_lose, 1);
 }
-END_TEST
 
-START_TEST(test_picture_names_who_is_not_back_in_its_chain)
+TEST(test_picture_names_who_is_not_back_in_its_chain)
 {
     in_chain(S00, 1);
     in_chain(S01, 1);
@@ -150,9 +144,8 @@ START_TEST(test_picture_names_who_is_not_back_in_its_chain)
     ck_assert_uint_eq(picture->groups[1].can_lose, 1);
     ck_assert(!picture->groups[1].majority_lost);
 }
-END_TEST
 
-START_TEST(test_picture_counts_nobody_who_knows_only_an_older_chain)
+TEST(test_picture_counts_nobody_who_knows_only_an_older_chain)
 {
     canned_say(&canned, S02, "leading", 3, 2, 119, 119);
     in_chain(S00, 1);
@@ -161,9 +154,8 @@ START_TEST(test_picture_counts_nobody_who_knows_only_an_older_chain)
     picture = canned_picture(&canned);
     ck_assert_uint_eq(picture->groups[1].can_lose, 1);
 }
-END_TEST
 
-START_TEST(test_picture_takes_no_answer_of_another_node)
+TEST(test_picture_takes_no_answer_of_another_node)
 {
     canned.answers[S10].sender.replica = 1;
     ck_assert_unhealthy("s1.0: s1.1 answers at its address");
@@ -171,31 +163,27 @@ START_TEST(test_picture_takes_no_answer_of_another_node)
     ck_assert_uint_eq(picture->groups[2].replicas[0].figures.size, 0);
     ck_assert_uint_eq(picture->groups[2].can_lose, 0);
 }
-END_TEST
 
-START_TEST(test_picture_takes_no_answer_of_another_cluster)
+TEST(test_picture_takes_no_answer_of_another_cluster)
 {
     canned.answers[S00].sender.cluster = 1;
     ck_assert_unhealthy("s0.0: another cluster's s0.0 answers at its address");
 }
-END_TEST
 
-START_TEST(test_picture_takes_no_answer_that_makes_no_sense)
+TEST(test_picture_takes_no_answer_that_makes_no_sense)
 {
     wire_write_raw(&canned.answers[M1].figures, span_text("\xc1garbage"));
     ck_assert_unhealthy("m.1: its answer makes no sense");
     ck_assert_int_eq(picture->groups[0].replicas[1].state, PICTURE_GARBLED);
 }
-END_TEST
 
-START_TEST(test_picture_names_a_replica_that_does_not_hear_another_one)
+TEST(test_picture_names_a_replica_that_does_not_hear_another_one)
 {
     wire_figure_number(&canned.answers[S02].figures, "peer_0.silent_ms", PICTURE_SILENCE_MS - 1);
     wire_figure_number(&canned.answers[S02].figures, "peer_1.silent_ms", PICTURE_SILENCE_MS);
     ck_assert_unhealthy("s0.2 hears nothing from s0.1: see its log");
     ck_assert_uint_eq(picture->groups[1].can_lose, 1);
 }
-END_TEST
 
 static void keep_keys(uint64_t count, uint64_t age_ms)
 {
@@ -206,7 +194,7 @@ static void keep_keys(uint64_t count, uint64_t age_ms)
     wire_figure_number(figures, "deals.oldest_home_keys", count);
 }
 
-START_TEST(test_picture_names_keys_that_wait_for_a_partition_without_a_leader)
+TEST(test_picture_names_keys_that_wait_for_a_partition_without_a_leader)
 {
     keep_keys(2, 1000);
     canned_silence(&canned, S01);
@@ -214,9 +202,8 @@ START_TEST(test_picture_names_keys_that_wait_for_a_partition_without_a_leader)
     ck_assert_str_eq(picture->troubles[picture->trouble_count - 1].text,
                      "s1: 2 keys wait for s0, which has no leader (first 'bob')");
 }
-END_TEST
 
-START_TEST(test_picture_has_more_patience_with_a_partition_that_has_a_leader)
+TEST(test_picture_has_more_patience_with_a_partition_that_has_a_leader)
 {
     keep_keys(1, WIRE_DEAL_STUCK_MS - 1);
     picture = canned_picture(&canned);
@@ -227,9 +214,8 @@ START_TEST(test_picture_has_more_patience_with_a_partition_that_has_a_leader)
     keep_keys(1, WIRE_DEAL_STUCK_MS);
     ck_assert_unhealthy("s1: 1 key waits for s0 ('bob')");
 }
-END_TEST
 
-START_TEST(test_picture_does_not_count_on_a_replica_that_may_not_vote)
+TEST(test_picture_does_not_count_on_a_replica_that_may_not_vote)
 {
     canned_say(&canned, S02, "following", 4, 1, 0, 0);
     wire_figure_number(&canned.answers[S02].figures, "acceptor.admitted", 0);
@@ -239,16 +225,14 @@ START_TEST(test_picture_does_not_count_on_a_replica_that_may_not_vote)
     ck_assert_uint_eq(picture->groups[1].up_count, 3);
     ck_assert_uint_eq(picture->groups[1].lag.value, 120);
 }
-END_TEST
 
-START_TEST(test_picture_does_not_count_on_a_replica_with_a_full_disk)
+TEST(test_picture_does_not_count_on_a_replica_with_a_full_disk)
 {
     wire_figure_number(&canned.answers[S02].figures, "log.full", 1);
     ck_assert_unhealthy("s0.2 has no room left on its disk");
     ck_assert_uint_eq(picture->groups[1].can_lose, 0);
     ck_assert(!picture->groups[1].majority_lost);
 }
-END_TEST
 
 static void say_electorate(int node, uint32_t number, uint8_t voters, uint8_t before)
 {
@@ -257,7 +241,7 @@ static void say_electorate(int node, uint32_t number, uint8_t voters, uint8_t be
     wire_figure_number(&canned.answers[node].figures, "acceptor.voters_before", before);
 }
 
-START_TEST(test_picture_of_a_growing_group_counts_only_its_voters)
+TEST(test_picture_of_a_growing_group_counts_only_its_voters)
 {
     char text[CHANGE_TEXT_BYTES];
     wire_figure_number(&canned.answers[M0].figures, "map.wished_replicas", 3);
@@ -274,9 +258,8 @@ START_TEST(test_picture_of_a_growing_group_counts_only_its_voters)
                      "s0 grows from 1 to 3 replicas: s0.1 has 17 % of the log, and 1 more");
     ck_assert(!change_is_under_way(&picture->groups[2]));
 }
-END_TEST
 
-START_TEST(test_picture_amid_a_change_can_lose_what_both_electorates_can)
+TEST(test_picture_amid_a_change_can_lose_what_both_electorates_can)
 {
     char text[CHANGE_TEXT_BYTES];
     wire_figure_number(&canned.answers[M0].figures, "map.wished_replicas", 3);
@@ -287,9 +270,8 @@ START_TEST(test_picture_amid_a_change_can_lose_what_both_electorates_can)
     ck_assert_uint_eq(picture->groups[1].can_lose, 0);
     ck_assert_str_eq(change_text(&picture->groups[1], text), "s0 grows from 1 to 3 replicas: all have caught up");
 }
-END_TEST
 
-START_TEST(test_picture_knows_of_managers_whose_address_was_not_given)
+TEST(test_picture_knows_of_managers_whose_address_was_not_given)
 {
     canned.plan.addresses = canned.addresses + 2;
     canned.plan.manager_count = 1;
@@ -302,9 +284,8 @@ START_TEST(test_picture_knows_of_managers_whose_address_was_not_given)
     ck_assert_uint_eq(picture->groups[0].replica_count, 3);
     ck_assert_int_eq(picture->groups[0].replicas[2].state, PICTURE_UNKNOWN);
 }
-END_TEST
 
-START_TEST(test_picture_of_servers_alone_learns_the_factor_from_them)
+TEST(test_picture_of_servers_alone_learns_the_factor_from_them)
 {
     canned_silence(&canned, S00);
     canned.plan.addresses = canned.addresses + CANNED_MANAGERS;
@@ -317,9 +298,8 @@ START_TEST(test_picture_of_servers_alone_learns_the_factor_from_them)
     ck_assert_uint_eq(picture->groups[1].leader, 2);
     ck_assert_uint_eq(picture->cluster, CANNED_CLUSTER);
 }
-END_TEST
 
-START_TEST(test_picture_of_servers_alone_that_are_all_silent)
+TEST(test_picture_of_servers_alone_that_are_all_silent)
 {
     for (int node = 0; node < CANNED_NODES; node++)
         canned_silence(&canned, node);
@@ -332,9 +312,8 @@ START_TEST(test_picture_of_servers_alone_that_are_all_silent)
     ck_assert_str_eq(picture->reason, "s0: majority lost");
     ck_assert_uint_eq(picture->cluster, 0);
 }
-END_TEST
 
-START_TEST(test_picture_survives_figures_of_the_wrong_kind)
+TEST(test_picture_survives_figures_of_the_wrong_kind)
 {
     struct wire_writer *figures = &canned.answers[S00].figures;
     wire_writer_clear(figures);
@@ -347,43 +326,4 @@ START_TEST(test_picture_survives_figures_of_the_wrong_kind)
     ck_assert_int_eq(picture->groups[1].replicas[0].role, PICTURE_ROLE_NONE);
     ck_assert(!picture->groups[1].replicas[0].applied.known);
     ck_assert_uint_eq(picture->groups[1].leader, 1);
-}
-END_TEST
-
-Suite *picture_suite(void)
-{
-    const TTest *const tests[] = {
-        test_picture_of_a_whole_cluster_is_healthy,
-        test_picture_names_the_replica_that_does_not_answer,
-        test_picture_names_a_group_without_leader_before_a_missing_replica,
-        test_picture_names_a_lost_majority_of_managers,
-        test_picture_names_a_map_that_did_not_come,
-        test_picture_believes_the_leader_of_the_highest_ballot,
-        test_picture_breaks_a_tie_of_rounds_by_replica,
-        test_picture_shows_the_newest_ballot_also_without_its_leader,
-        test_picture_of_a_chain_can_lose_all_but_one,
-        test_picture_names_who_is_not_back_in_its_chain,
-        test_picture_counts_nobody_who_knows_only_an_older_chain,
-        test_picture_takes_no_answer_of_another_node,
-        test_picture_takes_no_answer_of_another_cluster,
-        test_picture_takes_no_answer_that_makes_no_sense,
-        test_picture_names_a_replica_that_does_not_hear_another_one,
-        test_picture_names_keys_that_wait_for_a_partition_without_a_leader,
-        test_picture_has_more_patience_with_a_partition_that_has_a_leader,
-        test_picture_does_not_count_on_a_replica_that_may_not_vote,
-        test_picture_does_not_count_on_a_replica_with_a_full_disk,
-        test_picture_of_a_growing_group_counts_only_its_voters,
-        test_picture_amid_a_change_can_lose_what_both_electorates_can,
-        test_picture_knows_of_managers_whose_address_was_not_given,
-        test_picture_of_servers_alone_learns_the_factor_from_them,
-        test_picture_of_servers_alone_that_are_all_silent,
-        test_picture_survives_figures_of_the_wrong_kind,
-    };
-    Suite *suite = suite_create("monitor picture");
-    TCase *tcase = tcase_create("picture");
-    tcase_add_checked_fixture(tcase, begin, end);
-    for (size_t i = 0; i < sizeof tests / sizeof tests[0]; i++)
-        tcase_add_test(tcase, tests[i]);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

@@ -1,7 +1,8 @@
 #include <signal.h>
 #include <sys/time.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/poller.h"
 
 enum { ROUNDS = 300, SIGNAL_EVERY_US = 50 };
@@ -17,8 +18,10 @@ static void send_signals(suseconds_t every_us)
     ck_assert_int_eq(setitimer(ITIMER_REAL, &timer, NULL), 0);
 }
 
+TEST_CASE("poller", "poller", .timeout_s = 60);
+
 /* czmq takes a signal for the thread's word that it has begun or ended. */
-START_TEST(test_poller_begins_and_ends_amid_signals)
+TEST(test_poller_begins_and_ends_amid_signals)
 {
     struct gather_targets nobody = {0};
     struct sigaction action = {.sa_handler = hear}, before;
@@ -31,15 +34,4 @@ START_TEST(test_poller_begins_and_ends_amid_signals)
     }
     send_signals(0);
     sigaction(SIGALRM, &before, NULL);
-}
-END_TEST
-
-Suite *poller_suite(void)
-{
-    Suite *suite = suite_create("poller");
-    TCase *tests = tcase_create("poller");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_poller_begins_and_ends_amid_signals);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/screen.h"
 
 static struct canned canned;
@@ -202,12 +203,13 @@ static const char STORAGE[] =
     "1-7 view  jk choose  Enter node  s sort  / filter  p pause  +- interval  ? help\n";
 /* clang-format on */
 
-START_TEST(test_screen_of_a_healthy_cluster)
+TEST_CASE("monitor screen", "screen", .setup = begin, .teardown = end);
+
+TEST(test_screen_of_a_healthy_cluster)
 {
     work();
     assert_screen(draw(), HEALTHY);
 }
-END_TEST
 
 /* A leader died two seconds ago, another replica leads, and one more failure would be the end. */
 static void spoil(void)
@@ -223,22 +225,20 @@ static void spoil(void)
     take(4);
 }
 
-START_TEST(test_screen_says_who_failed_and_whether_another_failure_would_be_the_end)
+TEST(test_screen_says_who_failed_and_whether_another_failure_would_be_the_end)
 {
     spoil();
     assert_screen(draw(), TROUBLE);
 }
-END_TEST
 
-START_TEST(test_screen_of_replicas)
+TEST(test_screen_of_replicas)
 {
     spoil();
     type("2");
     assert_screen(draw(), REPLICAS);
 }
-END_TEST
 
-START_TEST(test_screen_tells_two_builds_apart)
+TEST(test_screen_tells_two_builds_apart)
 {
     work();
     type("2");
@@ -246,33 +246,29 @@ START_TEST(test_screen_tells_two_builds_apart)
     assert_has(wide, " 0.1.0 ");    /* released with no commit in its version */
     assert_has(wide, " c9a539e+ "); /* of a later one, with edited sources */
 }
-END_TEST
 
-START_TEST(test_screen_of_latencies)
+TEST(test_screen_of_latencies)
 {
     work();
     type("3");
     assert_screen(draw(), LATENCY);
 }
-END_TEST
 
-START_TEST(test_screen_of_storage_warns_of_a_full_disk)
+TEST(test_screen_of_storage_warns_of_a_full_disk)
 {
     work();
     type("4");
     assert_screen(draw(), STORAGE);
 }
-END_TEST
 
-START_TEST(test_screen_of_clients_shows_calls_and_sessions)
+TEST(test_screen_of_clients_shows_calls_and_sessions)
 {
     work();
     type("6");
     assert_has(draw(), "\ns0.1   LEADER         -   1010        -       -        4");
 }
-END_TEST
 
-START_TEST(test_screen_of_chains_goes_from_head_to_tail)
+TEST(test_screen_of_chains_goes_from_head_to_tail)
 {
     static const char *const roles[] = {"tail", "head", "middle"};
     work();
@@ -298,9 +294,8 @@ START_TEST(test_screen_of_chains_goes_from_head_to_tail)
                "    1 s0.2   up           middle         3       130        0      10 no\n"
                "    2 s0.0   up           tail           3       130        0      10 yes\n");
 }
-END_TEST
 
-START_TEST(test_screen_of_events_shows_the_newest_first_and_filters)
+TEST(test_screen_of_events_shows_the_newest_first_and_filters)
 {
     spoil();
     type("5");
@@ -316,9 +311,8 @@ START_TEST(test_screen_of_events_shows_the_newest_first_and_filters)
     screen_press(&screen, SCREEN_KEY_ESCAPE);
     assert_has(draw(), "unhealthy");
 }
-END_TEST
 
-START_TEST(test_screen_sorts_reverses_and_chooses)
+TEST(test_screen_sorts_reverses_and_chooses)
 {
     work();
     type("2");
@@ -341,9 +335,8 @@ START_TEST(test_screen_sorts_reverses_and_chooses)
     ck_assert_uint_eq(screen.selected.group, 1);
     ck_assert_uint_eq(screen.selected.id, 2);
 }
-END_TEST
 
-START_TEST(test_screen_of_a_node_shows_all_it_says_and_leads_back)
+TEST(test_screen_of_a_node_shows_all_it_says_and_leads_back)
 {
     work();
     type("2");
@@ -357,9 +350,8 @@ START_TEST(test_screen_of_a_node_shows_all_it_says_and_leads_back)
     screen_press(&screen, SCREEN_KEY_ESCAPE);
     assert_has(draw(), "[2 Replicas]");
 }
-END_TEST
 
-START_TEST(test_screen_in_other_sizes_stays_readable)
+TEST(test_screen_in_other_sizes_stays_readable)
 {
     spoil();
     assert_screen(draw_sized(5, 60, false),
@@ -378,15 +370,13 @@ START_TEST(test_screen_in_other_sizes_stays_readable)
         }
     }
 }
-END_TEST
 
-START_TEST(test_screen_before_the_first_picture_says_since_when_it_asks)
+TEST(test_screen_before_the_first_picture_says_since_when_it_asks)
 {
     assert_screen(draw_sized(3, 40, false), "asking the cluster since 1s ...\n\n\n");
 }
-END_TEST
 
-START_TEST(test_screen_never_sends_control_bytes)
+TEST(test_screen_never_sends_control_bytes)
 {
     canned.addresses[S00] = "\033]0;owned\007:1";
     work();
@@ -402,9 +392,8 @@ START_TEST(test_screen_never_sends_control_bytes)
                           (unsigned char)*c);
     }
 }
-END_TEST
 
-START_TEST(test_screen_pauses_and_changes_its_interval)
+TEST(test_screen_pauses_and_changes_its_interval)
 {
     work();
     type("p");
@@ -420,9 +409,8 @@ START_TEST(test_screen_pauses_and_changes_its_interval)
     type(" q");
     ck_assert(screen.refresh && screen.quit);
 }
-END_TEST
 
-START_TEST(test_screen_acts_only_if_allowed_and_confirmed_by_name)
+TEST(test_screen_acts_only_if_allowed_and_confirmed_by_name)
 {
     work();
     type("2");
@@ -455,9 +443,8 @@ START_TEST(test_screen_acts_only_if_allowed_and_confirmed_by_name)
     screen_press(&screen, SCREEN_KEY_ENTER);
     assert_has(draw(), "nothing done: '9' is no action of 1 to 3");
 }
-END_TEST
 
-START_TEST(test_grid_sparkline_and_bar)
+TEST(test_grid_sparkline_and_bar)
 {
     struct grid grid;
     static const double values[] = {9, 0, 1, 4, 8};
@@ -477,31 +464,4 @@ START_TEST(test_grid_sparkline_and_bar)
     wire_write_raw(&out, span_of("", 1));
     assert_screen((const char *)out.data, "\u2582\u2585\u2588\n");
     grid_free(&grid);
-}
-END_TEST
-
-Suite *screen_suite(void)
-{
-    Suite *suite = suite_create("monitor screen");
-    TCase *tests = tcase_create("screen");
-    tcase_add_checked_fixture(tests, begin, end);
-    tcase_add_test(tests, test_screen_of_a_healthy_cluster);
-    tcase_add_test(tests, test_screen_says_who_failed_and_whether_another_failure_would_be_the_end);
-    tcase_add_test(tests, test_screen_of_replicas);
-    tcase_add_test(tests, test_screen_tells_two_builds_apart);
-    tcase_add_test(tests, test_screen_of_latencies);
-    tcase_add_test(tests, test_screen_of_storage_warns_of_a_full_disk);
-    tcase_add_test(tests, test_screen_of_clients_shows_calls_and_sessions);
-    tcase_add_test(tests, test_screen_of_chains_goes_from_head_to_tail);
-    tcase_add_test(tests, test_screen_of_events_shows_the_newest_first_and_filters);
-    tcase_add_test(tests, test_screen_sorts_reverses_and_chooses);
-    tcase_add_test(tests, test_screen_of_a_node_shows_all_it_says_and_leads_back);
-    tcase_add_test(tests, test_screen_in_other_sizes_stays_readable);
-    tcase_add_test(tests, test_screen_before_the_first_picture_says_since_when_it_asks);
-    tcase_add_test(tests, test_screen_never_sends_control_bytes);
-    tcase_add_test(tests, test_screen_pauses_and_changes_its_interval);
-    tcase_add_test(tests, test_screen_acts_only_if_allowed_and_confirmed_by_name);
-    tcase_add_test(tests, test_grid_sparkline_and_bar);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/render.h"
 
 static struct canned canned;
@@ -107,13 +108,14 @@ static void ck_assert_lines_fit(const char *text)
     }
 }
 
-START_TEST(test_text_of_a_healthy_cluster)
+TEST_CASE("monitor text", "text", .setup = begin, .teardown = end);
+
+TEST(test_text_of_a_healthy_cluster)
 {
     ck_assert_str_eq(draw(false), HEALTHY);
 }
-END_TEST
 
-START_TEST(test_text_of_a_cluster_in_trouble)
+TEST(test_text_of_a_cluster_in_trouble)
 {
     canned_silence(&canned, M1);
     canned_silence(&canned, S00);
@@ -122,9 +124,8 @@ START_TEST(test_text_of_a_cluster_in_trouble)
     wire_write_raw(&canned.answers[S12].figures, span_text("\xc1"));
     ck_assert_str_eq(draw(false), TROUBLE);
 }
-END_TEST
 
-START_TEST(test_text_fits_80_columns_at_its_largest)
+TEST(test_text_fits_80_columns_at_its_largest)
 {
     static const char *const long_host =
         "a-host-name-that-is-as-long-as-it-may-be.in-some-domain.example.org:65535";
@@ -138,9 +139,8 @@ START_TEST(test_text_fits_80_columns_at_its_largest)
     canned.answers[S10].sender.cluster = 1;
     ck_assert_lines_fit(draw(false));
 }
-END_TEST
 
-START_TEST(test_text_without_a_map_does_not_pretend_to_know_the_servers)
+TEST(test_text_without_a_map_does_not_pretend_to_know_the_servers)
 {
     canned.plan.server_count = 0;
     canned.plan.map_problem = "they do not name the servers";
@@ -149,9 +149,8 @@ START_TEST(test_text_without_a_map_does_not_pretend_to_know_the_servers)
                                  "cluster 00c0ffee12345678: 3 managers, servers not known; "
                                  "3 of 3 replicas up\n"));
 }
-END_TEST
 
-START_TEST(test_text_colours_only_when_told_to)
+TEST(test_text_colours_only_when_told_to)
 {
     canned_silence(&canned, S00);
     ck_assert_ptr_null(strchr(draw(false), '\033'));
@@ -159,9 +158,8 @@ START_TEST(test_text_colours_only_when_told_to)
     ck_assert_ptr_nonnull(strstr(text, "\033[1;31mNOT HEALTHY\033[0m: s0.0 does not answer"));
     ck_assert_ptr_nonnull(strstr(text, "\033[1;31mDOWN   \033[0m"));
 }
-END_TEST
 
-START_TEST(test_text_sends_no_control_bytes_to_the_terminal)
+TEST(test_text_sends_no_control_bytes_to_the_terminal)
 {
     canned.addresses[S00] = "\033]0;owned\007:1";
     canned_say(&canned, S02, "following", 4, 1, 120, 120);
@@ -170,20 +168,4 @@ START_TEST(test_text_sends_no_control_bytes_to_the_terminal)
     const char *text = draw(false);
     ck_assert_ptr_null(strchr(text, '\033'));
     ck_assert_ptr_nonnull(strstr(text, "?]0;owned?:1"));
-}
-END_TEST
-
-Suite *text_suite(void)
-{
-    Suite *suite = suite_create("monitor text");
-    TCase *tcase = tcase_create("text");
-    tcase_add_checked_fixture(tcase, begin, end);
-    tcase_add_test(tcase, test_text_of_a_healthy_cluster);
-    tcase_add_test(tcase, test_text_of_a_cluster_in_trouble);
-    tcase_add_test(tcase, test_text_fits_80_columns_at_its_largest);
-    tcase_add_test(tcase, test_text_without_a_map_does_not_pretend_to_know_the_servers);
-    tcase_add_test(tcase, test_text_colours_only_when_told_to);
-    tcase_add_test(tcase, test_text_sends_no_control_bytes_to_the_terminal);
-    suite_add_tcase(suite, tcase);
-    return suite;
 }

@@ -1,7 +1,8 @@
 /* Each line of the table of troubles: brought about, and then told everywhere. */
 #include <stdio.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/render.h"
 #include "tools/monitor/trouble.h"
 
@@ -153,7 +154,9 @@ static void assert_has(struct wire_writer *drawn, const char *text)
     wire_writer_clear(drawn);
 }
 
-START_TEST(test_every_trouble_is_told_everywhere)
+TEST_CASE("monitor trouble", "trouble", .setup = begin, .teardown = end);
+
+TEST_LOOP(test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT)
 {
     enum trouble_kind kind = (enum trouble_kind)_i;
     struct wire_writer out = {0};
@@ -183,9 +186,8 @@ START_TEST(test_every_trouble_is_told_everywhere)
     picture_free(&picture);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_full_disks_are_the_headline_and_a_metric)
+TEST(test_full_disks_are_the_headline_and_a_metric)
 {
     struct wire_writer out = {0};
     for (int node = S00; node <= S02; node++) {
@@ -201,26 +203,12 @@ START_TEST(test_full_disks_are_the_headline_and_a_metric)
     picture_free(&picture);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_disks_without_any_room_are_no_lost_majority)
+TEST(test_disks_without_any_room_are_no_lost_majority)
 {
     for (int node = S00; node <= S02; node++)
         say(node, "log.full", 1);
     struct picture *picture = canned_picture(&canned);
     ck_assert_str_eq(picture->reason, "s0: writes are refused, the disks are full");
     picture_free(&picture);
-}
-END_TEST
-
-Suite *trouble_suite(void)
-{
-    Suite *suite = suite_create("monitor trouble");
-    TCase *tests = tcase_create("trouble");
-    tcase_add_checked_fixture(tests, begin, end);
-    tcase_add_loop_test(tests, test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT);
-    tcase_add_test(tests, test_full_disks_are_the_headline_and_a_metric);
-    tcase_add_test(tests, test_disks_without_any_room_are_no_lost_majority);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

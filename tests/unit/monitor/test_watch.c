@@ -1,7 +1,8 @@
 /* Pictures over time: rates, latencies, events, since when. */
 #include <stdio.h>
 
-#include "tests/unit/monitor/suites.h"
+#include "tests/unit/monitor/canned.h"
+#include "tests/unit/support/test.h"
 #include "tools/monitor/watch.h"
 
 static struct canned canned;
@@ -46,7 +47,9 @@ static const char *events(size_t count)
     return text;
 }
 
-START_TEST(test_watch_rates_are_of_the_last_two_pictures)
+TEST_CASE("monitor watch", "watch", .setup = begin, .teardown = end);
+
+TEST(test_watch_rates_are_of_the_last_two_pictures)
 {
     canned_grow(&canned, 10);
     take(0);
@@ -63,9 +66,8 @@ START_TEST(test_watch_rates_are_of_the_last_two_pictures)
     ck_assert_double_eq_tol(watch_history(watch, &count)[0], 4040, 0.01);
     ck_assert_int_eq(count, 1);
 }
-END_TEST
 
-START_TEST(test_watch_does_not_compare_two_processes)
+TEST(test_watch_does_not_compare_two_processes)
 {
     canned_grow(&canned, 10);
     take(0);
@@ -78,9 +80,8 @@ START_TEST(test_watch_does_not_compare_two_processes)
     watch_calls(watch, &watch_picture(watch)->groups[1], &buckets);
     ck_assert_uint_eq(buckets_total(&buckets), 0);
 }
-END_TEST
 
-START_TEST(test_watch_latencies_are_of_the_last_ten_seconds)
+TEST(test_watch_latencies_are_of_the_last_ten_seconds)
 {
     for (unsigned second = 0; second <= 30; second++) {
         canned_grow(&canned, second);
@@ -94,9 +95,8 @@ START_TEST(test_watch_latencies_are_of_the_last_ten_seconds)
     ck_assert_uint_eq(buckets_total(&buckets), 20100);
     ck_assert_uint_eq(buckets_percentile(&buckets, 1).value, 14335);
 }
-END_TEST
 
-START_TEST(test_watch_tells_an_event_of_a_replica_once_and_when_it_was)
+TEST(test_watch_tells_an_event_of_a_replica_once_and_when_it_was)
 {
     canned_event(&canned, S01, "event.proposer.3", "61000 leader leads with ballot 4.1");
     take(0);
@@ -110,9 +110,8 @@ START_TEST(test_watch_tells_an_event_of_a_replica_once_and_when_it_was)
                                 "s0.1 alarm: a commit to the disk took 1200 ms\n");
     ck_assert_uint_eq(watch_event(watch, 2)->number, 3);
 }
-END_TEST
 
-START_TEST(test_watch_leaves_out_events_that_make_no_sense)
+TEST(test_watch_leaves_out_events_that_make_no_sense)
 {
     canned_event(&canned, S01, "event.proposer.x", "1 leader leads");
     canned_event(&canned, S01, "event..1", "1 leader leads");
@@ -122,9 +121,8 @@ START_TEST(test_watch_leaves_out_events_that_make_no_sense)
     take(0);
     ck_assert_str_eq(events(9), "s0.1 alarm: ?[2Jowned\n");
 }
-END_TEST
 
-START_TEST(test_watch_sees_a_node_go_come_back_and_start_anew)
+TEST(test_watch_sees_a_node_go_come_back_and_start_anew)
 {
     take(0);
     canned_silence(&canned, S02);
@@ -143,10 +141,9 @@ START_TEST(test_watch_sees_a_node_go_come_back_and_start_anew)
                                 "cluster healthy: every group has a leader, every replica is up\n");
     ck_assert_uint_eq(watch_since_ms(watch, replica(S02)), 0);
 }
-END_TEST
 
 /* In a container every life has the same one, and so has a replica that starts again by itself. */
-START_TEST(test_watch_tells_lives_apart_that_have_the_same_process_number)
+TEST(test_watch_tells_lives_apart_that_have_the_same_process_number)
 {
     canned_event(&canned, S02, "event.log.1", "0 alarm the record of slot 3 is damaged");
     take(0);
@@ -159,9 +156,8 @@ START_TEST(test_watch_tells_lives_apart_that_have_the_same_process_number)
                                 "s0.2 restart: restarted as process 1005\n"
                                 "s0.2 alarm: the record of slot 5 is damaged\n");
 }
-END_TEST
 
-START_TEST(test_watch_forgets_the_oldest_events)
+TEST(test_watch_forgets_the_oldest_events)
 {
     char name[32];
     for (unsigned i = 1; i <= WATCH_EVENTS + 50; i++) {
@@ -174,22 +170,4 @@ START_TEST(test_watch_forgets_the_oldest_events)
     ck_assert_uint_eq(watch_event_count(watch), WATCH_EVENTS);
     ck_assert_uint_eq(watch_event(watch, 0)->number, 51);
     ck_assert_uint_eq(watch_event(watch, WATCH_EVENTS - 1)->number, WATCH_EVENTS + 50);
-}
-END_TEST
-
-Suite *watch_suite(void)
-{
-    Suite *suite = suite_create("monitor watch");
-    TCase *tests = tcase_create("watch");
-    tcase_add_checked_fixture(tests, begin, end);
-    tcase_add_test(tests, test_watch_rates_are_of_the_last_two_pictures);
-    tcase_add_test(tests, test_watch_does_not_compare_two_processes);
-    tcase_add_test(tests, test_watch_latencies_are_of_the_last_ten_seconds);
-    tcase_add_test(tests, test_watch_tells_an_event_of_a_replica_once_and_when_it_was);
-    tcase_add_test(tests, test_watch_leaves_out_events_that_make_no_sense);
-    tcase_add_test(tests, test_watch_sees_a_node_go_come_back_and_start_anew);
-    tcase_add_test(tests, test_watch_tells_lives_apart_that_have_the_same_process_number);
-    tcase_add_test(tests, test_watch_forgets_the_oldest_events);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 
 #include "client/redis/kinds.h"
 #include "client/redis/work.h"
-#include "tests/unit/redis/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { MANY = 1000 }; /* keys; few are looked through one by one */
 
@@ -34,15 +34,16 @@ static void expect(bool collide, struct work *one, struct work *other)
     work_free(&other);
 }
 
-START_TEST(test_commands_collide_when_one_changes_a_key_of_the_other)
+TEST_CASE("redis", "collide");
+
+TEST(test_commands_collide_when_one_changes_a_key_of_the_other)
 {
     expect(true, begin("del", 0, 1), begin("get", 0, 1));
     expect(false, begin("del", 0, 1), begin("get", 1, 1));
     expect(false, begin("exists", 0, 1), begin("get", 0, 1));
 }
-END_TEST
 
-START_TEST(test_commands_with_many_keys_collide_in_any_of_them)
+TEST(test_commands_with_many_keys_collide_in_any_of_them)
 {
     for (size_t i = 0; i < MANY; i++)
         expect(true, begin("del", 0, MANY), begin("get", i, 1));
@@ -50,13 +51,4 @@ START_TEST(test_commands_with_many_keys_collide_in_any_of_them)
     expect(true, begin("del", 0, MANY), begin("exists", MANY - 1, MANY));
     expect(false, begin("del", 0, MANY), begin("exists", MANY, MANY));
     expect(false, begin("mget", 0, MANY), begin("exists", 0, MANY));
-}
-END_TEST
-
-TCase *collide_case(void)
-{
-    TCase *tcase = tcase_create("collide");
-    tcase_add_test(tcase, test_commands_collide_when_one_changes_a_key_of_the_other);
-    tcase_add_test(tcase, test_commands_with_many_keys_collide_in_any_of_them);
-    return tcase;
 }

@@ -4,7 +4,7 @@
 
 #include "client/redis/gather.h"
 #include "client/redis/kinds.h"
-#include "tests/unit/redis/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/hash.h"
 
 enum { READS = 200, PARTITIONS = 2 };
@@ -141,7 +141,9 @@ static void expect_values(size_t count)
     ck_assert_uint_eq(ends, count);
 }
 
-START_TEST(test_gather_asks_for_many_keys_at_once)
+TEST_CASE("redis", "gather", .setup = setup, .teardown = teardown);
+
+TEST(test_gather_asks_for_many_keys_at_once)
 {
     begin_reads(READS);
     end_well();
@@ -150,16 +152,14 @@ START_TEST(test_gather_asks_for_many_keys_at_once)
     ck_assert_uint_eq(gets, 0);
     ck_assert_uint_eq(largest, WIRE_CHECK_KEYS_MAX);
 }
-END_TEST
 
-START_TEST(test_gather_leaves_one_key_alone)
+TEST(test_gather_leaves_one_key_alone)
 {
     begin_reads(1);
     end_well();
     expect_values(1);
     ck_assert_uint_eq(looks, 0);
 }
-END_TEST
 
 static void give_up(const struct client_call *call)
 {
@@ -172,7 +172,7 @@ static void give_up(const struct client_call *call)
 
 /* Two calls may be under way; what comes then leaves together when one of them has ended, or once
  * it fills a call. */
-START_TEST(test_gather_has_reads_wait_for_company)
+TEST(test_gather_has_reads_wait_for_company)
 {
     struct client_call calls[4], none;
     begin_between(0, 1);
@@ -191,9 +191,8 @@ START_TEST(test_gather_has_reads_wait_for_company)
         give_up(&calls[i]);
     ck_assert_uint_eq(ends, 5 + WIRE_CHECK_KEYS_MAX);
 }
-END_TEST
 
-START_TEST(test_gather_mixes_no_partitions)
+TEST(test_gather_mixes_no_partitions)
 {
     place.partitions = PARTITIONS;
     begin_reads(20);
@@ -201,9 +200,8 @@ START_TEST(test_gather_mixes_no_partitions)
     expect_values(20);
     ck_assert_uint_eq(looks, PARTITIONS);
 }
-END_TEST
 
-START_TEST(test_gather_asks_alone_while_no_partition_is_known)
+TEST(test_gather_asks_alone_while_no_partition_is_known)
 {
     place.partitions = 0;
     begin_reads(10);
@@ -211,9 +209,8 @@ START_TEST(test_gather_asks_alone_while_no_partition_is_known)
     expect_values(10);
     ck_assert_uint_eq(gets, 10);
 }
-END_TEST
 
-START_TEST(test_gather_asks_alone_for_values_that_are_too_large_together)
+TEST(test_gather_asks_alone_for_values_that_are_too_large_together)
 {
     begin_reads(64);
     end_next((struct client_done){0}, WIRE_CHECK_TOO_LARGE, 0);
@@ -226,9 +223,8 @@ START_TEST(test_gather_asks_alone_for_values_that_are_too_large_together)
     expect_values(64);
     ck_assert_uint_eq(looks, 1 + 2); /* half as many keys, and then as many as before */
 }
-END_TEST
 
-START_TEST(test_gather_asks_an_older_server_alone_for_a_while)
+TEST(test_gather_asks_an_older_server_alone_for_a_while)
 {
     begin_reads(10);
     end_next((struct client_done){.outcome = CLIENT_FAILED, .reason = CLIENT_REASON_OLDER},
@@ -245,9 +241,8 @@ START_TEST(test_gather_asks_an_older_server_alone_for_a_while)
     end_well();
     ck_assert_uint_eq(looks, 2);
 }
-END_TEST
 
-START_TEST(test_gather_takes_no_missing_answer_for_a_missing_key)
+TEST(test_gather_takes_no_missing_answer_for_a_missing_key)
 {
     begin_reads(10);
     end_next((struct client_done){0}, WIRE_CHECK_HELD, 9);
@@ -259,20 +254,4 @@ START_TEST(test_gather_takes_no_missing_answer_for_a_missing_key)
     for (size_t i = 0; i < 10; i++)
         expect(i, "-TRYAGAIN nothing was read: timeout\r\n");
     ck_assert(!gather_is_due(gather));
-}
-END_TEST
-
-TCase *gather_case(void)
-{
-    TCase *tcase = tcase_create("gather");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_test(tcase, test_gather_asks_for_many_keys_at_once);
-    tcase_add_test(tcase, test_gather_leaves_one_key_alone);
-    tcase_add_test(tcase, test_gather_has_reads_wait_for_company);
-    tcase_add_test(tcase, test_gather_mixes_no_partitions);
-    tcase_add_test(tcase, test_gather_asks_alone_while_no_partition_is_known);
-    tcase_add_test(tcase, test_gather_asks_alone_for_values_that_are_too_large_together);
-    tcase_add_test(tcase, test_gather_asks_an_older_server_alone_for_a_while);
-    tcase_add_test(tcase, test_gather_takes_no_missing_answer_for_a_missing_key);
-    return tcase;
 }

@@ -1,5 +1,5 @@
 #include "client/redis/glob.h"
-#include "tests/unit/redis/suites.h"
+#include "tests/unit/support/test.h"
 
 static const struct {
     const char *pattern, *text;
@@ -28,27 +28,18 @@ static const struct {
     {"user:[0-9]*", "user:1x", true},
 };
 
-START_TEST(test_glob_fits_as_in_redis)
+TEST_CASE("redis", "glob");
+
+TEST_EACH(test_glob_fits_as_in_redis, CASES)
 {
     ck_assert_int_eq(glob_fits(span_text(CASES[_i].pattern), span_text(CASES[_i].text)),
                      CASES[_i].fits);
 }
-END_TEST
 
-START_TEST(test_glob_says_what_all_that_fits_begins_with)
+TEST(test_glob_says_what_all_that_fits_begins_with)
 {
     ck_assert(span_equal(glob_prefix(span_text("user:*")), span_text("user:")));
     ck_assert(span_equal(glob_prefix(span_text("a\\*")), span_text("a")));
     ck_assert(span_equal(glob_prefix(span_text("[ab]")), span_text("")));
     ck_assert(span_equal(glob_prefix(span_text("whole")), span_text("whole")));
-}
-END_TEST
-
-TCase *glob_case(void)
-{
-    TCase *tcase = tcase_create("glob");
-    tcase_add_loop_test(tcase, test_glob_fits_as_in_redis, 0,
-                        (int)(sizeof CASES / sizeof CASES[0]));
-    tcase_add_test(tcase, test_glob_says_what_all_that_fits_begins_with);
-    return tcase;
 }

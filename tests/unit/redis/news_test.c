@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "client/redis/session.h"
-#include "tests/unit/redis/suites.h"
+#include "tests/unit/support/test.h"
 
 #define IN_7 "\377\377db07:"
 
@@ -101,24 +101,24 @@ static const struct {
     {"CLIENT TRACKING ON BCAST\n", "1:a 1:b 1:c 1:a 1:b 1:c "},
 };
 
-START_TEST(test_tracking_tells_of_the_keys_that_its_mode_covers)
+TEST_CASE("redis", "news", .setup = setup, .teardown = teardown);
+
+TEST_EACH(test_tracking_tells_of_the_keys_that_its_mode_covers, READS)
 {
     say(&one, READS[_i].lines);
     change("abcabc");
     expect(&heard, READS[_i].heard);
 }
-END_TEST
 
-START_TEST(test_tracking_knows_a_key_by_its_name_in_any_database)
+TEST(test_tracking_knows_a_key_by_its_name_in_any_database)
 {
     say(&one, "CLIENT TRACKING ON\nSELECT 7\nGET a\n");
     say(&two, "CLIENT TRACKING ON\nGET a\n");
     tracking_tell(&tracking, span_text(IN_7 "a"));
     expect(&heard, "1:a 2:a ");
 }
-END_TEST
 
-START_TEST(test_full_table_invalidates_its_oldest_keys)
+TEST(test_full_table_invalidates_its_oldest_keys)
 {
     say(&one, "CLIENT TRACKING ON\nMGET a b\n");
     tracking.bytes_max = tracking.keys.bytes;
@@ -127,9 +127,8 @@ START_TEST(test_full_table_invalidates_its_oldest_keys)
     change("abc");
     expect(&heard, "1:b 2:c ");
 }
-END_TEST
 
-START_TEST(test_nothing_stays_cached_while_the_watch_is_not_current)
+TEST(test_nothing_stays_cached_while_the_watch_is_not_current)
 {
     say(&one, "CLIENT TRACKING ON\nGET a\n");
     say(&two, "CLIENT TRACKING ON BCAST PREFIX b\n");
@@ -140,9 +139,8 @@ START_TEST(test_nothing_stays_cached_while_the_watch_is_not_current)
     change("ac");
     expect(&heard, "1:ALL 2:ALL 1:c 2:b ");
 }
-END_TEST
 
-START_TEST(test_commands_await_the_watch_and_do_nothing_meanwhile)
+TEST_LOOP(test_commands_await_the_watch_and_do_nothing_meanwhile, 0, 2)
 {
     const char *line = _i == 0 ? "CLIENT TRACKING ON\n" : "PSUBSCRIBE *\n";
     tracking.is_current = false;
@@ -155,9 +153,8 @@ START_TEST(test_commands_await_the_watch_and_do_nothing_meanwhile)
     ck_assert(!one.awaits_watch && one.tracker.mode == TRACKING_OFF);
     ck_assert_uint_eq(subscriber_count(&one.subscriber), 0);
 }
-END_TEST
 
-START_TEST(test_roster_finds_each_of_many_seats)
+TEST(test_roster_finds_each_of_many_seats)
 {
     enum { COUNT = 1000 };
     char name[16];
@@ -174,7 +171,6 @@ START_TEST(test_roster_finds_each_of_many_seats)
     }
     ck_assert_uint_eq(one.tracker.keys.bytes, 0);
 }
-END_TEST
 
 static const struct {
     const char *name;
@@ -196,14 +192,13 @@ static const struct {
     {"__redis__:invalidate", true, false},
 };
 
-START_TEST(test_only_channels_with_messages_are_served)
+TEST_EACH(test_only_channels_with_messages_are_served, NAMES)
 {
     ck_assert_int_eq(channels_have(span_text(NAMES[_i].name)), NAMES[_i].as_channel);
     ck_assert_int_eq(channels_may_fit(span_text(NAMES[_i].name)), NAMES[_i].as_pattern);
 }
-END_TEST
 
-START_TEST(test_notification_names_database_and_key_and_obeys_the_setting)
+TEST(test_notification_names_database_and_key_and_obeys_the_setting)
 {
     say(&two, "CONFIG SET notify-keyspace-events Ex\n");
     say(&one, "SUBSCRIBE __keyevent@7__:expired __keyevent@7__:set __keyspace@7__:k\n");
@@ -211,22 +206,4 @@ START_TEST(test_notification_names_database_and_key_and_obeys_the_setting)
     channels_tell(&channels, WIRE_EVENT_EXPIRED, span_text("k"));
     channels_tell(&channels, WIRE_EVENT_EXPIRED, span_text(IN_7 "k"));
     expect(&heard, "*3\r\n$7\r\nmessage\r\n$22\r\n__keyevent@7__:expired\r\n$1\r\nk\r\n");
-}
-END_TEST
-
-TCase *news_case(void)
-{
-    TCase *tcase = tcase_create("news");
-    tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, test_tracking_tells_of_the_keys_that_its_mode_covers, 0,
-                        (int)(sizeof READS / sizeof READS[0]));
-    tcase_add_test(tcase, test_tracking_knows_a_key_by_its_name_in_any_database);
-    tcase_add_test(tcase, test_full_table_invalidates_its_oldest_keys);
-    tcase_add_test(tcase, test_nothing_stays_cached_while_the_watch_is_not_current);
-    tcase_add_loop_test(tcase, test_commands_await_the_watch_and_do_nothing_meanwhile, 0, 2);
-    tcase_add_test(tcase, test_roster_finds_each_of_many_seats);
-    tcase_add_loop_test(tcase, test_only_channels_with_messages_are_served, 0,
-                        (int)(sizeof NAMES / sizeof NAMES[0]));
-    tcase_add_test(tcase, test_notification_names_database_and_key_and_obeys_the_setting);
-    return tcase;
 }

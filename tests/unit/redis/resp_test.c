@@ -1,7 +1,7 @@
 #include <stdlib.h>
 
 #include "client/redis/resp.h"
-#include "tests/unit/redis/suites.h"
+#include "tests/unit/support/test.h"
 
 /* Reads all commands of a text that arrives in pieces, and writes their words with | behind each
  * and a blank behind each command. Returns what came last. */
@@ -33,17 +33,18 @@ static enum resp_event read_all(const char *text, size_t piece, bool is_stranger
 static const char GOOD[] = "*2\r\n$3\r\nGET\r\n$5\r\nfr\r\nt\r\n*0\r\n\r\n  set  a\tb "
                            "\r\n*-1\r\nPING\n*1\r\n$0\r\n\r\n*1\r\n$4\r\nQU";
 
+TEST_CASE("redis", "resp");
+
 /* The loop index is the size of the pieces. */
-START_TEST(test_resp_reads_commands_in_any_pieces)
+TEST_LOOP(test_resp_reads_commands_in_any_pieces, 1, (int)sizeof GOOD)
 {
     struct wire_writer words = {0};
     ck_assert_int_eq(read_all(GOOD, (size_t)_i, false, &words), RESP_NOTHING);
     ck_assert(span_equal(wire_writer_span(&words), span_text("GET|fr\r\nt| set|a|b| PING| | ")));
     wire_writer_free(&words);
 }
-END_TEST
 
-START_TEST(test_resp_takes_quotes_off_a_line)
+TEST_LOOP(test_resp_takes_quotes_off_a_line, 1, 64)
 {
     static const char text[] =
         "say 'it\\'s \\n' \"\\x41\\x4g\\n\\q\\\"\" a\"b c\" '' \"\"\r\nPING\r\n";
@@ -53,7 +54,6 @@ START_TEST(test_resp_takes_quotes_off_a_line)
         span_equal(wire_writer_span(&words), span_text("say|it's \\n|Ax4g\nq\"|ab c||| PING| ")));
     wire_writer_free(&words);
 }
-END_TEST
 
 static const char *const BAD[] = {
     "*x\r\n",
@@ -73,7 +73,7 @@ static const char *const BAD[] = {
     "*11111111111111111111111111111111111111",
 };
 
-START_TEST(test_resp_refuses_what_is_no_command)
+TEST_EACH(test_resp_refuses_what_is_no_command, BAD)
 {
     struct wire_writer words = {0};
     ck_assert_int_eq(read_all(BAD[_i], 100, false, &words), RESP_BAD);
@@ -81,9 +81,8 @@ START_TEST(test_resp_refuses_what_is_no_command)
     ck_assert_uint_eq(words.size, 0);
     wire_writer_free(&words);
 }
-END_TEST
 
-START_TEST(test_resp_takes_less_from_strangers)
+TEST(test_resp_takes_less_from_strangers)
 {
     struct wire_writer words = {0};
     ck_assert_int_eq(read_all("*11\r\n", 100, true, &words), RESP_BAD);
@@ -91,7 +90,6 @@ START_TEST(test_resp_takes_less_from_strangers)
     ck_assert_int_eq(read_all("*10\r\n$16384\r\n", 100, true, &words), RESP_NOTHING);
     wire_writer_free(&words);
 }
-END_TEST
 
 static void write_some(const struct resp_answer *answer)
 {
@@ -105,7 +103,7 @@ static void write_some(const struct resp_answer *answer)
     resp_write_error(answer, "ERR %s", "two\r\nlines");
 }
 
-START_TEST(test_resp_answers_in_both_versions)
+TEST(test_resp_answers_in_both_versions)
 {
     struct wire_writer out = {0};
     write_some(&(struct resp_answer){.out = &out});
@@ -118,17 +116,4 @@ START_TEST(test_resp_answers_in_both_versions)
         wire_writer_span(&out),
         span_text("%1\r\n$1\r\na\r\n_\r\n_\r\n*2\r\n:-5\r\n+OK\r\n-ERR two  lines\r\n")));
     wire_writer_free(&out);
-}
-END_TEST
-
-TCase *resp_case(void)
-{
-    TCase *tcase = tcase_create("resp");
-    tcase_add_loop_test(tcase, test_resp_reads_commands_in_any_pieces, 1, (int)sizeof GOOD);
-    tcase_add_loop_test(tcase, test_resp_takes_quotes_off_a_line, 1, 64);
-    tcase_add_loop_test(tcase, test_resp_refuses_what_is_no_command, 0,
-                        (int)(sizeof BAD / sizeof BAD[0]));
-    tcase_add_test(tcase, test_resp_takes_less_from_strangers);
-    tcase_add_test(tcase, test_resp_answers_in_both_versions);
-    return tcase;
 }

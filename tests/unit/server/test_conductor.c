@@ -2,9 +2,8 @@
  * odd and missing answers. */
 #include "server/conductor.h"
 
-#include <check.h>
 #include <stdio.h>
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/deal.h"
 #include "wire/hash.h"
 #include "wire/kv.h"
@@ -251,25 +250,25 @@ static void order_deal(void)
 /* --- tests
  * ---------------------------------------------------------------------------------------- */
 
-START_TEST(test_parts_are_ended_with_yes_once_the_decision_was_answered)
+TEST_CASE("conductor", "conductor");
+
+TEST(test_parts_are_ended_with_yes_once_the_decision_was_answered)
 {
     order_deal();
     decided(WIRE_CHECK_HELD, false);
     expect_end(true);
     end();
 }
-END_TEST
 
-START_TEST(test_parts_are_ended_with_no_if_it_did_not_hold_or_was_decided_before)
+TEST_LOOP(test_parts_are_ended_with_no_if_it_did_not_hold_or_was_decided_before, 0, 2)
 {
     order_deal();
     decided(_i == 0 ? WIRE_CHECK_NOT_HELD : WIRE_CHECK_HELD, _i == 1);
     expect_end(false);
     end();
 }
-END_TEST
 
-START_TEST(test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision)
+TEST(test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision)
 {
     order_deal();
     ordered(CALL, &(struct wire_ordered_body){.status = WIRE_STATUS_IN_DOUBT}, span_of(NULL, 0));
@@ -278,9 +277,8 @@ START_TEST(test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision
     ck_assert_uint_eq(conductor_open(conductor), 0);
     end();
 }
-END_TEST
 
-START_TEST(test_busy_deal_is_dropped_and_another_one_made)
+TEST(test_busy_deal_is_dropped_and_another_one_made)
 {
     struct wire_message try = begin_deal();
     say_tried(&try, WIRE_TRIED_BUSY);
@@ -289,9 +287,8 @@ START_TEST(test_busy_deal_is_dropped_and_another_one_made)
     expect_call(1, WIRE_KV_TRY);
     end();
 }
-END_TEST
 
-START_TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers)
+TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers)
 {
     struct wire_message try = begin_deal();
     pass(700 * WIRE_MS);
@@ -307,9 +304,8 @@ START_TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answer
     expect_end(false);
     end();
 }
-END_TEST
 
-START_TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
+TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
 {
     struct wire_message try = begin_deal();
     reply(&try, WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
@@ -317,10 +313,9 @@ START_TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
     ck_assert_uint_eq(conductor_open(conductor), 0);
     end();
 }
-END_TEST
 
 /* The waiting TRY may stop the session's window, and wait for what the other deal keeps. */
-START_TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
+TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
 {
     struct wire_message try = begin_deal();
     for (int i = 0; i < 3; i++) { /* then it is patient, and begins with its own part */
@@ -346,9 +341,8 @@ START_TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
     ck_assert_uint_eq(highest, number + 2);
     end();
 }
-END_TEST
 
-START_TEST(test_replica_that_does_not_lead_conducts_no_change)
+TEST(test_replica_that_does_not_lead_conducts_no_change)
 {
     begin();
     lead(false);
@@ -359,7 +353,6 @@ START_TEST(test_replica_that_does_not_lead_conducts_no_change)
     ck_assert_ptr_null(said());
     end();
 }
-END_TEST
 
 /* One answer to a LOOK for each partition, in which the second partition's pair has that version.
  */
@@ -377,7 +370,7 @@ static void answer_looks(uint64_t version)
     }
 }
 
-START_TEST(test_read_looks_until_nothing_has_changed)
+TEST(test_read_looks_until_nothing_has_changed)
 {
     begin();
     conduct(CALL, true);
@@ -394,23 +387,4 @@ START_TEST(test_read_looks_until_nothing_has_changed)
     ck_assert(wire_checked_next(&items, &item) && item.version == 2);
     ck_assert_uint_eq(conductor_open(conductor), 0);
     end();
-}
-END_TEST
-
-Suite *conductor_suite(void)
-{
-    Suite *suite = suite_create("conductor");
-    TCase *tests = tcase_create("conductor");
-    tcase_add_test(tests, test_parts_are_ended_with_yes_once_the_decision_was_answered);
-    tcase_add_loop_test(
-        tests, test_parts_are_ended_with_no_if_it_did_not_hold_or_was_decided_before, 0, 2);
-    tcase_add_test(tests, test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision);
-    tcase_add_test(tests, test_busy_deal_is_dropped_and_another_one_made);
-    tcase_add_test(tests, test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers);
-    tcase_add_test(tests, test_partition_of_an_older_version_is_as_if_there_were_no_deals);
-    tcase_add_test(tests, test_deal_gives_way_while_another_waits_in_line_at_its_partition);
-    tcase_add_test(tests, test_replica_that_does_not_lead_conducts_no_change);
-    tcase_add_test(tests, test_read_looks_until_nothing_has_changed);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,8 +1,7 @@
 /* The courier: whom it asks, and what becomes of a question that nobody answers. */
 #include "server/courier.h"
 
-#include <check.h>
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/chain.h"
 
 static struct smr_role courier;
@@ -62,8 +61,10 @@ static unsigned asked(void)
     return managers;
 }
 
+TEST_CASE("courier", "courier");
+
 /* However many questions the first one swallows: a dead manager must not be asked for ever. */
-START_TEST(test_courier_asks_another_manager_when_one_is_silent)
+TEST(test_courier_asks_another_manager_when_one_is_silent)
 {
     begin();
     for (uint64_t number = 1; number <= 8; number++) {
@@ -74,10 +75,9 @@ START_TEST(test_courier_asks_another_manager_when_one_is_silent)
     ck_assert_uint_eq(asked(), 7);
     end();
 }
-END_TEST
 
 /* Its answer takes two round trips if it asks the other managers first. */
-START_TEST(test_courier_gives_a_far_manager_the_time_to_answer)
+TEST(test_courier_gives_a_far_manager_the_time_to_answer)
 {
     begin_far(SMR_FAR_MAX);
     ask(1);
@@ -88,9 +88,8 @@ START_TEST(test_courier_gives_a_far_manager_the_time_to_answer)
     ck_assert_uint_eq(sends, 1);
     end();
 }
-END_TEST
 
-START_TEST(test_courier_brings_the_answer_to_the_forwarder)
+TEST(test_courier_brings_the_answer_to_the_forwarder)
 {
     begin();
     ask(41);
@@ -111,16 +110,4 @@ START_TEST(test_courier_brings_the_answer_to_the_forwarder)
     ck_assert_uint_eq(view->message.view.number, 41);
     ck_assert(span_equal(buf_span(view->message.payload), span_text("a view")));
     end();
-}
-END_TEST
-
-Suite *courier_suite(void)
-{
-    Suite *suite = suite_create("courier");
-    TCase *tests = tcase_create("courier");
-    tcase_add_test(tests, test_courier_asks_another_manager_when_one_is_silent);
-    tcase_add_test(tests, test_courier_gives_a_far_manager_the_time_to_answer);
-    tcase_add_test(tests, test_courier_brings_the_answer_to_the_forwarder);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

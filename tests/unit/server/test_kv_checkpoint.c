@@ -2,7 +2,7 @@
 #include <stdio.h>
 #include "server/kv_machine.h"
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/check.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
@@ -69,7 +69,9 @@ static void next_life(void)
     buf_unref(&image);
 }
 
-START_TEST(test_kv_checkpoint_brings_back_the_state_it_froze)
+TEST_CASE("kv_checkpoint", "kv_checkpoint", .setup = setup, .teardown = teardown);
+
+TEST(test_kv_checkpoint_brings_back_the_state_it_froze)
 {
     call(WIRE_KV_PUT, "a", "1", NULL);
     call(WIRE_KV_PUT, "b", "2", NULL);
@@ -98,10 +100,9 @@ START_TEST(test_kv_checkpoint_brings_back_the_state_it_froze)
     call(WIRE_KV_PUT, "d", "4", NULL);
     ck_assert_uint_eq(machine.ops->digest(machine.self), later);
 }
-END_TEST
 
 /* A page may begin in the base and end in what was changed since. */
-START_TEST(test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one)
+TEST(test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one)
 {
     struct wire_kv_call scan = {.op = WIRE_KV_SCAN, .key = span_text("a")};
     struct wire_writer body = {0}, answer = {0};
@@ -127,7 +128,6 @@ START_TEST(test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one)
     wire_writer_free(&body);
     wire_writer_free(&answer);
 }
-END_TEST
 
 /* --- a base that counts what a scan goes over ------------------------------------------------- */
 
@@ -152,7 +152,7 @@ static void counting_scan(void *self, struct span from, bool after, smr_base_vis
 }
 
 /* What was removed behind the range stands in memory until the next checkpoint, which may be days away. */
-START_TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range)
+TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range)
 {
     struct smr_base_ops ops = *base.ops;
     struct smr_base counted = {.ops = &ops, .self = base.self};
@@ -183,7 +183,6 @@ START_TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_
     machine.ops->destroy(machine.self);
     machine = kv_machine_new_on(&base, 0, 1);
 }
-END_TEST
 
 static unsigned searches; /* of the base, for one key each */
 
@@ -199,7 +198,7 @@ static size_t counting_weigh(void *self, struct span key, uint64_t *hash)
     return base.ops->weigh(self, key, hash);
 }
 
-START_TEST(test_kv_checkpoint_is_searched_once_for_a_compare_and_set)
+TEST(test_kv_checkpoint_is_searched_once_for_a_compare_and_set)
 {
     static struct wire_check check = {.guard_count = 1, .effect_count = 1};
     const struct smr_moment moment = {.slot = 9, .features = WIRE_FEATURES_KNOWN};
@@ -228,9 +227,8 @@ START_TEST(test_kv_checkpoint_is_searched_once_for_a_compare_and_set)
     machine.ops->destroy(machine.self);
     machine = kv_machine_new_on(&base, 0, 1);
 }
-END_TEST
 
-START_TEST(test_kv_checkpoint_that_is_not_saved_leaves_the_one_before)
+TEST(test_kv_checkpoint_that_is_not_saved_leaves_the_one_before)
 {
     call(WIRE_KV_PUT, "a", "1", NULL);
     freeze();
@@ -244,28 +242,11 @@ START_TEST(test_kv_checkpoint_that_is_not_saved_leaves_the_one_before)
     ck_assert_uint_eq(machine.ops->digest(machine.self), digest);
     call(WIRE_KV_GET, "a", "", "1");
 }
-END_TEST
 
-START_TEST(test_kv_machine_without_a_base_has_nothing_to_save)
+TEST(test_kv_machine_without_a_base_has_nothing_to_save)
 {
     struct smr_machine plain = kv_machine_new(0, 1);
     ck_assert_ptr_null(plain.base);
     ck_assert_uint_eq(plain.ops->unsaved_bytes(plain.self), 0);
     plain.ops->destroy(plain.self);
-}
-END_TEST
-
-Suite *kv_checkpoint_suite(void)
-{
-    Suite *suite = suite_create("kv_checkpoint");
-    TCase *tests = tcase_create("kv_checkpoint");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_kv_checkpoint_brings_back_the_state_it_froze);
-    tcase_add_test(tests, test_kv_checkpoint_scans_what_is_saved_and_what_is_not_as_one);
-    tcase_add_test(tests, test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range);
-    tcase_add_test(tests, test_kv_checkpoint_is_searched_once_for_a_compare_and_set);
-    tcase_add_test(tests, test_kv_checkpoint_that_is_not_saved_leaves_the_one_before);
-    tcase_add_test(tests, test_kv_machine_without_a_base_has_nothing_to_save);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

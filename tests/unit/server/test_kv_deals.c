@@ -4,7 +4,7 @@
 #include "server/kv_deals.h"
 #include "server/kv_machine.h"
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
@@ -180,7 +180,9 @@ static enum wire_fate fate(uint64_t reign, uint64_t number)
 
 /* --- other partitions' deals ------------------------------------------------------------------ */
 
-START_TEST(test_part_takes_effect_when_its_deal_ends_with_yes)
+TEST_CASE("kv_deals", "kv_deals", .setup = setup, .teardown = teardown);
+
+TEST_LOOP(test_part_takes_effect_when_its_deal_ends_with_yes, 0, 2)
 {
     bool yes = _i == 1;
     put("a", "1");
@@ -213,9 +215,8 @@ START_TEST(test_part_takes_effect_when_its_deal_ends_with_yes)
     items = wire_checked_open(wire_writer_span(&answer), &outcome, &which);
     ck_assert(wire_checked_next(&items, &item) && (item.version == version) == yes);
 }
-END_TEST
 
-START_TEST(test_part_that_cannot_take_effect_says_why_and_keeps_nothing)
+TEST(test_part_that_cannot_take_effect_says_why_and_keeps_nothing)
 {
     struct wire_item item;
     put("a", "2");
@@ -232,9 +233,8 @@ START_TEST(test_part_that_cannot_take_effect_says_why_and_keeps_nothing)
     ck_assert(!wire_checked_next(&items, &item));
     ck_assert_int_eq(put("a", "3"), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_calls_on_a_kept_key_wait)
+TEST(test_calls_on_a_kept_key_wait)
 {
     static const enum wire_kv_op ops[] = {WIRE_KV_PUT, WIRE_KV_SWAP, WIRE_KV_DELETE, WIRE_KV_GET};
     effect(WIRE_EFFECT_PUT, "b", "new", 0);
@@ -255,9 +255,8 @@ START_TEST(test_calls_on_a_kept_key_wait)
     ck_assert_uint_gt(replicas[0].ops->turns(replicas[0].self), turns);
     assert_there("b", "new");
 }
-END_TEST
 
-START_TEST(test_scan_ends_its_page_before_a_kept_key)
+TEST(test_scan_ends_its_page_before_a_kept_key)
 {
     bool more;
     struct span key, value;
@@ -273,9 +272,8 @@ START_TEST(test_scan_ends_its_page_before_a_kept_key)
     ck_assert_int_eq(call(WIRE_KV_SCAN, "aa", span_text("ab")), WIRE_STATUS_OK);
     ck_assert_int_eq(call(WIRE_KV_SCAN, "c", span_text("z")), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_deals_share_keys_that_they_only_read)
+TEST(test_deals_share_keys_that_they_only_read)
 {
     put("a", "1");
     guard(WIRE_GUARD_PRESENT, "a");
@@ -291,9 +289,8 @@ START_TEST(test_deals_share_keys_that_they_only_read)
     assert_ended(&other, true, true);
     ck_assert_int_eq(put("a", "2"), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_impatient_part_is_told_busy_and_a_patient_one_waits)
+TEST(test_impatient_part_is_told_busy_and_a_patient_one_waits)
 {
     effect(WIRE_EFFECT_PUT, "a", "1", 0);
     assert_tried(&one, WIRE_TRIED_YES);
@@ -305,9 +302,8 @@ START_TEST(test_impatient_part_is_told_busy_and_a_patient_one_waits)
     guard(WIRE_GUARD_ABSENT, "a");
     ck_assert_int_eq(try_for(&other, true), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_no_more_parts_are_kept_than_may_be)
+TEST(test_no_more_parts_are_kept_than_may_be)
 {
     struct wire_deal deal = one;
     char key[16];
@@ -323,7 +319,6 @@ START_TEST(test_no_more_parts_are_kept_than_may_be)
     guard(WIRE_GUARD_ABSENT, "a");
     assert_tried(&one, WIRE_TRIED_YES);
 }
-END_TEST
 
 /* --- the line --------------------------------------------------------------------------------- */
 
@@ -360,7 +355,7 @@ static bool waits(const struct buf *body)
 }
 
 /* Else a steady flow of deals would hold it up for ever. */
-START_TEST(test_watch_waits_only_for_deals_from_before_its_question)
+TEST(test_watch_waits_only_for_deals_from_before_its_question)
 {
     struct wire_writer body = {0};
     const struct smr_machine *machine = &replicas[0];
@@ -378,10 +373,9 @@ START_TEST(test_watch_waits_only_for_deals_from_before_its_question)
                      WIRE_STATUS_OK);
     wire_writer_free(&body);
 }
-END_TEST
 
 /* Newer ones reach the log between END and the command that the leader orders again. */
-START_TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
+TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
 {
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
     ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
@@ -410,9 +404,8 @@ START_TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
     buf_unref(&second);
     buf_unref(&last);
 }
-END_TEST
 
-START_TEST(test_command_on_two_hot_keys_gets_both)
+TEST(test_command_on_two_hot_keys_gets_both)
 {
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
     ck_assert_int_eq(add_to(2, "b", false), WIRE_STATUS_OK);
@@ -422,9 +415,8 @@ START_TEST(test_command_on_two_hot_keys_gets_both)
     end(2);
     ck_assert_int_eq(add_to(3, "ab", true), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_place_in_line_lapses_unless_its_command_is_ordered_again)
+TEST_LOOP(test_place_in_line_lapses_unless_its_command_is_ordered_again, 0, 2)
 {
     bool renews = _i == 1;
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
@@ -444,9 +436,8 @@ START_TEST(test_place_in_line_lapses_unless_its_command_is_ordered_again)
     ck_assert_int_eq(add_to(3, "a", false), renews ? WIRE_STATUS_BUSY : WIRE_STATUS_OK);
     buf_unref(&second);
 }
-END_TEST
 
-START_TEST(test_command_whose_session_has_ended_leaves_the_line)
+TEST(test_command_whose_session_has_ended_leaves_the_line)
 {
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
     ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
@@ -455,9 +446,8 @@ START_TEST(test_command_whose_session_has_ended_leaves_the_line)
     end(1);
     ck_assert_int_eq(add_to(3, "a", false), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
+TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
 {
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
     moment.log_time_ms += WIRE_DEAL_STUCK_MS - 1;
@@ -466,7 +456,6 @@ START_TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
     moment.log_time_ms++;
     ck_assert_int_eq(add_to(4, "b", false), WIRE_STATUS_OK);
 }
-END_TEST
 
 /* --- lives ------------------------------------------------------------------------------------ */
 
@@ -479,7 +468,7 @@ static enum wire_status sweep(const char *key)
     return status;
 }
 
-START_TEST(test_pair_with_a_life_is_kept_alone_and_not_swept)
+TEST(test_pair_with_a_life_is_kept_alone_and_not_swept)
 {
     effect(WIRE_EFFECT_PUT, "a", "1", 1000);
     run_check();
@@ -497,9 +486,8 @@ START_TEST(test_pair_with_a_life_is_kept_alone_and_not_swept)
     assert_ended(&one, true, true);
     assert_there("a", NULL);
 }
-END_TEST
 
-START_TEST(test_life_of_a_written_pair_begins_when_the_deal_ends)
+TEST(test_life_of_a_written_pair_begins_when_the_deal_ends)
 {
     put("b", "kept");
     effect(WIRE_EFFECT_PUT, "a", "1", 1000);
@@ -516,7 +504,6 @@ START_TEST(test_life_of_a_written_pair_begins_when_the_deal_ends)
     assert_there("a", NULL);
     assert_there("b", NULL);
 }
-END_TEST
 
 /* --- own deals -------------------------------------------------------------------------------- */
 
@@ -559,7 +546,7 @@ static struct wire_reader assert_answer(enum wire_check_outcome expected, size_t
     return items;
 }
 
-START_TEST(test_decision_answers_the_client_in_its_order)
+TEST(test_decision_answers_the_client_in_its_order)
 {
     struct wire_item item;
     uint64_t reign = begin();
@@ -592,9 +579,8 @@ START_TEST(test_decision_answers_the_client_in_its_order)
     for (uint64_t number = 2; number < 7; number++)
         ck_assert_int_eq(fate(reign, number), WIRE_FATE_UNDECIDED);
 }
-END_TEST
 
-START_TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
+TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
 {
     uint64_t first = begin(), second = begin();
     ck_assert_uint_ne(first, second);
@@ -608,9 +594,8 @@ START_TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
     ck_assert_int_eq(fate(second, 1), WIRE_FATE_UNDECIDED);
     ck_assert_int_eq(decide(second, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
+TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
 {
     struct wire_known_deal deal;
     struct wire_writer body = {0};
@@ -637,41 +622,11 @@ START_TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
     ck_assert_int_eq(fate(first, 1), WIRE_FATE_NO);
     wire_writer_free(&body);
 }
-END_TEST
 
-START_TEST(test_deals_need_their_feature)
+TEST(test_deals_need_their_feature)
 {
     moment.features = WIRE_FEATURES_KNOWN & ~(uint64_t)WIRE_FEATURE_DEALS;
     effect(WIRE_EFFECT_PUT, "a", "1", 0);
     ck_assert_int_eq(try_for(&one, false), WIRE_STATUS_MALFORMED);
     ck_assert_int_eq(put("a", "2"), WIRE_STATUS_OK);
-}
-END_TEST
-
-Suite *kv_deals_suite(void)
-{
-    Suite *suite = suite_create("kv_deals");
-    TCase *tests = tcase_create("kv_deals");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_loop_test(tests, test_part_takes_effect_when_its_deal_ends_with_yes, 0, 2);
-    tcase_add_test(tests, test_part_that_cannot_take_effect_says_why_and_keeps_nothing);
-    tcase_add_test(tests, test_calls_on_a_kept_key_wait);
-    tcase_add_test(tests, test_scan_ends_its_page_before_a_kept_key);
-    tcase_add_test(tests, test_deals_share_keys_that_they_only_read);
-    tcase_add_test(tests, test_impatient_part_is_told_busy_and_a_patient_one_waits);
-    tcase_add_test(tests, test_no_more_parts_are_kept_than_may_be);
-    tcase_add_test(tests, test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came);
-    tcase_add_test(tests, test_command_on_two_hot_keys_gets_both);
-    tcase_add_loop_test(tests, test_place_in_line_lapses_unless_its_command_is_ordered_again, 0, 2);
-    tcase_add_test(tests, test_command_whose_session_has_ended_leaves_the_line);
-    tcase_add_test(tests, test_command_that_waits_for_a_dead_home_holds_up_no_other_key);
-    tcase_add_test(tests, test_pair_with_a_life_is_kept_alone_and_not_swept);
-    tcase_add_test(tests, test_life_of_a_written_pair_begins_when_the_deal_ends);
-    tcase_add_test(tests, test_decision_answers_the_client_in_its_order);
-    tcase_add_test(tests, test_decision_counts_only_in_its_reign_and_on_free_keys);
-    tcase_add_test(tests, test_fate_of_a_deal_stays_until_all_have_ended_it);
-    tcase_add_test(tests, test_deals_need_their_feature);
-    tcase_add_test(tests, test_watch_waits_only_for_deals_from_before_its_question);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

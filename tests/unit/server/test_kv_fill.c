@@ -2,7 +2,7 @@
 #include "server/kv_machine.h"
 #include "server/kv_store.h"
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/check.h"
 #include "wire/feature.h"
 #include "wire/fill.h"
@@ -90,7 +90,9 @@ static struct wire_item look(const char *key)
     return item;
 }
 
-START_TEST(test_fill_keeps_version_and_life_and_later_versions_are_above_any_before)
+TEST_CASE("kv_fill", "kv_fill", .setup = setup, .teardown = teardown);
+
+TEST(test_fill_keeps_version_and_life_and_later_versions_are_above_any_before)
 {
     ck_assert_int_eq(fill(ID, "k", "v", false), WIRE_FILL_TAKEN);
     struct wire_item item = look("k");
@@ -102,9 +104,8 @@ START_TEST(test_fill_keeps_version_and_life_and_later_versions_are_above_any_bef
     moment.log_time_ms += LIFE + LIFE;
     ck_assert(look("k").found); /* a PUT ends a life */
 }
-END_TEST
 
-START_TEST(test_fill_expires_no_sooner_than_the_pair_had_left)
+TEST(test_fill_expires_no_sooner_than_the_pair_had_left)
 {
     fill(ID, "k", "v", false);
     moment.log_time_ms += LIFE;
@@ -112,9 +113,8 @@ START_TEST(test_fill_expires_no_sooner_than_the_pair_had_left)
     moment.log_time_ms += 2;
     ck_assert(!look("k").found);
 }
-END_TEST
 
-START_TEST(test_fill_is_refused_where_other_data_are)
+TEST(test_fill_is_refused_where_other_data_are)
 {
     put("a", "b");
     ck_assert_int_eq(fill(ID, "k", "v", false), WIRE_FILL_REFUSED);
@@ -122,9 +122,8 @@ START_TEST(test_fill_is_refused_where_other_data_are)
     put("a", "c");
     ck_assert_uint_lt(look("a").version, wire_era_begin(1));
 }
-END_TEST
 
-START_TEST(test_fill_goes_on_after_an_interruption_and_leaves_what_is_there)
+TEST(test_fill_goes_on_after_an_interruption_and_leaves_what_is_there)
 {
     fill(ID, "k", "v", false);
     put("k", "newer");
@@ -132,10 +131,9 @@ START_TEST(test_fill_goes_on_after_an_interruption_and_leaves_what_is_there)
     ck_assert_int_eq(fill(ID, "k", "v", false), WIRE_FILL_TAKEN);
     ck_assert(span_equal(look("k").value, span_text("newer")));
 }
-END_TEST
 
 /* A tool that was stopped for an hour must not bring back what was removed since. */
-START_TEST(test_fill_takes_nothing_after_the_last_one)
+TEST(test_fill_takes_nothing_after_the_last_one)
 {
     fill(ID, "k", "v", false);
     ck_assert_int_eq(fill(ID, NULL, NULL, true), WIRE_FILL_TAKEN);
@@ -143,9 +141,8 @@ START_TEST(test_fill_takes_nothing_after_the_last_one)
     ck_assert_int_eq(fill(ID, "k", "v", false), WIRE_FILL_OVER);
     ck_assert(!look("k").found);
 }
-END_TEST
 
-START_TEST(test_fill_is_remembered_by_a_checkpoint)
+TEST(test_fill_is_remembered_by_a_checkpoint)
 {
     struct wire_writer part = {0};
     fill(ID, "k", "v", true);
@@ -161,20 +158,4 @@ START_TEST(test_fill_is_remembered_by_a_checkpoint)
     put("k", "w");
     ck_assert_uint_gt(look("k").version, wire_era_begin(ERA));
     wire_writer_free(&part);
-}
-END_TEST
-
-Suite *kv_fill_suite(void)
-{
-    Suite *suite = suite_create("kv_fill");
-    TCase *tests = tcase_create("kv_fill");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_fill_keeps_version_and_life_and_later_versions_are_above_any_before);
-    tcase_add_test(tests, test_fill_expires_no_sooner_than_the_pair_had_left);
-    tcase_add_test(tests, test_fill_is_refused_where_other_data_are);
-    tcase_add_test(tests, test_fill_goes_on_after_an_interruption_and_leaves_what_is_there);
-    tcase_add_test(tests, test_fill_takes_nothing_after_the_last_one);
-    tcase_add_test(tests, test_fill_is_remembered_by_a_checkpoint);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

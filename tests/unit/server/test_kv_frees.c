@@ -1,7 +1,7 @@
 /* Which commands go on while disks are full. */
 #include "server/kv_frees.h"
 #include "server/kv_machine.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/check.h"
 #include "wire/kv.h"
 
@@ -26,7 +26,9 @@ static bool check_frees(const struct wire_check *check)
     return frees;
 }
 
-START_TEST(test_deletes_and_sweeps_free_room_and_writes_do_not)
+TEST_CASE("kv_frees", "kv_frees");
+
+TEST(test_deletes_and_sweeps_free_room_and_writes_do_not)
 {
     struct span key = span_text("k"), value = span_text("v");
     ck_assert(call_frees(&(struct wire_kv_call){.op = WIRE_KV_DELETE, .key = key}));
@@ -37,10 +39,9 @@ START_TEST(test_deletes_and_sweeps_free_room_and_writes_do_not)
     ck_assert(!call_frees(&(struct wire_kv_call){.op = WIRE_KV_SWAP, .key = key, .value = value}));
     ck_assert(!kv_frees_room(span_of(NULL, 0)));
 }
-END_TEST
 
 /* Effects on a key whose value a guard says to be "old". */
-START_TEST(test_a_check_frees_room_if_no_effect_takes_any)
+TEST(test_a_check_frees_room_if_no_effect_takes_any)
 {
     static const struct {
         struct wire_effect effect;
@@ -71,15 +72,4 @@ START_TEST(test_a_check_frees_room_if_no_effect_takes_any)
                           (cases[i].frees && cases[i].effect.kind != WIRE_EFFECT_PUT),
                       "case %zu", i);
     }
-}
-END_TEST
-
-Suite *kv_frees_suite(void)
-{
-    Suite *suite = suite_create("kv_frees");
-    TCase *tests = tcase_create("kv_frees");
-    tcase_add_test(tests, test_deletes_and_sweeps_free_room_and_writes_do_not);
-    tcase_add_test(tests, test_a_check_frees_room_if_no_effect_takes_any);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

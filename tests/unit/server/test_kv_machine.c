@@ -1,8 +1,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "server/kv_machine.h"
-#include "tests/unit/server/suites.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 #include "wire/feature.h"
 #include "wire/figures.h"
 #include "wire/hash.h"
@@ -67,7 +67,9 @@ static void end(struct smr_machine machine)
     machine.ops->destroy(machine.self);
 }
 
-START_TEST(test_kv_machine_answers_each_call)
+TEST_CASE("kv_machine", "kv_machine", .timeout_s = 60);
+
+TEST(test_kv_machine_answers_each_call)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     assert_answer(machine, WIRE_KV_GET, "k", "", NULL);
@@ -82,9 +84,8 @@ START_TEST(test_kv_machine_answers_each_call)
     assert_answer(machine, WIRE_KV_GET, "l", "", "4");
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_classifies_by_bytes_alone)
+TEST(test_kv_machine_classifies_by_bytes_alone)
 {
     static const enum smr_body expected[WIRE_KV_CHECK] = {
         [WIRE_KV_PUT] = SMR_BODY_COMMAND,    [WIRE_KV_SWAP] = SMR_BODY_COMMAND,
@@ -102,9 +103,8 @@ START_TEST(test_kv_machine_classifies_by_bytes_alone)
     ck_assert_int_eq(machine.ops->classify(span_text("what")), SMR_BODY_MALFORMED);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_refuses_malformed_bodies_unchanged)
+TEST(test_kv_machine_refuses_malformed_bodies_unchanged)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     struct smr_moment moment = {.slot = 1};
@@ -125,10 +125,9 @@ START_TEST(test_kv_machine_refuses_malformed_bodies_unchanged)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
 /* Empty ones and those with a NUL in front look like no value, and like one with a head, to the store. */
-START_TEST(test_kv_machine_keeps_values_of_any_bytes)
+TEST(test_kv_machine_keeps_values_of_any_bytes)
 {
     static const struct span values[] = {{(const uint8_t *)"", 0},       {(const uint8_t *)"\0", 1},
                                          {(const uint8_t *)"\0\0v", 3}, {(const uint8_t *)" a\n", 3},
@@ -158,10 +157,9 @@ START_TEST(test_kv_machine_keeps_values_of_any_bytes)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
 /* As a program that does not know the feature does it; else the states of the replicas would part. */
-START_TEST(test_kv_machine_changes_nothing_for_a_command_whose_feature_is_not_in_use)
+TEST(test_kv_machine_changes_nothing_for_a_command_whose_feature_is_not_in_use)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     struct smr_moment moment = {.slot = 1};
@@ -181,9 +179,8 @@ START_TEST(test_kv_machine_changes_nothing_for_a_command_whose_feature_is_not_in
     wire_writer_free(&body);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_answers_queries_that_came_through_the_log)
+TEST(test_kv_machine_answers_queries_that_came_through_the_log)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     struct smr_moment moment = {.slot = 1};
@@ -201,11 +198,10 @@ START_TEST(test_kv_machine_answers_queries_that_came_through_the_log)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
 /* --- partitions ------------------------------------------------------------------------------ */
 
-START_TEST(test_kv_machine_takes_each_key_in_one_partition_only)
+TEST(test_kv_machine_takes_each_key_in_one_partition_only)
 {
     enum { PARTITIONS = 3, KEYS = 200 };
     struct smr_machine machines[PARTITIONS];
@@ -234,9 +230,8 @@ START_TEST(test_kv_machine_takes_each_key_in_one_partition_only)
     for (uint32_t i = 0; i < PARTITIONS; i++)
         end(machines[i]);
 }
-END_TEST
 
-START_TEST(test_kv_machine_scans_a_range_whoever_owns_its_ends)
+TEST(test_kv_machine_scans_a_range_whoever_owns_its_ends)
 {
     struct wire_kv_call call = call_of(WIRE_KV_SCAN, span_text("a"), span_text("z"));
     struct wire_writer answer = {0};
@@ -247,7 +242,6 @@ START_TEST(test_kv_machine_scans_a_range_whoever_owns_its_ends)
     }
     wire_writer_free(&answer);
 }
-END_TEST
 
 /* --- scans ----------------------------------------------------------------------------------- */
 
@@ -295,7 +289,7 @@ static uint32_t scan_all(struct smr_machine machine, const char *from, const cha
     return pairs;
 }
 
-START_TEST(test_kv_machine_scans_exactly_the_range)
+TEST(test_kv_machine_scans_exactly_the_range)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     uint32_t pages;
@@ -311,9 +305,8 @@ START_TEST(test_kv_machine_scans_exactly_the_range)
     ck_assert_uint_eq(pages, 1);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_gives_no_more_than_was_asked_for)
+TEST(test_kv_machine_gives_no_more_than_was_asked_for)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     struct wire_kv_call scan = call_of(WIRE_KV_SCAN, span_text("a"), span_text("z"));
@@ -335,9 +328,8 @@ START_TEST(test_kv_machine_gives_no_more_than_was_asked_for)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_pages_by_count)
+TEST(test_kv_machine_pages_by_count)
 {
     static const struct {
         uint32_t keys;
@@ -362,10 +354,9 @@ START_TEST(test_kv_machine_pages_by_count)
         end(machine);
     }
 }
-END_TEST
 
 /* A page ends with the first pair that reaches its size, and holds that one whatever its size. */
-START_TEST(test_kv_machine_pages_by_bytes)
+TEST(test_kv_machine_pages_by_bytes)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     uint8_t *value = wire_alloc(WIRE_VALUE_BYTES_MAX);
@@ -386,9 +377,8 @@ START_TEST(test_kv_machine_pages_by_bytes)
     free(value);
     end(machine);
 }
-END_TEST
 
-START_TEST(test_kv_machine_scans_on_behind_a_key_that_is_gone)
+TEST(test_kv_machine_scans_on_behind_a_key_that_is_gone)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     struct wire_kv_call call = call_of(WIRE_KV_SCAN, span_text("b"), span_text("z"));
@@ -406,7 +396,6 @@ START_TEST(test_kv_machine_scans_on_behind_a_key_that_is_gone)
     wire_writer_free(&answer);
     end(machine);
 }
-END_TEST
 
 /* --- against a naive twin -------------------------------------------------------------------- */
 
@@ -504,7 +493,7 @@ static void assert_same_digest(struct smr_machine machine, const struct twin *tw
     end(fresh);
 }
 
-START_TEST(test_kv_machine_agrees_with_its_naive_twin)
+TEST_LOOP(test_kv_machine_agrees_with_its_naive_twin, 1, 5)
 {
     struct wire_random random = {.state = (uint64_t)_i};
     struct smr_machine machine = kv_machine_new(0, 1);
@@ -525,7 +514,6 @@ START_TEST(test_kv_machine_agrees_with_its_naive_twin)
     }
     end(machine);
 }
-END_TEST
 
 /* --- figures --------------------------------------------------------------------------------- */
 
@@ -545,7 +533,7 @@ static uint64_t figure_of(struct smr_machine machine, const char *name)
     return number;
 }
 
-START_TEST(test_kv_machine_figures_follow_the_calls)
+TEST(test_kv_machine_figures_follow_the_calls)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
     put(machine, span_text("a"), span_text("22"));
@@ -562,29 +550,4 @@ START_TEST(test_kv_machine_figures_follow_the_calls)
     ck_assert_uint_eq(figure_of(machine, "kv.scan_calls"), 0);
     ck_assert_uint_eq(figure_of(machine, "kv.wrong_group_calls"), 0);
     end(machine);
-}
-END_TEST
-
-Suite *kv_machine_suite(void)
-{
-    Suite *suite = suite_create("kv_machine");
-    TCase *tests = tcase_create("kv_machine");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_kv_machine_answers_each_call);
-    tcase_add_test(tests, test_kv_machine_classifies_by_bytes_alone);
-    tcase_add_test(tests, test_kv_machine_refuses_malformed_bodies_unchanged);
-    tcase_add_test(tests, test_kv_machine_keeps_values_of_any_bytes);
-    tcase_add_test(tests, test_kv_machine_changes_nothing_for_a_command_whose_feature_is_not_in_use);
-    tcase_add_test(tests, test_kv_machine_answers_queries_that_came_through_the_log);
-    tcase_add_test(tests, test_kv_machine_takes_each_key_in_one_partition_only);
-    tcase_add_test(tests, test_kv_machine_scans_a_range_whoever_owns_its_ends);
-    tcase_add_test(tests, test_kv_machine_scans_exactly_the_range);
-    tcase_add_test(tests, test_kv_machine_gives_no_more_than_was_asked_for);
-    tcase_add_test(tests, test_kv_machine_pages_by_count);
-    tcase_add_test(tests, test_kv_machine_pages_by_bytes);
-    tcase_add_test(tests, test_kv_machine_scans_on_behind_a_key_that_is_gone);
-    tcase_add_loop_test(tests, test_kv_machine_agrees_with_its_naive_twin, 1, 5);
-    tcase_add_test(tests, test_kv_machine_figures_follow_the_calls);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,7 @@
 /* The steps of a move at two machines, in the right order and in wrong ones. */
 #include "server/kv_reach.h"
-#include "tests/unit/server/suites.h"
 #include "tests/unit/server/two_machines.h"
+#include "tests/unit/support/test.h"
 #include "wire/feature.h"
 
 #define MOVES two_key(true, 0)
@@ -144,8 +144,10 @@ static uint64_t share_of(int side)
 
 /* --- pairs ------------------------------------------------------------------------------------ */
 
+TEST_CASE("kv_move", "kv_move", .setup = setup, .teardown = two_teardown, .timeout_s = 120);
+
 /* With _i, both machines start again from a checkpoint between all steps. */
-START_TEST(test_pairs_and_their_changes_arrive)
+TEST_LOOP(test_pairs_and_their_changes_arrive, 0, 2)
 {
     for (int i = 0; i < 2500; i++)
         two_put(SOURCE, two_key(i % 5 != 0, i), "old");
@@ -179,9 +181,8 @@ START_TEST(test_pairs_and_their_changes_arrive)
     ck_assert(two_store(SOURCE)->records == 500 && two_store(SOURCE)->bytes == bytes);
     ck_assert_int_eq(sides[SOURCE].machine.ops->urge(sides[SOURCE].machine.self), SMR_URGE_NONE);
 }
-END_TEST
 
-START_TEST(test_largest_pairs_travel_alone)
+TEST(test_largest_pairs_travel_alone)
 {
     static uint8_t large[WIRE_VALUE_BYTES_MAX];
     two_put(SOURCE, MOVES, "small");
@@ -192,9 +193,8 @@ START_TEST(test_largest_pairs_travel_alone)
     finish();
     ck_assert_uint_eq(look(TARGET, two_key(true, 2)).value.size, sizeof large);
 }
-END_TEST
 
-START_TEST(test_gift_counts_only_when_every_change_is_copied)
+TEST(test_gift_counts_only_when_every_change_is_copied)
 {
     begin();
     copy_all();
@@ -211,9 +211,8 @@ START_TEST(test_gift_counts_only_when_every_change_is_copied)
     own();
     ck_assert_str_eq(two_get(TARGET, MOVES), "v");
 }
-END_TEST
 
-START_TEST(test_late_copy_replaces_no_newer_one)
+TEST(test_late_copy_replaces_no_newer_one)
 {
     two_put(SOURCE, MOVES, "old");
     begin();
@@ -228,9 +227,8 @@ START_TEST(test_late_copy_replaces_no_newer_one)
     copy(late);
     ck_assert_str_eq(two_get(TARGET, MOVES), "new");
 }
-END_TEST
 
-START_TEST(test_copy_with_a_key_of_another_slot_is_refused)
+TEST(test_copy_with_a_key_of_another_slot_is_refused)
 {
     struct wire_writer pairs = {0};
     struct wire_writer body = {0};
@@ -243,9 +241,8 @@ START_TEST(test_copy_with_a_key_of_another_slot_is_refused)
     wire_writer_free(&pairs);
     wire_writer_free(&body);
 }
-END_TEST
 
-START_TEST(test_later_versions_are_higher)
+TEST_LOOP(test_later_versions_are_higher, 0, 2)
 {
     sides[SOURCE].moment.slot = _i == 0 ? 1000 : wire_era_begin(3) / WIRE_BATCH_COMMANDS_MAX;
     two_put(SOURCE, MOVES, "v");
@@ -258,11 +255,10 @@ START_TEST(test_later_versions_are_higher)
     ck_assert_uint_gt(look(TARGET, MOVES).version, version);
     ck_assert_uint_eq(two_store(TARGET)->era, look(TARGET, MOVES).version >> WIRE_ERA_SHIFT);
 }
-END_TEST
 
 /* --- holds and deals -------------------------------------------------------------------------- */
 
-START_TEST(test_hold_keeps_writes_waiting_for_a_while)
+TEST(test_hold_keeps_writes_waiting_for_a_while)
 {
     const struct smr_machine machine = sides[SOURCE].machine;
     begin();
@@ -284,9 +280,8 @@ START_TEST(test_hold_keeps_writes_waiting_for_a_while)
     ck_assert_uint_gt(machine.ops->turns(machine.self), turns);
     ck_assert_int_eq(two_put(SOURCE, MOVES, "w"), WIRE_STATUS_WRONG_GROUP);
 }
-END_TEST
 
-START_TEST(test_gift_waits_for_a_deal_on_a_moving_key)
+TEST(test_gift_waits_for_a_deal_on_a_moving_key)
 {
     ck_assert(two_try(1, MOVES) == WIRE_TRIED_YES && two_try(2, STAYS) == WIRE_TRIED_YES);
     begin();
@@ -298,9 +293,8 @@ START_TEST(test_gift_waits_for_a_deal_on_a_moving_key)
     finish();
     ck_assert_str_eq(two_get(TARGET, MOVES), "dealt");
 }
-END_TEST
 
-START_TEST(test_source_breaks_off_when_it_has_noted_too_much)
+TEST(test_source_breaks_off_when_it_has_noted_too_much)
 {
     char key[WIRE_KEY_BYTES_MAX] = {0};
     uint64_t written = 0;
@@ -312,11 +306,10 @@ START_TEST(test_source_breaks_off_when_it_has_noted_too_much)
     ck_assert(written > WIRE_NOTED_BYTES_MAX / sizeof key && give() == WIRE_PHASE_NONE);
     ck_assert_uint_eq(two_store(SOURCE)->share.open.count, 0);
 }
-END_TEST
 
 /* --- lives ------------------------------------------------------------------------------------ */
 
-START_TEST(test_pair_keeps_the_life_that_it_has_left)
+TEST(test_pair_keeps_the_life_that_it_has_left)
 {
     put_for(SOURCE, MOVES, 5000);
     put_for(SOURCE, two_key(true, 1), 100);
@@ -334,9 +327,8 @@ START_TEST(test_pair_keeps_the_life_that_it_has_left)
     two_chore(TARGET);
     ck_assert_uint_eq(two_figure(TARGET, "kv.records"), 1);
 }
-END_TEST
 
-START_TEST(test_pair_that_was_found_gone_does_not_return)
+TEST(test_pair_that_was_found_gone_does_not_return)
 {
     put_for(SOURCE, MOVES, 100);
     begin();
@@ -352,11 +344,10 @@ START_TEST(test_pair_that_was_found_gone_does_not_return)
     ck_assert_int_eq(own(), WIRE_PHASE_TOOK);
     ck_assert_str_eq(two_get(TARGET, MOVES), "absent");
 }
-END_TEST
 
 /* --- moves that are broken off ---------------------------------------------------------------- */
 
-START_TEST(test_dropped_move_stays_dropped_and_leaves_nothing)
+TEST(test_dropped_move_stays_dropped_and_leaves_nothing)
 {
     two_put(SOURCE, MOVES, "v");
     begin();
@@ -374,25 +365,22 @@ START_TEST(test_dropped_move_stays_dropped_and_leaves_nothing)
     ck_assert_str_eq(two_get(TARGET, MOVES), "absent");
     ck_assert(PLAIN(SOURCE, DROP) == WIRE_PHASE_GAVE && PLAIN(TARGET, DROP) == WIRE_PHASE_TOOK);
 }
-END_TEST
 
-START_TEST(test_drop_may_come_before_the_offer)
+TEST(test_drop_may_come_before_the_offer)
 {
     PLAIN(SOURCE, DROP);
     ck_assert_int_eq(PLAIN(SOURCE, OFFER), WIRE_PHASE_NONE);
 }
-END_TEST
 
-START_TEST(test_partition_offers_only_its_own_and_takes_only_others)
+TEST(test_partition_offers_only_its_own_and_takes_only_others)
 {
     ck_assert(PLAIN(TARGET, OFFER) == WIRE_PHASE_NONE && PLAIN(SOURCE, TAKE) == WIRE_PHASE_NONE);
     ck_assert(shown[SOURCE].id == 0 && shown[TARGET].id == 0);
 }
-END_TEST
 
 /* --- what clients see ------------------------------------------------------------------------- */
 
-START_TEST(test_scan_shows_the_share_that_it_names)
+TEST(test_scan_shows_the_share_that_it_names)
 {
     two_put(SOURCE, MOVES, "v");
     two_put(SOURCE, STAYS, "v");
@@ -407,7 +395,6 @@ START_TEST(test_scan_shows_the_share_that_it_names)
     ck_assert(scan(SOURCE, share_of(SOURCE)) == 1 && scan(TARGET, share_of(TARGET)) == 1);
     ck_assert_int_eq(scan(SOURCE, WIRE_SHARE_ANY), 1);
 }
-END_TEST
 
 /* Moves the question on. Returns how many events it is told; -1: CUT. */
 static int watch(struct wire_question *question)
@@ -441,7 +428,7 @@ static size_t due(void)
     return sides[SOURCE].machine.ops->watches->due(sides[SOURCE].machine.self, 0);
 }
 
-START_TEST(test_watcher_of_moving_keys_begins_anew_and_sees_no_foreign_pair)
+TEST_LOOP(test_watcher_of_moving_keys_begins_anew_and_sees_no_foreign_pair, 0, 2)
 {
     struct wire_question all = {.topic = {span_text("k"), true}, .share = WIRE_SHARE_ANY};
     struct wire_question one = {.topic.key = STAYS};
@@ -463,7 +450,6 @@ START_TEST(test_watcher_of_moving_keys_begins_anew_and_sees_no_foreign_pair)
     two_put(SOURCE, one.topic.key, "w");
     ck_assert(watch(&all) == 1 && watch(&one) == 1);
 }
-END_TEST
 
 static struct buf *check_of(const char *first, const char *second)
 {
@@ -482,7 +468,7 @@ static struct buf *check_of(const char *first, const char *second)
     return bytes;
 }
 
-START_TEST(test_calls_whose_keys_would_part_are_counted_for_an_hour)
+TEST(test_calls_whose_keys_would_part_are_counted_for_an_hour)
 {
     static const char *const keys[][2] = {{"a", "a"}, {"a", "b"}, {"{a}1", "{a}2"}};
     for (size_t i = 0; i < sizeof keys / sizeof *keys; i++) {
@@ -496,7 +482,6 @@ START_TEST(test_calls_whose_keys_would_part_are_counted_for_an_hour)
     two_chore(SOURCE);
     ck_assert_uint_eq(two_figure(SOURCE, "kv.parting_calls"), 0);
 }
-END_TEST
 
 static enum smr_reach reach_of(const char *first, const char *second)
 {
@@ -511,7 +496,7 @@ static enum smr_reach reach_of(const char *first, const char *second)
     return reach;
 }
 
-START_TEST(test_call_needs_a_conductor_once_its_keys_have_parted)
+TEST(test_call_needs_a_conductor_once_its_keys_have_parted)
 {
     const char *moves = (const char *)MOVES.data;
     const char *stays = (const char *)STAYS.data;
@@ -521,9 +506,8 @@ START_TEST(test_call_needs_a_conductor_once_its_keys_have_parted)
     ck_assert_int_eq(reach_of(stays, moves), SMR_REACH_OTHERS);
     ck_assert(reach_of(stays, stays) == SMR_REACH_OWN && reach_of(moves, stays) == SMR_REACH_OWN);
 }
-END_TEST
 
-START_TEST(test_first_move_brings_the_rule_for_tags)
+TEST(test_first_move_brings_the_rule_for_tags)
 {
     char keys[20][32] = {{0}};
     struct span tag = MOVES;
@@ -543,10 +527,9 @@ START_TEST(test_first_move_brings_the_rule_for_tags)
     id++; /* under another rule keys would change their owner */
     ck_assert(PLAIN(TARGET, OFFER) == WIRE_PHASE_TOOK && shown[TARGET].tags);
 }
-END_TEST
 
 /* Older replicas have the same state, and their sessions the same answers. */
-START_TEST(test_nothing_has_another_form_before_the_first_move)
+TEST(test_nothing_has_another_form_before_the_first_move)
 {
     struct wire_writer body = {0};
     struct wire_share share;
@@ -564,9 +547,8 @@ START_TEST(test_nothing_has_another_form_before_the_first_move)
     ck_assert(body.size == 4 && !kv_store_share(wire_writer_span(&body), &share));
     wire_writer_free(&body);
 }
-END_TEST
 
-START_TEST(test_image_shows_the_share_and_is_whole_or_bad)
+TEST(test_image_shows_the_share_and_is_whole_or_bad)
 {
     struct wire_writer part = {0};
     struct wire_share share;
@@ -584,9 +566,8 @@ START_TEST(test_image_shows_the_share_and_is_whole_or_bad)
     kv_store_clear(&store);
     wire_writer_free(&part);
 }
-END_TEST
 
-START_TEST(test_founded_share_is_that_of_the_founded_table)
+TEST(test_founded_share_is_that_of_the_founded_table)
 {
     static struct kv_share share;
     struct wire_table table;
@@ -600,38 +581,4 @@ START_TEST(test_founded_share_is_that_of_the_founded_table)
             ck_assert(wire_slots_equal(&share.now.owned, &slots));
         }
     }
-}
-END_TEST
-
-Suite *kv_move_suite(void)
-{
-    Suite *suite = suite_create("kv_move");
-    TCase *tests = tcase_create("kv_move");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, two_teardown);
-    tcase_add_loop_test(tests, test_pairs_and_their_changes_arrive, 0, 2);
-    tcase_add_test(tests, test_largest_pairs_travel_alone);
-    tcase_add_test(tests, test_gift_counts_only_when_every_change_is_copied);
-    tcase_add_test(tests, test_late_copy_replaces_no_newer_one);
-    tcase_add_test(tests, test_copy_with_a_key_of_another_slot_is_refused);
-    tcase_add_loop_test(tests, test_later_versions_are_higher, 0, 2);
-    tcase_add_test(tests, test_hold_keeps_writes_waiting_for_a_while);
-    tcase_add_test(tests, test_gift_waits_for_a_deal_on_a_moving_key);
-    tcase_add_test(tests, test_source_breaks_off_when_it_has_noted_too_much);
-    tcase_add_test(tests, test_pair_keeps_the_life_that_it_has_left);
-    tcase_add_test(tests, test_pair_that_was_found_gone_does_not_return);
-    tcase_add_test(tests, test_dropped_move_stays_dropped_and_leaves_nothing);
-    tcase_add_test(tests, test_drop_may_come_before_the_offer);
-    tcase_add_test(tests, test_partition_offers_only_its_own_and_takes_only_others);
-    tcase_add_test(tests, test_scan_shows_the_share_that_it_names);
-    tcase_add_loop_test(tests, test_watcher_of_moving_keys_begins_anew_and_sees_no_foreign_pair, 0,
-                        2);
-    tcase_add_test(tests, test_calls_whose_keys_would_part_are_counted_for_an_hour);
-    tcase_add_test(tests, test_call_needs_a_conductor_once_its_keys_have_parted);
-    tcase_add_test(tests, test_first_move_brings_the_rule_for_tags);
-    tcase_add_test(tests, test_nothing_has_another_form_before_the_first_move);
-    tcase_add_test(tests, test_image_shows_the_share_and_is_whole_or_bad);
-    tcase_add_test(tests, test_founded_share_is_that_of_the_founded_table);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -5,7 +5,7 @@
 #include <string.h>
 #include "server/kv_store.h"
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { RECORDS = 200, LARGEST = 100 * 1000 };
 
@@ -15,7 +15,9 @@ static size_t size_of(size_t i)
     return 1 + i * i * i * 7919 % LARGEST;
 }
 
-START_TEST(test_kv_room_gives_each_its_own)
+TEST_CASE("kv_room", "kv_room");
+
+TEST(test_kv_room_gives_each_its_own)
 {
     struct kv_room room = {0};
     for (int round = 0; round < 2; round++) {
@@ -35,9 +37,8 @@ START_TEST(test_kv_room_gives_each_its_own)
         ck_assert_uint_eq(room.taken, 0);
     }
 }
-END_TEST
 
-START_TEST(test_kv_room_has_a_piece_for_what_is_larger_than_any)
+TEST(test_kv_room_has_a_piece_for_what_is_larger_than_any)
 {
     struct kv_room room = {0};
     size_t size = 5 * 1000 * 1000;
@@ -49,10 +50,9 @@ START_TEST(test_kv_room_has_a_piece_for_what_is_larger_than_any)
     ck_assert(before[9] == 1 && large[0] == 2 && large[size - 1] == 2);
     kv_room_clear(&room);
 }
-END_TEST
 
 /* What was replaced keeps its memory until the next checkpoint, so it must bring that nearer. */
-START_TEST(test_kv_store_counts_what_was_replaced_as_unsaved)
+TEST(test_kv_store_counts_what_was_replaced_as_unsaved)
 {
     struct smr_base base = smr_memory_base_new();
     struct kv_store store;
@@ -64,16 +64,4 @@ START_TEST(test_kv_store_counts_what_was_replaced_as_unsaved)
     kv_store_clear(&store);
     ck_assert_uint_eq(kv_store_unsaved_bytes(&store), 0);
     smr_memory_base_free(&base);
-}
-END_TEST
-
-Suite *kv_room_suite(void)
-{
-    Suite *suite = suite_create("kv_room");
-    TCase *tests = tcase_create("kv_room");
-    tcase_add_test(tests, test_kv_room_gives_each_its_own);
-    tcase_add_test(tests, test_kv_room_has_a_piece_for_what_is_larger_than_any);
-    tcase_add_test(tests, test_kv_store_counts_what_was_replaced_as_unsaved);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -4,8 +4,8 @@
 
 #include <stdio.h>
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 
 enum {
     KEYS = 48,
@@ -296,7 +296,9 @@ static void step(void)
         crash();
 }
 
-START_TEST(test_kv_store_agrees_with_a_naive_twin)
+TEST_CASE("kv_store", "kv_store", .timeout_s = 60);
+
+TEST_LOOP(test_kv_store_agrees_with_a_naive_twin, 0, RUNS)
 {
     begin_world((uint64_t)_i + 1);
     for (world.step = 0; world.step < STEPS; world.step++)
@@ -305,7 +307,6 @@ START_TEST(test_kv_store_agrees_with_a_naive_twin)
     compare_with_memory_only();
     end_world();
 }
-END_TEST
 
 /* --- single cases ------------------------------------------------------------------------------
  */
@@ -345,7 +346,7 @@ static void checkpoint(struct kv_store *store)
 }
 
 /* A checkpoint found no room. Only if pairs of it are gone by now is there less to save. */
-START_TEST(test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less)
+TEST(test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less)
 {
     struct smr_base base = smr_memory_base_new();
     struct wire_writer part = {0};
@@ -368,9 +369,8 @@ START_TEST(test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less)
     kv_store_clear(&store);
     smr_memory_base_free(&base);
 }
-END_TEST
 
-START_TEST(test_kv_store_removes_across_all_levels)
+TEST(test_kv_store_removes_across_all_levels)
 {
     struct smr_base base = smr_memory_base_new();
     struct wire_writer part = {0};
@@ -402,10 +402,9 @@ START_TEST(test_kv_store_removes_across_all_levels)
     wire_writer_free(&part);
     smr_memory_base_free(&base);
 }
-END_TEST
 
 /* What was never there leaves nothing behind to be written down. */
-START_TEST(test_kv_store_removing_nothing_changes_nothing)
+TEST(test_kv_store_removing_nothing_changes_nothing)
 {
     struct smr_base base = smr_memory_base_new();
     struct kv_store store;
@@ -420,9 +419,8 @@ START_TEST(test_kv_store_removing_nothing_changes_nothing)
     kv_store_clear(&store);
     smr_memory_base_free(&base);
 }
-END_TEST
 
-START_TEST(test_kv_store_refuses_a_part_of_something_else)
+TEST(test_kv_store_refuses_a_part_of_something_else)
 {
     struct smr_base base = smr_memory_base_new();
     struct wire_writer part = {0};
@@ -442,19 +440,4 @@ START_TEST(test_kv_store_refuses_a_part_of_something_else)
     kv_store_clear(&store);
     wire_writer_free(&part);
     smr_memory_base_free(&base);
-}
-END_TEST
-
-Suite *kv_store_suite(void)
-{
-    Suite *suite = suite_create("kv_store");
-    TCase *tests = tcase_create("kv_store");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_kv_store_agrees_with_a_naive_twin, 0, RUNS);
-    tcase_add_test(tests, test_kv_store_takes_back_what_is_frozen_if_that_makes_it_less);
-    tcase_add_test(tests, test_kv_store_removes_across_all_levels);
-    tcase_add_test(tests, test_kv_store_removing_nothing_changes_nothing);
-    tcase_add_test(tests, test_kv_store_refuses_a_part_of_something_else);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -9,8 +9,8 @@
 
 #include "actors/base.h"
 #include "server/kv_store.h"
-#include "tests/unit/server/suites.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/test.h"
 
 enum {
     KEYS = 500,
@@ -141,7 +141,9 @@ static void live_a_round(unsigned round, struct wire_writer *part)
     check_all();
 }
 
-START_TEST(test_kv_store_is_read_and_changed_while_it_is_saved)
+TEST_CASE("kv_threads", "kv_threads", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST(test_kv_store_is_read_and_changed_while_it_is_saved)
 {
     struct wire_writer part = {0};
     for (unsigned round = 1; round <= ROUNDS; round++)
@@ -159,7 +161,6 @@ START_TEST(test_kv_store_is_read_and_changed_while_it_is_saved)
         check_one();
     wire_writer_free(&part);
 }
-END_TEST
 
 /* --- memory ------------------------------------------------------------------------------------- */
 
@@ -193,7 +194,7 @@ static size_t allocated(void)
 
 /* LMDB copies every page that a change is in, and keeps the memory for the next time: so what is counted as unsaved
  * must have something to do with how many there are. */
-START_TEST(test_kv_store_takes_for_a_checkpoint_what_it_says_is_unsaved)
+TEST(test_kv_store_takes_for_a_checkpoint_what_it_says_is_unsaved)
 {
     static const uint8_t bytes[100] = {'v'};
     struct span value = span_of(bytes, sizeof bytes);
@@ -210,17 +211,4 @@ START_TEST(test_kv_store_takes_for_a_checkpoint_what_it_says_is_unsaved)
     kv_store_thaw(&store);
     wire_writer_free(&part);
     ck_assert_uint_le(allocated() - before, 4 * UNSAVED);
-}
-END_TEST
-
-Suite *kv_threads_suite(void)
-{
-    Suite *suite = suite_create("kv_threads");
-    TCase *tests = tcase_create("kv_threads");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_kv_store_is_read_and_changed_while_it_is_saved);
-    tcase_add_test(tests, test_kv_store_takes_for_a_checkpoint_what_it_says_is_unsaved);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,5 +1,5 @@
 #include "server/kv_tree.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 
 static void set(struct kv_tree *tree, const char *key, const char *value)
 {
@@ -15,7 +15,9 @@ static bool holds(const struct kv_tree *tree, const char *key, const char *value
            span_equal(record->value, span_text(value));
 }
 
-START_TEST(test_kv_tree_sets_finds_and_removes)
+TEST_CASE("kv_tree", "kv_tree");
+
+TEST(test_kv_tree_sets_finds_and_removes)
 {
     struct kv_tree tree = {0};
     ck_assert(holds(&tree, "a", NULL));
@@ -34,7 +36,6 @@ START_TEST(test_kv_tree_sets_finds_and_removes)
     kv_tree_clear(&tree);
     ck_assert(tree.count == 0 && holds(&tree, "b", NULL));
 }
-END_TEST
 
 static void assert_seek(const struct kv_tree *tree, const char *key, bool after,
                         const char *expected)
@@ -46,7 +47,7 @@ static void assert_seek(const struct kv_tree *tree, const char *key, bool after,
         ck_assert(record != NULL && span_equal(record->key, span_text(expected)));
 }
 
-START_TEST(test_kv_tree_seeks_in_byte_order)
+TEST(test_kv_tree_seeks_in_byte_order)
 {
     struct kv_tree tree = {0};
     set(&tree, "b", "1");
@@ -63,9 +64,8 @@ START_TEST(test_kv_tree_seeks_in_byte_order)
     assert_seek(&tree, "\xff\xff", false, NULL);
     kv_tree_clear(&tree);
 }
-END_TEST
 
-START_TEST(test_kv_tree_digest_depends_on_content_alone)
+TEST(test_kv_tree_digest_depends_on_content_alone)
 {
     struct kv_tree tree = {0};
     struct kv_tree other = {0};
@@ -88,10 +88,9 @@ START_TEST(test_kv_tree_digest_depends_on_content_alone)
     kv_tree_clear(&tree);
     kv_tree_clear(&other);
 }
-END_TEST
 
 /* Where the key ends and the value begins is part of the content. */
-START_TEST(test_kv_tree_digest_tells_key_from_value)
+TEST(test_kv_tree_digest_tells_key_from_value)
 {
     struct kv_tree tree = {0};
     struct kv_tree other = {0};
@@ -100,17 +99,4 @@ START_TEST(test_kv_tree_digest_tells_key_from_value)
     ck_assert_uint_ne(kv_tree_digest(&tree), kv_tree_digest(&other));
     kv_tree_clear(&tree);
     kv_tree_clear(&other);
-}
-END_TEST
-
-Suite *kv_tree_suite(void)
-{
-    Suite *suite = suite_create("kv_tree");
-    TCase *tests = tcase_create("kv_tree");
-    tcase_add_test(tests, test_kv_tree_sets_finds_and_removes);
-    tcase_add_test(tests, test_kv_tree_seeks_in_byte_order);
-    tcase_add_test(tests, test_kv_tree_digest_depends_on_content_alone);
-    tcase_add_test(tests, test_kv_tree_digest_tells_key_from_value);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 #include "server/kv_machine.h"
 #include "server/kv_topics.h"
 #include "smr/memory_base.h"
-#include "tests/unit/server/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/check.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
@@ -140,7 +140,9 @@ static void assert_woken(uint64_t tag, const char *expected)
 
 /* --- answers ---------------------------------------------------------------------------------- */
 
-START_TEST(test_watch_tells_changes_of_listed_keys_between_the_pages_of_a_list)
+TEST_CASE("kv watch", "watch", .setup = setup, .teardown = teardown, .timeout_s = 30);
+
+TEST(test_watch_tells_changes_of_listed_keys_between_the_pages_of_a_list)
 {
     put_all("abc", large(), WIRE_LIFE_EVER);
     put("j", "before the prefix");
@@ -154,9 +156,8 @@ START_TEST(test_watch_tells_changes_of_listed_keys_between_the_pages_of_a_list)
     assert_told("P:ka R:kb L:kd current");
     assert_told("current");
 }
-END_TEST
 
-START_TEST(test_watch_ends_a_page_between_commands)
+TEST(test_watch_ends_a_page_between_commands)
 {
     assert_told("current");
     put_all("abc", large(), WIRE_LIFE_EVER);
@@ -164,9 +165,8 @@ START_TEST(test_watch_ends_a_page_between_commands)
     assert_told("P:ka+ P:kb+ P:kc more");
     assert_told("P:kd current");
 }
-END_TEST
 
-START_TEST(test_watch_tells_an_expired_pair_that_is_overwritten_as_two_changes)
+TEST(test_watch_tells_an_expired_pair_that_is_overwritten_as_two_changes)
 {
     put_all("ab", span_text("1"), 10);
     moment.log_time_ms += 100;
@@ -176,9 +176,8 @@ START_TEST(test_watch_tells_an_expired_pair_that_is_overwritten_as_two_changes)
     apply(WIRE_KV_DELETE, "kb", span_of(NULL, 0));
     assert_told("E:ka+ P:ka E:kb current");
 }
-END_TEST
 
-START_TEST(test_watch_takes_no_place_of_another_log)
+TEST(test_watch_takes_no_place_of_another_log)
 {
     put("ka", "1");
     put("kb", "1");
@@ -192,10 +191,9 @@ START_TEST(test_watch_takes_no_place_of_another_log)
     put("kd", "1");
     assert_told("cut");
 }
-END_TEST
 
 /* A member of a chain may be behind the one that was asked before, by slots that change nothing. */
-START_TEST(test_watch_goes_on_from_a_place_that_is_ahead_without_changes)
+TEST(test_watch_goes_on_from_a_place_that_is_ahead_without_changes)
 {
     put("ka", "1");
     assert_told("L:ka current");
@@ -204,9 +202,8 @@ START_TEST(test_watch_goes_on_from_a_place_that_is_ahead_without_changes)
     put("kb", "1");
     assert_told("P:kb current");
 }
-END_TEST
 
-START_TEST(test_watch_needs_old_values_only_of_its_own_keys)
+TEST(test_watch_needs_old_values_only_of_its_own_keys)
 {
     kv_machine_bound_history(machine, large().size);
     assert_told("current");
@@ -218,11 +215,10 @@ START_TEST(test_watch_needs_old_values_only_of_its_own_keys)
     question.keys_only = true;
     assert_told("P:ka current");
 }
-END_TEST
 
 /* --- questions that wait ---------------------------------------------------------------------- */
 
-START_TEST(test_watch_waits_for_a_change_of_its_keys_or_for_its_time)
+TEST(test_watch_waits_for_a_change_of_its_keys_or_for_its_time)
 {
     assert_told("current");
     park(0, 0, 1);
@@ -241,9 +237,8 @@ START_TEST(test_watch_waits_for_a_change_of_its_keys_or_for_its_time)
     assert_woken(2, "current");
     ck_assert(watches->deadline(machine.self) == WIRE_NEVER);
 }
-END_TEST
 
-START_TEST(test_watch_does_not_wait_with_a_change_that_came_before_it)
+TEST_LOOP(test_watch_does_not_wait_with_a_change_that_came_before_it, 0, 2)
 {
     assert_told("current");
     if (_i == 1)
@@ -252,9 +247,8 @@ START_TEST(test_watch_does_not_wait_with_a_change_that_came_before_it)
     park(0, 0, 8);
     ck_assert_uint_eq(watches->due(machine.self, 0), 1 + (size_t)_i);
 }
-END_TEST
 
-START_TEST(test_watch_of_quiet_keys_outlives_the_history_while_it_waits)
+TEST(test_watch_of_quiet_keys_outlives_the_history_while_it_waits)
 {
     kv_machine_bound_history(machine, 4096);
     assert_told("current");
@@ -265,9 +259,8 @@ START_TEST(test_watch_of_quiet_keys_outlives_the_history_while_it_waits)
     put("ka", "1");
     assert_woken(1, "P:ka current");
 }
-END_TEST
 
-START_TEST(test_watch_that_waits_hears_of_a_snapshot)
+TEST(test_watch_that_waits_hears_of_a_snapshot)
 {
     struct wire_writer part = {0};
     assert_told("current");
@@ -279,9 +272,8 @@ START_TEST(test_watch_that_waits_hears_of_a_snapshot)
     assert_woken(1, "cut");
     wire_writer_free(&part);
 }
-END_TEST
 
-START_TEST(test_watch_that_is_asked_again_keeps_its_turn_and_leaves_nothing_behind)
+TEST(test_watch_that_is_asked_again_keeps_its_turn_and_leaves_nothing_behind)
 {
     park(0, 0, 1);
     park(0, 1, 2);
@@ -295,7 +287,6 @@ START_TEST(test_watch_that_is_asked_again_keeps_its_turn_and_leaves_nothing_behi
     ck_assert_uint_eq(watches->due(machine.self, 0), 1);
     assert_woken(5, "P:ka current");
 }
-END_TEST
 
 /* --- the index -------------------------------------------------------------------------------- */
 
@@ -306,7 +297,7 @@ static void count_visit(void *context, struct kv_topic *topic, uint64_t number)
     ++*(uint64_t *)context;
 }
 
-START_TEST(test_topics_are_bounded_and_go_when_unused)
+TEST(test_topics_are_bounded_and_go_when_unused)
 {
     struct kv_history history;
     struct kv_topics topics;
@@ -320,10 +311,9 @@ START_TEST(test_topics_are_bounded_and_go_when_unused)
     kv_topics_expire(&topics, 4 * WIRE_WATCH_WAIT_TIME);
     ck_assert_uint_eq(topics.count + topics.size_count, 0);
 }
-END_TEST
 
 /* Each prefix of one key is watched, so that the key's changes are in many lists. */
-START_TEST(test_topics_forget_old_changes_at_their_bound)
+TEST(test_topics_forget_old_changes_at_their_bound)
 {
     enum { PREFIXES = 64, CHANGES = WIRE_WATCH_NUMBERS_MAX / PREFIXES + 10 };
     static const uint8_t key[PREFIXES] = {0};
@@ -348,28 +338,4 @@ START_TEST(test_topics_forget_old_changes_at_their_bound)
     ck_assert_uint_eq(topic->count, CHANGES - topic->since);
     kv_topics_clear(&topics);
     kv_history_clear(&history);
-}
-END_TEST
-
-Suite *kv_watch_suite(void)
-{
-    Suite *suite = suite_create("kv watch");
-    TCase *tests = tcase_create("watch");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 30);
-    tcase_add_test(tests, test_watch_tells_changes_of_listed_keys_between_the_pages_of_a_list);
-    tcase_add_test(tests, test_watch_ends_a_page_between_commands);
-    tcase_add_test(tests, test_watch_tells_an_expired_pair_that_is_overwritten_as_two_changes);
-    tcase_add_test(tests, test_watch_takes_no_place_of_another_log);
-    tcase_add_test(tests, test_watch_goes_on_from_a_place_that_is_ahead_without_changes);
-    tcase_add_test(tests, test_watch_needs_old_values_only_of_its_own_keys);
-    tcase_add_test(tests, test_watch_waits_for_a_change_of_its_keys_or_for_its_time);
-    tcase_add_loop_test(tests, test_watch_does_not_wait_with_a_change_that_came_before_it, 0, 2);
-    tcase_add_test(tests, test_watch_of_quiet_keys_outlives_the_history_while_it_waits);
-    tcase_add_test(tests, test_watch_that_waits_hears_of_a_snapshot);
-    tcase_add_test(tests, test_watch_that_is_asked_again_keeps_its_turn_and_leaves_nothing_behind);
-    tcase_add_test(tests, test_topics_are_bounded_and_go_when_unused);
-    tcase_add_test(tests, test_topics_forget_old_changes_at_their_bound);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,7 @@
 /* A mover between two real machines and made-up managers. Every call takes a millisecond. */
 #include "server/mover.h"
-#include "tests/unit/server/suites.h"
 #include "tests/unit/server/two_machines.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 
 enum { TURNS_MAX = 3000 }; /* of a test */
@@ -177,7 +177,9 @@ static void assert_moved(void)
 
 /* --- tests ------------------------------------------------------------------------------------ */
 
-START_TEST(test_mover_without_an_errand_calls_no_partition)
+TEST_CASE("mover", "mover", .setup = setup, .teardown = teardown, .timeout_s = 120);
+
+TEST(test_mover_without_an_errand_calls_no_partition)
 {
     errand.is_due = false;
     run(30 * WIRE_SECOND);
@@ -185,7 +187,6 @@ START_TEST(test_mover_without_an_errand_calls_no_partition)
     mover_lead(mover, now, false);
     ck_assert(mover_deadline(mover) == WIRE_NEVER);
 }
-END_TEST
 
 static void write_one(void)
 {
@@ -193,7 +194,7 @@ static void write_one(void)
 }
 
 /* It dies after _i turns. */
-START_TEST(test_next_mover_goes_on_wherever_one_dies)
+TEST_LOOP(test_next_mover_goes_on_wherever_one_dies, 0, 24)
 {
     meanwhile = write_one;
     mover_bound_pages(mover, 100);
@@ -204,7 +205,6 @@ START_TEST(test_next_mover_goes_on_wherever_one_dies)
     start_mover(TARGET);
     assert_moved();
 }
-END_TEST
 
 static void write_many(void)
 {
@@ -212,16 +212,15 @@ static void write_many(void)
         two_put(SOURCE, two_key(true, next_key++ % 5000), "v");
 }
 
-START_TEST(test_move_ends_although_clients_write_faster_than_it_copies)
+TEST(test_move_ends_although_clients_write_faster_than_it_copies)
 {
     meanwhile = write_many;
     while (reports[true] == 0 && calls[SOURCE] < 200)
         turn();
     ck_assert_int_eq(reports[true], 1);
 }
-END_TEST
 
-START_TEST(test_walk_keeps_to_the_rate)
+TEST(test_walk_keeps_to_the_rate)
 {
     static char value[10000];
     memset(value, 'v', sizeof value - 1);
@@ -235,9 +234,8 @@ START_TEST(test_walk_keeps_to_the_rate)
     wire_time rest = run(60 * WIRE_SECOND);
     ck_assert(reports[true] == 1 && rest > 1900 * WIRE_MS && rest < 2100 * WIRE_MS);
 }
-END_TEST
 
-START_TEST(test_mover_says_why_it_waits_and_goes_on)
+TEST_LOOP(test_mover_says_why_it_waits_and_goes_on, 0, 4)
 {
     static const struct {
         int side;
@@ -259,9 +257,8 @@ START_TEST(test_mover_says_why_it_waits_and_goes_on)
     turn();
     assert_waits("nothing");
 }
-END_TEST
 
-START_TEST(test_stuck_deal_holds_up_the_move_and_no_client)
+TEST(test_stuck_deal_holds_up_the_move_and_no_client)
 {
     two_try(1, two_key(true, 0));
     run(2 * WIRE_SECOND);
@@ -274,10 +271,9 @@ START_TEST(test_stuck_deal_holds_up_the_move_and_no_client)
     assert_moved();
     ck_assert_str_eq(two_get(TARGET, two_key(true, 0)), "dealt");
 }
-END_TEST
 
 /* Clients could not learn the new owner. */
-START_TEST(test_slots_stay_at_the_source_while_the_managers_are_down)
+TEST(test_slots_stay_at_the_source_while_the_managers_are_down)
 {
     run_until_offered();
     are_managers_down = true;
@@ -288,7 +284,6 @@ START_TEST(test_slots_stay_at_the_source_while_the_managers_are_down)
     are_managers_down = false;
     assert_moved();
 }
-END_TEST
 
 static void copy_and_stall(void)
 {
@@ -306,15 +301,14 @@ static void assert_dropped(void)
     ck_assert(two_store(TARGET)->records == 0 && two_figure(SOURCE, "kv.records") == 1);
 }
 
-START_TEST(test_move_that_is_not_wanted_is_dropped)
+TEST(test_move_that_is_not_wanted_is_dropped)
 {
     copy_and_stall();
     run(5 * WIRE_SECOND);
     assert_dropped();
 }
-END_TEST
 
-START_TEST(test_source_drops_the_move_of_a_target_that_is_down)
+TEST(test_source_drops_the_move_of_a_target_that_is_down)
 {
     copy_and_stall();
     stop_mover();
@@ -326,9 +320,8 @@ START_TEST(test_source_drops_the_move_of_a_target_that_is_down)
     run(5 * WIRE_SECOND);
     assert_dropped();
 }
-END_TEST
 
-START_TEST(test_slots_that_are_given_arrive_although_the_wish_has_changed)
+TEST(test_slots_that_are_given_arrive_although_the_wish_has_changed)
 {
     while (two_store(SOURCE)->share.now.phase != WIRE_PHASE_GAVE)
         turn();
@@ -341,10 +334,9 @@ START_TEST(test_slots_that_are_given_arrive_although_the_wish_has_changed)
     mover_note_taking(mover, 1);
     assert_moved();
 }
-END_TEST
 
 /* A pair was copied, and has expired at the source during the target's outage of 20 s. */
-START_TEST(test_move_begins_anew_rather_than_leave_the_slots_without_an_owner)
+TEST(test_move_begins_anew_rather_than_leave_the_slots_without_an_owner)
 {
     two_effect(SOURCE, (struct wire_effect){WIRE_EFFECT_PUT, two_key(true, 1), span_text("v"),
                                             .life = 10000});
@@ -355,26 +347,4 @@ START_TEST(test_move_begins_anew_rather_than_leave_the_slots_without_an_owner)
     run(5 * WIRE_SECOND);
     ck_assert(reports[true] == 0 && reports[false] == 1);
     ck_assert(two_store(SOURCE)->share.owns_all);
-}
-END_TEST
-
-Suite *mover_suite(void)
-{
-    Suite *suite = suite_create("mover");
-    TCase *tests = tcase_create("mover");
-    tcase_set_timeout(tests, 120);
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_mover_without_an_errand_calls_no_partition);
-    tcase_add_loop_test(tests, test_next_mover_goes_on_wherever_one_dies, 0, 24);
-    tcase_add_test(tests, test_move_ends_although_clients_write_faster_than_it_copies);
-    tcase_add_test(tests, test_walk_keeps_to_the_rate);
-    tcase_add_loop_test(tests, test_mover_says_why_it_waits_and_goes_on, 0, 4);
-    tcase_add_test(tests, test_stuck_deal_holds_up_the_move_and_no_client);
-    tcase_add_test(tests, test_slots_stay_at_the_source_while_the_managers_are_down);
-    tcase_add_test(tests, test_move_that_is_not_wanted_is_dropped);
-    tcase_add_test(tests, test_source_drops_the_move_of_a_target_that_is_down);
-    tcase_add_test(tests, test_slots_that_are_given_arrive_although_the_wish_has_changed);
-    tcase_add_test(tests, test_move_begins_anew_rather_than_leave_the_slots_without_an_owner);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

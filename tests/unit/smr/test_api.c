@@ -1,7 +1,7 @@
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/figures.h"
 
@@ -95,7 +95,9 @@ static void result(uint64_t tag, enum wire_status status, uint64_t session, cons
 
 /* --- what is handed on ---------------------------------------------------------------------------- */
 
-START_TEST(test_api_hands_a_write_on_as_an_entry_of_a_batch)
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+
+TEST(test_api_hands_a_write_on_as_an_entry_of_a_batch)
 {
     struct wire_message m = request(WIRE_CALL_WRITE, 5, "word");
     m.request.session = 1024;
@@ -118,9 +120,8 @@ START_TEST(test_api_hands_a_write_on_as_an_entry_of_a_batch)
     buf_unref(&bytes);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_hands_every_kind_of_call_on_where_it_belongs)
+TEST(test_api_hands_every_kind_of_call_on_where_it_belongs)
 {
     ask(WIRE_CALL_OPEN, 1, "");
     submitted();
@@ -133,10 +134,9 @@ START_TEST(test_api_hands_every_kind_of_call_on_where_it_belongs)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_api_open_calls(stand->role), 4);
 }
-END_TEST
 
 /* Who deletes needs a session, which may have to be opened. */
-START_TEST(test_api_says_which_calls_go_on_while_disks_are_full)
+TEST(test_api_says_which_calls_go_on_while_disks_are_full)
 {
     static const struct {
         enum wire_call_kind kind; /* of a call ... */
@@ -152,10 +152,9 @@ START_TEST(test_api_says_which_calls_go_on_while_disks_are_full)
         ck_assert_int_eq(m->submit.frees, calls[i].frees);
     }
 }
-END_TEST
 
 /* A leader's own opening has tag 0, and its result comes while calls are open. */
-START_TEST(test_api_gives_nobody_the_answer_to_an_opening)
+TEST(test_api_gives_nobody_the_answer_to_an_opening)
 {
     ask(WIRE_CALL_PLAIN, 7, "p"); /* the first of all */
     uint64_t tag = submitted();
@@ -164,9 +163,8 @@ START_TEST(test_api_gives_nobody_the_answer_to_an_opening)
     result(tag, WIRE_STATUS_OK, 0, "done");
     assert_reply(7, WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_api_orders_reads_like_writes_if_told_to)
+TEST(test_api_orders_reads_like_writes_if_told_to)
 {
     stand_free(stand);
     stand = api_new(0, true);
@@ -175,9 +173,8 @@ START_TEST(test_api_orders_reads_like_writes_if_told_to)
     submitted();
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_gives_the_answer_to_whoever_asked_once)
+TEST(test_api_gives_the_answer_to_whoever_asked_once)
 {
     ask(WIRE_CALL_OPEN, 9, "");
     uint64_t tag = submitted();
@@ -193,9 +190,8 @@ START_TEST(test_api_gives_the_answer_to_whoever_asked_once)
     ck_assert_uint_eq(counters()->replies, 1);
     ck_assert_uint_eq(smr_api_open_calls(stand->role), 0);
 }
-END_TEST
 
-START_TEST(test_api_does_not_take_a_late_answer_for_that_of_a_newer_call)
+TEST(test_api_does_not_take_a_late_answer_for_that_of_a_newer_call)
 {
     ask(WIRE_CALL_PLAIN, 1, "p");
     uint64_t first = submitted();
@@ -211,11 +207,10 @@ START_TEST(test_api_does_not_take_a_late_answer_for_that_of_a_newer_call)
     result(second, WIRE_STATUS_OK, 0, "");
     assert_reply(2, WIRE_STATUS_OK);
 }
-END_TEST
 
 /* --- refusals ----------------------------------------------------------------------------------- */
 
-START_TEST(test_api_refusal_is_definite)
+TEST(test_api_refusal_is_definite)
 {
     leadership(false, 4, 2);
     ask(WIRE_CALL_WRITE, 5, "w");
@@ -230,9 +225,8 @@ START_TEST(test_api_refusal_is_definite)
     ck_assert_uint_eq(counters()->requests_refused, 2);
     ck_assert_uint_eq(smr_api_open_calls(stand->role), 0);
 }
-END_TEST
 
-START_TEST(test_api_refuses_what_is_no_call_of_its_machine)
+TEST(test_api_refuses_what_is_no_call_of_its_machine)
 {
     static const struct {
         enum wire_call_kind kind;
@@ -261,9 +255,8 @@ START_TEST(test_api_refuses_what_is_no_call_of_its_machine)
     }
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_refuses_calls_for_another_group_or_cluster)
+TEST(test_api_refuses_calls_for_another_group_or_cluster)
 {
     struct wire_message m = request(WIRE_CALL_READ, 1, "q");
     m.sender.group = 1;
@@ -279,9 +272,8 @@ START_TEST(test_api_refuses_calls_for_another_group_or_cluster)
     read_handed_on();
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_of_managers_takes_calls_whatever_cluster_they_name)
+TEST(test_api_of_managers_takes_calls_whatever_cluster_they_name)
 {
     stand_free(stand);
     stand = api_new(WIRE_GROUP_MANAGERS, false);
@@ -293,9 +285,8 @@ START_TEST(test_api_of_managers_takes_calls_whatever_cluster_they_name)
     read_handed_on();
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_passes_the_refusal_of_the_proposer_on)
+TEST(test_api_passes_the_refusal_of_the_proposer_on)
 {
     ask(WIRE_CALL_PLAIN, 1, "p");
     uint64_t tag = submitted();
@@ -304,7 +295,6 @@ START_TEST(test_api_passes_the_refusal_of_the_proposer_on)
     assert_reply(1, WIRE_STATUS_NOT_LEADER);
     ck_assert_uint_eq(smr_api_open_calls(stand->role), 0);
 }
-END_TEST
 
 /* --- doubt -------------------------------------------------------------------------------------- */
 
@@ -325,7 +315,7 @@ static void assert_doubts(uint64_t write, bool leads_again)
     stand_nothing(stand);
 }
 
-START_TEST(test_api_leaves_writes_in_doubt_when_leadership_ends)
+TEST(test_api_leaves_writes_in_doubt_when_leadership_ends)
 {
     ask(WIRE_CALL_READ, 2, "q");
     read_handed_on();
@@ -334,9 +324,8 @@ START_TEST(test_api_leaves_writes_in_doubt_when_leadership_ends)
     leadership(false, 4, 1);
     assert_doubts(write, false);
 }
-END_TEST
 
-START_TEST(test_api_leaves_writes_in_doubt_when_the_same_replica_leads_anew)
+TEST(test_api_leaves_writes_in_doubt_when_the_same_replica_leads_anew)
 {
     ask(WIRE_CALL_READ, 2, "q");
     read_handed_on();
@@ -345,9 +334,8 @@ START_TEST(test_api_leaves_writes_in_doubt_when_the_same_replica_leads_anew)
     leadership(true, 5, 0); /* that it lost office in between was not heard */
     assert_doubts(write, true);
 }
-END_TEST
 
-START_TEST(test_api_hears_the_same_leadership_twice_without_harm)
+TEST(test_api_hears_the_same_leadership_twice_without_harm)
 {
     ask(WIRE_CALL_PLAIN, 1, "p");
     uint64_t write = submitted();
@@ -356,9 +344,8 @@ START_TEST(test_api_hears_the_same_leadership_twice_without_harm)
     result(write, WIRE_STATUS_OK, 0, "");
     assert_reply(1, WIRE_STATUS_OK);
 }
-END_TEST
 
-START_TEST(test_api_leaves_calls_to_a_proposer_that_sees_to_them)
+TEST(test_api_leaves_calls_to_a_proposer_that_sees_to_them)
 {
     ask(WIRE_CALL_PLAIN, 1, "p");
     uint64_t first = submitted();
@@ -374,9 +361,8 @@ START_TEST(test_api_leaves_calls_to_a_proposer_that_sees_to_them)
     assert_reply(1, WIRE_STATUS_OK);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_is_free_to_go_when_every_call_is_answered)
+TEST(test_api_is_free_to_go_when_every_call_is_answered)
 {
     ask(WIRE_CALL_PLAIN, 1, "p");
     uint64_t tag = submitted();
@@ -388,7 +374,6 @@ START_TEST(test_api_is_free_to_go_when_every_call_is_answered)
     result(tag, WIRE_STATUS_OK, 0, "");
     ck_assert(stand->role.ops->left(stand->role.self));
 }
-END_TEST
 
 /* --- orders ------------------------------------------------------------------------------------- */
 
@@ -422,16 +407,17 @@ static void setup_admin(void)
     leadership(true, 3, 0);
 }
 
-START_TEST(test_api_takes_no_orders_unless_allowed)
+TEST(test_api_takes_no_orders_unless_allowed)
 {
     give_order(WIRE_ADMIN_STEP_DOWN, 4);
     assert_order_done(4, WIRE_ADMIN_NOT_ALLOWED, 0);
     give_order(WIRE_ADMIN_CHECKPOINT, 5);
     assert_order_done(5, WIRE_ADMIN_NOT_ALLOWED, 0);
 }
-END_TEST
 
-START_TEST(test_api_hands_orders_on_one_at_a_time)
+TEST_CASE("api", "orders", .setup = setup_admin, .teardown = teardown);
+
+TEST(test_api_hands_orders_on_one_at_a_time)
 {
     give_order(WIRE_ADMIN_MOVE_LEADER, 4);
     const struct wire_message *m =
@@ -451,18 +437,16 @@ START_TEST(test_api_hands_orders_on_one_at_a_time)
                            .admin_done = {.tag = tag, .outcome = WIRE_ADMIN_DONE}));
     stand_nothing(stand); /* that was about an earlier one */
 }
-END_TEST
 
-START_TEST(test_api_gives_an_order_up_that_nobody_answers)
+TEST(test_api_gives_an_order_up_that_nobody_answers)
 {
     give_order(WIRE_ADMIN_STEP_DOWN, 4);
     stand_forget(stand);
     stand_until(stand, WIRE_MESSAGE_ADMIN_DONE);
     assert_order_done(4, WIRE_ADMIN_FAILED, 0);
 }
-END_TEST
 
-START_TEST(test_api_refuses_orders_that_make_no_sense_here)
+TEST(test_api_refuses_orders_that_make_no_sense_here)
 {
     give_order(WIRE_ADMIN_ACTIONS, 4);
     assert_order_done(4, WIRE_ADMIN_MALFORMED, 0);
@@ -470,7 +454,6 @@ START_TEST(test_api_refuses_orders_that_make_no_sense_here)
     give_order(WIRE_ADMIN_STEP_DOWN, 5);
     assert_order_done(5, WIRE_ADMIN_NOT_LEADER, 2);
 }
-END_TEST
 
 /* --- STATUS ------------------------------------------------------------------------------------- */
 
@@ -525,7 +508,9 @@ static void assert_status(uint64_t tag, const char *names, const char *missing)
     ck_assert(missing == NULL || strstr(seen, missing) == NULL);
 }
 
-START_TEST(test_api_status_puts_the_figures_of_all_actors_together)
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+
+TEST(test_api_status_puts_the_figures_of_all_actors_together)
 {
     ask_status(77);
     uint64_t tag = siblings_asked();
@@ -540,9 +525,8 @@ START_TEST(test_api_status_puts_the_figures_of_all_actors_together)
     stand_nothing(stand);
     ck_assert_int_eq(stand->role.ops->deadline(stand->role.self), WIRE_NEVER);
 }
-END_TEST
 
-START_TEST(test_api_status_does_not_wait_for_an_actor_that_is_stuck)
+TEST(test_api_status_does_not_wait_for_an_actor_that_is_stuck)
 {
     ask_status(77);
     uint64_t first = siblings_asked();
@@ -560,9 +544,8 @@ START_TEST(test_api_status_does_not_wait_for_an_actor_that_is_stuck)
     assert_status(78, "replica.id", "one");
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_status_hardly_waits_for_a_checkpoint_that_is_being_written)
+TEST(test_api_status_hardly_waits_for_a_checkpoint_that_is_being_written)
 {
     ask_status(77);
     uint64_t tag = siblings_asked();
@@ -579,9 +562,8 @@ START_TEST(test_api_status_hardly_waits_for_a_checkpoint_that_is_being_written)
     role_says(WIRE_ROLE_CHECKPOINTER, tag, "five");
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_status_serves_sixteen_at_a_time)
+TEST(test_api_status_serves_sixteen_at_a_time)
 {
     for (uint64_t i = 0; i < 17; i++)
         ask_status(i);
@@ -592,10 +574,9 @@ START_TEST(test_api_status_serves_sixteen_at_a_time)
     stand_pass(stand, WIRE_SECOND);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_STATUS), 16);
 }
-END_TEST
 
 /* Reads and what changes no state go on. */
-START_TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
+TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
 {
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = true}));
     ask(WIRE_CALL_WRITE, 1, "w");
@@ -613,10 +594,9 @@ START_TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
     ask(WIRE_CALL_WRITE, 4, "w");
     submitted();
 }
-END_TEST
 
 /* A leader's own state came as a snapshot, and with it the effects of calls it had ordered. */
-START_TEST(test_api_is_in_doubt_about_calls_that_a_snapshot_skipped)
+TEST(test_api_is_in_doubt_about_calls_that_a_snapshot_skipped)
 {
     ask(WIRE_CALL_WRITE, 1, "w");
     uint64_t tag = submitted();
@@ -627,7 +607,6 @@ START_TEST(test_api_is_in_doubt_about_calls_that_a_snapshot_skipped)
     ask(WIRE_CALL_WRITE, 2, "w"); /* it still leads */
     submitted();
 }
-END_TEST
 
 /* --- the overseer -------------------------------------------------------------------------------- */
 
@@ -691,7 +670,9 @@ static uint64_t wished(void)
     return submitted();
 }
 
-START_TEST(test_api_has_one_wish_of_the_overseer_ordered_at_a_time)
+TEST_CASE("api", "overseen", .setup = setup_overseen, .teardown = teardown);
+
+TEST(test_api_has_one_wish_of_the_overseer_ordered_at_a_time)
 {
     uint64_t tag = wished();
     stand_settle(stand);
@@ -702,10 +683,9 @@ START_TEST(test_api_has_one_wish_of_the_overseer_ordered_at_a_time)
     ck_assert_uint_ne(wished(), tag);
     ck_assert_uint_eq(wisher.wishes, 2);
 }
-END_TEST
 
 /* No answer comes any more, and an overseer that waited for it would never wish again. */
-START_TEST(test_api_is_in_doubt_about_a_wish_that_a_snapshot_skipped)
+TEST(test_api_is_in_doubt_about_a_wish_that_a_snapshot_skipped)
 {
     uint64_t tag = wished();
     stand_feed(stand, FROM(APPLIER, 0, SKIPPED, .skipped = {.slot = 9}));
@@ -716,9 +696,10 @@ START_TEST(test_api_is_in_doubt_about_a_wish_that_a_snapshot_skipped)
     ck_assert_uint_eq(wisher.done, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_counts_what_no_client_may_say)
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+
+TEST(test_api_counts_what_no_client_may_say)
 {
     stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_RESULT,
                                             .client = {.size = 1, .bytes = "c"},
@@ -729,50 +710,4 @@ START_TEST(test_api_counts_what_no_client_may_say)
     ck_assert_uint_eq(counters()->senseless_messages, 2);
     ask(WIRE_CALL_PLAIN, 1, "p"); /* it still leads */
     submitted();
-}
-END_TEST
-
-Suite *api_suite(void)
-{
-    Suite *suite = suite_create("api");
-    TCase *tests = tcase_create("api");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_api_hands_a_write_on_as_an_entry_of_a_batch);
-    tcase_add_test(tests, test_api_hands_every_kind_of_call_on_where_it_belongs);
-    tcase_add_test(tests, test_api_says_which_calls_go_on_while_disks_are_full);
-    tcase_add_test(tests, test_api_gives_nobody_the_answer_to_an_opening);
-    tcase_add_test(tests, test_api_orders_reads_like_writes_if_told_to);
-    tcase_add_test(tests, test_api_gives_the_answer_to_whoever_asked_once);
-    tcase_add_test(tests, test_api_does_not_take_a_late_answer_for_that_of_a_newer_call);
-    tcase_add_test(tests, test_api_refusal_is_definite);
-    tcase_add_test(tests, test_api_refuses_what_is_no_call_of_its_machine);
-    tcase_add_test(tests, test_api_refuses_calls_for_another_group_or_cluster);
-    tcase_add_test(tests, test_api_of_managers_takes_calls_whatever_cluster_they_name);
-    tcase_add_test(tests, test_api_passes_the_refusal_of_the_proposer_on);
-    tcase_add_test(tests, test_api_leaves_writes_in_doubt_when_leadership_ends);
-    tcase_add_test(tests, test_api_leaves_writes_in_doubt_when_the_same_replica_leads_anew);
-    tcase_add_test(tests, test_api_hears_the_same_leadership_twice_without_harm);
-    tcase_add_test(tests, test_api_status_puts_the_figures_of_all_actors_together);
-    tcase_add_test(tests, test_api_status_does_not_wait_for_an_actor_that_is_stuck);
-    tcase_add_test(tests, test_api_status_hardly_waits_for_a_checkpoint_that_is_being_written);
-    tcase_add_test(tests, test_api_status_serves_sixteen_at_a_time);
-    tcase_add_test(tests, test_api_puts_writes_off_while_too_much_is_in_no_checkpoint);
-    tcase_add_test(tests, test_api_is_in_doubt_about_calls_that_a_snapshot_skipped);
-    tcase_add_test(tests, test_api_counts_what_no_client_may_say);
-    tcase_add_test(tests, test_api_leaves_calls_to_a_proposer_that_sees_to_them);
-    tcase_add_test(tests, test_api_is_free_to_go_when_every_call_is_answered);
-    tcase_add_test(tests, test_api_takes_no_orders_unless_allowed);
-    suite_add_tcase(suite, tests);
-    TCase *overseen = tcase_create("overseen");
-    tcase_add_checked_fixture(overseen, setup_overseen, teardown);
-    tcase_add_test(overseen, test_api_has_one_wish_of_the_overseer_ordered_at_a_time);
-    tcase_add_test(overseen, test_api_is_in_doubt_about_a_wish_that_a_snapshot_skipped);
-    suite_add_tcase(suite, overseen);
-    TCase *orders = tcase_create("orders");
-    tcase_add_checked_fixture(orders, setup_admin, teardown);
-    tcase_add_test(orders, test_api_hands_orders_on_one_at_a_time);
-    tcase_add_test(orders, test_api_gives_an_order_up_that_nobody_answers);
-    tcase_add_test(orders, test_api_refuses_orders_that_make_no_sense_here);
-    suite_add_tcase(suite, orders);
-    return suite;
 }

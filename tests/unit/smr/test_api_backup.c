@@ -4,7 +4,7 @@
 #include "smr/streamer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/snapshot_states.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *api;
 
@@ -37,7 +37,9 @@ static void answer(bool is_last)
     stand_feed(api, FROM(STREAMER, 0, SNAPSHOT, .snapshot = piece, .payload = text_buf("piece")));
 }
 
-START_TEST(test_api_hands_a_backups_questions_and_its_pieces_on)
+TEST_CASE("api_backup", "api_backup", .setup = setup, .teardown = teardown);
+
+TEST(test_api_hands_a_backups_questions_and_its_pieces_on)
 {
     ask("a", 7);
     const struct wire_message *m =
@@ -51,9 +53,8 @@ START_TEST(test_api_hands_a_backups_questions_and_its_pieces_on)
     ask("a", 8); /* of another cluster */
     stand_nothing(api);
 }
-END_TEST
 
-START_TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
+TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
 {
     ask("a", 7);
     stand_forget(api);
@@ -68,10 +69,9 @@ START_TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
     ask("a", 7);
     stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
 }
-END_TEST
 
 /* And its log is held for no peer. */
-START_TEST(test_streamer_sends_a_backup_the_snapshot_that_peers_get)
+TEST(test_streamer_sends_a_backup_the_snapshot_that_peers_get)
 {
     struct smr_config config = stand_config(3);
     struct smr_base base = smr_memory_base_new();
@@ -89,17 +89,4 @@ START_TEST(test_streamer_sends_a_backup_the_snapshot_that_peers_get)
     ck_assert_uint_eq(m->snapshot.checksum, smr_snapshot_checksum(m));
     stand_free(streamer);
     smr_memory_base_free(&base);
-}
-END_TEST
-
-Suite *api_backup_suite(void)
-{
-    Suite *suite = suite_create("api_backup");
-    TCase *tests = tcase_create("api_backup");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_api_hands_a_backups_questions_and_its_pieces_on);
-    tcase_add_test(tests, test_api_serves_one_backup_until_it_has_all_or_is_silent);
-    tcase_add_test(tests, test_streamer_sends_a_backup_the_snapshot_that_peers_get);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static struct stand *stand;
@@ -65,7 +65,9 @@ static uint64_t read_by_lease(wire_slot floor)
     return m->read_at.tag;
 }
 
-START_TEST(test_api_reads_under_a_lease_without_the_proposer)
+TEST_CASE("api_lease", "api_lease", .setup = setup, .teardown = teardown);
+
+TEST(test_api_reads_under_a_lease_without_the_proposer)
 {
     lease(3, stand->now + 1000, 8);
     ask(WIRE_CALL_READ, 1, "q");
@@ -83,9 +85,8 @@ START_TEST(test_api_reads_under_a_lease_without_the_proposer)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_api_counters(stand->role)->lease_reads, 2);
 }
-END_TEST
 
-START_TEST(test_api_asks_the_proposer_when_the_lease_is_over)
+TEST(test_api_asks_the_proposer_when_the_lease_is_over)
 {
     lease(3, stand->now + 1000, 8);
     stand->now += 999;
@@ -96,9 +97,8 @@ START_TEST(test_api_asks_the_proposer_when_the_lease_is_over)
     assert_asks_the_proposer();
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_api_has_a_lease_in_the_ballot_it_leads_in_only)
+TEST(test_api_has_a_lease_in_the_ballot_it_leads_in_only)
 {
     lease(2, stand->now + 1000, 8); /* the word that it leads in 3 has overtaken nothing */
     ask(WIRE_CALL_READ, 1, "q");
@@ -118,9 +118,8 @@ START_TEST(test_api_has_a_lease_in_the_ballot_it_leads_in_only)
     ask(WIRE_CALL_READ, 4, "q");
     assert_asks_the_proposer();
 }
-END_TEST
 
-START_TEST(test_api_drops_a_lease_that_is_over_and_says_so)
+TEST(test_api_drops_a_lease_that_is_over_and_says_so)
 {
     lease(3, stand->now + 1000, 8);
     for (int i = 0; i < 2; i++) {
@@ -132,9 +131,8 @@ START_TEST(test_api_drops_a_lease_that_is_over_and_says_so)
     ask(WIRE_CALL_READ, 1, "q");
     assert_asks_the_proposer();
 }
-END_TEST
 
-START_TEST(test_api_orders_reads_though_there_is_a_lease_if_told_to)
+TEST(test_api_orders_reads_though_there_is_a_lease_if_told_to)
 {
     stand_free(stand);
     stand = api_new(SMR_READS_LOG);
@@ -143,7 +141,6 @@ START_TEST(test_api_orders_reads_though_there_is_a_lease_if_told_to)
     ask(WIRE_CALL_READ, 1, "q");
     stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
 }
-END_TEST
 
 /* What the session is named after that is opened next. */
 static uint64_t opener(void)
@@ -161,7 +158,7 @@ static uint64_t opener(void)
 
 /* A directory that was put back from a copy counts its starts on from there, and its log grows as it did before. The
  * clients know sessions of the life that had this number first. */
-START_TEST(test_api_names_no_session_as_a_life_before_its_directory_was_put_back)
+TEST(test_api_names_no_session_as_a_life_before_its_directory_was_put_back)
 {
     struct smr_config config = stand_config(3);
     uint64_t before = opener();
@@ -170,20 +167,4 @@ START_TEST(test_api_names_no_session_as_a_life_before_its_directory_was_put_back
     stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     leadership(true, 3, 0);
     ck_assert_uint_ne(opener(), before);
-}
-END_TEST
-
-Suite *api_lease_suite(void)
-{
-    Suite *suite = suite_create("api_lease");
-    TCase *tests = tcase_create("api_lease");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_api_reads_under_a_lease_without_the_proposer);
-    tcase_add_test(tests, test_api_asks_the_proposer_when_the_lease_is_over);
-    tcase_add_test(tests, test_api_has_a_lease_in_the_ballot_it_leads_in_only);
-    tcase_add_test(tests, test_api_drops_a_lease_that_is_over_and_says_so);
-    tcase_add_test(tests, test_api_orders_reads_though_there_is_a_lease_if_told_to);
-    tcase_add_test(tests, test_api_names_no_session_as_a_life_before_its_directory_was_put_back);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -58,7 +58,9 @@ static void answer_with(uint64_t tag, size_t size)
     stand_forget(stand);
 }
 
-START_TEST(test_api_is_busy_when_it_works_on_too_many_calls)
+TEST_CASE("api_limits", "api_limits", .setup = setup, .teardown = teardown);
+
+TEST(test_api_is_busy_when_it_works_on_too_many_calls)
 {
     uint64_t last = 0;
     for (uint64_t i = 0; i < WIRE_API_CALLS_MAX; i++) {
@@ -73,7 +75,6 @@ START_TEST(test_api_is_busy_when_it_works_on_too_many_calls)
     read_handed_on();
     stand_nothing(stand);
 }
-END_TEST
 
 /* How many calls it takes at a time; all of them are answered with so many bytes. */
 static size_t calls_taken(size_t answer_bytes)
@@ -92,7 +93,7 @@ static size_t calls_taken(size_t answer_bytes)
     return count;
 }
 
-START_TEST(test_api_is_busy_when_answers_are_too_large_for_many_calls)
+TEST(test_api_is_busy_when_answers_are_too_large_for_many_calls)
 {
     const size_t large = (size_t)WIRE_VALUE_BYTES_MAX,
                  fitting = (size_t)WIRE_API_ANSWER_BYTES_MAX / large;
@@ -110,7 +111,6 @@ START_TEST(test_api_is_busy_when_answers_are_too_large_for_many_calls)
         ck_assert_uint_gt(count, before);
     }
 }
-END_TEST
 
 /* The API hears that so many bytes of answers were given in all, and says so many times that it
  * took them. */
@@ -124,7 +124,7 @@ static void assert_taken(uint64_t given, size_t times)
                           given);
 }
 
-START_TEST(test_api_says_now_and_then_that_it_took_answers_to_reads)
+TEST(test_api_says_now_and_then_that_it_took_answers_to_reads)
 {
     const uint64_t step = WIRE_UNTAKEN_BYTES / 4;
     assert_taken(step - 1, 0);
@@ -132,9 +132,8 @@ START_TEST(test_api_says_now_and_then_that_it_took_answers_to_reads)
     assert_taken(2 * step + 4, 0);
     assert_taken(5 * step, 1);
 }
-END_TEST
 
-START_TEST(test_api_is_busy_when_it_works_on_too_many_bytes)
+TEST(test_api_is_busy_when_it_works_on_too_many_bytes)
 {
     const uint64_t most = (uint64_t)WIRE_API_BYTES_MAX;
     uint8_t *fill;
@@ -153,18 +152,4 @@ START_TEST(test_api_is_busy_when_it_works_on_too_many_bytes)
     ask(500);
     read_handed_on();
     buf_unref(&large);
-}
-END_TEST
-
-Suite *api_limits_suite(void)
-{
-    Suite *suite = suite_create("api_limits");
-    TCase *tests = tcase_create("api_limits");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_api_is_busy_when_it_works_on_too_many_calls);
-    tcase_add_test(tests, test_api_is_busy_when_answers_are_too_large_for_many_calls);
-    tcase_add_test(tests, test_api_is_busy_when_it_works_on_too_many_bytes);
-    tcase_add_test(tests, test_api_says_now_and_then_that_it_took_answers_to_reads);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -49,7 +49,9 @@ static void assert_answer(uint64_t command, uint64_t tag)
     ck_assert_uint_eq(m->reply.status, WIRE_STATUS_OK);
 }
 
-START_TEST(test_api_orders_a_write_once_that_is_sent_again_meanwhile)
+TEST_CASE("api_repeat", "api_repeat", .setup = setup, .teardown = teardown);
+
+TEST(test_api_orders_a_write_once_that_is_sent_again_meanwhile)
 {
     write_as(5, 8);
     uint64_t first = ordered();
@@ -63,25 +65,12 @@ START_TEST(test_api_orders_a_write_once_that_is_sent_again_meanwhile)
     ordered();
     ck_assert_uint_eq(smr_api_counters(stand->role)->requests_joined, 1);
 }
-END_TEST
 
-START_TEST(test_api_orders_a_write_again_that_may_have_been_lost)
+TEST(test_api_orders_a_write_again_that_may_have_been_lost)
 {
     write_as(5, 8);
     ordered();
     stand_pass(stand, 10 * WIRE_SECOND);
     write_as(6, 8);
     assert_answer(ordered(), 6);
-}
-END_TEST
-
-Suite *api_repeat_suite(void)
-{
-    Suite *suite = suite_create("api_repeat");
-    TCase *tests = tcase_create("api_repeat");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_api_orders_a_write_once_that_is_sent_again_meanwhile);
-    tcase_add_test(tests, test_api_orders_a_write_again_that_may_have_been_lost);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

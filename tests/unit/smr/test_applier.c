@@ -1,7 +1,7 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static struct stand *stand;
@@ -110,7 +110,9 @@ static uint64_t open_session(wire_slot slot)
 
 /* --- slots -------------------------------------------------------------------------------------- */
 
-START_TEST(test_applier_applies_in_order_and_answers_the_calls_of_its_replica)
+TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_applier_applies_in_order_and_answers_the_calls_of_its_replica)
 {
     const struct wire_command commands[] = {command(WIRE_CALL_PLAIN, 11, "p"),
                                             command(WIRE_CALL_PLAIN, 12, "p!"),
@@ -126,9 +128,8 @@ START_TEST(test_applier_applies_in_order_and_answers_the_calls_of_its_replica)
     assert_result(15, WIRE_STATUS_OK, "2");
     ck_assert_uint_eq(smr_applier_applied(stand->role), 2);
 }
-END_TEST
 
-START_TEST(test_applier_leaves_answers_to_the_replica_and_life_that_took_the_calls)
+TEST(test_applier_leaves_answers_to_the_replica_and_life_that_took_the_calls)
 {
     struct wire_command plain = command(WIRE_CALL_PLAIN, 11, "p");
     feed_batch(stand, 1, (struct wire_batch){.origin = 1, .origin_start = 101}, &plain, 1);
@@ -136,9 +137,8 @@ START_TEST(test_applier_leaves_answers_to_the_replica_and_life_that_took_the_cal
     stand_nothing(stand);
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), 2);
 }
-END_TEST
 
-START_TEST(test_applier_applies_a_slot_once_and_none_before_its_predecessor)
+TEST(test_applier_applies_a_slot_once_and_none_before_its_predecessor)
 {
     feed_one(1, command(WIRE_CALL_PLAIN, 11, "p"));
     stand_forget(stand);
@@ -154,9 +154,8 @@ START_TEST(test_applier_applies_a_slot_once_and_none_before_its_predecessor)
     ck_assert_uint_eq(smr_applier_applied(stand->role), 3);
     ck_assert_uint_eq(counters()->applied_noops, 1);
 }
-END_TEST
 
-START_TEST(test_applier_keeps_no_more_than_a_window_that_came_before_its_turn)
+TEST(test_applier_keeps_no_more_than_a_window_that_came_before_its_turn)
 {
     wire_slot last = WIRE_WINDOW_SLOTS;
     for (wire_slot slot = last + 1; slot > 1; slot--)
@@ -167,9 +166,8 @@ START_TEST(test_applier_keeps_no_more_than_a_window_that_came_before_its_turn)
     feed_one(last + 1, command(WIRE_CALL_PLAIN, 9, "p"));
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), last + 1);
 }
-END_TEST
 
-START_TEST(test_applier_reports_progress_once_a_round_and_every_second)
+TEST(test_applier_reports_progress_once_a_round_and_every_second)
 {
     feed_noop(1, 0);
     feed_noop(2, 0);
@@ -185,9 +183,8 @@ START_TEST(test_applier_reports_progress_once_a_round_and_every_second)
     stand->role.ops->wake(stand->role.self, stand->now, &stand->out); /* too early: harmless */
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_applier_reports_many_slots_at_once)
+TEST(test_applier_reports_many_slots_at_once)
 {
     struct smr_config config = stand->config;
     config.timing.company = 20 * WIRE_MS;
@@ -205,11 +202,10 @@ START_TEST(test_applier_reports_many_slots_at_once)
     ck_assert_uint_eq(stand_sent(stand, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR, 0)->applied.slot,
                       WIRE_COMPANY_SLOTS + 3);
 }
-END_TEST
 
 /* --- sessions ------------------------------------------------------------------------------------- */
 
-START_TEST(test_applier_answers_repeat_from_table)
+TEST(test_applier_answers_repeat_from_table)
 {
     uint64_t session = open_session(1);
     feed_one(2, write_of(21, session, 1, 1));
@@ -225,9 +221,8 @@ START_TEST(test_applier_answers_repeat_from_table)
     ck_assert_uint_eq(counters()->calls_stale, 1);
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), 2);
 }
-END_TEST
 
-START_TEST(test_applier_keeps_answers_without_bytes_and_refusals_of_the_machine_too)
+TEST(test_applier_keeps_answers_without_bytes_and_refusals_of_the_machine_too)
 {
     uint64_t session = open_session(1);
     struct wire_command silent = write_of(21, session, 1, 1);
@@ -246,27 +241,24 @@ START_TEST(test_applier_keeps_answers_without_bytes_and_refusals_of_the_machine_
     }
     ck_assert_uint_eq(counters()->repeats_answered, 3);
 }
-END_TEST
 
-START_TEST(test_applier_never_applies_a_call_of_an_unknown_session)
+TEST(test_applier_never_applies_a_call_of_an_unknown_session)
 {
     feed_one(1, write_of(21, 77, 1, 1));
     assert_result(21, WIRE_STATUS_GONE, "");
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), 0);
     ck_assert_uint_eq(counters()->sessions_unknown, 1);
 }
-END_TEST
 
-START_TEST(test_applier_never_applies_a_call_past_the_window)
+TEST(test_applier_never_applies_a_call_past_the_window)
 {
     uint64_t session = open_session(1);
     feed_one(2, write_of(21, session, 1 + WIRE_SESSION_WINDOW, 1));
     assert_result(21, WIRE_STATUS_MALFORMED, "");
     ck_assert_uint_eq(stand_figure(stand, "machine.count"), 0);
 }
-END_TEST
 
-START_TEST(test_applier_names_sessions_by_their_place_in_the_log)
+TEST(test_applier_names_sessions_by_their_place_in_the_log)
 {
     const struct wire_command opens[] = {command(WIRE_CALL_OPEN, 1, ""),
                                          command(WIRE_CALL_OPEN, 2, "")};
@@ -278,10 +270,9 @@ START_TEST(test_applier_names_sessions_by_their_place_in_the_log)
     ck_assert_uint_eq(open_session(2), 2 * WIRE_BATCH_COMMANDS_MAX);
     ck_assert_uint_eq(counters()->sessions_opened, 3);
 }
-END_TEST
 
 /* A group in memory begins its log again, while its clients go on with what they had. */
-START_TEST(test_applier_takes_no_session_of_an_earlier_log_for_its_own)
+TEST(test_applier_takes_no_session_of_an_earlier_log_for_its_own)
 {
     struct wire_command open = command(WIRE_CALL_OPEN, 1, "");
     open.session = 101;
@@ -298,9 +289,8 @@ START_TEST(test_applier_takes_no_session_of_an_earlier_log_for_its_own)
     feed_batch(stand, 2, head, &late, 1);
     assert_result(21, WIRE_STATUS_GONE, "");
 }
-END_TEST
 
-START_TEST(test_applier_closes_a_session_once)
+TEST(test_applier_closes_a_session_once)
 {
     uint64_t session = open_session(1);
     struct wire_command close = command(WIRE_CALL_CLOSE, 31, "");
@@ -313,9 +303,8 @@ START_TEST(test_applier_closes_a_session_once)
     assert_result(21, WIRE_STATUS_GONE, "");
     ck_assert_uint_eq(counters()->sessions_closed, 1);
 }
-END_TEST
 
-START_TEST(test_applier_takes_at_most_a_second_of_log_time_from_a_batch)
+TEST(test_applier_takes_at_most_a_second_of_log_time_from_a_batch)
 {
     feed_noop(1, 400);
     ck_assert_uint_eq(stand_figure(stand, "applier.log_time_ms"), 400);
@@ -324,9 +313,12 @@ START_TEST(test_applier_takes_at_most_a_second_of_log_time_from_a_batch)
     feed_noop(3, UINT64_MAX);
     ck_assert_uint_eq(stand_figure(stand, "applier.log_time_ms"), 2400);
 }
-END_TEST
 
-START_TEST(test_applier_ends_a_session_after_a_day_of_log_time)
+/* This takes as long as all other tests together, so tests/mutants/run begins with those. */
+TEST_CASE("applier", "applier day", .setup = setup, .teardown = teardown, .timeout_s = 60,
+          .tags = "last");
+
+TEST(test_applier_ends_a_session_after_a_day_of_log_time)
 {
     uint64_t session = open_session(1);
     wire_slot slot = 1;
@@ -346,11 +338,12 @@ START_TEST(test_applier_ends_a_session_after_a_day_of_log_time)
     ck_assert_uint_eq(counters()->sessions_expired, 2);
     ck_assert_uint_eq(stand_figure(stand, "applier.sessions"), 0);
 }
-END_TEST
 
 /* --- replicas --------------------------------------------------------------------------------------- */
 
-START_TEST(test_applier_state_is_a_function_of_the_log_alone)
+TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_applier_state_is_a_function_of_the_log_alone)
 {
     struct stand *other = applier_new(2, 9);
     const struct wire_command open = command(WIRE_CALL_OPEN, 1, "");
@@ -370,9 +363,8 @@ START_TEST(test_applier_state_is_a_function_of_the_log_alone)
     ck_assert_uint_ne(smr_applier_digest(stand->role), before);
     stand_free(other);
 }
-END_TEST
 
-START_TEST(test_applier_digest_shows_log_time_and_sessions)
+TEST(test_applier_digest_shows_log_time_and_sessions)
 {
     struct stand *other = applier_new(1, 1);
     struct wire_batch later = our_head();
@@ -382,7 +374,6 @@ START_TEST(test_applier_digest_shows_log_time_and_sessions)
     ck_assert_uint_ne(smr_applier_digest(stand->role), smr_applier_digest(other->role));
     stand_free(other);
 }
-END_TEST
 
 /* --- reads ------------------------------------------------------------------------------------------ */
 
@@ -392,7 +383,7 @@ static void read_at(uint64_t tag, wire_slot index, const char *query)
                            .payload = text_buf(query)));
 }
 
-START_TEST(test_applier_answers_a_read_at_once_if_its_index_is_applied)
+TEST(test_applier_answers_a_read_at_once_if_its_index_is_applied)
 {
     feed_one(1, command(WIRE_CALL_PLAIN, 11, "p"));
     stand_forget(stand);
@@ -404,9 +395,8 @@ START_TEST(test_applier_answers_a_read_at_once_if_its_index_is_applied)
     assert_result(43, WIRE_STATUS_MALFORMED, "");
     ck_assert_uint_eq(counters()->reads_waited, 0);
 }
-END_TEST
 
-START_TEST(test_applier_holds_a_read_until_its_index_is_applied)
+TEST(test_applier_holds_a_read_until_its_index_is_applied)
 {
     for (uint64_t i = 0; i < 20; i++)
         read_at(100 + i, 1 + i % 2, "q");
@@ -424,7 +414,6 @@ START_TEST(test_applier_holds_a_read_until_its_index_is_applied)
     ck_assert_uint_eq(counters()->reads_waited, 20);
     read_at(200, 9, "q"); /* still waiting at the end: freed with the role */
 }
-END_TEST
 
 /* How many answers are on their way, by tags that count up. */
 static uint64_t answers_from(uint64_t tag)
@@ -435,7 +424,7 @@ static uint64_t answers_from(uint64_t tag)
     return tag - first;
 }
 
-START_TEST(test_applier_answers_no_more_reads_than_the_api_takes)
+TEST(test_applier_answers_no_more_reads_than_the_api_takes)
 {
     const uint64_t most = WIRE_UNTAKEN_BYTES / COUNTING_LARGE_BYTES;
     feed_noop(1, 0);
@@ -450,7 +439,6 @@ START_TEST(test_applier_answers_no_more_reads_than_the_api_takes)
     stand_until(stand, WIRE_MESSAGE_RESULT); /* the next one may have been refused */
     ck_assert_uint_eq(answers_from(most + most / 4), most);
 }
-END_TEST
 
 static void feed_foreign(wire_slot slot)
 {
@@ -459,7 +447,7 @@ static void feed_foreign(wire_slot slot)
 }
 
 /* Slot 3 is the first of a leader that came after the one that said "1" and "2". */
-START_TEST(test_applier_turns_down_a_read_that_a_later_leader_has_overtaken)
+TEST(test_applier_turns_down_a_read_that_a_later_leader_has_overtaken)
 {
     feed_foreign(1);
     feed_one(2, command(WIRE_CALL_PLAIN, 12, "p"));
@@ -476,9 +464,8 @@ START_TEST(test_applier_turns_down_a_read_that_a_later_leader_has_overtaken)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->reads_overtaken, 1);
 }
-END_TEST
 
-START_TEST(test_applier_of_a_chain_reads_whoever_ordered_what_it_applied)
+TEST(test_applier_of_a_chain_reads_whoever_ordered_what_it_applied)
 {
     struct smr_config config = stand_config(3);
     config.protocol = WIRE_PROTOCOL_CHAIN;
@@ -489,42 +476,4 @@ START_TEST(test_applier_of_a_chain_reads_whoever_ordered_what_it_applied)
     stand_forget(stand);
     read_at(41, 1, "q");
     assert_result(41, WIRE_STATUS_OK, "2");
-}
-END_TEST
-
-Suite *applier_suite(void)
-{
-    Suite *suite = suite_create("applier");
-    TCase *tests = tcase_create("applier");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_applier_applies_in_order_and_answers_the_calls_of_its_replica);
-    tcase_add_test(tests, test_applier_leaves_answers_to_the_replica_and_life_that_took_the_calls);
-    tcase_add_test(tests, test_applier_applies_a_slot_once_and_none_before_its_predecessor);
-    tcase_add_test(tests, test_applier_keeps_no_more_than_a_window_that_came_before_its_turn);
-    tcase_add_test(tests, test_applier_reports_progress_once_a_round_and_every_second);
-    tcase_add_test(tests, test_applier_reports_many_slots_at_once);
-    tcase_add_test(tests, test_applier_answers_repeat_from_table);
-    tcase_add_test(tests, test_applier_keeps_answers_without_bytes_and_refusals_of_the_machine_too);
-    tcase_add_test(tests, test_applier_never_applies_a_call_of_an_unknown_session);
-    tcase_add_test(tests, test_applier_never_applies_a_call_past_the_window);
-    tcase_add_test(tests, test_applier_names_sessions_by_their_place_in_the_log);
-    tcase_add_test(tests, test_applier_takes_no_session_of_an_earlier_log_for_its_own);
-    tcase_add_test(tests, test_applier_closes_a_session_once);
-    tcase_add_test(tests, test_applier_takes_at_most_a_second_of_log_time_from_a_batch);
-    tcase_add_test(tests, test_applier_state_is_a_function_of_the_log_alone);
-    tcase_add_test(tests, test_applier_digest_shows_log_time_and_sessions);
-    tcase_add_test(tests, test_applier_answers_a_read_at_once_if_its_index_is_applied);
-    tcase_add_test(tests, test_applier_holds_a_read_until_its_index_is_applied);
-    tcase_add_test(tests, test_applier_answers_no_more_reads_than_the_api_takes);
-    tcase_add_test(tests, test_applier_turns_down_a_read_that_a_later_leader_has_overtaken);
-    tcase_add_test(tests, test_applier_of_a_chain_reads_whoever_ordered_what_it_applied);
-    suite_add_tcase(suite, tests);
-    TCase *day = tcase_create("applier day");
-    tcase_add_checked_fixture(day, setup, teardown);
-    tcase_set_timeout(day, 60);
-    tcase_set_tags(day, "last"); /* as long as all others together: tests/mutants/run begins with those */
-    tcase_add_test(day, test_applier_ends_a_session_after_a_day_of_log_time);
-    suite_add_tcase(suite, day);
-    return suite;
 }

@@ -8,7 +8,7 @@
 #include "smr/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 enum { COMMAND_BYTES = 10 }; /* what a command counts as changed */
@@ -274,7 +274,9 @@ static const struct smr_counters *counters(void)
 /* --- when
  * ----------------------------------------------------------------------------------------- */
 
-START_TEST(test_checkpoint_begins_when_enough_has_changed)
+TEST_CASE("checkpoint", "checkpoint", .setup = setup, .teardown = teardown);
+
+TEST(test_checkpoint_begins_when_enough_has_changed)
 {
     struct smr_checkpointing when = never;
     when.changed_bytes = 5 * COMMAND_BYTES;
@@ -289,9 +291,8 @@ START_TEST(test_checkpoint_begins_when_enough_has_changed)
     stand_nothing(stand);
     buf_unref(&image);
 }
-END_TEST
 
-START_TEST(test_checkpoint_begins_when_enough_slots_were_applied)
+TEST(test_checkpoint_begins_when_enough_slots_were_applied)
 {
     struct smr_checkpointing when = never;
     when.slots = 8;
@@ -311,10 +312,9 @@ START_TEST(test_checkpoint_begins_when_enough_slots_were_applied)
     image = assert_checkpoint(20);
     buf_unref(&image);
 }
-END_TEST
 
 /* Else all replicas would write checkpoints at the same time, and nobody were left to answer. */
-START_TEST(test_checkpoint_of_each_replica_has_its_turn)
+TEST(test_checkpoint_of_each_replica_has_its_turn)
 {
     static const wire_slot first[] = {9, 6, 3};
     struct smr_checkpointing when = never;
@@ -335,7 +335,6 @@ START_TEST(test_checkpoint_of_each_replica_has_its_turn)
         ck_assert_uint_eq(slot, first[replica]);
     }
 }
-END_TEST
 
 /* Slot `slot` alone; `behind`: many more are to come. */
 static void feed_behind(wire_slot slot, bool behind)
@@ -347,7 +346,7 @@ static void feed_behind(wire_slot slot, bool behind)
 }
 
 /* One would take from it what it needs to come back. */
-START_TEST(test_checkpoint_of_who_is_behind_comes_later)
+TEST(test_checkpoint_of_who_is_behind_comes_later)
 {
     struct smr_checkpointing when = never;
     when.slots = 8;
@@ -365,9 +364,8 @@ START_TEST(test_checkpoint_of_who_is_behind_comes_later)
     feed_behind(slot, false); /* it keeps up again */
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 1);
 }
-END_TEST
 
-START_TEST(test_checkpoint_begins_when_enough_log_was_applied)
+TEST(test_checkpoint_begins_when_enough_log_was_applied)
 {
     struct smr_checkpointing when = never;
     struct buf *one = batch_of("w");
@@ -390,10 +388,9 @@ START_TEST(test_checkpoint_begins_when_enough_log_was_applied)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 0);
     buf_unref(&one);
 }
-END_TEST
 
 /* The log cannot be cut before, and takes the rest. */
-START_TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_it)
+TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_it)
 {
     begin_life(never);
     stand_forget(stand);
@@ -415,7 +412,6 @@ START_TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_it)
     assert_applied(7, 6);
     stand_nothing(stand);
 }
-END_TEST
 
 static void pass_a_second(void)
 {
@@ -426,7 +422,7 @@ static void pass_a_second(void)
 
 /* What frees room does so with a checkpoint: with more changes than fit into one nothing would ever be freed. Log time
  * goes on. */
-START_TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
+TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
 {
     begin_life(never);
     urge = SMR_URGE_SOON;
@@ -445,11 +441,10 @@ START_TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
     pass_a_second();
     ck_assert(!stand_find(stand, WIRE_MESSAGE_PRESSURE)->pressure.on);
 }
-END_TEST
 
 /* A follower that applies more than its checkpoints keep up with could never make one again. Where one finds no room all
  * the same it goes on, since reads wait for what is applied. */
-START_TEST(test_replica_applies_no_more_than_a_checkpoint_has_room_for)
+TEST(test_replica_applies_no_more_than_a_checkpoint_has_room_for)
 {
     const wire_slot most = 64 * 1024 / COMMAND_BYTES + 2; /* the first one opens a session */
     begin_life(never);
@@ -461,11 +456,10 @@ START_TEST(test_replica_applies_no_more_than_a_checkpoint_has_room_for)
     feed_slots(most + 1, most + 5);
     ck_assert_uint_eq(smr_applier_applied(stand->role), most + 5);
 }
-END_TEST
 
 /* On a full disk pairs are deleted after a checkpoint with their values found no room. The same checkpoint would never
  * find any; but one that another thread may be writing stays as it is. */
-START_TEST(test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save)
+TEST(test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save)
 {
     begin_life(never);
     feed_slots(1, 4);
@@ -484,10 +478,9 @@ START_TEST(test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save)
     ck_assert_uint_eq(counters()->checkpoints, 1);
     undone = false;
 }
-END_TEST
 
 /* The machine has not changed, but only a checkpoint lets the log be cut. */
-START_TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_the_log)
+TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_the_log)
 {
     begin_life(never);
     stand_forget(stand);
@@ -507,9 +500,8 @@ START_TEST(test_checkpoint_begins_before_the_disk_has_no_room_for_the_log)
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR, 0);
     ck_assert_uint_eq(m->applied.need, 2 * COMMAND_BYTES + size); /* the next one has an image, too */
 }
-END_TEST
 
-START_TEST(test_checkpoint_of_an_idle_replica_is_not_made_again)
+TEST(test_checkpoint_of_an_idle_replica_is_not_made_again)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -527,10 +519,9 @@ START_TEST(test_checkpoint_of_an_idle_replica_is_not_made_again)
     stand_pass(stand, 10 * WIRE_SECOND);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 0);
 }
-END_TEST
 
 /* An installed snapshot is as good. While it is installed the acceptor goes on saying that it is wanted. */
-START_TEST(test_checkpoint_is_fetched_from_nobody_once_it_is_here)
+TEST(test_checkpoint_is_fetched_from_nobody_once_it_is_here)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -542,9 +533,8 @@ START_TEST(test_checkpoint_is_fetched_from_nobody_once_it_is_here)
     stand_feed(writer, FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = 4, .leader = 1}));
     ck_assert_uint_eq(stand_count(writer, WIRE_MESSAGE_SNAPSHOT_ASK), 1);
 }
-END_TEST
 
-START_TEST(test_checkpoint_needs_a_base)
+TEST(test_checkpoint_needs_a_base)
 {
     struct smr_config config = stand_config(3);
     begin_life(never);
@@ -559,12 +549,11 @@ START_TEST(test_checkpoint_needs_a_base)
     stand_nothing(plain);
     stand_free(plain);
 }
-END_TEST
 
 /* --- how
  * ------------------------------------------------------------------------------------------ */
 
-START_TEST(test_checkpoint_counts_as_saved_only_once_it_is_durable)
+TEST(test_checkpoint_counts_as_saved_only_once_it_is_durable)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -583,9 +572,8 @@ START_TEST(test_checkpoint_counts_as_saved_only_once_it_is_durable)
     ck_assert_uint_eq(counters()->checkpoints, 1);
     buf_unref(&image);
 }
-END_TEST
 
-START_TEST(test_checkpoint_that_finds_no_room_is_tried_again_as_it_was)
+TEST(test_checkpoint_that_finds_no_room_is_tried_again_as_it_was)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -618,12 +606,11 @@ START_TEST(test_checkpoint_that_finds_no_room_is_tried_again_as_it_was)
     buf_unref(&image);
     buf_unref(&first);
 }
-END_TEST
 
 /* --- the next life
  * -------------------------------------------------------------------------------- */
 
-START_TEST(test_checkpoint_and_the_tail_of_the_log_make_the_same_state)
+TEST(test_checkpoint_and_the_tail_of_the_log_make_the_same_state)
 {
     struct smr_checkpointing when = never;
     when.slots = 10;
@@ -644,10 +631,9 @@ START_TEST(test_checkpoint_and_the_tail_of_the_log_make_the_same_state)
     assert_applied(17, 10);
     ck_assert_uint_eq(smr_applier_digest(stand->role), digest);
 }
-END_TEST
 
 /* Else a write whose answer got lost would count twice. */
-START_TEST(test_checkpoint_remembers_what_was_answered)
+TEST(test_checkpoint_remembers_what_was_answered)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -670,9 +656,8 @@ START_TEST(test_checkpoint_remembers_what_was_answered)
     ck_assert_uint_eq(wire_read_uint(&in, UINT64_MAX), 4);
     ck_assert_uint_eq(counters()->repeats_answered, 1);
 }
-END_TEST
 
-START_TEST(test_checkpoint_that_was_never_finished_changes_nothing)
+TEST(test_checkpoint_that_was_never_finished_changes_nothing)
 {
     struct smr_checkpointing always = {0};
     begin_life(always);
@@ -685,7 +670,6 @@ START_TEST(test_checkpoint_that_was_never_finished_changes_nothing)
     assert_applied(0, 0);
     ck_assert_uint_eq(counters()->restores, 0);
 }
-END_TEST
 
 static void assert_refused(struct span image)
 {
@@ -696,7 +680,7 @@ static void assert_refused(struct span image)
     end_life();
 }
 
-START_TEST(test_checkpoint_that_makes_no_sense_ends_the_process)
+TEST(test_checkpoint_that_makes_no_sense_ends_the_process)
 {
     struct smr_image image = {.cluster = stand_sender(WIRE_ROLE_APPLIER, 0).cluster, .applied = 5};
     struct wire_writer bytes = {0}, sessions = {0};
@@ -720,10 +704,9 @@ START_TEST(test_checkpoint_that_makes_no_sense_ends_the_process)
     wire_writer_free(&bytes);
     wire_writer_free(&sessions);
 }
-END_TEST
 
 /* Directories that changed places: keys of one partition under the log of another. */
-START_TEST(test_checkpoint_of_another_group_ends_the_process)
+TEST(test_checkpoint_of_another_group_ends_the_process)
 {
     struct smr_config config = stand_config(3);
     struct smr_checkpointing always = {0};
@@ -741,34 +724,4 @@ START_TEST(test_checkpoint_of_another_group_ends_the_process)
         ck_assert_int_eq(other->out.fatal, i == 0 ? WIRE_OK : WIRE_DAMAGED);
         stand_free(other);
     }
-}
-END_TEST
-
-Suite *checkpoint_suite(void)
-{
-    Suite *suite = suite_create("checkpoint");
-    TCase *tests = tcase_create("checkpoint");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_checkpoint_begins_when_enough_has_changed);
-    tcase_add_test(tests, test_checkpoint_begins_when_enough_slots_were_applied);
-    tcase_add_test(tests, test_checkpoint_of_each_replica_has_its_turn);
-    tcase_add_test(tests, test_checkpoint_of_who_is_behind_comes_later);
-    tcase_add_test(tests, test_checkpoint_begins_when_enough_log_was_applied);
-    tcase_add_test(tests, test_checkpoint_begins_before_the_disk_has_no_room_for_it);
-    tcase_add_test(tests, test_checkpoint_begins_before_the_disk_has_no_room_for_the_log);
-    tcase_add_test(tests, test_no_more_is_changed_than_a_checkpoint_has_room_for);
-    tcase_add_test(tests, test_replica_applies_no_more_than_a_checkpoint_has_room_for);
-    tcase_add_test(tests, test_checkpoint_without_room_is_made_anew_once_there_is_less_to_save);
-    tcase_add_test(tests, test_checkpoint_of_an_idle_replica_is_not_made_again);
-    tcase_add_test(tests, test_checkpoint_is_fetched_from_nobody_once_it_is_here);
-    tcase_add_test(tests, test_checkpoint_needs_a_base);
-    tcase_add_test(tests, test_checkpoint_counts_as_saved_only_once_it_is_durable);
-    tcase_add_test(tests, test_checkpoint_that_finds_no_room_is_tried_again_as_it_was);
-    tcase_add_test(tests, test_checkpoint_and_the_tail_of_the_log_make_the_same_state);
-    tcase_add_test(tests, test_checkpoint_remembers_what_was_answered);
-    tcase_add_test(tests, test_checkpoint_that_was_never_finished_changes_nothing);
-    tcase_add_test(tests, test_checkpoint_that_makes_no_sense_ends_the_process);
-    tcase_add_test(tests, test_checkpoint_of_another_group_ends_the_process);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

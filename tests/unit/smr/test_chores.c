@@ -3,7 +3,7 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static enum smr_urge urge; /* of the machine */
@@ -61,7 +61,9 @@ static size_t chores_within(wire_time time)
     return count;
 }
 
-START_TEST(test_applier_asks_for_a_chore_each_half_second_while_there_are_any)
+TEST_CASE("chores", "chores", .setup = setup, .teardown = teardown);
+
+TEST(test_applier_asks_for_a_chore_each_half_second_while_there_are_any)
 {
     ck_assert_uint_eq(chores_within(2 * WIRE_SECOND), 0);
     urge = SMR_URGE_SOON;
@@ -72,19 +74,17 @@ START_TEST(test_applier_asks_for_a_chore_each_half_second_while_there_are_any)
     urge = SMR_URGE_NONE;
     ck_assert_uint_eq(chores_within(2 * WIRE_SECOND), 0);
 }
-END_TEST
 
-START_TEST(test_applier_does_an_urgent_chore_at_once)
+TEST(test_applier_does_an_urgent_chore_at_once)
 {
     urge = SMR_URGE_NOW;
     stand_settle(stand);
     const struct wire_message *chore = stand_sent(stand, WIRE_MESSAGE_CHORE, WIRE_ROLE_API, 0);
     ck_assert(span_equal(buf_span(chore->payload), span_text("p")));
 }
-END_TEST
 
 /* And the chore of each half second goes on as if there were none. */
-START_TEST(test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot)
+TEST(test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot)
 {
     urge = SMR_URGE_SOON;
     chores();
@@ -101,10 +101,9 @@ START_TEST(test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot)
     ck_assert_uint_eq(chores_within(190 * WIRE_MS), 0);
     ck_assert_uint_eq(chores_within(20 * WIRE_MS), 1);
 }
-END_TEST
 
 /* The state may be that of one slot or another. */
-START_TEST(test_applier_has_no_chores_while_a_snapshot_is_installed)
+TEST(test_applier_has_no_chores_while_a_snapshot_is_installed)
 {
     urge = SMR_URGE_NOW;
     stand_feed(stand, FROM(CHECKPOINTER, 0, STAGED, .staged = {.slot = 9}));
@@ -113,7 +112,6 @@ START_TEST(test_applier_has_no_chores_while_a_snapshot_is_installed)
                FROM(CHECKPOINTER, 0, INSTALLED, .installed = {.slot = 9, .outcome = WIRE_FULL}));
     ck_assert_uint_eq(chores(), 1);
 }
-END_TEST
 
 static struct stand *api;
 
@@ -143,7 +141,7 @@ static uint64_t ordered(void)
 }
 
 /* While nothing can be ordered they would pile up. */
-START_TEST(test_api_has_chores_ordered_one_at_a_time_while_it_leads)
+TEST(test_api_has_chores_ordered_one_at_a_time_while_it_leads)
 {
     static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
     struct smr_config config = stand_config(3);
@@ -162,19 +160,4 @@ START_TEST(test_api_has_chores_ordered_one_at_a_time_while_it_leads)
     ordered();
     ck_assert_uint_eq(smr_api_counters(api->role)->results_unclaimed, 0);
     stand_free(api);
-}
-END_TEST
-
-Suite *chores_suite(void)
-{
-    Suite *suite = suite_create("chores");
-    TCase *tests = tcase_create("chores");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_applier_asks_for_a_chore_each_half_second_while_there_are_any);
-    tcase_add_test(tests, test_applier_does_an_urgent_chore_at_once);
-    tcase_add_test(tests, test_applier_has_time_ordered_once_for_all_reads_that_wait_at_a_slot);
-    tcase_add_test(tests, test_applier_has_no_chores_while_a_snapshot_is_installed);
-    tcase_add_test(tests, test_api_has_chores_ordered_one_at_a_time_while_it_leads);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

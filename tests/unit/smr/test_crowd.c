@@ -1,6 +1,6 @@
 /* When many clients count as a crowd. */
 #include "smr/crowd.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_crowd crowd;
 static wire_time now;
@@ -24,7 +24,9 @@ static void let_call(unsigned clients, unsigned calls, unsigned share)
     now += SMR_CROWD_PERIOD;
 }
 
-START_TEST(test_crowd_is_seen_a_period_later_and_for_as_long_as_it_lasts)
+TEST_CASE("crowd", "crowd", .setup = setup);
+
+TEST(test_crowd_is_seen_a_period_later_and_for_as_long_as_it_lasts)
 {
     let_call(100, 4, 2);
     ck_assert_int_ne(crowd.load, SMR_LOAD_CROWD);
@@ -36,10 +38,9 @@ START_TEST(test_crowd_is_seen_a_period_later_and_for_as_long_as_it_lasts)
     let_call(1, 40, 1);
     ck_assert_int_ne(crowd.load, SMR_LOAD_CROWD);
 }
-END_TEST
 
 /* However often they call. */
-START_TEST(test_crowd_is_not_a_few_clients)
+TEST_LOOP(test_crowd_is_not_a_few_clients, 0, 4)
 {
     static const unsigned few[] = {1, 10, 30, 40};
     for (int period = 0; period < 4; period++) {
@@ -47,9 +48,8 @@ START_TEST(test_crowd_is_not_a_few_clients)
         ck_assert_int_ne(crowd.load, SMR_LOAD_CROWD);
     }
 }
-END_TEST
 
-START_TEST(test_crowd_that_only_reads_is_none)
+TEST(test_crowd_that_only_reads_is_none)
 {
     for (int period = 0; period < 3; period++)
         let_call(100, 20, 0);
@@ -61,9 +61,8 @@ START_TEST(test_crowd_that_only_reads_is_none)
         let_call(100, 20, 5);
     ck_assert_int_eq(crowd.load, SMR_LOAD_CROWD);
 }
-END_TEST
 
-START_TEST(test_crowd_that_went_away_is_forgotten)
+TEST(test_crowd_that_went_away_is_forgotten)
 {
     let_call(100, 4, 1);
     let_call(100, 4, 1);
@@ -72,9 +71,8 @@ START_TEST(test_crowd_that_went_away_is_forgotten)
     let_call(1, 1, 1);
     ck_assert_int_ne(crowd.load, SMR_LOAD_CROWD);
 }
-END_TEST
 
-START_TEST(test_crowd_of_one_is_a_lone_client)
+TEST(test_crowd_of_one_is_a_lone_client)
 {
     let_call(1, 20, 0);
     let_call(1, 20, 2);
@@ -88,10 +86,9 @@ START_TEST(test_crowd_of_one_is_a_lone_client)
     let_call(1, 20, 1);
     ck_assert_int_eq(crowd.load, SMR_LOAD_LONE);
 }
-END_TEST
 
 /* Whoever spins for it takes the processors from those who work on its other calls. */
-START_TEST(test_crowd_of_one_with_calls_in_flight_is_no_lone_client)
+TEST(test_crowd_of_one_with_calls_in_flight_is_no_lone_client)
 {
     open = 1;
     let_call(1, 20, 1);
@@ -101,20 +98,4 @@ START_TEST(test_crowd_of_one_with_calls_in_flight_is_no_lone_client)
     let_call(1, 20, 1);
     let_call(1, 20, 1);
     ck_assert_int_eq(crowd.load, SMR_LOAD_LONE);
-}
-END_TEST
-
-Suite *crowd_suite(void)
-{
-    Suite *suite = suite_create("crowd");
-    TCase *tests = tcase_create("crowd");
-    tcase_add_checked_fixture(tests, setup, NULL);
-    tcase_add_test(tests, test_crowd_is_seen_a_period_later_and_for_as_long_as_it_lasts);
-    tcase_add_loop_test(tests, test_crowd_is_not_a_few_clients, 0, 4);
-    tcase_add_test(tests, test_crowd_that_only_reads_is_none);
-    tcase_add_test(tests, test_crowd_that_went_away_is_forgotten);
-    tcase_add_test(tests, test_crowd_of_one_is_a_lone_client);
-    tcase_add_test(tests, test_crowd_of_one_with_calls_in_flight_is_no_lone_client);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

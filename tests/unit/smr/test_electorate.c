@@ -6,7 +6,7 @@
 #include "smr/paxos/proposer.h"
 #include "smr/proposer/proposer.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 #define ROUND(number, n) ((number)*WIRE_ELECTORATE_ROUNDS + (n))
 
@@ -139,7 +139,9 @@ static struct wire_consult_body next_call(void)
     return stand_find(stand, WIRE_MESSAGE_CONSULT)->consult;
 }
 
-START_TEST(test_first_leader_needs_a_majority_of_the_voters_before_too)
+TEST_CASE("electorate", "electorate", .teardown = teardown);
+
+TEST(test_first_leader_needs_a_majority_of_the_voters_before_too)
 {
     begin_proposer(0, &growing);
     campaign();
@@ -147,28 +149,25 @@ START_TEST(test_first_leader_needs_a_majority_of_the_voters_before_too)
     ck_assert(!promise(3) && !promise(4));
     ck_assert(promise(1));
 }
-END_TEST
 
-START_TEST(test_first_leader_needs_a_majority_of_the_new_voters)
+TEST(test_first_leader_needs_a_majority_of_the_new_voters)
 {
     begin_proposer(0, &shrinking);
     campaign();
     ck_assert(!promise(3) && !promise(4));
     ck_assert(promise(2));
 }
-END_TEST
 
-START_TEST(test_candidate_of_a_settled_electorate_needs_its_voters_alone)
+TEST(test_candidate_of_a_settled_electorate_needs_its_voters_alone)
 {
     begin_proposer(0, &grown);
     campaign();
     ck_assert(!promise(3));
     ck_assert(promise(4));
 }
-END_TEST
 
 /* These promises may be older than the history that their seats got since. */
-START_TEST(test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_amid_its_campaign)
+TEST(test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_amid_its_campaign)
 {
     begin_proposer(0, &growing);
     campaign();
@@ -177,9 +176,8 @@ START_TEST(test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_a
     ck_assert(!promise(4));
     ck_assert(promise(1));
 }
-END_TEST
 
-START_TEST(test_promise_of_a_released_program_does_not_count)
+TEST(test_promise_of_a_released_program_does_not_count)
 {
     begin_proposer(0, &shrunk);
     campaign();
@@ -188,9 +186,8 @@ START_TEST(test_promise_of_a_released_program_does_not_count)
     stamp = wire_electorate_stamp(&shrunk);
     ck_assert(promise(2));
 }
-END_TEST
 
-START_TEST(test_promise_of_an_older_disk_than_the_electorate_names_does_not_count)
+TEST(test_promise_of_an_older_disk_than_the_electorate_names_does_not_count)
 {
     struct wire_electorate named = shrunk;
     named.disks[1] = 2;
@@ -199,9 +196,8 @@ START_TEST(test_promise_of_an_older_disk_than_the_electorate_names_does_not_coun
     ck_assert(!promise(1));
     ck_assert(promise(2));
 }
-END_TEST
 
-START_TEST(test_candidate_tries_the_electorate_before_every_other_time)
+TEST(test_candidate_tries_the_electorate_before_every_other_time)
 {
     begin_proposer(0, &growing);
     for (int i = 0; i < 4; i++) {
@@ -209,27 +205,24 @@ START_TEST(test_candidate_tries_the_electorate_before_every_other_time)
         ck_assert_uint_eq(ballot.round, ROUND(1 - i % 2, 1));
     }
 }
-END_TEST
 
-START_TEST(test_seat_without_a_vote_asks_the_managers_and_never_stands)
+TEST_LOOP(test_seat_without_a_vote_asks_the_managers_and_never_stands, 0, 2)
 {
     begin_proposer(4, _i == 0 ? &three : &shrunk);
     stand_pass(stand, 10 * WIRE_SECOND);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ASK), 0);
     ck_assert_uint_ge(stand_count(stand, WIRE_MESSAGE_CONSULT), 9);
 }
-END_TEST
 
-START_TEST(test_seat_that_is_to_go_stands_until_the_change_is_settled)
+TEST(test_seat_that_is_to_go_stands_until_the_change_is_settled)
 {
     begin_proposer(4, &shrinking);
     campaign();
     ck_assert(!promise(0) && !promise(3));
     ck_assert(promise(1));
 }
-END_TEST
 
-START_TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
+TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
 {
     begin_proposer(0, &three);
     plan(&three, 5, 5);
@@ -249,9 +242,8 @@ START_TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
     stand_pass(stand, WIRE_SECOND / 2);
     ck_assert(!smr_proposer_leads(stand->role));
 }
-END_TEST
 
-START_TEST(test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates)
+TEST_LOOP(test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates, 0, 2)
 {
     lead(&three);
     plan(&three, 5, 5);
@@ -265,9 +257,8 @@ START_TEST(test_change_begins_once_each_new_voter_has_caught_up_and_knows_electo
     ck_assert_mem_eq(call.about.disks, growing.disks, sizeof growing.disks);
     ck_assert(call.about.number == 1 && call.about.voters == 5);
 }
-END_TEST
 
-START_TEST(test_change_is_settled_once_a_majority_holds_the_opening_batch)
+TEST(test_change_is_settled_once_a_majority_holds_the_opening_batch)
 {
     lead(&shrinking);
     plan(&shrinking, 3, 5);
@@ -277,9 +268,8 @@ START_TEST(test_change_is_settled_once_a_majority_holds_the_opening_batch)
     accepted(1, 1, 1);
     ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_SETTLE);
 }
-END_TEST
 
-START_TEST(test_leader_of_the_electorate_before_settles_nothing)
+TEST(test_leader_of_the_electorate_before_settles_nothing)
 {
     lead(&five);
     know(&shrinking);
@@ -288,9 +278,8 @@ START_TEST(test_leader_of_the_electorate_before_settles_nothing)
         accepted(i, 1, 1);
     ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_ASK);
 }
-END_TEST
 
-START_TEST(test_seats_retire_once_a_majority_of_the_voters_has_the_settled_electorate)
+TEST(test_seats_retire_once_a_majority_of_the_voters_has_the_settled_electorate)
 {
     lead(&shrunk);
     plan(&shrunk, 3, 5);
@@ -300,9 +289,8 @@ START_TEST(test_seats_retire_once_a_majority_of_the_voters_has_the_settled_elect
     tell(002, &shrunk);
     ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_RETIRE);
 }
-END_TEST
 
-START_TEST(test_late_plan_changes_nothing)
+TEST(test_late_plan_changes_nothing)
 {
     lead(&shrunk);
     plan(&shrunk, 3, 3);
@@ -310,7 +298,6 @@ START_TEST(test_late_plan_changes_nothing)
     ck_assert_uint_eq(stand_figure(stand, "proposer.replica_count"), 3);
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- an acceptor ------------------------------------------------------------------------------ */
 
@@ -336,7 +323,7 @@ static bool is_promised(uint64_t round)
     return stand_count(stand, WIRE_MESSAGE_PROMISE) == 1;
 }
 
-START_TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
+TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
 {
     begin_acceptor(&three, 1);
     stamp = wire_electorate_stamp(&growing);
@@ -352,27 +339,24 @@ START_TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
     stand_restart_acceptor(stand, true);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.voters"), 5);
 }
-END_TEST
 
 /* It takes the next round above what it has seen, and would count two of three. */
-START_TEST(test_released_program_gets_no_promise_in_a_later_electorate)
+TEST(test_released_program_gets_no_promise_in_a_later_electorate)
 {
     begin_acceptor(&grown, 1);
     stamp = 0;
     ck_assert(!is_promised(ROUND(1, 7)));
 }
-END_TEST
 
-START_TEST(test_electorate_before_gets_promises_until_the_change_is_settled)
+TEST_LOOP(test_electorate_before_gets_promises_until_the_change_is_settled, 0, 2)
 {
     begin_acceptor(_i == 0 ? &growing : &grown, 1);
     stamp = 0;
     ck_assert_int_eq(is_promised(7), _i == 0);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ELECTORATE), 1);
 }
-END_TEST
 
-START_TEST(test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered)
+TEST(test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered)
 {
     begin_acceptor(&grown, 1);
     stamp = 0;
@@ -380,7 +364,6 @@ START_TEST(test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered
     stand_sent(stand, WIRE_MESSAGE_ELECTORATE, WIRE_ROLE_LEARNER, 1);
     stand_nothing(stand);
 }
-END_TEST
 
 /* Whether the new disk has enough answers afterwards. */
 static bool witness(wire_replica from)
@@ -395,15 +378,14 @@ static bool witness(wire_replica from)
     return stand_figure(stand, "acceptor.wanted_slot") == 9;
 }
 
-START_TEST(test_new_disk_counts_the_answers_of_voters_alone)
+TEST(test_new_disk_counts_the_answers_of_voters_alone)
 {
     begin_acceptor(&shrunk, 2);
     ck_assert(!witness(3) && !witness(4) && !witness(1));
     ck_assert(witness(2));
 }
-END_TEST
 
-START_TEST(test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_new_voters)
+TEST(test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_new_voters)
 {
     begin_acceptor(&growing, 2);
     ck_assert(!witness(1) && !witness(2));
@@ -412,9 +394,8 @@ START_TEST(test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_
     ck_assert(!witness(1) && !witness(2));
     ck_assert(witness(4));
 }
-END_TEST
 
-START_TEST(test_disk_ends_that_an_electorate_puts_out_of_date)
+TEST(test_disk_ends_that_an_electorate_puts_out_of_date)
 {
     struct wire_electorate named = grown;
     struct smr_out out = {0};
@@ -424,42 +405,4 @@ START_TEST(test_disk_ends_that_an_electorate_puts_out_of_date)
     stand->role.ops->durable(stand->role.self, stand->now, &out);
     ck_assert_int_eq(out.fatal, WIRE_IDENTITY);
     smr_out_free(&out);
-}
-END_TEST
-
-Suite *electorate_suite(void)
-{
-    Suite *suite = suite_create("electorate");
-    TCase *tests = tcase_create("electorate");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests, test_first_leader_needs_a_majority_of_the_voters_before_too);
-    tcase_add_test(tests, test_first_leader_needs_a_majority_of_the_new_voters);
-    tcase_add_test(tests, test_candidate_of_a_settled_electorate_needs_its_voters_alone);
-    tcase_add_test(
-        tests,
-        test_candidate_keeps_the_old_majority_if_it_hears_of_the_settlement_amid_its_campaign);
-    tcase_add_test(tests, test_promise_of_a_released_program_does_not_count);
-    tcase_add_test(tests, test_promise_of_an_older_disk_than_the_electorate_names_does_not_count);
-    tcase_add_test(tests, test_candidate_tries_the_electorate_before_every_other_time);
-    tcase_add_loop_test(tests, test_seat_without_a_vote_asks_the_managers_and_never_stands, 0, 2);
-    tcase_add_test(tests, test_seat_that_is_to_go_stands_until_the_change_is_settled);
-    tcase_add_test(tests, test_seats_without_a_vote_choose_nothing_and_give_no_lease);
-    tcase_add_loop_test(
-        tests, test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates, 0, 2);
-    tcase_add_test(tests, test_change_is_settled_once_a_majority_holds_the_opening_batch);
-    tcase_add_test(tests,
-                   test_seats_retire_once_a_majority_of_the_voters_has_the_settled_electorate);
-    tcase_add_test(tests, test_leader_of_the_electorate_before_settles_nothing);
-    tcase_add_test(tests, test_late_plan_changes_nothing);
-    tcase_add_test(tests, test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk);
-    tcase_add_test(tests, test_released_program_gets_no_promise_in_a_later_electorate);
-    tcase_add_loop_test(tests, test_electorate_before_gets_promises_until_the_change_is_settled, 0,
-                        2);
-    tcase_add_test(tests, test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered);
-    tcase_add_test(tests, test_new_disk_counts_the_answers_of_voters_alone);
-    tcase_add_test(
-        tests, test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_new_voters);
-    tcase_add_test(tests, test_disk_ends_that_an_electorate_puts_out_of_date);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

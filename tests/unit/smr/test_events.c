@@ -7,7 +7,7 @@
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 
 static void assert_figure(struct wire_reader *in, const char *name, const char *text)
@@ -20,7 +20,9 @@ static void assert_figure(struct wire_reader *in, const char *name, const char *
                   (const char *)figure.text.data);
 }
 
-START_TEST(test_events_say_how_long_ago_what_happened)
+TEST_CASE("events", "events");
+
+TEST(test_events_say_how_long_ago_what_happened)
 {
     struct smr_events events = {0};
     struct wire_writer out = {0};
@@ -36,9 +38,8 @@ START_TEST(test_events_say_how_long_ago_what_happened)
     ck_assert(!wire_read_more(&in));
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_events_forget_the_oldest_and_keep_their_numbers)
+TEST(test_events_forget_the_oldest_and_keep_their_numbers)
 {
     struct smr_events events = {0};
     struct wire_writer out = {0};
@@ -55,11 +56,10 @@ START_TEST(test_events_forget_the_oldest_and_keep_their_numbers)
     ck_assert(!wire_figure_next(&in, &figure) && !in.bad);
     wire_writer_free(&out);
 }
-END_TEST
 
 static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
 
-START_TEST(test_api_measures_calls_from_taking_to_answering)
+TEST(test_api_measures_calls_from_taking_to_answering)
 {
     struct smr_config config = stand_config(3);
     struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
@@ -82,9 +82,8 @@ START_TEST(test_api_measures_calls_from_taking_to_answering)
     ck_assert_uint_eq(stand_figure(stand, "stage.apply_us_max"), 30);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_measures_the_stages_of_a_call)
+TEST(test_proposer_measures_the_stages_of_a_call)
 {
     struct stand *stand = stand_proposer(3);
     struct wire_ballot ballot = campaign_open(stand, 0, 7);
@@ -101,17 +100,4 @@ START_TEST(test_proposer_measures_the_stages_of_a_call)
     ck_assert_uint_eq(stand_figure(stand, "stage.queue_us_max"), 40);
     ck_assert_uint_eq(stand_figure(stand, "stage.quorum_us_max"), 300);
     stand_free(stand);
-}
-END_TEST
-
-Suite *events_suite(void)
-{
-    Suite *suite = suite_create("events");
-    TCase *tests = tcase_create("events");
-    tcase_add_test(tests, test_events_say_how_long_ago_what_happened);
-    tcase_add_test(tests, test_events_forget_the_oldest_and_keep_their_numbers);
-    tcase_add_test(tests, test_proposer_measures_the_stages_of_a_call);
-    tcase_add_test(tests, test_api_measures_calls_from_taking_to_answering);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 #define LEADER 3 /* of five; replica 4 stands before replica 0, which is tested */
 
@@ -69,7 +69,9 @@ static bool is_just_after(wire_time time, wire_time due)
     return time >= due && time <= due + 10 * WIRE_MS;
 }
 
-START_TEST(test_follower_asks_for_votes_when_the_lease_of_a_dead_leader_is_over)
+TEST_CASE("evidence", "follower", .setup = setup_follower, .teardown = teardown);
+
+TEST(test_follower_asks_for_votes_when_the_lease_of_a_dead_leader_is_over)
 {
     wire_time lease = lease_end - beat;
     line(4, false); /* else that one stands first */
@@ -84,9 +86,8 @@ START_TEST(test_follower_asks_for_votes_when_the_lease_of_a_dead_leader_is_over)
     ck_assert(is_just_after(asks_after(), lease));
     ck_assert_uint_eq(smr_proposer_counters(stand->role)->dead_leaders, 1);
 }
-END_TEST
 
-START_TEST(test_followers_of_a_dead_leader_ask_one_after_the_other)
+TEST(test_followers_of_a_dead_leader_ask_one_after_the_other)
 {
     wire_time lease = lease_end - beat;
     line(LEADER, false);
@@ -94,10 +95,9 @@ START_TEST(test_followers_of_a_dead_leader_ask_one_after_the_other)
     stand_forget(stand);
     ck_assert(is_just_after(asks_after(), lease + stand->config.timing.step));
 }
-END_TEST
 
 /* It is up again so soon that there was no other leader: as one that follows. */
-START_TEST(test_dead_leader_that_is_back_is_a_dead_leader)
+TEST(test_dead_leader_that_is_back_is_a_dead_leader)
 {
     line(LEADER, false);
     line(LEADER, true);
@@ -105,9 +105,8 @@ START_TEST(test_dead_leader_that_is_back_is_a_dead_leader)
     stand_forget(stand);
     ck_assert(asks_after() < stand->config.timing.silence_min);
 }
-END_TEST
 
-START_TEST(test_leader_that_is_heard_again_is_not_dead)
+TEST(test_leader_that_is_heard_again_is_not_dead)
 {
     line(LEADER, false);
     tell();
@@ -122,9 +121,8 @@ START_TEST(test_leader_that_is_heard_again_is_not_dead)
     assert_ballot(m->leadership.ballot, 2, LEADER);
     ck_assert(asks_after() >= stand->config.timing.silence_min);
 }
-END_TEST
 
-START_TEST(test_winner_lets_no_call_wait_any_longer)
+TEST(test_winner_lets_no_call_wait_any_longer)
 {
     line(LEADER, false);
     tell();
@@ -139,10 +137,9 @@ START_TEST(test_winner_lets_no_call_wait_any_longer)
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_LEADERSHIP);
     ck_assert(m->leadership.leading && !m->leadership.vacant);
 }
-END_TEST
 
 /* An acceptor whose lease ends later says no: it is asked again soon, and not after a pause. */
-START_TEST(test_candidate_that_came_too_early_asks_again_soon)
+TEST(test_candidate_that_came_too_early_asks_again_soon)
 {
     line(LEADER, false);
     tell();
@@ -159,10 +156,9 @@ START_TEST(test_candidate_that_came_too_early_asks_again_soon)
     asks_after();
     ck_assert(stand->now - asked <= 2 * stand->config.timing.step);
 }
-END_TEST
 
 /* Its connection can be refused for another reason, by a firewall: then others hear the leader. */
-START_TEST(test_evidence_that_leads_to_nothing_is_dropped)
+TEST(test_evidence_that_leads_to_nothing_is_dropped)
 {
     line(LEADER, false);
     tell();
@@ -182,7 +178,6 @@ START_TEST(test_evidence_that_leads_to_nothing_is_dropped)
     tell();
     ck_assert(!stand_find(stand, WIRE_MESSAGE_LEADERSHIP)->leadership.vacant);
 }
-END_TEST
 
 /* --- an API ----------------------------------------------------------------------------------- */
 
@@ -224,7 +219,9 @@ static void assert_refused(uint64_t tag, wire_replica leader)
     ck_assert_uint_eq(m->reply.leader, leader);
 }
 
-START_TEST(test_calls_wait_for_the_next_leader_and_hear_its_name)
+TEST_CASE("evidence", "api", .setup = setup_api, .teardown = teardown);
+
+TEST(test_calls_wait_for_the_next_leader_and_hear_its_name)
 {
     ask(1);
     ask(2);
@@ -236,9 +233,8 @@ START_TEST(test_calls_wait_for_the_next_leader_and_hear_its_name)
     assert_refused(3, 2);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_calls_that_wait_are_taken_by_the_replica_that_wins)
+TEST(test_calls_that_wait_are_taken_by_the_replica_that_wins)
 {
     ask(1);
     leadership(true, BALLOT(3, 0), false);
@@ -246,9 +242,8 @@ START_TEST(test_calls_that_wait_are_taken_by_the_replica_that_wins)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_api_counters(stand->role)->requests, 1);
 }
-END_TEST
 
-START_TEST(test_calls_wait_for_less_than_a_client_does)
+TEST(test_calls_wait_for_less_than_a_client_does)
 {
     ask(1);
     stand_pass(stand, 100 * WIRE_MS);
@@ -260,9 +255,8 @@ START_TEST(test_calls_wait_for_less_than_a_client_does)
     stand_pass(stand, 100 * WIRE_MS);
     assert_refused(2, WIRE_NO_REPLICA);
 }
-END_TEST
 
-START_TEST(test_calls_that_no_leader_would_take_do_not_wait)
+TEST(test_calls_that_no_leader_would_take_do_not_wait)
 {
     stand_feed(stand,
                (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
@@ -273,9 +267,8 @@ START_TEST(test_calls_that_no_leader_would_take_do_not_wait)
     ck_assert_uint_eq(stand_sent(stand, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0)->reply.status,
                       WIRE_STATUS_WRONG_GROUP);
 }
-END_TEST
 
-START_TEST(test_calls_that_wait_are_bounded_by_number)
+TEST(test_calls_that_wait_are_bounded_by_number)
 {
     for (int round = 0; round < 2; round++) {
         for (uint64_t i = 0; i < WIRE_API_WAITING_MAX; i++)
@@ -289,9 +282,8 @@ START_TEST(test_calls_that_wait_are_bounded_by_number)
         leadership(false, BALLOT(0, 0), true);
     }
 }
-END_TEST
 
-START_TEST(test_calls_that_wait_are_bounded_by_bytes)
+TEST(test_calls_that_wait_are_bounded_by_bytes)
 {
     uint8_t *fill;
     struct buf *large = buf_new((size_t)WIRE_VALUE_BYTES_MAX, &fill);
@@ -303,9 +295,8 @@ START_TEST(test_calls_that_wait_are_bounded_by_bytes)
     assert_refused(5000, WIRE_NO_REPLICA);
     buf_unref(&large);
 }
-END_TEST
 
-START_TEST(test_calls_do_not_wait_at_a_process_that_is_ending)
+TEST(test_calls_do_not_wait_at_a_process_that_is_ending)
 {
     ask(1);
     stand->role.ops->leave(stand->role.self, stand->now, &stand->out);
@@ -313,7 +304,6 @@ START_TEST(test_calls_do_not_wait_at_a_process_that_is_ending)
     ask(2);
     assert_refused(2, WIRE_NO_REPLICA);
 }
-END_TEST
 
 /* Who leads, but for the leader of that ballot? */
 static void ask_who_leads(uint64_t tag, struct wire_ballot known)
@@ -328,7 +318,7 @@ static void ask_who_leads(uint64_t tag, struct wire_ballot known)
                                             .payload = text_buf("")});
 }
 
-START_TEST(test_question_who_leads_waits_for_a_newer_leader)
+TEST(test_question_who_leads_waits_for_a_newer_leader)
 {
     leadership(false, BALLOT(3, 1), false); /* alive, as far as anybody knows */
     ask_who_leads(1, BALLOT(3, 1));
@@ -348,9 +338,8 @@ START_TEST(test_question_who_leads_waits_for_a_newer_leader)
     assert_refused(4, 0);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_question_who_leads_waits_for_as_long_as_a_call)
+TEST(test_question_who_leads_waits_for_as_long_as_a_call)
 {
     leadership(false, BALLOT(3, 1), false);
     ask_who_leads(1, BALLOT(3, 1));
@@ -364,33 +353,4 @@ START_TEST(test_question_who_leads_waits_for_as_long_as_a_call)
     assert_refused(2, 1);
     ask_who_leads(3, BALLOT(3, 1));
     assert_refused(3, 1);
-}
-END_TEST
-
-Suite *evidence_suite(void)
-{
-    Suite *suite = suite_create("evidence");
-    TCase *follower = tcase_create("follower");
-    tcase_add_checked_fixture(follower, setup_follower, teardown);
-    tcase_add_test(follower, test_follower_asks_for_votes_when_the_lease_of_a_dead_leader_is_over);
-    tcase_add_test(follower, test_followers_of_a_dead_leader_ask_one_after_the_other);
-    tcase_add_test(follower, test_dead_leader_that_is_back_is_a_dead_leader);
-    tcase_add_test(follower, test_leader_that_is_heard_again_is_not_dead);
-    tcase_add_test(follower, test_winner_lets_no_call_wait_any_longer);
-    tcase_add_test(follower, test_candidate_that_came_too_early_asks_again_soon);
-    tcase_add_test(follower, test_evidence_that_leads_to_nothing_is_dropped);
-    suite_add_tcase(suite, follower);
-    TCase *api = tcase_create("api");
-    tcase_add_checked_fixture(api, setup_api, teardown);
-    tcase_add_test(api, test_calls_wait_for_the_next_leader_and_hear_its_name);
-    tcase_add_test(api, test_calls_that_wait_are_taken_by_the_replica_that_wins);
-    tcase_add_test(api, test_calls_wait_for_less_than_a_client_does);
-    tcase_add_test(api, test_calls_that_no_leader_would_take_do_not_wait);
-    tcase_add_test(api, test_calls_that_wait_are_bounded_by_number);
-    tcase_add_test(api, test_calls_that_wait_are_bounded_by_bytes);
-    tcase_add_test(api, test_calls_do_not_wait_at_a_process_that_is_ending);
-    tcase_add_test(api, test_question_who_leads_waits_for_a_newer_leader);
-    tcase_add_test(api, test_question_who_leads_waits_for_as_long_as_a_call);
-    suite_add_tcase(suite, api);
-    return suite;
 }

@@ -6,7 +6,7 @@
 #include "smr/quest.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/feature.h"
 
@@ -62,7 +62,9 @@ static void hear(struct stand *stand, wire_replica replica, uint64_t known, uint
                            .features = {.replica = replica, .known = known, .used = used}));
 }
 
-START_TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
+TEST_CASE("features", "features");
+
+TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
 {
     struct stand *stand = api_new(3);
     ask(stand, "wn");
@@ -91,9 +93,8 @@ START_TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_api_refuses_a_new_command_while_a_replica_is_silent_or_older)
+TEST(test_api_refuses_a_new_command_while_a_replica_is_silent_or_older)
 {
     struct stand *stand = api_new(3);
     ask(stand, "wn");
@@ -114,10 +115,9 @@ START_TEST(test_api_refuses_a_new_command_while_a_replica_is_silent_or_older)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
 /* What is needed when a replica is dead, and cannot say any more that it knows it. */
-START_TEST(test_every_leader_has_some_features_used_without_a_client)
+TEST(test_every_leader_has_some_features_used_without_a_client)
 {
     static const struct smr_machine_ops machine = {
         .classify = counting_machine_classify, .features = NEW, .at_once = NEW, .needs = needs};
@@ -139,9 +139,8 @@ START_TEST(test_every_leader_has_some_features_used_without_a_client)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_api_asks_and_orders_again_what_was_lost)
+TEST(test_api_asks_and_orders_again_what_was_lost)
 {
     struct stand *stand = api_new(1);
     ask(stand, "wn");
@@ -162,9 +161,8 @@ START_TEST(test_api_asks_and_orders_again_what_was_lost)
     stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_api_that_leads_no_more_orders_no_use)
+TEST(test_api_that_leads_no_more_orders_no_use)
 {
     struct stand *stand = api_new(1);
     ask(stand, "wn");
@@ -174,9 +172,8 @@ START_TEST(test_api_that_leads_no_more_orders_no_use)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_first_leader_of_a_group_has_all_features_used_without_a_client)
+TEST(test_first_leader_of_a_group_has_all_features_used_without_a_client)
 {
     struct stand *stand = api_leading(3, BALLOT(1, 0));
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
@@ -197,9 +194,8 @@ START_TEST(test_first_leader_of_a_group_has_all_features_used_without_a_client)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_client_has_its_time_while_a_group_is_founded)
+TEST(test_client_has_its_time_while_a_group_is_founded)
 {
     struct stand *stand = api_leading(3, BALLOT(1, 0));
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
@@ -209,12 +205,11 @@ START_TEST(test_client_has_its_time_while_a_group_is_founded)
     ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_BUSY);
     stand_free(stand);
 }
-END_TEST
 
 /* --- the acceptor
  * --------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_passes_the_question_and_the_answers_on)
+TEST(test_acceptor_passes_the_question_and_the_answers_on)
 {
     struct stand *stand = stand_acceptor(3);
     stand_forget(stand);
@@ -235,7 +230,6 @@ START_TEST(test_acceptor_passes_the_question_and_the_answers_on)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
 /* --- the log and the applier
  * ------------------------------------------------------------------------ */
@@ -252,7 +246,7 @@ static struct buf *batch_with_use(uint64_t features)
     return batch;
 }
 
-START_TEST(test_batch_that_uses_an_unknown_feature_is_malformed)
+TEST(test_batch_that_uses_an_unknown_feature_is_malformed)
 {
     struct buf *known = batch_with_use(WIRE_FEATURES_KNOWN),
                *unknown = batch_with_use(UINT64_C(1) << 62);
@@ -261,9 +255,8 @@ START_TEST(test_batch_that_uses_an_unknown_feature_is_malformed)
     buf_unref(&known);
     buf_unref(&unknown);
 }
-END_TEST
 
-START_TEST(test_applier_tells_what_is_in_use_and_its_digest_has_it)
+TEST(test_applier_tells_what_is_in_use_and_its_digest_has_it)
 {
     struct smr_config config = stand_config(3);
     struct stand *stand =
@@ -286,10 +279,9 @@ START_TEST(test_applier_tells_what_is_in_use_and_its_digest_has_it)
     stand_free(other);
     stand_free(stand);
 }
-END_TEST
 
 /* Programs of commit d6bf024 know format 1 alone. */
-START_TEST(test_image_has_another_format_once_a_feature_is_in_use)
+TEST(test_image_has_another_format_once_a_feature_is_in_use)
 {
     struct smr_image image = {.cluster = 1, .applied = 2, .features = 0}, read;
     for (int i = 0; i < 2; i++) {
@@ -306,24 +298,4 @@ START_TEST(test_image_has_another_format_once_a_feature_is_in_use)
     smr_image_encode(&image, &out);
     ck_assert_int_eq(smr_image_decode(wire_writer_span(&out), &read), WIRE_MALFORMED);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *features_suite(void)
-{
-    Suite *suite = suite_create("features");
-    TCase *tests = tcase_create("features");
-    tcase_add_test(tests, test_api_orders_a_use_once_all_replicas_know_the_feature);
-    tcase_add_test(tests, test_api_refuses_a_new_command_while_a_replica_is_silent_or_older);
-    tcase_add_test(tests, test_api_asks_and_orders_again_what_was_lost);
-    tcase_add_test(tests, test_every_leader_has_some_features_used_without_a_client);
-    tcase_add_test(tests, test_api_that_leads_no_more_orders_no_use);
-    tcase_add_test(tests, test_first_leader_of_a_group_has_all_features_used_without_a_client);
-    tcase_add_test(tests, test_client_has_its_time_while_a_group_is_founded);
-    tcase_add_test(tests, test_acceptor_passes_the_question_and_the_answers_on);
-    tcase_add_test(tests, test_batch_that_uses_an_unknown_feature_is_malformed);
-    tcase_add_test(tests, test_applier_tells_what_is_in_use_and_its_digest_has_it);
-    tcase_add_test(tests, test_image_has_another_format_once_a_feature_is_in_use);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

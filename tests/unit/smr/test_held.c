@@ -2,7 +2,7 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static struct smr_machine_ops ops; /* of a counting machine that keeps something */
@@ -111,7 +111,9 @@ static void teardown(void)
     stand_free(stand);
 }
 
-START_TEST(test_held_command_is_ordered_again_once_it_may_go_on)
+TEST_CASE("held", "held", .setup = setup, .teardown = teardown);
+
+TEST(test_held_command_is_ordered_again_once_it_may_go_on)
 {
     struct wire_command commands[] = {write_of(5, 1), write_of(6, 2)};
     feed(true, commands, 2);
@@ -136,9 +138,8 @@ START_TEST(test_held_command_is_ordered_again_once_it_may_go_on)
     feed(true, commands, 1);
     assert_result(5, "3");
 }
-END_TEST
 
-START_TEST(test_held_command_stays_held_if_it_would_wait_again)
+TEST(test_held_command_stays_held_if_it_would_wait_again)
 {
     struct wire_command commands[] = {write_of(5, 1), plain(0, "p-"), plain(0, "p+")};
     feed(true, commands, 3);
@@ -146,17 +147,15 @@ START_TEST(test_held_command_stays_held_if_it_would_wait_again)
     feed(true, &commands[1], 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 1);
 }
-END_TEST
 
-START_TEST(test_command_that_another_replica_took_is_not_held)
+TEST(test_command_that_another_replica_took_is_not_held)
 {
     struct wire_command commands[] = {write_of(5, 1), plain(0, "p-")};
     feed(false, commands, 2);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
 }
-END_TEST
 
-START_TEST(test_held_commands_go_with_the_slots_that_a_snapshot_replaces)
+TEST(test_held_commands_go_with_the_slots_that_a_snapshot_replaces)
 {
     struct wire_command write = write_of(5, 1), end = plain(0, "p-");
     feed(true, &write, 1);
@@ -166,10 +165,9 @@ START_TEST(test_held_commands_go_with_the_slots_that_a_snapshot_replaces)
     feed(false, &end, 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
 }
-END_TEST
 
 /* Behind that batch it would have to wait again. */
-START_TEST(test_read_that_waits_is_answered_amid_a_batch)
+TEST(test_read_that_waits_is_answered_amid_a_batch)
 {
     struct wire_command commands[] = {plain(0, "p-"), plain(0, "p+")};
     stand_feed(stand, FROM(PROPOSER, 0, READ_AT, .read_at = {.tag = 41, .index = slot},
@@ -179,19 +177,4 @@ START_TEST(test_read_that_waits_is_answered_amid_a_batch)
     feed(true, commands, 2);
     assert_result(0, "2");
     assert_result(41, "2");
-}
-END_TEST
-
-Suite *held_suite(void)
-{
-    Suite *suite = suite_create("held");
-    TCase *tests = tcase_create("held");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_held_command_is_ordered_again_once_it_may_go_on);
-    tcase_add_test(tests, test_held_command_stays_held_if_it_would_wait_again);
-    tcase_add_test(tests, test_command_that_another_replica_took_is_not_held);
-    tcase_add_test(tests, test_held_commands_go_with_the_slots_that_a_snapshot_replaces);
-    tcase_add_test(tests, test_read_that_waits_is_answered_amid_a_batch);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

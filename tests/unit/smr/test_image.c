@@ -7,7 +7,7 @@
 #include "wire/random.h"
 #include "smr/session.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 /* ck_assert tells its parent of every check; millions of them are too many to tell. */
 #define require(condition, ...)                                                                    \
@@ -74,7 +74,9 @@ static void free_table(struct smr_sessions *table)
         smr_sessions_free(table);
 }
 
-START_TEST(test_sessions_are_the_same_after_a_round_trip)
+TEST_CASE("image", "image", .timeout_s = 60);
+
+TEST_LOOP(test_sessions_are_the_same_after_a_round_trip, 1, 8)
 {
     struct smr_sessions *table = table_of((uint64_t)_i, (uint64_t)_i * 3, (uint64_t)_i * 200);
     struct wire_writer bytes = {0};
@@ -100,9 +102,8 @@ START_TEST(test_sessions_are_the_same_after_a_round_trip)
     smr_sessions_free(twin);
     wire_writer_free(&bytes);
 }
-END_TEST
 
-START_TEST(test_sessions_cut_short_are_refused_or_fewer)
+TEST(test_sessions_cut_short_are_refused_or_fewer)
 {
     struct smr_sessions *table = table_of(7, 5, 60);
     struct wire_writer bytes = {0};
@@ -115,9 +116,8 @@ START_TEST(test_sessions_cut_short_are_refused_or_fewer)
     smr_sessions_free(table);
     wire_writer_free(&bytes);
 }
-END_TEST
 
-START_TEST(test_sessions_with_changed_bytes_are_refused_or_a_table)
+TEST(test_sessions_with_changed_bytes_are_refused_or_a_table)
 {
     struct smr_sessions *table = table_of(9, 3, 40);
     struct wire_writer bytes = {0}, again = {0};
@@ -143,7 +143,6 @@ START_TEST(test_sessions_with_changed_bytes_are_refused_or_a_table)
     wire_writer_free(&bytes);
     wire_writer_free(&again);
 }
-END_TEST
 
 static void write_session(struct wire_writer *out, uint64_t id, uint64_t lowest, uint64_t first,
                           uint64_t second)
@@ -161,7 +160,7 @@ static void write_session(struct wire_writer *out, uint64_t id, uint64_t lowest,
     wire_write_bin(out, span_text("two"));
 }
 
-START_TEST(test_sessions_that_cannot_be_are_refused)
+TEST(test_sessions_that_cannot_be_are_refused)
 {
     static const struct {
         uint64_t id, lowest, first, second;
@@ -185,7 +184,6 @@ START_TEST(test_sessions_that_cannot_be_are_refused)
         wire_writer_free(&bytes);
     }
 }
-END_TEST
 
 /* --- images --------------------------------------------------------------------------------------
  */
@@ -218,7 +216,7 @@ static enum wire_error decode_image(struct span bytes)
     return error;
 }
 
-START_TEST(test_image_is_the_same_after_a_round_trip)
+TEST(test_image_is_the_same_after_a_round_trip)
 {
     struct wire_writer bytes = {0};
     struct smr_image image;
@@ -232,9 +230,8 @@ START_TEST(test_image_is_the_same_after_a_round_trip)
     ck_assert(span_equal(image.part, span_text("a part")));
     wire_writer_free(&bytes);
 }
-END_TEST
 
-START_TEST(test_image_cut_short_or_too_long_is_refused)
+TEST(test_image_cut_short_or_too_long_is_refused)
 {
     struct wire_writer bytes = {0};
     write_image(&bytes);
@@ -244,9 +241,8 @@ START_TEST(test_image_cut_short_or_too_long_is_refused)
     ck_assert_int_eq(decode_image(wire_writer_span(&bytes)), WIRE_MALFORMED);
     wire_writer_free(&bytes);
 }
-END_TEST
 
-START_TEST(test_image_with_changed_bytes_is_refused_or_read_in_bounds)
+TEST(test_image_with_changed_bytes_is_refused_or_read_in_bounds)
 {
     struct wire_writer bytes = {0};
     write_image(&bytes);
@@ -260,21 +256,4 @@ START_TEST(test_image_with_changed_bytes_is_refused_or_read_in_bounds)
         bytes.data[at] = kept;
     }
     wire_writer_free(&bytes);
-}
-END_TEST
-
-Suite *image_suite(void)
-{
-    Suite *suite = suite_create("image");
-    TCase *tests = tcase_create("image");
-    tcase_set_timeout(tests, 60);
-    tcase_add_loop_test(tests, test_sessions_are_the_same_after_a_round_trip, 1, 8);
-    tcase_add_test(tests, test_sessions_cut_short_are_refused_or_fewer);
-    tcase_add_test(tests, test_sessions_with_changed_bytes_are_refused_or_a_table);
-    tcase_add_test(tests, test_sessions_that_cannot_be_are_refused);
-    tcase_add_test(tests, test_image_is_the_same_after_a_round_trip);
-    tcase_add_test(tests, test_image_cut_short_or_too_long_is_refused);
-    tcase_add_test(tests, test_image_with_changed_bytes_is_refused_or_read_in_bounds);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

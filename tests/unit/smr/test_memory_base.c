@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_base base;
 
@@ -63,7 +63,9 @@ static void assert_scan(const char *from, bool after, int left, const char *expe
     ck_assert_str_eq(listed.text, expected);
 }
 
-START_TEST(test_memory_base_changes_only_when_a_checkpoint_is_committed)
+TEST_CASE("memory_base", "memory_base", .setup = setup, .teardown = teardown);
+
+TEST(test_memory_base_changes_only_when_a_checkpoint_is_committed)
 {
     assert_image(NULL);
     base.ops->begin(base.self);
@@ -84,9 +86,8 @@ START_TEST(test_memory_base_changes_only_when_a_checkpoint_is_committed)
     assert_value("b", NULL);
     assert_image("second");
 }
-END_TEST
 
-START_TEST(test_memory_base_scans_in_byte_order)
+TEST(test_memory_base_scans_in_byte_order)
 {
     base.ops->begin(base.self);
     for (char letter = 'z'; letter >= 'a'; letter--)
@@ -97,9 +98,8 @@ START_TEST(test_memory_base_scans_in_byte_order)
     assert_scan("bb", false, 2, "c=c d=d ");
     assert_scan("zz", false, 9, "");
 }
-END_TEST
 
-START_TEST(test_memory_base_loses_a_checkpoint_in_the_making_in_a_crash)
+TEST(test_memory_base_loses_a_checkpoint_in_the_making_in_a_crash)
 {
     base.ops->begin(base.self);
     put("a", "1");
@@ -113,10 +113,9 @@ START_TEST(test_memory_base_loses_a_checkpoint_in_the_making_in_a_crash)
     commit("second");
     assert_value("a", "1");
 }
-END_TEST
 
 /* A view misses it; the base itself must not be asked for it any more. */
-START_TEST(test_memory_base_hides_a_pair_until_it_is_put_again)
+TEST(test_memory_base_hides_a_pair_until_it_is_put_again)
 {
     base.ops->begin(base.self);
     put("a", "1");
@@ -135,18 +134,4 @@ START_TEST(test_memory_base_hides_a_pair_until_it_is_put_again)
     put("b", "3");
     commit("second");
     assert_value("b", "3");
-}
-END_TEST
-
-Suite *memory_base_suite(void)
-{
-    Suite *suite = suite_create("memory_base");
-    TCase *tests = tcase_create("memory_base");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_memory_base_changes_only_when_a_checkpoint_is_committed);
-    tcase_add_test(tests, test_memory_base_scans_in_byte_order);
-    tcase_add_test(tests, test_memory_base_loses_a_checkpoint_in_the_making_in_a_crash);
-    tcase_add_test(tests, test_memory_base_hides_a_pair_until_it_is_put_again);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

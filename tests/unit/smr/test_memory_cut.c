@@ -1,7 +1,7 @@
 /* The log in memory when it is cut: more than test_memory_log.c has. */
 #include "smr/memory_log.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_log memory;
 
@@ -57,7 +57,9 @@ static void assert_slots(wire_slot from, wire_slot to)
     ck_assert_uint_eq(highest, to);
 }
 
-START_TEST(test_memory_log_cut_takes_effect_with_the_commit)
+TEST_CASE("memory_cut", "memory_cut", .setup = setup, .teardown = teardown);
+
+TEST(test_memory_log_cut_takes_effect_with_the_commit)
 {
     fill(1, 100);
     memory.ops->cut(memory.self, 40);
@@ -75,9 +77,8 @@ START_TEST(test_memory_log_cut_takes_effect_with_the_commit)
     fill(301, 302);
     assert_slots(301, 302);
 }
-END_TEST
 
-START_TEST(test_memory_log_damage_is_of_a_slot_and_not_of_a_place)
+TEST(test_memory_log_damage_is_of_a_slot_and_not_of_a_place)
 {
     fill(1, 100);
     smr_memory_log_damage(memory, 50);
@@ -90,9 +91,8 @@ START_TEST(test_memory_log_damage_is_of_a_slot_and_not_of_a_place)
     ck_assert_int_eq(read_slot(50), WIRE_NOT_FOUND);
     ck_assert_int_eq(read_slot(51), WIRE_OK);
 }
-END_TEST
 
-START_TEST(test_memory_log_keeps_a_cut_queued_while_full)
+TEST(test_memory_log_keeps_a_cut_queued_while_full)
 {
     fill(1, 100);
     memory.ops->cut(memory.self, 40);
@@ -102,17 +102,4 @@ START_TEST(test_memory_log_keeps_a_cut_queued_while_full)
     smr_memory_log_set_full(memory, false);
     ck_assert_int_eq(memory.ops->commit(memory.self), WIRE_OK);
     assert_slots(41, 100);
-}
-END_TEST
-
-Suite *memory_cut_suite(void)
-{
-    Suite *suite = suite_create("memory_cut");
-    TCase *tests = tcase_create("memory_cut");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_memory_log_cut_takes_effect_with_the_commit);
-    tcase_add_test(tests, test_memory_log_damage_is_of_a_slot_and_not_of_a_place);
-    tcase_add_test(tests, test_memory_log_keeps_a_cut_queued_while_full);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,6 +1,6 @@
 #include "smr/memory_log.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_log memory;
 
@@ -54,7 +54,9 @@ static void assert_loads(uint64_t round, wire_slot highest)
     ck_assert_uint_eq(loaded, highest);
 }
 
-START_TEST(test_memory_log_shows_puts_only_once_committed)
+TEST_CASE("memory_log", "memory_log", .setup = setup, .teardown = teardown);
+
+TEST(test_memory_log_shows_puts_only_once_committed)
 {
     assert_loads(0, 0);
     put(1, 3, "x");
@@ -66,9 +68,8 @@ START_TEST(test_memory_log_shows_puts_only_once_committed)
     assert_slot(2, WIRE_NOT_FOUND, 0, NULL);
     assert_loads(3, 1);
 }
-END_TEST
 
-START_TEST(test_memory_log_loses_what_is_not_committed_in_a_crash)
+TEST(test_memory_log_loses_what_is_not_committed_in_a_crash)
 {
     put(1, 3, "x");
     ck_assert_int_eq(commit(), WIRE_OK);
@@ -81,9 +82,8 @@ START_TEST(test_memory_log_loses_what_is_not_committed_in_a_crash)
     assert_slot(2, WIRE_NOT_FOUND, 0, NULL);
     assert_loads(0, 1);
 }
-END_TEST
 
-START_TEST(test_memory_log_keeps_its_queue_while_full)
+TEST(test_memory_log_keeps_its_queue_while_full)
 {
     smr_memory_log_set_full(memory, true);
     ck_assert_int_eq(commit(), WIRE_OK); /* of nothing */
@@ -96,9 +96,8 @@ START_TEST(test_memory_log_keeps_its_queue_while_full)
     assert_slot(70, WIRE_OK, 3, "x");
     assert_loads(3, 70);
 }
-END_TEST
 
-START_TEST(test_memory_log_replaces_a_record_with_the_last_put)
+TEST(test_memory_log_replaces_a_record_with_the_last_put)
 {
     put(300, 3, "x");
     put(300, 4, "y");
@@ -109,9 +108,8 @@ START_TEST(test_memory_log_replaces_a_record_with_the_last_put)
     assert_slot(5, WIRE_OK, 4, "z");
     assert_loads(0, 300);
 }
-END_TEST
 
-START_TEST(test_memory_log_damage_lasts_until_the_record_is_written_again)
+TEST(test_memory_log_damage_lasts_until_the_record_is_written_again)
 {
     put(1, 3, "x");
     ck_assert_int_eq(commit(), WIRE_OK);
@@ -121,9 +119,8 @@ START_TEST(test_memory_log_damage_lasts_until_the_record_is_written_again)
     ck_assert_int_eq(commit(), WIRE_OK);
     assert_slot(1, WIRE_OK, 3, "x");
 }
-END_TEST
 
-START_TEST(test_memory_log_cuts_with_the_commit)
+TEST(test_memory_log_cuts_with_the_commit)
 {
     put(3, 3, "x");
     put(4, 3, "y");
@@ -145,9 +142,8 @@ START_TEST(test_memory_log_cuts_with_the_commit)
     ck_assert_int_eq(commit(), WIRE_OK);
     assert_slot(1002, WIRE_OK, 4, "new");
 }
-END_TEST
 
-START_TEST(test_memory_log_forgets_a_cut_in_a_crash)
+TEST(test_memory_log_forgets_a_cut_in_a_crash)
 {
     put(1, 3, "x");
     ck_assert_int_eq(commit(), WIRE_OK);
@@ -156,10 +152,9 @@ START_TEST(test_memory_log_forgets_a_cut_in_a_crash)
     ck_assert_int_eq(commit(), WIRE_OK);
     assert_slot(1, WIRE_OK, 3, "x");
 }
-END_TEST
 
 /* In the order of the puts: what came before goes, what comes after stays. */
-START_TEST(test_memory_log_drops_what_is_behind_a_slot)
+TEST(test_memory_log_drops_what_is_behind_a_slot)
 {
     struct wire_hard_state state;
     struct smr_log_entry entry;
@@ -178,22 +173,4 @@ START_TEST(test_memory_log_drops_what_is_behind_a_slot)
     ck_assert_int_eq(memory.ops->read(memory.self, 3, &entry), WIRE_OK);
     assert_ballot(entry.ballot, 2, 1);
     buf_unref(&entry.batch);
-}
-END_TEST
-
-Suite *memory_log_suite(void)
-{
-    Suite *suite = suite_create("memory_log");
-    TCase *tests = tcase_create("memory_log");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_memory_log_shows_puts_only_once_committed);
-    tcase_add_test(tests, test_memory_log_loses_what_is_not_committed_in_a_crash);
-    tcase_add_test(tests, test_memory_log_keeps_its_queue_while_full);
-    tcase_add_test(tests, test_memory_log_replaces_a_record_with_the_last_put);
-    tcase_add_test(tests, test_memory_log_damage_lasts_until_the_record_is_written_again);
-    tcase_add_test(tests, test_memory_log_cuts_with_the_commit);
-    tcase_add_test(tests, test_memory_log_forgets_a_cut_in_a_crash);
-    tcase_add_test(tests, test_memory_log_drops_what_is_behind_a_slot);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

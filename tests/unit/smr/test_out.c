@@ -3,10 +3,12 @@
 #include "smr/memory_log.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 
-START_TEST(test_out_keeps_effects_in_order_and_owns_what_they_carry)
+TEST_CASE("out", "out");
+
+TEST(test_out_keeps_effects_in_order_and_owns_what_they_carry)
 {
     struct smr_out out = {0};
     struct wire_sender self = stand_sender(WIRE_ROLE_ACCEPTOR, 0);
@@ -26,9 +28,8 @@ START_TEST(test_out_keeps_effects_in_order_and_owns_what_they_carry)
     smr_out_free(&out);
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_out_says_the_first_reason_to_die)
+TEST(test_out_says_the_first_reason_to_die)
 {
     struct smr_out out = {0};
     smr_out_die(&out, WIRE_DAMAGED, "first");
@@ -37,9 +38,8 @@ START_TEST(test_out_says_the_first_reason_to_die)
     ck_assert_str_eq(out.fatal_text, "first");
     smr_out_free(&out);
 }
-END_TEST
 
-START_TEST(test_counters_add_up_and_show_those_that_are_not_zero)
+TEST(test_counters_add_up_and_show_those_that_are_not_zero)
 {
     struct smr_counters sum = {.nacks = 2}, more = {.nacks = 3, .replies = 1};
     struct wire_writer out = {0};
@@ -55,9 +55,8 @@ START_TEST(test_counters_add_up_and_show_those_that_are_not_zero)
     ck_assert(!wire_figure_next(&in, &figure) && !in.bad);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_group_is_four_roles_under_one_name)
+TEST(test_group_is_four_roles_under_one_name)
 {
     struct smr_config config = stand_config(3);
     struct smr_log log = smr_memory_log_new();
@@ -69,17 +68,4 @@ START_TEST(test_group_is_four_roles_under_one_name)
     smr_group_free(&group);
     ck_assert_ptr_null(group.api.ops);
     log.ops->close(log.self);
-}
-END_TEST
-
-Suite *out_suite(void)
-{
-    Suite *suite = suite_create("out");
-    TCase *tests = tcase_create("out");
-    tcase_add_test(tests, test_out_keeps_effects_in_order_and_owns_what_they_carry);
-    tcase_add_test(tests, test_out_says_the_first_reason_to_die);
-    tcase_add_test(tests, test_counters_add_up_and_show_those_that_are_not_zero);
-    tcase_add_test(tests, test_group_is_four_roles_under_one_name);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,7 @@
 /* The pace of a snapshot, against a made-up machine: a fetch that takes pieces as fast as that goes, beside
  * clients whose writes fill a log. */
 #include "smr/pace.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/limits.h"
 
 #define PIECE 1000000             /* bytes */
@@ -51,23 +51,23 @@ static struct course fetch(struct machine on)
                            .held = on.log * seconds};
 }
 
-START_TEST(test_pace_spares_nobody_where_nobody_works)
+TEST_CASE("pace", "pace");
+
+TEST(test_pace_spares_nobody_where_nobody_works)
 {
     struct course course = fetch((struct machine){.bytes = GB(1), .full = MB_PER_S(200)});
     ck_assert(course.working > 0.8 * course.seconds); /* it is careful until it knows */
 }
-END_TEST
 
-START_TEST(test_pace_leaves_most_of_the_time_to_those_who_work)
+TEST(test_pace_leaves_most_of_the_time_to_those_who_work)
 {
     struct course course =
         fetch((struct machine){.bytes = GB(1), .full = MB_PER_S(200), .log = MB_PER_S(8)});
     ck_assert(course.working < 0.25 * course.seconds);
     ck_assert(course.held < WIRE_HOLD_BYTES);
 }
-END_TEST
 
-START_TEST(test_pace_brings_a_snapshot_to_its_end_however_slow_the_machine)
+TEST_LOOP(test_pace_brings_a_snapshot_to_its_end_however_slow_the_machine, 0, 5)
 {
     static const double full[] = {MB_PER_S(2), MB_PER_S(9), MB_PER_S(12), MB_PER_S(40), MB_PER_S(3000)};
     struct machine on = {.bytes = GB(0.2), .full = full[_i], .log = MB_PER_S(0.2)};
@@ -75,11 +75,10 @@ START_TEST(test_pace_brings_a_snapshot_to_its_end_however_slow_the_machine)
     double least = on.full < WIRE_PACE_BYTES ? on.full : WIRE_PACE_BYTES;
     ck_assert(course.seconds <= 1.01 * on.bytes / least);
 }
-END_TEST
 
 /* Whatever comes before the log is full without rests does so with them, unless all is over before anybody is
  * told how full it is. */
-START_TEST(test_pace_does_not_let_the_log_be_cut_behind_a_snapshot)
+TEST_LOOP(test_pace_does_not_let_the_log_be_cut_behind_a_snapshot, 0, 16)
 {
     static const double sizes[] = {GB(0.2), GB(1), GB(5), GB(40)};
     static const double full[] = {MB_PER_S(30), MB_PER_S(100), MB_PER_S(200), MB_PER_S(1500)};
@@ -87,17 +86,4 @@ START_TEST(test_pace_does_not_let_the_log_be_cut_behind_a_snapshot)
     for (on.log = MB_PER_S(0.5); on.log < MB_PER_S(100) && on.log * on.bytes / on.full < 0.7 * WIRE_HOLD_BYTES;
          on.log *= 1.3)
         ck_assert(fetch(on).held < WIRE_HOLD_BYTES);
-}
-END_TEST
-
-Suite *pace_suite(void)
-{
-    Suite *suite = suite_create("pace");
-    TCase *tests = tcase_create("pace");
-    tcase_add_test(tests, test_pace_spares_nobody_where_nobody_works);
-    tcase_add_test(tests, test_pace_leaves_most_of_the_time_to_those_who_work);
-    tcase_add_loop_test(tests, test_pace_brings_a_snapshot_to_its_end_however_slow_the_machine, 0, 5);
-    tcase_add_loop_test(tests, test_pace_does_not_let_the_log_be_cut_behind_a_snapshot, 0, 16);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -4,7 +4,7 @@
 #include "smr/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/feature.h"
 
@@ -74,7 +74,9 @@ static void read_now(void)
     stand_feed(stand, FROM(API, 0, READ_AT, .read_at = {.tag = 6}, .payload = text_buf("q")));
 }
 
-START_TEST(test_paused_applier_changes_its_state_and_answers_nothing)
+TEST_CASE("pause", "pause", .setup = setup, .teardown = teardown);
+
+TEST(test_paused_applier_changes_its_state_and_answers_nothing)
 {
     feed(WIRE_CALL_PAUSE, ID, NO_GIVER);
     ck_assert_uint_eq(answer(), last);
@@ -89,10 +91,9 @@ START_TEST(test_paused_applier_changes_its_state_and_answers_nothing)
     stand_find(stand, WIRE_MESSAGE_RESULT); /* ... and of the read */
     stand_nothing(stand);
 }
-END_TEST
 
 /* The coordinator may be gone. Then its point counts for nothing, which it learns if it is not. */
-START_TEST(test_pause_ends_by_log_time_and_is_not_found_any_more)
+TEST(test_pause_ends_by_log_time_and_is_not_found_any_more)
 {
     feed(WIRE_CALL_PAUSE, ID, NO_GIVER);
     wire_slot begun = last;
@@ -105,9 +106,8 @@ START_TEST(test_pause_ends_by_log_time_and_is_not_found_any_more)
     stand_find(stand, WIRE_MESSAGE_RESULT);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits)
+TEST(test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits)
 {
     feed(WIRE_CALL_PAUSE, ID, NO_GIVER);
     wire_slot begun = last;
@@ -123,10 +123,9 @@ START_TEST(test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits)
     feed(WIRE_CALL_PAUSE, OTHER, NO_GIVER);
     ck_assert_uint_eq(answer(), last);
 }
-END_TEST
 
 /* Log time must not stand still while no client writes. */
-START_TEST(test_paused_applier_has_something_ordered_now_and_then)
+TEST(test_paused_applier_has_something_ordered_now_and_then)
 {
     feed(WIRE_CALL_PAUSE, ID, NO_GIVER);
     stand_settle(stand);
@@ -139,7 +138,6 @@ START_TEST(test_paused_applier_has_something_ordered_now_and_then)
     stand_pass(stand, WIRE_PAUSE_MS * WIRE_MS);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHORE), 0);
 }
-END_TEST
 
 /* The slot of the checkpoint that was asked for, which then is durable. */
 static wire_slot save(void)
@@ -155,7 +153,7 @@ static wire_slot save(void)
     return slot;
 }
 
-START_TEST(test_giver_freezes_the_state_of_the_slot_in_which_the_pause_began)
+TEST(test_giver_freezes_the_state_of_the_slot_in_which_the_pause_began)
 {
     feed(WIRE_CALL_PLAIN, 0, 0);
     stand_feed(stand, FROM(STREAMER, 0, SAVE, .save = {.slot = last}));
@@ -168,9 +166,8 @@ START_TEST(test_giver_freezes_the_state_of_the_slot_in_which_the_pause_began)
     ck_assert_uint_eq(smr_applier_applied(stand->role), last);
     ck_assert_uint_eq(save(), begun);
 }
-END_TEST
 
-START_TEST(test_giver_goes_on_if_the_checkpoint_before_takes_too_long)
+TEST(test_giver_goes_on_if_the_checkpoint_before_takes_too_long)
 {
     stand_feed(stand, FROM(STREAMER, 0, SAVE, .save = {.slot = last}));
     feed(WIRE_CALL_PAUSE, ID, GIVER);
@@ -178,10 +175,9 @@ START_TEST(test_giver_goes_on_if_the_checkpoint_before_takes_too_long)
     stand_pass(stand, WIRE_PAUSE_MS * WIRE_MS);
     ck_assert_uint_eq(smr_applier_applied(stand->role), last);
 }
-END_TEST
 
 /* Else the next checkpoint could take the place of the one that is to be read. */
-START_TEST(test_checkpoint_for_a_backup_stays_for_a_moment)
+TEST(test_checkpoint_for_a_backup_stays_for_a_moment)
 {
     feed(WIRE_CALL_PAUSE, ID, GIVER);
     save();
@@ -193,9 +189,8 @@ START_TEST(test_checkpoint_for_a_backup_stays_for_a_moment)
     stand_feed(stand, order);
     ck_assert_uint_eq(save(), last);
 }
-END_TEST
 
-START_TEST(test_pause_outlives_the_process)
+TEST(test_pause_outlives_the_process)
 {
     feed(WIRE_CALL_PAUSE, ID, GIVER);
     wire_slot begun = last;
@@ -209,9 +204,8 @@ START_TEST(test_pause_outlives_the_process)
     feed(WIRE_CALL_RESUME, ID, begun);
     stand_find(stand, WIRE_MESSAGE_RESULT);
 }
-END_TEST
 
-START_TEST(test_pause_is_malformed_before_the_feature_is_in_use)
+TEST(test_pause_is_malformed_before_the_feature_is_in_use)
 {
     stand_free(stand);
     begin_life();
@@ -219,23 +213,4 @@ START_TEST(test_pause_is_malformed_before_the_feature_is_in_use)
     ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.status, WIRE_STATUS_MALFORMED);
     read_now();
     stand_find(stand, WIRE_MESSAGE_RESULT);
-}
-END_TEST
-
-Suite *pause_suite(void)
-{
-    Suite *suite = suite_create("pause");
-    TCase *tests = tcase_create("pause");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_paused_applier_changes_its_state_and_answers_nothing);
-    tcase_add_test(tests, test_pause_ends_by_log_time_and_is_not_found_any_more);
-    tcase_add_test(tests, test_repeated_pause_has_the_slot_of_the_first_and_another_one_waits);
-    tcase_add_test(tests, test_paused_applier_has_something_ordered_now_and_then);
-    tcase_add_test(tests, test_giver_freezes_the_state_of_the_slot_in_which_the_pause_began);
-    tcase_add_test(tests, test_giver_goes_on_if_the_checkpoint_before_takes_too_long);
-    tcase_add_test(tests, test_checkpoint_for_a_backup_stays_for_a_moment);
-    tcase_add_test(tests, test_pause_outlives_the_process);
-    tcase_add_test(tests, test_pause_is_malformed_before_the_feature_is_in_use);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

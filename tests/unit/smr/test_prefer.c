@@ -8,7 +8,7 @@
 #include "smr/quest.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/feature.h"
 
@@ -85,7 +85,9 @@ static uint64_t attempts(void)
     return smr_proposer_counters(stand->role)->preferred;
 }
 
-START_TEST(test_leader_hands_over_once_the_preferred_replica_was_ready_for_half_a_minute)
+TEST_CASE("prefer", "proposer", .setup = setup_proposer, .teardown = teardown);
+
+TEST(test_leader_hands_over_once_the_preferred_replica_was_ready_for_half_a_minute)
 {
     begin_to_lead(0);
     live(SECONDS(30), fine);
@@ -104,9 +106,8 @@ START_TEST(test_leader_hands_over_once_the_preferred_replica_was_ready_for_half_
     stand_until(stand, WIRE_MESSAGE_SUCCEED);
     stand_sent(stand, WIRE_MESSAGE_SUCCEED, WIRE_ROLE_ACCEPTOR, PREFERRED);
 }
-END_TEST
 
-START_TEST(test_leader_tries_to_hand_over_once_a_minute_at_most)
+TEST(test_leader_tries_to_hand_over_once_a_minute_at_most)
 {
     begin_to_lead(0);
     live(SECONDS(31), fine);
@@ -116,7 +117,6 @@ START_TEST(test_leader_tries_to_hand_over_once_a_minute_at_most)
     live(SECONDS(2), fine);
     ck_assert_uint_eq(attempts(), 2);
 }
-END_TEST
 
 static const struct condition unfit[] = {
     {.silent = true},
@@ -125,7 +125,7 @@ static const struct condition unfit[] = {
 };
 
 /* Only what comes without a break counts. */
-START_TEST(test_leader_hands_over_to_no_replica_that_comes_and_goes)
+TEST_EACH(test_leader_hands_over_to_no_replica_that_comes_and_goes, unfit)
 {
     begin_to_lead(0);
     for (int i = 0; i < 5; i++) {
@@ -136,9 +136,8 @@ START_TEST(test_leader_hands_over_to_no_replica_that_comes_and_goes)
     live(SECONDS(31), fine);
     ck_assert_uint_eq(attempts(), 1);
 }
-END_TEST
 
-START_TEST(test_leader_stays_without_a_preference_or_as_the_preferred_replica)
+TEST(test_leader_stays_without_a_preference_or_as_the_preferred_replica)
 {
     static const wire_replica stays[] = {WIRE_NO_REPLICA, 0, REPLICAS};
     begin_to_lead(0);
@@ -151,11 +150,10 @@ START_TEST(test_leader_stays_without_a_preference_or_as_the_preferred_replica)
     live(SECONDS(29), fine); /* what was before the order does not count */
     ck_assert_uint_eq(attempts(), 0);
 }
-END_TEST
 
 /* The preferred replica may be the one that led: then leadership went there less than a minute ago.
  */
-START_TEST(test_minute_counts_from_the_last_leader_that_this_replica_heard)
+TEST(test_minute_counts_from_the_last_leader_that_this_replica_heard)
 {
     campaign_heard(stand, BALLOT(1, PREFERRED), 1);
     wire_time heard = stand->now;
@@ -165,9 +163,8 @@ START_TEST(test_minute_counts_from_the_last_leader_that_this_replica_heard)
     live(SECONDS(2), fine);
     ck_assert_uint_eq(attempts(), 1);
 }
-END_TEST
 
-START_TEST(test_minute_counts_from_the_beginning_if_another_leader_may_have_been_missed)
+TEST(test_minute_counts_from_the_beginning_if_another_leader_may_have_been_missed)
 {
     begin_to_lead(7);
     live(SECONDS(59), fine);
@@ -175,7 +172,6 @@ START_TEST(test_minute_counts_from_the_beginning_if_another_leader_may_have_been
     live(SECONDS(2), fine);
     ck_assert_uint_eq(attempts(), 1);
 }
-END_TEST
 
 /* --- the applier -------------------------------------------------------------------------------
  */
@@ -229,7 +225,9 @@ static wire_replica told(void)
     return stand_find(stand, WIRE_MESSAGE_PREFERRED)->preferred.replica;
 }
 
-START_TEST(test_applier_tells_the_proposer_which_replica_is_preferred)
+TEST_CASE("prefer", "applier", .setup = setup_applier, .teardown = teardown_applier);
+
+TEST(test_applier_tells_the_proposer_which_replica_is_preferred)
 {
     ck_assert_int_eq(apply(WIRE_CALL_USE, WIRE_FEATURE_PREFER), WIRE_STATUS_OK);
     ck_assert_int_eq(apply(WIRE_CALL_PREFER, 2 + 1), WIRE_STATUS_OK);
@@ -241,10 +239,9 @@ START_TEST(test_applier_tells_the_proposer_which_replica_is_preferred)
     ck_assert_int_eq(apply(WIRE_CALL_PREFER, 0), WIRE_STATUS_OK);
     ck_assert_uint_eq(told(), WIRE_NO_REPLICA);
 }
-END_TEST
 
 /* Older programs read such a state, so nothing may be in it that they do not know. */
-START_TEST(test_applier_knows_no_preference_before_the_feature_is_in_use)
+TEST(test_applier_knows_no_preference_before_the_feature_is_in_use)
 {
     uint64_t digest = smr_applier_digest(stand->role);
     ck_assert_int_eq(apply(WIRE_CALL_PREFER, 1), WIRE_STATUS_MALFORMED);
@@ -256,9 +253,8 @@ START_TEST(test_applier_knows_no_preference_before_the_feature_is_in_use)
     ck_assert_uint_eq(image->data[1], 1);
     ck_assert_uint_ne(smr_applier_digest(stand->role), digest); /* a slot more */
 }
-END_TEST
 
-START_TEST(test_preference_outlives_the_process)
+TEST(test_preference_outlives_the_process)
 {
     apply(WIRE_CALL_USE, WIRE_FEATURE_PREFER);
     uint64_t without = smr_applier_digest(stand->role);
@@ -276,9 +272,8 @@ START_TEST(test_preference_outlives_the_process)
     stand_until(stand, WIRE_MESSAGE_PREFERRED);
     ck_assert_uint_eq(told(), 2);
 }
-END_TEST
 
-START_TEST(test_image_has_a_preference_beside_or_without_a_pause)
+TEST(test_image_has_a_preference_beside_or_without_a_pause)
 {
     for (int i = 0; i < 4; i++) {
         struct smr_image image = {.features = WIRE_FEATURES_KNOWN}, read;
@@ -296,7 +291,6 @@ START_TEST(test_image_has_a_preference_beside_or_without_a_pause)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
 /* --- the API -----------------------------------------------------------------------------------
  */
@@ -353,7 +347,9 @@ static struct wire_command submitted(void)
     return command;
 }
 
-START_TEST(test_order_to_prefer_is_done_once_it_is_applied)
+TEST_CASE("prefer", "api", .setup = setup_api, .teardown = teardown);
+
+TEST(test_order_to_prefer_is_done_once_it_is_applied)
 {
     order(2);
     assert_done(WIRE_ADMIN_BUSY); /* nobody has asked for the feature before */
@@ -381,9 +377,8 @@ START_TEST(test_order_to_prefer_is_done_once_it_is_applied)
                            .refused = {.tag = other.tag, .status = WIRE_STATUS_NOT_LEADER}));
     assert_done(WIRE_ADMIN_NOT_LEADER);
 }
-END_TEST
 
-START_TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
+TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
 {
     order(2);
     assert_done(WIRE_ADMIN_BUSY);
@@ -401,10 +396,9 @@ START_TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
     order(2);
     assert_done(WIRE_ADMIN_UNFIT);
 }
-END_TEST
 
 /* Programs of commit c9a539e can take over the directories of a group that never asked for it. */
-START_TEST(test_first_leader_of_a_group_uses_no_preference_by_itself)
+TEST(test_first_leader_of_a_group_uses_no_preference_by_itself)
 {
     teardown();
     api_leading(WIRE_PROTOCOL_MULTIPAXOS, 1);
@@ -412,36 +406,4 @@ START_TEST(test_first_leader_of_a_group_uses_no_preference_by_itself)
     for (int i = 0; i < REPLICAS; i++)
         hear(i, WIRE_FEATURES_KNOWN, 0);
     ck_assert_uint_eq(submitted().number, WIRE_FEATURES_KNOWN & ~(unsigned)WIRE_FEATURES_ASKED_FOR);
-}
-END_TEST
-
-Suite *prefer_suite(void)
-{
-    Suite *suite = suite_create("prefer");
-    TCase *proposer = tcase_create("proposer");
-    TCase *applier = tcase_create("applier");
-    TCase *api = tcase_create("api");
-    tcase_add_checked_fixture(proposer, setup_proposer, teardown);
-    tcase_add_test(proposer,
-                   test_leader_hands_over_once_the_preferred_replica_was_ready_for_half_a_minute);
-    tcase_add_test(proposer, test_leader_tries_to_hand_over_once_a_minute_at_most);
-    tcase_add_loop_test(proposer, test_leader_hands_over_to_no_replica_that_comes_and_goes, 0,
-                        sizeof unfit / sizeof unfit[0]);
-    tcase_add_test(proposer, test_leader_stays_without_a_preference_or_as_the_preferred_replica);
-    tcase_add_test(proposer, test_minute_counts_from_the_last_leader_that_this_replica_heard);
-    tcase_add_test(proposer,
-                   test_minute_counts_from_the_beginning_if_another_leader_may_have_been_missed);
-    suite_add_tcase(suite, proposer);
-    tcase_add_checked_fixture(applier, setup_applier, teardown_applier);
-    tcase_add_test(applier, test_applier_tells_the_proposer_which_replica_is_preferred);
-    tcase_add_test(applier, test_applier_knows_no_preference_before_the_feature_is_in_use);
-    tcase_add_test(applier, test_preference_outlives_the_process);
-    tcase_add_test(applier, test_image_has_a_preference_beside_or_without_a_pause);
-    suite_add_tcase(suite, applier);
-    tcase_add_checked_fixture(api, setup_api, teardown);
-    tcase_add_test(api, test_order_to_prefer_is_done_once_it_is_applied);
-    tcase_add_test(api, test_order_to_prefer_fails_if_a_replica_does_not_know_it);
-    tcase_add_test(api, test_first_leader_of_a_group_uses_no_preference_by_itself);
-    suite_add_tcase(suite, api);
-    return suite;
 }

@@ -2,7 +2,7 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static struct stand *stand;
@@ -66,7 +66,9 @@ static void assert_result(enum wire_status status, uint64_t session)
     ck_assert_uint_eq(buf_span(m->payload).size, status == WIRE_STATUS_OK ? 3 : 0);
 }
 
-START_TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
+TEST_CASE("put_off", "put_off", .setup = setup, .teardown = teardown);
+
+TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
 {
     feed(1, 5, true);
     stand_pass(stand, 20 * WIRE_MS);
@@ -85,11 +87,10 @@ START_TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
     feed(4, 1, true);
     stand_nothing(stand);
 }
-END_TEST
 
 /* However long nothing was ordered: a batch adds no more. */
 /* However late it learned that the batch is chosen. */
-START_TEST(test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made)
+TEST(test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made)
 {
     struct wire_batch head = {.elapsed_ms = 5, .origin = 1, .origin_start = 101};
     struct wire_chosen_body chosen = {.slot = 1, .made = (uint64_t)stand->now};
@@ -101,9 +102,8 @@ START_TEST(test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made)
     read_at(1, false);
     ck_assert_uint_eq(asked_ms, 95);
 }
-END_TEST
 
-START_TEST(test_applier_time_of_a_read_is_what_the_next_batch_can_reach)
+TEST(test_applier_time_of_a_read_is_what_the_next_batch_can_reach)
 {
     answers_after = 0;
     stand_pass(stand, WIRE_SECOND / 2); /* no batch was applied yet */
@@ -116,10 +116,9 @@ START_TEST(test_applier_time_of_a_read_is_what_the_next_batch_can_reach)
     read_at(1, false);
     ck_assert_uint_eq(asked_ms, 5 + WIRE_LOG_TIME_STEP_MS_MAX);
 }
-END_TEST
 
 /* It can have no batch ordered. */
-START_TEST(test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader)
+TEST(test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader)
 {
     feed(1, 5, false);
     read_at(1, true);
@@ -129,29 +128,13 @@ START_TEST(test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader)
     stand_nothing(stand);
     ck_assert_uint_eq(asked, 1);
 }
-END_TEST
 
 /* The slots that it waits for are not its own index. */
-START_TEST(test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off)
+TEST(test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off)
 {
     feed(1, 5, true);
     read_at(1, false);
     feed(2, 5, false);
     assert_result(WIRE_STATUS_NOT_LEADER, 0);
     ck_assert_uint_eq(asked, 1);
-}
-END_TEST
-
-Suite *put_off_suite(void)
-{
-    Suite *suite = suite_create("put_off");
-    TCase *tests = tcase_create("put_off");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_applier_asks_again_after_each_batch_with_the_time_of_the_read);
-    tcase_add_test(tests, test_applier_time_of_a_read_counts_from_when_the_last_batch_was_made);
-    tcase_add_test(tests, test_applier_time_of_a_read_is_what_the_next_batch_can_reach);
-    tcase_add_test(tests, test_applier_that_follows_sends_a_read_that_is_put_off_to_the_leader);
-    tcase_add_test(tests, test_applier_turns_down_a_read_that_is_overtaken_while_it_is_put_off);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_sessions *table;
 static struct smr_counters counters;
@@ -50,7 +50,9 @@ static void assert_repeat(uint64_t id, uint64_t number, uint64_t lowest, const c
     ck_assert(span_equal(buf_span(kept.body), span_text(answer)));
 }
 
-START_TEST(test_session_answers_a_repeat_with_what_came_out_then)
+TEST_CASE("session", "session", .setup = setup, .teardown = teardown);
+
+TEST(test_session_answers_a_repeat_with_what_came_out_then)
 {
     open_at(1, 0);
     apply(1, 1, 1, "one");
@@ -63,9 +65,8 @@ START_TEST(test_session_answers_a_repeat_with_what_came_out_then)
     assert_repeat(1, 3, 1, "");
     ck_assert_int_eq(kept.status, WIRE_STATUS_WRONG_GROUP);
 }
-END_TEST
 
-START_TEST(test_session_keeps_calls_of_different_sessions_apart)
+TEST(test_session_keeps_calls_of_different_sessions_apart)
 {
     open_at(1, 0);
     open_at(2, 0);
@@ -74,9 +75,8 @@ START_TEST(test_session_keeps_calls_of_different_sessions_apart)
     assert_repeat(1, 1, 1, "one");
     assert_repeat(2, 1, 1, "other");
 }
-END_TEST
 
-START_TEST(test_session_forgets_answers_its_client_has)
+TEST(test_session_forgets_answers_its_client_has)
 {
     open_at(1, 0);
     size_t empty = smr_sessions_bytes(table);
@@ -88,9 +88,8 @@ START_TEST(test_session_forgets_answers_its_client_has)
     ck_assert_int_eq(judge(1, 2, 2), SMR_CALL_STALE);
     assert_repeat(1, 3, 3, "three");
 }
-END_TEST
 
-START_TEST(test_session_does_not_bring_back_what_it_forgot)
+TEST(test_session_does_not_bring_back_what_it_forgot)
 {
     open_at(1, 0);
     apply(1, 1, 1, "one");
@@ -99,9 +98,8 @@ START_TEST(test_session_does_not_bring_back_what_it_forgot)
     ck_assert_int_eq(judge(1, 1, 1), SMR_CALL_STALE);
     apply(1, 3, 2, "three");
 }
-END_TEST
 
-START_TEST(test_session_window_holds_64_calls_in_any_order)
+TEST(test_session_window_holds_64_calls_in_any_order)
 {
     open_at(1, 0);
     for (uint64_t i = 0; i < WIRE_SESSION_WINDOW; i++) {
@@ -119,9 +117,8 @@ START_TEST(test_session_window_holds_64_calls_in_any_order)
     assert_repeat(1, 5000, 4990, "far");
     ck_assert_int_eq(judge(1, 64, 64), SMR_CALL_STALE);
 }
-END_TEST
 
-START_TEST(test_session_window_refuses_what_does_not_fit_it)
+TEST(test_session_window_refuses_what_does_not_fit_it)
 {
     open_at(1, 0);
     ck_assert_int_eq(judge(1, 0, 0), SMR_CALL_WRONG);
@@ -131,9 +128,8 @@ START_TEST(test_session_window_refuses_what_does_not_fit_it)
     ck_assert_int_eq(judge(1, WIRE_SESSION_WINDOW, 0), SMR_CALL_WRONG);
     ck_assert_int_eq(judge(1, WIRE_SESSION_WINDOW - 1, 0), SMR_CALL_FRESH);
 }
-END_TEST
 
-START_TEST(test_session_unknown_or_closed_is_gone)
+TEST(test_session_unknown_or_closed_is_gone)
 {
     open_at(5, 0);
     ck_assert_int_eq(judge(4, 1, 1), SMR_CALL_GONE);
@@ -146,9 +142,8 @@ START_TEST(test_session_unknown_or_closed_is_gone)
     ck_assert_uint_eq(smr_sessions_bytes(table), 0);
     ck_assert_uint_eq(counters.sessions_expired, 0);
 }
-END_TEST
 
-START_TEST(test_session_expires_after_a_day_without_use)
+TEST(test_session_expires_after_a_day_without_use)
 {
     open_at(1, 0);
     open_at(2, 0);
@@ -162,9 +157,8 @@ START_TEST(test_session_expires_after_a_day_without_use)
     ck_assert_uint_eq(smr_sessions_count(table), 0);
     ck_assert_uint_eq(counters.sessions_expired, 2);
 }
-END_TEST
 
-START_TEST(test_session_least_recently_used_ends_when_there_are_too_many)
+TEST(test_session_least_recently_used_ends_when_there_are_too_many)
 {
     for (uint64_t id = 1; id <= WIRE_SESSION_COUNT_MAX; id++)
         open_at(id, 0);
@@ -176,7 +170,6 @@ START_TEST(test_session_least_recently_used_ends_when_there_are_too_many)
     ck_assert_int_eq(judge(3, 1, 1), SMR_CALL_FRESH);
     ck_assert_uint_eq(counters.sessions_expired, 1);
 }
-END_TEST
 
 /* One answer of a megabyte, kept again and again. */
 static void remember_megabytes(uint64_t id, uint64_t count, struct buf *megabyte)
@@ -187,7 +180,7 @@ static void remember_megabytes(uint64_t id, uint64_t count, struct buf *megabyte
     }
 }
 
-START_TEST(test_session_least_recently_used_ends_when_answers_take_too_much)
+TEST(test_session_least_recently_used_ends_when_answers_take_too_much)
 {
     uint8_t *fill;
     struct buf *megabyte = buf_new(1024 * 1024, &fill);
@@ -205,9 +198,8 @@ START_TEST(test_session_least_recently_used_ends_when_answers_take_too_much)
     ck_assert_uint_eq(counters.sessions_expired, 1);
     buf_unref(&megabyte);
 }
-END_TEST
 
-START_TEST(test_session_alone_is_not_ended_by_the_size_of_its_own_answers)
+TEST(test_session_alone_is_not_ended_by_the_size_of_its_own_answers)
 {
     uint8_t *fill;
     struct buf *large = buf_new(2 * 1024 * 1024, &fill);
@@ -217,9 +209,8 @@ START_TEST(test_session_alone_is_not_ended_by_the_size_of_its_own_answers)
     ck_assert_int_eq(judge(1, 40, 1), SMR_CALL_REPEAT);
     buf_unref(&large);
 }
-END_TEST
 
-START_TEST(test_session_digest_shows_every_part_of_the_table)
+TEST(test_session_digest_shows_every_part_of_the_table)
 {
     struct smr_sessions *twin = smr_sessions_new();
     open_at(1, 7);
@@ -234,7 +225,6 @@ START_TEST(test_session_digest_shows_every_part_of_the_table)
     buf_unref(&other);
     smr_sessions_free(twin);
 }
-END_TEST
 
 /* --- in a checkpoint ---------------------------------------------------------------------------- */
 
@@ -248,7 +238,7 @@ static struct smr_sessions *copy_of(const struct smr_sessions *from)
     return copy;
 }
 
-START_TEST(test_session_table_comes_back_from_a_checkpoint_as_it_was)
+TEST(test_session_table_comes_back_from_a_checkpoint_as_it_was)
 {
     open_at(3, 5);
     open_at(8, 6);
@@ -268,11 +258,10 @@ START_TEST(test_session_table_comes_back_from_a_checkpoint_as_it_was)
     smr_sessions_open(copy, 10, 7, &counters);
     smr_sessions_free(copy);
 }
-END_TEST
 
 /* An image may come from two replicas, of which one has had its table from a checkpoint: what one ends in and what
  * the other begins with must be of the same bytes, or calls get answers of others. */
-START_TEST(test_session_table_has_the_same_bytes_on_every_replica)
+TEST(test_session_table_has_the_same_bytes_on_every_replica)
 {
     struct wire_writer here = {0}, there = {0};
     open_at(5, 0);
@@ -300,16 +289,14 @@ START_TEST(test_session_table_has_the_same_bytes_on_every_replica)
     wire_writer_free(&here);
     wire_writer_free(&there);
 }
-END_TEST
 
-START_TEST(test_session_table_without_sessions_comes_back_too)
+TEST(test_session_table_without_sessions_comes_back_too)
 {
     struct smr_sessions *copy = copy_of(table);
     ck_assert_ptr_nonnull(copy);
     ck_assert_uint_eq(smr_sessions_count(copy), 0);
     smr_sessions_free(copy);
 }
-END_TEST
 
 /* One session [id, used, lowest, kept, then kept times (number, status, answer)]. */
 static bool decodes(uint32_t values, const uint64_t head[4], const uint64_t *numbers)
@@ -330,7 +317,7 @@ static bool decodes(uint32_t values, const uint64_t head[4], const uint64_t *num
     return read != NULL;
 }
 
-START_TEST(test_session_table_that_makes_no_sense_is_refused)
+TEST(test_session_table_that_makes_no_sense_is_refused)
 {
     const uint64_t good[] = {5, 0, 1, 2}, nameless[] = {0, 0, 1, 0};
     const uint64_t numbers[] = {1, 2}, twice[] = {2, 2}, low[] = {0, 2}, far[] = {1, 65};
@@ -347,30 +334,4 @@ START_TEST(test_session_table_that_makes_no_sense_is_refused)
     ck_assert_ptr_null(smr_sessions_decode(wire_writer_span(&out)));
     ck_assert_ptr_null(smr_sessions_decode(span_of(out.data, out.size - 1)));
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *session_suite(void)
-{
-    Suite *suite = suite_create("session");
-    TCase *tests = tcase_create("session");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_session_answers_a_repeat_with_what_came_out_then);
-    tcase_add_test(tests, test_session_keeps_calls_of_different_sessions_apart);
-    tcase_add_test(tests, test_session_forgets_answers_its_client_has);
-    tcase_add_test(tests, test_session_does_not_bring_back_what_it_forgot);
-    tcase_add_test(tests, test_session_window_holds_64_calls_in_any_order);
-    tcase_add_test(tests, test_session_window_refuses_what_does_not_fit_it);
-    tcase_add_test(tests, test_session_unknown_or_closed_is_gone);
-    tcase_add_test(tests, test_session_expires_after_a_day_without_use);
-    tcase_add_test(tests, test_session_least_recently_used_ends_when_there_are_too_many);
-    tcase_add_test(tests, test_session_least_recently_used_ends_when_answers_take_too_much);
-    tcase_add_test(tests, test_session_alone_is_not_ended_by_the_size_of_its_own_answers);
-    tcase_add_test(tests, test_session_digest_shows_every_part_of_the_table);
-    tcase_add_test(tests, test_session_table_comes_back_from_a_checkpoint_as_it_was);
-    tcase_add_test(tests, test_session_table_has_the_same_bytes_on_every_replica);
-    tcase_add_test(tests, test_session_table_without_sessions_comes_back_too);
-    tcase_add_test(tests, test_session_table_that_makes_no_sense_is_refused);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

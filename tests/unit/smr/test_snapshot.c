@@ -7,7 +7,7 @@
 #include "smr/snapshot.h"
 #include "smr/streamer.h"
 #include "tests/unit/smr/snapshot_states.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { CARRIED_MAX = 1000 }; /* messages; more: something goes round in circles */
 
@@ -201,7 +201,9 @@ static void assert_untouched(void)
 
 /* --- the way it goes ---------------------------------------------------------------------------------- */
 
-START_TEST(test_snapshot_becomes_the_base_once_the_applier_agrees)
+TEST_CASE("snapshot", "snapshot", .setup = setup, .teardown = teardown);
+
+TEST(test_snapshot_becomes_the_base_once_the_applier_agrees)
 {
     want(WIRE_NO_REPLICA);
     assert_staged(SLOT);
@@ -214,7 +216,6 @@ START_TEST(test_snapshot_becomes_the_base_once_the_applier_agrees)
     assert_installed(SLOT, WIRE_OK);
     ck_assert_uint_eq(counters()->snapshots_installed, 1);
 }
-END_TEST
 
 /* The next question, however long that takes. */
 static const struct wire_message *await_ask(void)
@@ -239,7 +240,7 @@ static wire_time rest(void)
     return fetcher->now - came;
 }
 
-START_TEST(test_snapshot_comes_with_rests_while_the_group_is_at_work)
+TEST(test_snapshot_comes_with_rests_while_the_group_is_at_work)
 {
     stand_free(fetcher);
     pace_bytes = PIECE_BYTES;
@@ -261,10 +262,9 @@ START_TEST(test_snapshot_comes_with_rests_while_the_group_is_at_work)
     assert_installed(SLOT, WIRE_OK);
     assert_same();
 }
-END_TEST
 
 /* The peer has not found the way to a process that is just there. */
-START_TEST(test_snapshot_is_asked_for_again_soon_if_nothing_has_come)
+TEST(test_snapshot_is_asked_for_again_soon_if_nothing_has_come)
 {
     want(WIRE_NO_REPLICA);
     await_ask();
@@ -277,9 +277,8 @@ START_TEST(test_snapshot_is_asked_for_again_soon_if_nothing_has_come)
     await_ask();
     ck_assert_int_eq(fetcher->now - since, fetcher->config.timing.piece);
 }
-END_TEST
 
-START_TEST(test_snapshot_that_came_too_late_is_dropped)
+TEST(test_snapshot_that_came_too_late_is_dropped)
 {
     want(WIRE_NO_REPLICA);
     assert_staged(SLOT);
@@ -290,9 +289,8 @@ START_TEST(test_snapshot_that_came_too_late_is_dropped)
     assert_installed(SLOT, WIRE_NOT_FOUND);
     ck_assert_uint_eq(counters()->snapshots_dropped, 1);
 }
-END_TEST
 
-START_TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
+TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
 {
     want(1);
     assert_staged(SLOT);
@@ -309,10 +307,9 @@ START_TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
     ck_assert_uint_eq(counters()->servers_given_up, 1);
     ck_assert_uint_ge(fetcher->now, 10 * WIRE_SECOND + fetcher->config.timing.silence);
 }
-END_TEST
 
 /* While one of them is asked the other one is due again. */
-START_TEST(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead)
+TEST(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead)
 {
     end_server(2);
     replica_count = 5;
@@ -326,9 +323,8 @@ START_TEST(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead)
     ck_assert_uint_gt(asked[1], 0);
     ck_assert_uint_eq(counters()->fetches_restarted, 0);
 }
-END_TEST
 
-START_TEST(test_snapshot_goes_on_where_a_crash_left_it)
+TEST(test_snapshot_goes_on_where_a_crash_left_it)
 {
     want(WIRE_NO_REPLICA);
     carry_on(6);
@@ -351,9 +347,8 @@ START_TEST(test_snapshot_goes_on_where_a_crash_left_it)
     assert_staged(SLOT);
     ck_assert_uint_gt(asked[1] + asked[2] - before - resumed, resumed); /* all of it */
 }
-END_TEST
 
-START_TEST(test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more)
+TEST(test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more)
 {
     want(WIRE_NO_REPLICA);
     carry_on(6);
@@ -365,10 +360,9 @@ START_TEST(test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more)
     assert_same();
     ck_assert_uint_eq(counters()->fetches_restarted, 1);
 }
-END_TEST
 
 /* Its giver is gone, and when the last peer has said that it has another one, a dead peer is next in turn. */
-START_TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
+TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
 {
     const struct wire_message *m = NULL;
     replica_count = 5;
@@ -388,7 +382,6 @@ START_TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
     ck_assert_uint_eq(counters()->fetches_resumed, 1);
     ck_assert_uint_eq(counters()->servers_given_up, 2); /* each dead one once */
 }
-END_TEST
 
 /* Only what is under way already, and that late. */
 static const struct wire_message *carry_late(wire_time late)
@@ -403,7 +396,7 @@ static const struct wire_message *carry_late(wire_time late)
     return other;
 }
 
-START_TEST(test_snapshot_is_got_from_slow_peers_that_have_not_the_same)
+TEST(test_snapshot_is_got_from_slow_peers_that_have_not_the_same)
 {
     const struct wire_message *m = NULL;
     give(2, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
@@ -413,9 +406,8 @@ START_TEST(test_snapshot_is_got_from_slow_peers_that_have_not_the_same)
     ck_assert_int_eq(m->type, WIRE_MESSAGE_STAGED);
     ck_assert_uint_ge(counters()->fetches_restarted, 1);
 }
-END_TEST
 
-START_TEST(test_people_are_told_now_and_then_that_no_peer_has_a_snapshot)
+TEST(test_people_are_told_now_and_then_that_no_peer_has_a_snapshot)
 {
     snapshot_complaints = 0;
     wanted = SLOT + 1;
@@ -427,9 +419,8 @@ START_TEST(test_people_are_told_now_and_then_that_no_peer_has_a_snapshot)
     }
     ck_assert_uint_eq(snapshot_complaints, 2);
 }
-END_TEST
 
-START_TEST(test_snapshot_is_not_wanted_for_ever)
+TEST(test_snapshot_is_not_wanted_for_ever)
 {
     want(WIRE_NO_REPLICA);
     carry_on(6);
@@ -441,9 +432,8 @@ START_TEST(test_snapshot_is_not_wanted_for_ever)
     stand_nothing(fetcher);
     ck_assert_int_eq(fetcher->role.ops->deadline(fetcher->role.self), WIRE_NEVER);
 }
-END_TEST
 
-START_TEST(test_snapshot_waits_for_room)
+TEST(test_snapshot_waits_for_room)
 {
     want(WIRE_NO_REPLICA);
     carry_on(3);
@@ -473,10 +463,9 @@ START_TEST(test_snapshot_waits_for_room)
     assert_installed(SLOT, WIRE_OK);
     assert_same();
 }
-END_TEST
 
 /* Whose it is, and that nothing of it is there yet. */
-START_TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
+TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
 {
     smr_memory_base_set_full(own, true);
     want(WIRE_NO_REPLICA);
@@ -497,10 +486,9 @@ START_TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
     assert_installed(SLOT, WIRE_OK);
     assert_same();
 }
-END_TEST
 
 /* A checkpoint goes on in the middle of it. */
-START_TEST(test_snapshot_and_a_checkpoint_do_not_meet)
+TEST(test_snapshot_and_a_checkpoint_do_not_meet)
 {
     struct snapshot_state state = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 3};
     want(WIRE_NO_REPLICA);
@@ -511,10 +499,9 @@ START_TEST(test_snapshot_and_a_checkpoint_do_not_meet)
     assert_installed(SLOT, WIRE_OK);
     assert_same();
 }
-END_TEST
 
 /* What it was to be made of is gone by then: the base holds a later state. */
-START_TEST(test_checkpoint_asked_for_again_after_an_install_is_not_written)
+TEST(test_checkpoint_asked_for_again_after_an_install_is_not_written)
 {
     want(WIRE_NO_REPLICA);
     assert_staged(SLOT);
@@ -527,7 +514,6 @@ START_TEST(test_checkpoint_asked_for_again_after_an_install_is_not_written)
     ck_assert_uint_eq(counters()->checkpoints_again, 1);
     assert_same();
 }
-END_TEST
 
 /* --- what does not fit ---------------------------------------------------------------------------------- */
 
@@ -559,25 +545,23 @@ static void give_both(struct snapshot_state state)
     give(2, state);
 }
 
-START_TEST(test_snapshot_of_another_group_is_refused)
+TEST(test_snapshot_of_another_group_is_refused)
 {
     struct snapshot_state state = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT};
     state.of.group++;
     give_both(state);
     assert_refused("another group");
 }
-END_TEST
 
-START_TEST(test_snapshot_of_another_cluster_is_refused)
+TEST(test_snapshot_of_another_cluster_is_refused)
 {
     struct snapshot_state state = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT};
     state.of.cluster++;
     give_both(state);
     assert_refused("another group or cluster");
 }
-END_TEST
 
-START_TEST(test_snapshot_with_other_pairs_than_its_image_says_is_refused)
+TEST(test_snapshot_with_other_pairs_than_its_image_says_is_refused)
 {
     give_both((struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT, .more = 1});
     assert_refused("its pairs are not those of its image");
@@ -589,7 +573,6 @@ START_TEST(test_snapshot_with_other_pairs_than_its_image_says_is_refused)
     want(WIRE_NO_REPLICA);
     ck_assert_uint_eq(counters()->fetches_resumed, 1);
 }
-END_TEST
 
 /* The first question, and who was asked. */
 static struct wire_message first_piece(void)
@@ -601,7 +584,7 @@ static struct wire_message first_piece(void)
     return relayed(snapshot_next_message(servers[peer]), WIRE_ROLE_ACCEPTOR, 0);
 }
 
-START_TEST(test_snapshot_with_pairs_that_make_no_sense_is_refused)
+TEST_LOOP(test_snapshot_with_pairs_that_make_no_sense_is_refused, 0, 4)
 {
     struct wire_message piece = first_piece();
     struct wire_writer out = {0};
@@ -622,10 +605,9 @@ START_TEST(test_snapshot_with_pairs_that_make_no_sense_is_refused)
     ck_assert_uint_eq(counters()->pieces_staged, 0);
     wire_writer_free(&out);
 }
-END_TEST
 
 /* Else a slow peer would be asked for each piece twice, as long as it is slow. */
-START_TEST(test_snapshot_is_not_asked_for_again_while_an_older_question_is_answered)
+TEST(test_snapshot_is_not_asked_for_again_while_an_older_question_is_answered)
 {
     struct wire_message piece = first_piece(), again = piece;
     wire_time patience = fetcher->config.timing.piece;
@@ -638,9 +620,8 @@ START_TEST(test_snapshot_is_not_asked_for_again_while_an_older_question_is_answe
     await_ask();
     ck_assert_int_eq(fetcher->now - since, patience);
 }
-END_TEST
 
-START_TEST(test_snapshot_takes_no_piece_that_is_late_or_doubled_or_of_another_one)
+TEST(test_snapshot_takes_no_piece_that_is_late_or_doubled_or_of_another_one)
 {
     struct wire_message piece = first_piece(), again = piece, other = piece, stranger = piece;
     for (int i = 0; i < 3; i++)
@@ -659,10 +640,9 @@ START_TEST(test_snapshot_takes_no_piece_that_is_late_or_doubled_or_of_another_on
     stand_pass(fetcher, WIRE_SECOND);
     assert_staged(SLOT);
 }
-END_TEST
 
 /* Else whoever is asked now would be passed over, and what is here of the snapshot thrown away. */
-START_TEST(test_snapshot_is_not_given_up_for_a_late_denial)
+TEST(test_snapshot_is_not_given_up_for_a_late_denial)
 {
     struct wire_message piece = first_piece();
     stand_feed(fetcher, piece);
@@ -678,10 +658,9 @@ START_TEST(test_snapshot_is_not_given_up_for_a_late_denial)
     stand_feed(fetcher, denied);
     ck_assert_uint_ne(snapshot_next_message(fetcher)->snapshot_ask.peer, ask.peer);
 }
-END_TEST
 
 /* To look for the same one among peers that may be dead takes longer than to fetch that little again. */
-START_TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
+TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
 {
     stand_feed(fetcher, first_piece());
     const struct wire_snapshot_ask_body ask = await_ask()->snapshot_ask;
@@ -691,38 +670,4 @@ START_TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
     const struct wire_message *next = snapshot_next_message(fetcher);
     ck_assert_uint_eq(next->snapshot_ask.peer, ask.peer);
     ck_assert_uint_eq(next->snapshot_ask.snapshot, 0);
-}
-END_TEST
-
-Suite *snapshot_suite(void)
-{
-    Suite *suite = suite_create("snapshot");
-    TCase *tests = tcase_create("snapshot");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_snapshot_becomes_the_base_once_the_applier_agrees);
-    tcase_add_test(tests, test_snapshot_comes_with_rests_while_the_group_is_at_work);
-    tcase_add_test(tests, test_snapshot_is_asked_for_again_soon_if_nothing_has_come);
-    tcase_add_test(tests, test_snapshot_that_came_too_late_is_dropped);
-    tcase_add_test(tests, test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it);
-    tcase_add_test(tests, test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead);
-    tcase_add_test(tests, test_snapshot_goes_on_where_a_crash_left_it);
-    tcase_add_test(tests, test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more);
-    tcase_add_test(tests, test_snapshot_is_begun_anew_with_a_peer_that_lives);
-    tcase_add_test(tests, test_snapshot_is_got_from_slow_peers_that_have_not_the_same);
-    tcase_add_test(tests, test_people_are_told_now_and_then_that_no_peer_has_a_snapshot);
-    tcase_add_test(tests, test_snapshot_is_not_wanted_for_ever);
-    tcase_add_test(tests, test_snapshot_waits_for_room);
-    tcase_add_test(tests, test_snapshot_whose_first_stage_finds_no_room_begins_anew);
-    tcase_add_test(tests, test_snapshot_and_a_checkpoint_do_not_meet);
-    tcase_add_test(tests, test_checkpoint_asked_for_again_after_an_install_is_not_written);
-    tcase_add_test(tests, test_snapshot_of_another_group_is_refused);
-    tcase_add_test(tests, test_snapshot_of_another_cluster_is_refused);
-    tcase_add_test(tests, test_snapshot_with_other_pairs_than_its_image_says_is_refused);
-    tcase_add_loop_test(tests, test_snapshot_with_pairs_that_make_no_sense_is_refused, 0, 4);
-    tcase_add_test(tests, test_snapshot_is_not_asked_for_again_while_an_older_question_is_answered);
-    tcase_add_test(tests, test_snapshot_takes_no_piece_that_is_late_or_doubled_or_of_another_one);
-    tcase_add_test(tests, test_snapshot_is_not_given_up_for_a_late_denial);
-    tcase_add_test(tests, test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -4,7 +4,7 @@
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -78,7 +78,9 @@ static void assert_refused(uint64_t tag)
     ck_assert_int_eq(m->refused.status, WIRE_STATUS_NOT_LEADER);
 }
 
-START_TEST(test_follower_asks_once_for_all_reads_that_wait)
+TEST_CASE("spread", "spread", .teardown = teardown);
+
+TEST(test_follower_asks_once_for_all_reads_that_wait)
 {
     follow();
     wire_time asked = stand->now;
@@ -97,10 +99,9 @@ START_TEST(test_follower_asks_once_for_all_reads_that_wait)
     stand_nothing(stand);
     ck_assert_uint_gt(ask(), round);
 }
-END_TEST
 
 /* The leader may have been slow to answer, and a later write is not in what it said. */
-START_TEST(test_follower_takes_no_answer_to_its_last_process)
+TEST(test_follower_takes_no_answer_to_its_last_process)
 {
     follow();
     campaign_read(stand, 1);
@@ -114,9 +115,8 @@ START_TEST(test_follower_takes_no_answer_to_its_last_process)
     stand_nothing(stand);
     start = 0;
 }
-END_TEST
 
-START_TEST(test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing)
+TEST(test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing)
 {
     follow();
     campaign_read(stand, 1);
@@ -127,9 +127,8 @@ START_TEST(test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing)
     assert_refused(2);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_another_one)
+TEST(test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_another_one)
 {
     follow();
     campaign_read(stand, 1);
@@ -145,7 +144,6 @@ START_TEST(test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_anothe
     ck_assert(!stand_find(stand, WIRE_MESSAGE_LEADERSHIP)->leadership.reads);
     assert_refused(2);
 }
-END_TEST
 
 /* --- the leader ------------------------------------------------------------------------------- */
 
@@ -177,7 +175,7 @@ static wire_time lent_to(wire_replica to)
     return (wire_time)m->index_tell.lent;
 }
 
-START_TEST(test_leader_lends_what_is_left_of_its_lease_and_reads_by_its_bar)
+TEST(test_leader_lends_what_is_left_of_its_lease_and_reads_by_its_bar)
 {
     struct wire_ballot ballot = lead(SMR_READS_SPREAD);
     be_asked(3, BALLOT(ballot.round + 1, 0));
@@ -192,9 +190,8 @@ START_TEST(test_leader_lends_what_is_left_of_its_lease_and_reads_by_its_bar)
     ck_assert_int_eq(lent_to(4), smr_lease_held(1000));
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_leader_that_spreads_no_reads_says_so)
+TEST(test_leader_that_spreads_no_reads_says_so)
 {
     struct wire_ballot ballot = lead(SMR_READS_LEASE);
     acks(ballot, 1);
@@ -203,7 +200,6 @@ START_TEST(test_leader_that_spreads_no_reads_says_so)
     ck_assert_int_eq(lent_to(4), 0);
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- the API ---------------------------------------------------------------------------------- */
 
@@ -225,7 +221,7 @@ static const struct wire_message *answered(uint64_t tag, wire_time until)
     return stand_sent(stand, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
 }
 
-START_TEST(test_api_lets_no_answer_go_after_its_time)
+TEST(test_api_lets_no_answer_go_after_its_time)
 {
     struct smr_config config = stand_config(5);
     config.reads = SMR_READS_SPREAD;
@@ -240,22 +236,4 @@ START_TEST(test_api_lets_no_answer_go_after_its_time)
     ck_assert_int_eq(m->reply.status, WIRE_STATUS_NOT_LEADER);
     ck_assert_uint_eq(m->reply.leader, 1);
     ck_assert_uint_eq(smr_api_counters(stand->role)->reads_late, 1);
-}
-END_TEST
-
-Suite *spread_suite(void)
-{
-    Suite *suite = suite_create("spread");
-    TCase *tests = tcase_create("spread");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests, test_follower_asks_once_for_all_reads_that_wait);
-    tcase_add_test(tests, test_follower_takes_no_answer_to_its_last_process);
-    tcase_add_test(tests, test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing);
-    tcase_add_test(tests,
-                   test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_another_one);
-    tcase_add_test(tests, test_leader_lends_what_is_left_of_its_lease_and_reads_by_its_bar);
-    tcase_add_test(tests, test_leader_that_spreads_no_reads_says_so);
-    tcase_add_test(tests, test_api_lets_no_answer_go_after_its_time);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 
 #include "smr/snapshot.h"
 #include "tests/unit/smr/snapshot_states.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_base base;
 static struct stand *streamer; /* of replica 1 */
@@ -46,7 +46,9 @@ static bool is_idle(void)
     return streamer->role.ops->deadline(streamer->role.self) > streamer->now + WIRE_STREAM_IDLE_MS * WIRE_MS;
 }
 
-START_TEST(test_streamer_serves_one_peer_at_a_time)
+TEST_CASE("streamer", "streamer", .setup = setup, .teardown = teardown);
+
+TEST(test_streamer_serves_one_peer_at_a_time)
 {
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
     const struct wire_message *m = answer_to(ask_of(2, WANTED, 0));
@@ -55,11 +57,10 @@ START_TEST(test_streamer_serves_one_peer_at_a_time)
     stand_pass(streamer, WIRE_STREAM_IDLE_MS * WIRE_MS); /* the first is gone */
     ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
 }
-END_TEST
 
 /* 10 MB a second, which is all that is asked of a fetch while the group is at work, are 36 GB an hour; and by then
  * there is a newer state, of which nothing has come. */
-START_TEST(test_streamer_serves_a_peer_for_as_long_as_it_asks)
+TEST(test_streamer_serves_a_peer_for_as_long_as_it_asks)
 {
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
     snapshot_fill(&base, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
@@ -69,9 +70,8 @@ START_TEST(test_streamer_serves_a_peer_for_as_long_as_it_asks)
         ck_assert_msg(m->type == WIRE_MESSAGE_SNAPSHOT, "no more of it after %d s", s);
     }
 }
-END_TEST
 
-START_TEST(test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether_that_helps)
+TEST(test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether_that_helps)
 {
     answer_to(ask_of(0, WANTED, 0));
     smr_memory_base_set_full(base, true);
@@ -91,10 +91,9 @@ START_TEST(test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
     ck_assert_uint_eq(smr_streamer_counters(streamer->role)->views_given_up, 2);
 }
-END_TEST
 
 /* Soon after the first one was closed, so that want of room alone would not close the next. */
-START_TEST(test_streamer_closes_a_view_without_which_checkpoints_had_room)
+TEST(test_streamer_closes_a_view_without_which_checkpoints_had_room)
 {
     answer_to(ask_of(0, WANTED, 0));
     smr_memory_base_set_full(base, true);
@@ -107,9 +106,8 @@ START_TEST(test_streamer_closes_a_view_without_which_checkpoints_had_room)
     ck_assert(is_idle());
     ck_assert_uint_eq(smr_streamer_counters(streamer->role)->views_given_up, 2);
 }
-END_TEST
 
-START_TEST(test_streamer_denies_what_it_does_not_have)
+TEST(test_streamer_denies_what_it_does_not_have)
 {
     const struct wire_message *m = answer_to(ask_of(0, SLOT + 1, 0));
     ck_assert_int_eq(m->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
@@ -123,10 +121,9 @@ START_TEST(test_streamer_denies_what_it_does_not_have)
     stand_nothing(streamer);
     ck_assert_uint_eq(smr_streamer_counters(streamer->role)->senseless_messages, 1);
 }
-END_TEST
 
 /* For a peer that lost its state, and needs one as new as its own log begins. */
-START_TEST(test_streamer_has_a_newer_state_made_if_it_is_asked_for_one)
+TEST(test_streamer_has_a_newer_state_made_if_it_is_asked_for_one)
 {
     ck_assert_int_eq(answer_to(ask_of(0, SLOT + 1, 0))->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
     const struct wire_message *m = snapshot_next_message(streamer);
@@ -140,9 +137,8 @@ START_TEST(test_streamer_has_a_newer_state_made_if_it_is_asked_for_one)
     answer_to(ask_of(0, WANTED, SLOT - 1)); /* another one than there is, but not a newer one */
     ck_assert_ptr_null(snapshot_next_message(streamer));
 }
-END_TEST
 
-START_TEST(test_streamer_tells_its_acceptor_to_hold_the_log)
+TEST(test_streamer_tells_its_acceptor_to_hold_the_log)
 {
     answer_to(ask_of(2, WANTED, 0));
     const struct wire_message *m = snapshot_next_message(streamer);
@@ -151,7 +147,6 @@ START_TEST(test_streamer_tells_its_acceptor_to_hold_the_log)
     ck_assert_uint_eq(m->streaming.peer, 2);
     ck_assert_uint_gt(m->streaming.bytes, PAIRS);
 }
-END_TEST
 
 /* --- the comparison --------------------------------------------------------------------------------------- */
 
@@ -160,7 +155,7 @@ static const struct smr_counters *counters(void)
     return smr_streamer_counters(streamer->role);
 }
 
-START_TEST(test_streamer_compares_the_base_with_its_image_now_and_then)
+TEST(test_streamer_compares_the_base_with_its_image_now_and_then)
 {
     struct smr_timing timing = smr_timing_default();
     stand_pass(streamer, 2 * timing.scrub_first - 1); /* replica 1 waits twice as long as replica 0 */
@@ -174,19 +169,17 @@ START_TEST(test_streamer_compares_the_base_with_its_image_now_and_then)
     ck_assert_uint_eq(counters()->scrubs_unfit, 0);
     ck_assert(!smr_memory_base_is_lost(base));
 }
-END_TEST
 
 /* First, in the middle, last. */
-START_TEST(test_streamer_gives_a_base_up_that_lacks_a_pair)
+TEST_LOOP(test_streamer_gives_a_base_up_that_lacks_a_pair, 0, 4)
 {
-    ck_assert(smr_memory_base_hide(base, (unsigned)_i));
+    ck_assert(smr_memory_base_hide(base, 333 * (unsigned)_i));
     stand_pass(streamer, WIRE_SECOND);
     ck_assert(!smr_memory_base_is_lost(base));
     stand_pass(streamer, 2 * smr_timing_default().scrub_first);
     ck_assert(smr_memory_base_is_lost(base));
     ck_assert_uint_eq(counters()->scrubs_unfit, 1);
 }
-END_TEST
 
 /* As a receiver does that has nothing yet. */
 static void ask_for_all_pairs(void)
@@ -204,7 +197,7 @@ static void ask_for_all_pairs(void)
     }
 }
 
-START_TEST(test_streamer_compares_what_it_sends)
+TEST(test_streamer_compares_what_it_sends)
 {
     ask_for_all_pairs();
     ck_assert_uint_eq(counters()->scrubs, 1);
@@ -214,10 +207,9 @@ START_TEST(test_streamer_compares_what_it_sends)
     ask_for_all_pairs();
     ck_assert(smr_memory_base_is_lost(base));
 }
-END_TEST
 
 /* A view that is open keeps pages from being used again, and there is one at a time. */
-START_TEST(test_streamer_gives_a_comparison_up_for_a_peer_and_for_want_of_room)
+TEST(test_streamer_gives_a_comparison_up_for_a_peer_and_for_want_of_room)
 {
     wire_time first = 2 * smr_timing_default().scrub_first;
     stand_pass(streamer, first + 1); /* one piece of many */
@@ -231,26 +223,4 @@ START_TEST(test_streamer_gives_a_comparison_up_for_a_peer_and_for_want_of_room)
     smr_memory_base_set_full(base, false);
     stand_pass(streamer, first + WIRE_SECOND);
     ck_assert_uint_eq(counters()->scrubs, 1);
-}
-END_TEST
-
-Suite *streamer_suite(void)
-{
-    Suite *suite = suite_create("streamer");
-    TCase *tests = tcase_create("streamer");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_streamer_serves_one_peer_at_a_time);
-    tcase_add_test(tests, test_streamer_serves_a_peer_for_as_long_as_it_asks);
-    tcase_add_test(tests, test_streamer_closes_its_view_where_there_is_no_room_and_sees_whether_that_helps);
-    tcase_add_test(tests, test_streamer_closes_a_view_without_which_checkpoints_had_room);
-    tcase_add_test(tests, test_streamer_denies_what_it_does_not_have);
-    tcase_add_test(tests, test_streamer_has_a_newer_state_made_if_it_is_asked_for_one);
-    tcase_add_test(tests, test_streamer_tells_its_acceptor_to_hold_the_log);
-    tcase_add_test(tests, test_streamer_compares_the_base_with_its_image_now_and_then);
-    for (int place = 0; place < 1000; place += 333)
-        tcase_add_loop_test(tests, test_streamer_gives_a_base_up_that_lacks_a_pair, place, place + 1);
-    tcase_add_test(tests, test_streamer_compares_what_it_sends);
-    tcase_add_test(tests, test_streamer_gives_a_comparison_up_for_a_peer_and_for_want_of_room);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

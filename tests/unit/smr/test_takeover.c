@@ -5,7 +5,7 @@
 #include "smr/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct smr_base own;
 
@@ -51,7 +51,9 @@ static void become(struct smr_base *base, wire_slot slot, uint64_t count)
     wire_writer_free(&image);
 }
 
-START_TEST(test_applier_makes_a_checkpoint_for_a_peer_once_it_has_applied_as_much)
+TEST_CASE("takeover", "takeover", .setup = setup, .teardown = teardown);
+
+TEST(test_applier_makes_a_checkpoint_for_a_peer_once_it_has_applied_as_much)
 {
     struct smr_config config = stand_config(3);
     config.checkpointing = smr_checkpointing_default();
@@ -71,9 +73,8 @@ START_TEST(test_applier_makes_a_checkpoint_for_a_peer_once_it_has_applied_as_muc
     ck_assert_uint_eq(smr_applier_counters(applier->role)->checkpoints_for_peers, 1);
     stand_free(applier);
 }
-END_TEST
 
-START_TEST(test_applier_stands_still_while_a_snapshot_is_installed)
+TEST(test_applier_stands_still_while_a_snapshot_is_installed)
 {
     struct stand *applier = applier_over(&own);
     feed_chosen(applier, 1);
@@ -103,10 +104,9 @@ START_TEST(test_applier_stands_still_while_a_snapshot_is_installed)
     ck_assert_uint_eq(smr_applier_applied(applier->role), 4 + WIRE_WINDOW_SLOTS);
     stand_free(applier);
 }
-END_TEST
 
 /* Whatever the applier had changed, and was having saved, is gone with its state. */
-START_TEST(test_applier_has_nothing_unsaved_once_a_snapshot_is_installed)
+TEST(test_applier_has_nothing_unsaved_once_a_snapshot_is_installed)
 {
     struct stand *applier = applier_over(&own);
     feed_chosen(applier, 1);
@@ -121,9 +121,8 @@ START_TEST(test_applier_has_nothing_unsaved_once_a_snapshot_is_installed)
     ck_assert_uint_eq(stand_figure(applier, "checkpoint.under_way"), 0);
     stand_free(applier);
 }
-END_TEST
 
-START_TEST(test_applier_says_when_writes_need_not_wait_any_more)
+TEST(test_applier_says_when_writes_need_not_wait_any_more)
 {
     struct smr_config config = stand_config(3);
     config.checkpointing = smr_checkpointing_default();
@@ -138,9 +137,8 @@ START_TEST(test_applier_says_when_writes_need_not_wait_any_more)
     ck_assert(!stand_find(applier, WIRE_MESSAGE_PRESSURE)->pressure.on);
     stand_free(applier);
 }
-END_TEST
 
-START_TEST(test_applier_goes_on_if_nothing_was_installed)
+TEST(test_applier_goes_on_if_nothing_was_installed)
 {
     struct stand *applier = applier_over(&own);
     feed_chosen(applier, 1);
@@ -156,9 +154,8 @@ START_TEST(test_applier_goes_on_if_nothing_was_installed)
     ck_assert_uint_eq(smr_applier_applied(applier->role), 2);
     stand_free(applier);
 }
-END_TEST
 
-START_TEST(test_applier_turns_a_snapshot_down_that_is_not_ahead)
+TEST(test_applier_turns_a_snapshot_down_that_is_not_ahead)
 {
     struct stand *applier = applier_over(&own);
     for (wire_slot slot = 1; slot <= 9; slot++)
@@ -169,20 +166,4 @@ START_TEST(test_applier_turns_a_snapshot_down_that_is_not_ahead)
     feed_chosen(applier, 10);
     ck_assert_uint_eq(smr_applier_applied(applier->role), 10);
     stand_free(applier);
-}
-END_TEST
-
-Suite *takeover_suite(void)
-{
-    Suite *suite = suite_create("takeover");
-    TCase *tests = tcase_create("takeover");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_applier_makes_a_checkpoint_for_a_peer_once_it_has_applied_as_much);
-    tcase_add_test(tests, test_applier_stands_still_while_a_snapshot_is_installed);
-    tcase_add_test(tests, test_applier_has_nothing_unsaved_once_a_snapshot_is_installed);
-    tcase_add_test(tests, test_applier_says_when_writes_need_not_wait_any_more);
-    tcase_add_test(tests, test_applier_goes_on_if_nothing_was_installed);
-    tcase_add_test(tests, test_applier_turns_a_snapshot_down_that_is_not_ahead);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

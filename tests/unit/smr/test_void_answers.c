@@ -13,7 +13,7 @@
 #include "tests/unit/smr/chain/members.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 enum { REPLICAS = 5 };
 
@@ -510,7 +510,9 @@ static void assert_something(const struct scene *scene)
     ck_assert_uint_gt(scene->stand->out.count, scene->stand->seen);
 }
 
-START_TEST(test_answer_to_the_question_before_changes_nothing)
+TEST_CASE("void_answers", "void_answers");
+
+TEST_LOOP(test_answer_to_the_question_before_changes_nothing, 0, ANSWERS)
 {
     struct scene scene;
     begin(&scene, _i);
@@ -520,11 +522,10 @@ START_TEST(test_answer_to_the_question_before_changes_nothing)
     assert_something(&scene);
     end(&scene);
 }
-END_TEST
 
 /* Of five replicas the first three answer; then it is heard that the second one has another disk.
  */
-START_TEST(test_answer_of_a_disk_that_is_gone_is_not_counted)
+TEST_LOOP(test_answer_of_a_disk_that_is_gone_is_not_counted, 0, COUNTED)
 {
     struct scene scene;
     begin(&scene, _i);
@@ -539,7 +540,6 @@ START_TEST(test_answer_of_a_disk_that_is_gone_is_not_counted)
     assert_something(&scene);
     end(&scene);
 }
-END_TEST
 
 /* What becomes of such a message when it comes late. */
 enum lateness {
@@ -640,7 +640,7 @@ static const enum lateness lateness[WIRE_MESSAGE_END] = {
     [WIRE_MESSAGE_ORDERED] = TRIED_ELSEWHERE,
 };
 
-START_TEST(test_every_answer_is_tried_late)
+TEST(test_every_answer_is_tried_late)
 {
     for (enum wire_type type = WIRE_MESSAGE_NONE; type < WIRE_MESSAGE_END; type++) {
         bool tried = false;
@@ -649,16 +649,4 @@ START_TEST(test_every_answer_is_tried_late)
         ck_assert_msg(lateness[type] != NOT_SAID, "%s: say here what it is", wire_type_text(type));
         ck_assert_msg(tried == (lateness[type] == TRIED_HERE), "%s", wire_type_text(type));
     }
-}
-END_TEST
-
-Suite *void_answers_suite(void)
-{
-    Suite *suite = suite_create("void_answers");
-    TCase *tests = tcase_create("void_answers");
-    tcase_add_loop_test(tests, test_answer_to_the_question_before_changes_nothing, 0, ANSWERS);
-    tcase_add_loop_test(tests, test_answer_of_a_disk_that_is_gone_is_not_counted, 0, COUNTED);
-    tcase_add_test(tests, test_every_answer_is_tried_late);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -4,7 +4,7 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 static struct smr_machine_ops machine_ops;
@@ -109,7 +109,9 @@ static void assert_reply(uint64_t tag, enum wire_status status)
     ck_assert_uint_eq(m->reply.status, status);
 }
 
-START_TEST(test_api_has_a_woken_watch_judged_like_a_new_read)
+TEST_CASE("watch", "api", .setup = setup_api, .teardown = teardown);
+
+TEST_LOOP(test_api_has_a_woken_watch_judged_like_a_new_read, 0, 2)
 {
     ask('a', 0, 5, "qw");
     uint64_t tag = parked().tag;
@@ -124,9 +126,8 @@ START_TEST(test_api_has_a_woken_watch_judged_like_a_new_read)
                             : WIRE_STATUS_NOT_LEADER); /* after the time that was lent */
     ck_assert_uint_eq(stand_figure(stand, "api.watches"), 0);
 }
-END_TEST
 
-START_TEST(test_api_gives_a_watch_that_is_asked_again_the_same_seat)
+TEST(test_api_gives_a_watch_that_is_asked_again_the_same_seat)
 {
     ask('a', 0, 5, "qw");
     struct wire_park_body first = parked();
@@ -144,9 +145,8 @@ START_TEST(test_api_gives_a_watch_that_is_asked_again_the_same_seat)
     ask('a', 0, 8, "qw"); /* a read that is under way is older than this question */
     ck_assert_uint_ne(parked().seat, first.seat);
 }
-END_TEST
 
-START_TEST(test_api_holds_no_more_watches_than_its_bound)
+TEST(test_api_holds_no_more_watches_than_its_bound)
 {
     for (uint64_t number = 0; number < WIRE_API_WATCHES_MAX; number++) {
         ask('a', number, 5, "qw");
@@ -159,10 +159,9 @@ START_TEST(test_api_holds_no_more_watches_than_its_bound)
     ask('b', 0, 8, "xw");
     assert_reply(8, WIRE_STATUS_MALFORMED);
 }
-END_TEST
 
 /* Also where the proposer still answers the calls that it has: it has no watch that waits. */
-START_TEST(test_api_sends_watchers_elsewhere_when_it_stops_leading)
+TEST_LOOP(test_api_sends_watchers_elsewhere_when_it_stops_leading, 0, 2)
 {
     ask('a', 0, 5, "qw");
     uint64_t tag = parked().tag;
@@ -173,7 +172,6 @@ START_TEST(test_api_sends_watchers_elsewhere_when_it_stops_leading)
     ask('a', 0, 6, "qw");
     assert_reply(6, WIRE_STATUS_NOT_LEADER);
 }
-END_TEST
 
 /* --- the applier ------------------------------------------------------------------------------ */
 
@@ -205,7 +203,9 @@ static size_t woken_beside(const char *query, uint64_t bytes)
     return woken;
 }
 
-START_TEST(test_applier_wakes_watchers_slowly_while_others_are_at_work)
+TEST_CASE("watch", "applier", .setup = setup_applier, .teardown = teardown);
+
+TEST(test_applier_wakes_watchers_slowly_while_others_are_at_work)
 {
     size_t alone = woken_beside("qw", 0), beside = woken_beside("q", 0),
            costly = woken_beside("q", 1 << 20);
@@ -214,21 +214,4 @@ START_TEST(test_applier_wakes_watchers_slowly_while_others_are_at_work)
     ck_assert_uint_le(beside, 100);
     ck_assert_uint_le(costly, beside / 2);
     ck_assert_uint_gt(costly, 0);
-}
-END_TEST
-
-Suite *watch_suite(void)
-{
-    Suite *suite = suite_create("watch");
-    TCase *api = tcase_create("api"), *applier = tcase_create("applier");
-    tcase_add_checked_fixture(api, setup_api, teardown);
-    tcase_add_loop_test(api, test_api_has_a_woken_watch_judged_like_a_new_read, 0, 2);
-    tcase_add_test(api, test_api_gives_a_watch_that_is_asked_again_the_same_seat);
-    tcase_add_test(api, test_api_holds_no_more_watches_than_its_bound);
-    tcase_add_loop_test(api, test_api_sends_watchers_elsewhere_when_it_stops_leading, 0, 2);
-    suite_add_tcase(suite, api);
-    tcase_add_checked_fixture(applier, setup_applier, teardown);
-    tcase_add_test(applier, test_applier_wakes_watchers_slowly_while_others_are_at_work);
-    suite_add_tcase(suite, applier);
-    return suite;
 }

@@ -3,3 +3,7 @@ support_sources = files('capture.c', 'decoders.c', 'moves.c', 'plans.c', 'random
 support_lib = static_library('support', support_sources, include_directories: root_inc,
                              dependencies: [smr_dep, redis_dep])
 support_dep = declare_dependency(link_with: support_lib, dependencies: [smr_dep, redis_dep])
+
+# Check, and the main() that runs the tests of a program (test.h).
+test_main_lib = static_library('test-main', 'test.c', include_directories: root_inc, dependencies: check_dep)
+check_dep = declare_dependency(link_with: test_main_lib, dependencies: check_dep)

@@ -1,5 +1,5 @@
 unit_wire = executable('unit-wire', files(
-  'main.c', 'test_address.c', 'test_batch.c', 'test_deal.c', 'test_dial.c', 'test_figures.c', 'test_flags.c', 'test_golden.c',
+  'test_address.c', 'test_batch.c', 'test_deal.c', 'test_dial.c', 'test_figures.c', 'test_flags.c', 'test_golden.c',
   'test_hostile.c', 'test_journal.c', 'test_kv.c', 'test_map.c', 'test_message.c', 'test_pack.c', 'test_record.c',
   'test_say.c', 'test_slots.c', 'test_text.c', 'test_zmtp.c',
 ), dependencies: [support_dep, check_dep],

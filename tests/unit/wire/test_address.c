@@ -1,7 +1,9 @@
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/address.h"
 
-START_TEST(test_address_takes_names_and_numbers)
+TEST_CASE("address", "address");
+
+TEST(test_address_takes_names_and_numbers)
 {
     static const struct {
         const char *text;
@@ -25,9 +27,8 @@ START_TEST(test_address_takes_names_and_numbers)
         ck_assert_uint_eq(address.port, good[i].port);
     }
 }
-END_TEST
 
-START_TEST(test_address_refuses_what_is_none)
+TEST(test_address_refuses_what_is_none)
 {
     static const char *const bad[] = {
         "",           ":",           "host",    "host:",     ":3666",      "host:0",
@@ -45,9 +46,8 @@ START_TEST(test_address_refuses_what_is_none)
         ck_assert_uint_eq(address.port, 7);
     }
 }
-END_TEST
 
-START_TEST(test_address_fits_its_limit_to_the_byte)
+TEST(test_address_fits_its_limit_to_the_byte)
 {
     char text[WIRE_ADDRESS_TEXT_MAX + 1];
     struct wire_address address;
@@ -61,9 +61,8 @@ START_TEST(test_address_fits_its_limit_to_the_byte)
     ck_assert_int_eq(wire_address_parse(text, &address, &problem), WIRE_USAGE);
     ck_assert_ptr_nonnull(strstr(problem, "259 bytes"));
 }
-END_TEST
 
-START_TEST(test_address_list_splits_at_commas)
+TEST(test_address_list_splits_at_commas)
 {
     struct wire_address list[3];
     const char *problem = NULL;
@@ -81,9 +80,8 @@ START_TEST(test_address_list_splits_at_commas)
     ck_assert_int_eq(wire_address_list_parse("none", list, 3, &count, &problem, part), WIRE_OK);
     ck_assert_uint_eq(count, 0);
 }
-END_TEST
 
-START_TEST(test_address_list_names_the_part_that_is_wrong)
+TEST(test_address_list_names_the_part_that_is_wrong)
 {
     static const struct {
         const char *text;
@@ -112,9 +110,8 @@ START_TEST(test_address_list_names_the_part_that_is_wrong)
         ck_assert_ptr_nonnull(strstr(problem, bad[i].problem));
     }
 }
-END_TEST
 
-START_TEST(test_address_list_cuts_a_long_part_to_fit)
+TEST(test_address_list_cuts_a_long_part_to_fit)
 {
     char text[1000];
     struct wire_address list[3];
@@ -126,19 +123,4 @@ START_TEST(test_address_list_cuts_a_long_part_to_fit)
     ck_assert_int_eq(wire_address_list_parse(text, list, 3, &count, &problem, part), WIRE_USAGE);
     ck_assert_uint_eq(strlen(part), WIRE_ADDRESS_TEXT_MAX - 1);
     ck_assert_ptr_nonnull(strstr(problem, "259 bytes"));
-}
-END_TEST
-
-Suite *address_suite(void)
-{
-    Suite *suite = suite_create("address");
-    TCase *tests = tcase_create("address");
-    tcase_add_test(tests, test_address_takes_names_and_numbers);
-    tcase_add_test(tests, test_address_refuses_what_is_none);
-    tcase_add_test(tests, test_address_fits_its_limit_to_the_byte);
-    tcase_add_test(tests, test_address_list_splits_at_commas);
-    tcase_add_test(tests, test_address_list_names_the_part_that_is_wrong);
-    tcase_add_test(tests, test_address_list_cuts_a_long_part_to_fit);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 #include "tests/unit/support/seeds.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/entry.h"
 
@@ -27,7 +27,9 @@ static struct buf *batch_of_two(void)
     return batch;
 }
 
-START_TEST(test_batch_round_trips)
+TEST_CASE("batch", "batch");
+
+TEST(test_batch_round_trips)
 {
     struct buf *bytes = batch_of_two();
     struct wire_command command;
@@ -49,9 +51,8 @@ START_TEST(test_batch_round_trips)
     ck_assert(!wire_batch_next(&batch, &command));
     buf_unref(&bytes);
 }
-END_TEST
 
-START_TEST(test_batch_without_commands_is_a_no_op)
+TEST(test_batch_without_commands_is_a_no_op)
 {
     struct wire_batch head = {.origin = 1};
     struct wire_command command;
@@ -62,9 +63,8 @@ START_TEST(test_batch_without_commands_is_a_no_op)
     ck_assert(!wire_batch_next(&batch, &command));
     buf_unref(&bytes);
 }
-END_TEST
 
-START_TEST(test_batch_takes_the_largest_command)
+TEST(test_batch_takes_the_largest_command)
 {
     uint8_t *body = wire_calloc(1, WIRE_COMMAND_BYTES_MAX);
     struct wire_command command = {.kind = WIRE_CALL_WRITE, .tag = UINT64_MAX};
@@ -77,9 +77,8 @@ START_TEST(test_batch_takes_the_largest_command)
     buf_unref(&entry);
     free(body);
 }
-END_TEST
 
-START_TEST(test_batch_with_any_byte_changed_is_damaged)
+TEST(test_batch_with_any_byte_changed_is_damaged)
 {
     struct buf *batch = batch_of_two();
     uint8_t *bytes = wire_alloc(batch->size);
@@ -91,10 +90,9 @@ START_TEST(test_batch_with_any_byte_changed_is_damaged)
     free(bytes);
     buf_unref(&batch);
 }
-END_TEST
 
 /* A right checksum over something that is no batch: a bug of the sender, not of the disk. */
-START_TEST(test_batch_that_checks_but_is_none_is_malformed)
+TEST(test_batch_that_checks_but_is_none_is_malformed)
 {
     struct buf *batch = batch_of_two();
     uint8_t *bytes = wire_alloc(batch->size + 1);
@@ -109,7 +107,6 @@ START_TEST(test_batch_that_checks_but_is_none_is_malformed)
     free(bytes);
     buf_unref(&batch);
 }
-END_TEST
 
 static void write_entry(struct wire_writer *out, wire_slot slot, uint64_t round)
 {
@@ -120,7 +117,7 @@ static void write_entry(struct wire_writer *out, wire_slot slot, uint64_t round)
     buf_unref(&batch);
 }
 
-START_TEST(test_entries_round_trip)
+TEST(test_entries_round_trip)
 {
     struct wire_writer out = {0};
     struct wire_entry entry;
@@ -138,9 +135,8 @@ START_TEST(test_entries_round_trip)
     ck_assert(!wire_entry_next(&in, &entry) && !in.bad);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_entries_out_of_order_doubled_or_without_ballot_are_refused)
+TEST(test_entries_out_of_order_doubled_or_without_ballot_are_refused)
 {
     static const struct {
         wire_slot first;
@@ -155,30 +151,12 @@ START_TEST(test_entries_out_of_order_doubled_or_without_ballot_are_refused)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_entries_with_a_damaged_batch_are_refused)
+TEST(test_entries_with_a_damaged_batch_are_refused)
 {
     struct wire_writer out = {0};
     write_entry(&out, 1, 1);
     out.data[out.size - 1] ^= 1;
     ck_assert_int_eq(wire_entries_check(wire_writer_span(&out), 1), WIRE_MALFORMED);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *batch_suite(void)
-{
-    Suite *suite = suite_create("batch");
-    TCase *tests = tcase_create("batch");
-    tcase_add_test(tests, test_batch_round_trips);
-    tcase_add_test(tests, test_batch_without_commands_is_a_no_op);
-    tcase_add_test(tests, test_batch_takes_the_largest_command);
-    tcase_add_test(tests, test_batch_with_any_byte_changed_is_damaged);
-    tcase_add_test(tests, test_batch_that_checks_but_is_none_is_malformed);
-    tcase_add_test(tests, test_entries_round_trip);
-    tcase_add_test(tests, test_entries_out_of_order_doubled_or_without_ballot_are_refused);
-    tcase_add_test(tests, test_entries_with_a_damaged_batch_are_refused);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

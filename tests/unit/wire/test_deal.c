@@ -1,4 +1,4 @@
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/deal.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
@@ -37,7 +37,9 @@ static enum wire_error read_call(enum wire_kv_op op, struct wire_kv_call *call,
     return error;
 }
 
-START_TEST(test_try_arrives_as_it_was_sent)
+TEST_CASE("deal", "deal", .setup = setup, .teardown = teardown);
+
+TEST(test_try_arrives_as_it_was_sent)
 {
     struct wire_try sent = {.deal = {.home = 255, .reign = 7, .number = 8}, .patient = true}, try;
     struct wire_kv_call call;
@@ -54,9 +56,8 @@ START_TEST(test_try_arrives_as_it_was_sent)
     wire_try_encode(&sent, &body);
     ck_assert_int_eq(read_call(WIRE_KV_TRY, &call, &check), WIRE_MALFORMED);
 }
-END_TEST
 
-START_TEST(test_answer_to_try_has_items_unless_it_is_busy)
+TEST(test_answer_to_try_has_items_unless_it_is_busy)
 {
     enum wire_tried said;
     enum wire_check_outcome outcome;
@@ -79,7 +80,6 @@ START_TEST(test_answer_to_try_has_items_unless_it_is_busy)
         }
     }
 }
-END_TEST
 
 /* Three guards and two effects, of which the first are own; others' items are there, or one too
  * few. */
@@ -103,7 +103,7 @@ static enum wire_error decide(enum wire_check_outcome outcome, int count, struct
     return wire_decide_decode(wire_writer_span(&body), read, &check);
 }
 
-START_TEST(test_decide_has_an_item_for_each_guard_and_effect_of_others)
+TEST(test_decide_has_an_item_for_each_guard_and_effect_of_others)
 {
     static const int needed[WIRE_CHECK_OUTCOMES] = {
         [WIRE_CHECK_HELD] = 3, [WIRE_CHECK_NOT_HELD] = 2};
@@ -117,9 +117,8 @@ START_TEST(test_decide_has_an_item_for_each_guard_and_effect_of_others)
     ck_assert(wire_partitions_has(&read.partitions, 64) &&
               !wire_partitions_has(&read.partitions, 0));
 }
-END_TEST
 
-START_TEST(test_decide_without_an_own_part_has_none_of_its_places)
+TEST(test_decide_without_an_own_part_has_none_of_its_places)
 {
     struct wire_decide sent = {.reign = 7, .effects = span_of("\0", 1)}, read;
     struct wire_check check = {.guard_count = 9};
@@ -133,9 +132,8 @@ START_TEST(test_decide_without_an_own_part_has_none_of_its_places)
     wire_decide_encode(&sent, &body);
     ck_assert_int_eq(wire_decide_decode(wire_writer_span(&body), &read, &check), WIRE_MALFORMED);
 }
-END_TEST
 
-START_TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
+TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
 {
     struct wire_deal deals[WIRE_FORGET_DEALS_MAX] = {{.home = 3, .reign = 4, .number = 5},
                                                      {.reign = 6}},
@@ -171,9 +169,8 @@ START_TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
     ck_assert_int_eq(wire_fate_decode(wire_writer_span(&body), &fate), WIRE_OK);
     ck_assert_int_eq(fate, WIRE_FATE_UNDECIDED);
 }
-END_TEST
 
-START_TEST(test_list_of_deals_is_whole_or_bad)
+TEST(test_list_of_deals_is_whole_or_bad)
 {
     struct wire_known_deal deal = {.deal = {.home = 1, .reign = 2, .number = 3}, .age_ms = 4}, read;
     uint64_t reign;
@@ -188,20 +185,4 @@ START_TEST(test_list_of_deals_is_whole_or_bad)
     ck_assert(wire_deals_next(&in, &read) && wire_deal_equal(&read.deal, &deal.deal) &&
               read.age_ms == 4);
     ck_assert(wire_deals_next(&in, &read) && !wire_deals_next(&in, &read));
-}
-END_TEST
-
-Suite *deal_suite(void)
-{
-    Suite *suite = suite_create("deal");
-    TCase *tests = tcase_create("deal");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_try_arrives_as_it_was_sent);
-    tcase_add_test(tests, test_answer_to_try_has_items_unless_it_is_busy);
-    tcase_add_test(tests, test_decide_has_an_item_for_each_guard_and_effect_of_others);
-    tcase_add_test(tests, test_decide_without_an_own_part_has_none_of_its_places);
-    tcase_add_test(tests, test_small_bodies_of_deals_arrive_as_they_were_sent);
-    tcase_add_test(tests, test_list_of_deals_is_whole_or_bad);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

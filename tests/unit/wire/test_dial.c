@@ -3,7 +3,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/dial.h"
 
 #define BEGIN (100 * WIRE_SECOND)
@@ -11,7 +11,9 @@
 static struct wire_dial dial;
 static char old[WIRE_ENDPOINT_BYTES];
 
-START_TEST(test_dial_knows_numbers_at_once)
+TEST_CASE("dial", "all");
+
+TEST(test_dial_knows_numbers_at_once)
 {
     wire_dial_begin(&dial, "10.1.2.3:3777", BEGIN);
     ck_assert_str_eq(dial.endpoint, "tcp://10.1.2.3:3777");
@@ -20,9 +22,8 @@ START_TEST(test_dial_knows_numbers_at_once)
     ck_assert_str_eq(dial.endpoint, "tcp://[fe80::1]:3777");
     ck_assert(!wire_dial_is_name(dial.address));
 }
-END_TEST
 
-START_TEST(test_dial_finds_the_number_of_a_name)
+TEST(test_dial_finds_the_number_of_a_name)
 {
     wire_dial_begin(&dial, "localhost:3777", BEGIN);
     ck_assert(wire_dial_is_name(dial.address));
@@ -30,17 +31,15 @@ START_TEST(test_dial_finds_the_number_of_a_name)
         wire_dial_down(&dial, BEGIN, old);
     ck_assert_ptr_nonnull(strstr(dial.endpoint, "127.0.0.1:3777"));
 }
-END_TEST
 
 /* Else it might be given the port that it wants to reach, and meet itself there. */
-START_TEST(test_dial_comes_from_another_address_than_it_leads_to)
+TEST(test_dial_comes_from_another_address_than_it_leads_to)
 {
     wire_dial_begin(&dial, "127.0.0.1:3777", BEGIN);
     ck_assert_str_eq(dial.endpoint, "tcp://127.0.0.2:0;127.0.0.1:3777");
 }
-END_TEST
 
-START_TEST(test_dial_begins_afresh_what_is_down_for_long)
+TEST(test_dial_begins_afresh_what_is_down_for_long)
 {
     wire_dial_begin(&dial, "10.1.2.3:3777", BEGIN);
     ck_assert(!wire_dial_down(&dial, BEGIN + WIRE_DIAL_PATIENCE - 1, old));
@@ -51,9 +50,8 @@ START_TEST(test_dial_begins_afresh_what_is_down_for_long)
     ck_assert(!wire_dial_down(&dial, BEGIN + 9 * WIRE_DIAL_PATIENCE, old));
     ck_assert(wire_dial_down(&dial, BEGIN + 10 * WIRE_DIAL_PATIENCE, old));
 }
-END_TEST
 
-START_TEST(test_dial_tells_a_port_that_refuses_from_one_that_listens)
+TEST(test_dial_tells_a_port_that_refuses_from_one_that_listens)
 {
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
     socklen_t size = sizeof address;
@@ -68,18 +66,4 @@ START_TEST(test_dial_tells_a_port_that_refuses_from_one_that_listens)
     ck_assert_int_eq(listen(file, 1), 0);
     ck_assert(!wire_dial_is_free_here(text, 10000));
     close(file);
-}
-END_TEST
-
-Suite *dial_suite(void)
-{
-    Suite *suite = suite_create("dial");
-    TCase *tests = tcase_create("all");
-    tcase_add_test(tests, test_dial_knows_numbers_at_once);
-    tcase_add_test(tests, test_dial_finds_the_number_of_a_name);
-    tcase_add_test(tests, test_dial_comes_from_another_address_than_it_leads_to);
-    tcase_add_test(tests, test_dial_begins_afresh_what_is_down_for_long);
-    tcase_add_test(tests, test_dial_tells_a_port_that_refuses_from_one_that_listens);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

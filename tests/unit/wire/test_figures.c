@@ -1,7 +1,9 @@
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/figures.h"
 
-START_TEST(test_figures_round_trip_in_order)
+TEST_CASE("figures", "figures");
+
+TEST(test_figures_round_trip_in_order)
 {
     struct wire_writer out = {0};
     struct wire_figure figure;
@@ -23,9 +25,8 @@ START_TEST(test_figures_round_trip_in_order)
     ck_assert_int_eq(wire_read_end(&in), WIRE_OK);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_figures_with_a_long_name_or_text_are_refused)
+TEST(test_figures_with_a_long_name_or_text_are_refused)
 {
     struct wire_figure figure;
     char text[WIRE_FIGURE_TEXT_MAX + 2];
@@ -42,9 +43,8 @@ START_TEST(test_figures_with_a_long_name_or_text_are_refused)
     ck_assert(!wire_figure_next(&in, &figure) && in.bad);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_event_text_is_read_from_its_beginning_to_its_end)
+TEST(test_event_text_is_read_from_its_beginning_to_its_end)
 {
     static const char texts[] = "%%b at %n%"; /* the event's begins behind the first byte */
     struct wire_figure_event event = {.kind = "word", .text = texts + 1, .detail = 5};
@@ -60,16 +60,4 @@ START_TEST(test_event_text_is_read_from_its_beginning_to_its_end)
     ck_assert(wire_figure_next(&in, &figure));
     ck_assert(span_equal(figure.text, span_text("0 word b at 5%")));
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *figures_suite(void)
-{
-    Suite *suite = suite_create("figures");
-    TCase *tests = tcase_create("figures");
-    tcase_add_test(tests, test_figures_round_trip_in_order);
-    tcase_add_test(tests, test_figures_with_a_long_name_or_text_are_refused);
-    tcase_add_test(tests, test_event_text_is_read_from_its_beginning_to_its_end);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

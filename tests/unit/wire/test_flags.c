@@ -1,7 +1,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "tests/unit/support/capture.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/error.h"
 #include "wire/flags.h"
 #include "wire/version.h"
@@ -61,33 +61,32 @@ static void assert_values(struct trial trial, const char *expected)
     ck_assert_int_eq(seen.status, 0);
 }
 
-START_TEST(test_flags_fill_their_places)
+TEST_CASE("flags", "flags", .timeout_s = 60);
+
+TEST(test_flags_fill_their_places)
 {
     assert_values((struct trial){NULL, {"--replica_id", "3", "--man_listen", "a:1"}},
                   "id=3 address=a:1 path=./backer json=0 rest=-\n");
     assert_values((struct trial){NULL, {"--json", "--man_listen=a=b", "--replica_id=8"}},
                   "id=8 address=a=b path=./backer json=1 rest=-\n");
 }
-END_TEST
 
-START_TEST(test_flags_take_hyphens_for_underscores)
+TEST(test_flags_take_hyphens_for_underscores)
 {
     assert_values(
         (struct trial){NULL,
                        {"--replica-id", "3", "--man-listen=my-host:1", "--backer-path", "./a-b_c"}},
         "id=3 address=my-host:1 path=./a-b_c(given) json=0 rest=-\n");
 }
-END_TEST
 
-START_TEST(test_flags_given_twice_count_the_last_time)
+TEST(test_flags_given_twice_count_the_last_time)
 {
     assert_values(
         (struct trial){NULL, {"--replica_id", "3", "--man_listen", "a:1", "--replica-id", "4"}},
         "id=4 address=a:1 path=./backer json=0 rest=-\n");
 }
-END_TEST
 
-START_TEST(test_flags_have_short_forms)
+TEST(test_flags_have_short_forms)
 {
     struct trial trial = {
         .arguments = {"-b", "x", "-j", "--replica_id", "1", "--man_listen", "a:1"}};
@@ -97,7 +96,6 @@ START_TEST(test_flags_have_short_forms)
     trial = (struct trial){.arguments = {"-jb", "x", "--replica_id", "1", "--man_listen", "a:1"}};
     assert_values(trial, "id=1 address=a:1 path=x(given) json=1 rest=-\n");
 }
-END_TEST
 
 static void run_seconds(void *context)
 {
@@ -105,7 +103,7 @@ static void run_seconds(void *context)
     printf("%lld\n", (long long)wire_flags_seconds(&program, "timeout", context, 0));
 }
 
-START_TEST(test_flags_take_fractions_of_seconds)
+TEST(test_flags_take_fractions_of_seconds)
 {
     static const struct {
         char given[16];
@@ -123,7 +121,6 @@ START_TEST(test_flags_take_fractions_of_seconds)
         ck_assert_str_eq(seen.err, cases[i].microseconds == NULL ? line : "");
     }
 }
-END_TEST
 
 /* A program with two ways to say where a service is, of which the environment may say one. */
 static void run_caller(void *context)
@@ -147,7 +144,7 @@ static void run_caller(void *context)
     printf("managers=%s servers=%s\n", managers == NULL ? "-" : managers, servers == NULL ? "-" : servers);
 }
 
-START_TEST(test_flags_take_what_is_not_given_from_the_environment)
+TEST(test_flags_take_what_is_not_given_from_the_environment)
 {
     static const struct {
         struct trial trial; /* rest: what the variable holds */
@@ -170,9 +167,8 @@ START_TEST(test_flags_take_what_is_not_given_from_the_environment)
     struct capture seen = capture_run(run_caller, &help);
     ck_assert_ptr_nonnull(strstr(seen.out, "these (default $MADKV_TRY)\n"));
 }
-END_TEST
 
-START_TEST(test_flags_leave_the_rest_to_the_program)
+TEST(test_flags_leave_the_rest_to_the_program)
 {
     assert_values((struct trial){"FILE", {"--replica_id=0", "FILE", "--man_listen=a:1", "--json"}},
                   "id=0 address=a:1 path=./backer json=1 rest=FILE\n");
@@ -183,10 +179,9 @@ START_TEST(test_flags_leave_the_rest_to_the_program)
     assert_values((struct trial){"FILE", {"--replica_id=0", "-1", "--man_listen=a:1"}},
                   "id=0 address=a:1 path=./backer json=0 rest=-1\n");
 }
-END_TEST
 
 /* Every mistake: one line, which names flag, given and expected; exit status 2. */
-START_TEST(test_flags_mistake_is_one_line_and_status_2)
+TEST(test_flags_mistake_is_one_line_and_status_2)
 {
     static const struct {
         struct trial trial;
@@ -231,9 +226,8 @@ START_TEST(test_flags_mistake_is_one_line_and_status_2)
         ck_assert_ptr_eq(strchr(seen.err, '\n'), seen.err + strlen(seen.err) - 1);
     }
 }
-END_TEST
 
-START_TEST(test_flags_help_goes_to_stdout)
+TEST(test_flags_help_goes_to_stdout)
 {
     struct capture seen = run((struct trial){"FILE", {"--replica_id", "1", "--help"}});
     ck_assert_str_eq(run((struct trial){"FILE", {"--replica_id", "1", "-h"}}).out, seen.out);
@@ -244,9 +238,8 @@ START_TEST(test_flags_help_goes_to_stdout)
     ck_assert_ptr_nonnull(strstr(seen.out, "keeps (default ./backer)\n"));
     ck_assert_ptr_nonnull(strstr(seen.out, "exit status 2: usage\n"));
 }
-END_TEST
 
-START_TEST(test_flags_help_keeps_what_only_tests_use_apart)
+TEST(test_flags_help_keeps_what_only_tests_use_apart)
 {
     struct capture seen = run((struct trial){NULL, {"--help-testing"}});
     ck_assert_int_eq(seen.status, 0);
@@ -255,9 +248,8 @@ START_TEST(test_flags_help_keeps_what_only_tests_use_apart)
     ck_assert_ptr_nonnull(strstr(seen.out, "  --help_testing  "));
     ck_assert_ptr_null(strstr(seen.out, "MADKV_TRY"));
 }
-END_TEST
 
-START_TEST(test_flags_version_goes_to_stdout)
+TEST(test_flags_version_goes_to_stdout)
 {
     struct capture seen = run((struct trial){NULL, {"--version"}});
     ck_assert_str_eq(run((struct trial){NULL, {"-V"}}).out, seen.out);
@@ -266,7 +258,6 @@ START_TEST(test_flags_version_goes_to_stdout)
     snprintf(expected, sizeof expected, "madkv-try %s\n", wire_version);
     ck_assert_str_eq(seen.out, expected);
 }
-END_TEST
 
 static void fail_by_hand(void *context)
 {
@@ -277,7 +268,7 @@ static void fail_by_hand(void *context)
     wire_flags_fail(&program, context, given, "%d addresses", 2);
 }
 
-START_TEST(test_flags_fail_cuts_what_was_given)
+TEST(test_flags_fail_cuts_what_was_given)
 {
     char flag[] = "peer_addrs";
     struct capture seen = capture_run(fail_by_hand, flag);
@@ -285,26 +276,4 @@ START_TEST(test_flags_fail_cuts_what_was_given)
     ck_assert_ptr_eq(strstr(seen.err, "madkv-try: --peer_addrs: given 'xxx"), seen.err);
     ck_assert_ptr_nonnull(strstr(seen.err, "xxx...', expected 2 addresses\n"));
     ck_assert_uint_lt(strlen(seen.err), 300);
-}
-END_TEST
-
-Suite *flags_suite(void)
-{
-    Suite *suite = suite_create("flags");
-    TCase *tests = tcase_create("flags");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_flags_fill_their_places);
-    tcase_add_test(tests, test_flags_take_hyphens_for_underscores);
-    tcase_add_test(tests, test_flags_given_twice_count_the_last_time);
-    tcase_add_test(tests, test_flags_have_short_forms);
-    tcase_add_test(tests, test_flags_take_fractions_of_seconds);
-    tcase_add_test(tests, test_flags_take_what_is_not_given_from_the_environment);
-    tcase_add_test(tests, test_flags_leave_the_rest_to_the_program);
-    tcase_add_test(tests, test_flags_mistake_is_one_line_and_status_2);
-    tcase_add_test(tests, test_flags_help_goes_to_stdout);
-    tcase_add_test(tests, test_flags_help_keeps_what_only_tests_use_apart);
-    tcase_add_test(tests, test_flags_version_goes_to_stdout);
-    tcase_add_test(tests, test_flags_fail_cuts_what_was_given);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

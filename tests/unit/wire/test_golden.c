@@ -3,7 +3,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/hash.h"
 #include "wire/kv.h"
@@ -20,7 +20,9 @@ static void assert_bytes(struct span bytes, const char *expected)
     free(text);
 }
 
-START_TEST(test_golden_hash_slots)
+TEST_CASE("golden", "golden");
+
+TEST(test_golden_hash_slots)
 {
     static const struct {
         const char *key;
@@ -38,9 +40,8 @@ START_TEST(test_golden_hash_slots)
     ck_assert_uint_eq(wire_hash(span_text("")), 0x2d06800538d394c2);
     ck_assert_uint_eq(wire_hash_seeded(span_text("madkv"), 7), 0xa1ee910aceb99d11);
 }
-END_TEST
 
-START_TEST(test_golden_message)
+TEST(test_golden_message)
 {
     struct wire_message message = {.type = WIRE_MESSAGE_ACCEPT};
     message.sender = (struct wire_sender){.cluster = 0x1122334455667788, .group = 1};
@@ -57,7 +58,6 @@ START_TEST(test_golden_message)
                  "9d0501cf112233445566778801020201cd012c04ce0001117002cf0000000100000000cc80");
     wire_writer_free(&out);
 }
-END_TEST
 
 static struct buf *golden_batch(void)
 {
@@ -74,15 +74,14 @@ static struct buf *golden_batch(void)
     return batch;
 }
 
-START_TEST(test_golden_batch)
+TEST(test_golden_batch)
 {
     struct buf *batch = golden_batch();
     assert_bytes(buf_span(batch), "019b42c5e61d7c517205010901960001020303c404626f6479");
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_golden_slot_record)
+TEST(test_golden_slot_record)
 {
     uint8_t prefix[WIRE_SLOT_RECORD_PREFIX];
     struct buf *batch = golden_batch();
@@ -93,9 +92,8 @@ START_TEST(test_golden_slot_record)
                                                  "b42c5e61d7c51722778c2933c05e465");
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_golden_mark)
+TEST(test_golden_mark)
 {
     struct wire_writer out = {0};
     wire_mark_encode(&(struct wire_mark){.mark = 9, .begin = 300, .slots = 2, .sum = 70}, &out);
@@ -106,10 +104,9 @@ START_TEST(test_golden_mark)
     assert_bytes(wire_writer_span(&out), "049e4d7c1de9684562090acd012c02");
     wire_writer_free(&out);
 }
-END_TEST
 
 /* As directories have it that are to be converted. */
-START_TEST(test_golden_format_3)
+TEST(test_golden_format_3)
 {
     static const uint8_t bytes[] = {0x03, 0xa6, 0x5a, 0x78, 0x50, 0x68, 0x75,
                                     0xe1, 0xf0, 0x09, 0x02, 0xcd, 0x01, 0x2c};
@@ -124,9 +121,8 @@ START_TEST(test_golden_format_3)
     ck_assert(wire_place_3_decode(span_of(placed, sizeof placed), &place));
     ck_assert(place.segment == 2 && place.offset == 300 && place.size == 70);
 }
-END_TEST
 
-START_TEST(test_golden_journal)
+TEST(test_golden_journal)
 {
     struct wire_writer out = {0};
     struct wire_hard_state state = {.chosen = 5};
@@ -137,9 +133,8 @@ START_TEST(test_golden_journal)
                                          "044a958d1f1b6b816400000500c2000000000000000000000000000000000000");
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_golden_hard_state)
+TEST(test_golden_hard_state)
 {
     struct wire_hard_state state = {.chosen = 5, .cut = 3, .admitted = true};
     state.promised = (struct wire_ballot){.round = 9, .replica = 1};
@@ -150,9 +145,8 @@ START_TEST(test_golden_hard_state)
                  "040f22404b1d17f81509010503c30000014d0000000000000000000000000000");
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_golden_identity)
+TEST(test_golden_identity)
 {
     struct wire_identity identity = {.cluster = 1, .topology = 2, .group = WIRE_GROUP_MANAGERS};
     identity.replica = 3;
@@ -171,9 +165,8 @@ START_TEST(test_golden_identity)
     ck_assert_uint_eq(out.data[22], WIRE_PROTOCOL_CHAIN);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_golden_kv_call)
+TEST(test_golden_kv_call)
 {
     struct wire_kv_call call = {.op = WIRE_KV_SWAP, .key = span_text("k"), .value = span_text("v")};
     struct wire_writer out = {0};
@@ -181,9 +174,8 @@ START_TEST(test_golden_kv_call)
     assert_bytes(wire_writer_span(&out), "9301c4016bc40176");
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_golden_map)
+TEST(test_golden_map)
 {
     struct wire_map_server server = {.address = "h:1", .birth = {.generation = 1, .nonce = 2}};
     struct wire_map map = {.cluster = 3, .server_rf = 1, .server_count = 1, .servers = &server};
@@ -196,24 +188,4 @@ START_TEST(test_golden_map)
     assert_bytes(wire_writer_span(&out), "980203010001c403683a310102");
     wire_writer_free(&out);
     ck_assert_uint_eq(wire_map_topology(3, &map), 0x8976bf2467b7b993);
-}
-END_TEST
-
-Suite *golden_suite(void)
-{
-    Suite *suite = suite_create("golden");
-    TCase *tests = tcase_create("golden");
-    tcase_add_test(tests, test_golden_hash_slots);
-    tcase_add_test(tests, test_golden_message);
-    tcase_add_test(tests, test_golden_batch);
-    tcase_add_test(tests, test_golden_slot_record);
-    tcase_add_test(tests, test_golden_mark);
-    tcase_add_test(tests, test_golden_format_3);
-    tcase_add_test(tests, test_golden_journal);
-    tcase_add_test(tests, test_golden_hard_state);
-    tcase_add_test(tests, test_golden_identity);
-    tcase_add_test(tests, test_golden_kv_call);
-    tcase_add_test(tests, test_golden_map);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
  * read past the input ends the test, as decoder_run copies it to memory of exactly its size. */
 #include <stdlib.h>
 #include "tests/unit/support/decoders.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/record.h"
 #include "wire/map.h"
 
@@ -66,7 +66,10 @@ static void seed_of(enum decoder_kind kind, uint64_t number, struct wire_writer 
     decoder_seed(kind, &random, out);
 }
 
-START_TEST(test_hostile_good_input_decodes)
+/* These take 3 s of a processor, and far more of an emulated one. */
+TEST_CASE("hostile", "hostile", .timeout_s = 120, .tags = "long");
+
+TEST_LOOP(test_hostile_good_input_decodes, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
     for (uint64_t i = 0; i < 50 * SEEDS; i++) {
@@ -77,9 +80,8 @@ START_TEST(test_hostile_good_input_decodes)
         wire_writer_free(&seed);
     }
 }
-END_TEST
 
-START_TEST(test_hostile_truncated_input_is_refused)
+TEST_LOOP(test_hostile_truncated_input_is_refused, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
     for (uint64_t i = 0; i < SEEDS; i++) {
@@ -93,7 +95,6 @@ START_TEST(test_hostile_truncated_input_is_refused)
         wire_writer_free(&seed);
     }
 }
-END_TEST
 
 /* A small record's format is beside its checksum, so that any program can tell it. The one before says the same, and that
  * of an identity which notes a later feature nearly so. */
@@ -102,7 +103,7 @@ static bool is_other_format(const struct wire_writer *seed, size_t at)
     return at == 0 && (seed->data[0] == WIRE_RECORD_FORMAT_BEFORE || seed->data[0] == WIRE_RECORD_FORMAT_NOTED);
 }
 
-START_TEST(test_hostile_changed_bytes_are_refused_or_read_in_bounds)
+TEST_LOOP(test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
     for (uint64_t i = 0; i < SEEDS; i++) {
@@ -122,9 +123,8 @@ START_TEST(test_hostile_changed_bytes_are_refused_or_read_in_bounds)
         wire_writer_free(&seed);
     }
 }
-END_TEST
 
-START_TEST(test_hostile_trailing_bytes_are_refused)
+TEST_LOOP(test_hostile_trailing_bytes_are_refused, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
     for (uint64_t i = 0; i < SEEDS; i++) {
@@ -139,10 +139,9 @@ START_TEST(test_hostile_trailing_bytes_are_refused)
         }
     }
 }
-END_TEST
 
 /* Sizes that promise gigabytes, arrays in arrays, in the place of each byte in turn. */
-START_TEST(test_hostile_declared_sizes_allocate_nothing_that_is_not_there)
+TEST_LOOP(test_hostile_declared_sizes_allocate_nothing_that_is_not_there, 0, DECODER_COUNT)
 {
     static const struct {
         uint8_t bytes[TRICK_BYTES];
@@ -173,9 +172,8 @@ START_TEST(test_hostile_declared_sizes_allocate_nothing_that_is_not_there)
         wire_writer_free(&seed);
     }
 }
-END_TEST
 
-START_TEST(test_hostile_noise_never_decodes_past_its_end)
+TEST_LOOP(test_hostile_noise_never_decodes_past_its_end, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
     struct wire_random random = {.state = kind};
@@ -186,23 +184,4 @@ START_TEST(test_hostile_noise_never_decodes_past_its_end)
             noise[at] = (uint8_t)wire_random_next(&random);
         run_both(kind, span_of(noise, size));
     }
-}
-END_TEST
-
-Suite *hostile_suite(void)
-{
-    Suite *suite = suite_create("hostile");
-    TCase *tests = tcase_create("hostile");
-    tcase_set_timeout(tests, 120);
-    tcase_set_tags(tests, "long"); /* 3 s of a processor, and far more of an emulated one */
-    tcase_add_loop_test(tests, test_hostile_good_input_decodes, 0, DECODER_COUNT);
-    tcase_add_loop_test(tests, test_hostile_truncated_input_is_refused, 0, DECODER_COUNT);
-    tcase_add_loop_test(tests, test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0,
-                        DECODER_COUNT);
-    tcase_add_loop_test(tests, test_hostile_trailing_bytes_are_refused, 0, DECODER_COUNT);
-    tcase_add_loop_test(tests, test_hostile_declared_sizes_allocate_nothing_that_is_not_there, 0,
-                        DECODER_COUNT);
-    tcase_add_loop_test(tests, test_hostile_noise_never_decodes_past_its_end, 0, DECODER_COUNT);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

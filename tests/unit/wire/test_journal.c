@@ -1,5 +1,5 @@
 #include "tests/unit/support/seeds.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/journal.h"
 
 enum { COMMITS = 5, LAP_BYTES = 1 << 20 };
@@ -80,23 +80,24 @@ static void assert_commits(struct span bytes, wire_slot count, enum wire_error e
     ck_assert_int_eq(wire_journal_next(&read, &commit), end);
 }
 
-START_TEST(test_journal_gives_its_commits_in_order)
+TEST_CASE("journal", "ring", .setup = setup, .teardown = teardown);
+TEST_CASE("journal", "format 3", .setup = setup_3, .teardown = teardown);
+
+TEST(test_journal_gives_its_commits_in_order)
 {
     assert_commits(wire_writer_span(&journal), COMMITS, WIRE_NOT_FOUND);
     assert_commits(span_of(journal.data, 0), 0, WIRE_NOT_FOUND);
 }
-END_TEST
 
 /* What was there before is not wiped. */
-START_TEST(test_journal_ends_where_commits_have_another_mark)
+TEST(test_journal_ends_where_commits_have_another_mark)
 {
     write_commit(MARK + 1, 0, 9);
     write_commit(MARK - 1, 0, 9);
     assert_commits(wire_writer_span(&journal), COMMITS, WIRE_NOT_FOUND);
 }
-END_TEST
 
-START_TEST(test_journal_ends_with_a_commit_that_is_torn)
+TEST(test_journal_ends_with_a_commit_that_is_torn)
 {
     for (size_t size = ends[COMMITS - 2]; size < ends[COMMITS - 1]; size++)
         assert_commits(span_of(journal.data, size), COMMITS - 1, WIRE_NOT_FOUND);
@@ -106,10 +107,9 @@ START_TEST(test_journal_ends_with_a_commit_that_is_torn)
         journal.data[at] ^= 1;
     }
 }
-END_TEST
 
 /* Others were written after it, so it was whole. What it held can mostly be told; if not, that there was something. */
-START_TEST(test_journal_tells_damaged_from_torn)
+TEST(test_journal_tells_damaged_from_torn)
 {
     int told = 0;
     for (size_t at = ends[2]; at < ends[3]; at++) { /* the fourth one, which has a state */
@@ -135,35 +135,14 @@ START_TEST(test_journal_tells_damaged_from_torn)
     }
     ck_assert_int_ge(told, (int)(ends[3] - ends[2]) / 2);
 }
-END_TEST
+
+TEST_CASE("journal", "ring", .setup = setup, .teardown = teardown);
 
 /* Commits of the lap before are none, and one of a later lap says that the journal does not begin here. */
-START_TEST(test_journal_tells_laps_apart)
+TEST(test_journal_tells_laps_apart)
 {
     write_commit(MARK - LAP_BYTES, 0, 9);
     assert_commits(wire_writer_span(&journal), COMMITS, WIRE_NOT_FOUND);
     write_commit(MARK + LAP_BYTES, 0, 9);
     assert_commits(wire_writer_span(&journal), COMMITS, WIRE_DAMAGED);
-}
-END_TEST
-
-static void add_tests(Suite *suite, const char *name, void (*begin)(void))
-{
-    TCase *tests = tcase_create(name);
-    tcase_add_checked_fixture(tests, begin, teardown);
-    tcase_add_test(tests, test_journal_gives_its_commits_in_order);
-    tcase_add_test(tests, test_journal_ends_where_commits_have_another_mark);
-    tcase_add_test(tests, test_journal_ends_with_a_commit_that_is_torn);
-    tcase_add_test(tests, test_journal_tells_damaged_from_torn);
-    if (begin == setup)
-        tcase_add_test(tests, test_journal_tells_laps_apart);
-    suite_add_tcase(suite, tests);
-}
-
-Suite *journal_suite(void)
-{
-    Suite *suite = suite_create("journal");
-    add_tests(suite, "ring", setup);
-    add_tests(suite, "format 3", setup_3);
-    return suite;
 }

@@ -1,10 +1,12 @@
 #include <stdlib.h>
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/check.h"
 #include "wire/feature.h"
 #include "wire/kv.h"
 
-START_TEST(test_kv_text_is_anything_but_white_space_and_nul)
+TEST_CASE("kv", "kv");
+
+TEST(test_kv_text_is_anything_but_white_space_and_nul)
 {
     for (int c = 0; c < 256; c++) {
         uint8_t text[3] = {'a', (uint8_t)c, 'b'};
@@ -14,9 +16,8 @@ START_TEST(test_kv_text_is_anything_but_white_space_and_nul)
     }
     ck_assert(!wire_kv_is_text(span_of(NULL, 0)));
 }
-END_TEST
 
-START_TEST(test_kv_lengths_end_at_the_limits)
+TEST(test_kv_lengths_end_at_the_limits)
 {
     uint8_t *text = wire_calloc(1, WIRE_VALUE_BYTES_MAX + 1);
     ck_assert(!wire_kv_key_ok(span_of(text, 0)));
@@ -27,7 +28,6 @@ START_TEST(test_kv_lengths_end_at_the_limits)
     ck_assert(!wire_kv_value_ok(span_of(text, WIRE_VALUE_BYTES_MAX + 1)));
     free(text);
 }
-END_TEST
 
 /* What becomes of a call on its way; plain: it goes as older programs have it. */
 static enum wire_error decode_call(enum wire_kv_op op, struct span key, struct span value, bool plain)
@@ -53,7 +53,7 @@ static bool has_two(enum wire_kv_op op)
     return op == WIRE_KV_PUT || op == WIRE_KV_SWAP || op == WIRE_KV_SCAN;
 }
 
-START_TEST(test_kv_call_over_a_limit_is_malformed)
+TEST(test_kv_call_over_a_limit_is_malformed)
 {
     uint8_t *long_text = wire_alloc(WIRE_VALUE_BYTES_MAX + 1);
     memset(long_text, 'x', WIRE_VALUE_BYTES_MAX + 1);
@@ -69,10 +69,9 @@ START_TEST(test_kv_call_over_a_limit_is_malformed)
     }
     free(long_text);
 }
-END_TEST
 
 /* Older programs call it malformed where it is applied, and so must this one. */
-START_TEST(test_kv_call_without_text_has_a_form_of_its_own)
+TEST(test_kv_call_without_text_has_a_form_of_its_own)
 {
     static const char *const bare[] = {"a b", "\n", " "};
     struct span good = span_text("x");
@@ -89,9 +88,8 @@ START_TEST(test_kv_call_without_text_has_a_form_of_its_own)
     ck_assert_int_eq(decode_call(WIRE_KV_PUT, good, span_text(""), false), WIRE_OK);
     ck_assert_int_eq(decode_call(WIRE_KV_PUT, good, span_text(""), true), WIRE_MALFORMED);
 }
-END_TEST
 
-START_TEST(test_kv_only_changes_without_text_need_a_feature)
+TEST(test_kv_only_changes_without_text_need_a_feature)
 {
     for (int i = 0; i < WIRE_KV_CHECK * 2; i++) {
         struct wire_kv_call call = {.op = (enum wire_kv_op)(i / 2), .key = span_text(i % 2 == 0 ? "k" : "k ")};
@@ -103,9 +101,8 @@ START_TEST(test_kv_only_changes_without_text_need_a_feature)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_kv_sweep_hands_out_its_keys_and_takes_no_more_than_it_may)
+TEST(test_kv_sweep_hands_out_its_keys_and_takes_no_more_than_it_may)
 {
     for (int count = 0; count <= WIRE_SWEEP_KEYS_MAX + 1; count += WIRE_SWEEP_KEYS_MAX / 2 + 1) {
         struct wire_writer keys = {0}, out = {0};
@@ -131,10 +128,9 @@ START_TEST(test_kv_sweep_hands_out_its_keys_and_takes_no_more_than_it_may)
     ck_assert_int_eq(wire_kv_call_decode(wire_writer_span(&out), &none), WIRE_MALFORMED);
     wire_writer_free(&out);
 }
-END_TEST
 
 /* All else goes as older programs have it. */
-START_TEST(test_kv_scan_for_less_has_a_form_of_its_own)
+TEST(test_kv_scan_for_less_has_a_form_of_its_own)
 {
     struct wire_kv_call call = {.op = WIRE_KV_SCAN, .key = span_text("a"), .value = span_text("z"), .after = true};
     struct wire_writer out = {0};
@@ -155,10 +151,9 @@ START_TEST(test_kv_scan_for_less_has_a_form_of_its_own)
     }
     wire_writer_free(&out);
 }
-END_TEST
 
 /* So that people who only look change nothing in the log. */
-START_TEST(test_kv_look_that_peeks_needs_no_feature)
+TEST(test_kv_look_that_peeks_needs_no_feature)
 {
     struct wire_check check = {.effect_count = 1, .effects = {{.kind = WIRE_EFFECT_GET, .key = span_text("k")}}};
     struct wire_writer body = {0}, out = {0};
@@ -175,9 +170,8 @@ START_TEST(test_kv_look_that_peeks_needs_no_feature)
     wire_writer_free(&body);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_kv_largest_call_and_answer_fit_their_limits)
+TEST(test_kv_largest_call_and_answer_fit_their_limits)
 {
     uint8_t *text = wire_alloc(WIRE_VALUE_BYTES_MAX);
     memset(text, 'x', WIRE_VALUE_BYTES_MAX);
@@ -195,9 +189,8 @@ START_TEST(test_kv_largest_call_and_answer_fit_their_limits)
     wire_writer_free(&out);
     free(text);
 }
-END_TEST
 
-START_TEST(test_kv_answers_round_trip)
+TEST(test_kv_answers_round_trip)
 {
     for (int i = 0; i < WIRE_KV_SCAN * 2; i++) {
         enum wire_kv_op op = (enum wire_kv_op)(i / 2);
@@ -214,9 +207,8 @@ START_TEST(test_kv_answers_round_trip)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_kv_page_round_trips)
+TEST(test_kv_page_round_trips)
 {
     struct wire_writer out = {0};
     struct span key;
@@ -234,10 +226,9 @@ START_TEST(test_kv_page_round_trips)
     ck_assert(!wire_kv_page_next(&page, &key, &value) && !page.bad);
     wire_writer_free(&out);
 }
-END_TEST
 
 /* A page that was cut is no shorter page: the pairs that are missing would pass for absent. */
-START_TEST(test_kv_page_with_pairs_missing_or_left_over_is_bad)
+TEST(test_kv_page_with_pairs_missing_or_left_over_is_bad)
 {
     for (uint32_t declared = 0; declared < 4; declared++) {
         struct wire_writer out = {0};
@@ -255,25 +246,4 @@ START_TEST(test_kv_page_with_pairs_missing_or_left_over_is_bad)
         ck_assert_uint_eq(pairs, declared == 2 ? 2 : 0);
         wire_writer_free(&out);
     }
-}
-END_TEST
-
-Suite *kv_suite(void)
-{
-    Suite *suite = suite_create("kv");
-    TCase *tests = tcase_create("kv");
-    tcase_add_test(tests, test_kv_text_is_anything_but_white_space_and_nul);
-    tcase_add_test(tests, test_kv_lengths_end_at_the_limits);
-    tcase_add_test(tests, test_kv_call_over_a_limit_is_malformed);
-    tcase_add_test(tests, test_kv_call_without_text_has_a_form_of_its_own);
-    tcase_add_test(tests, test_kv_only_changes_without_text_need_a_feature);
-    tcase_add_test(tests, test_kv_sweep_hands_out_its_keys_and_takes_no_more_than_it_may);
-    tcase_add_test(tests, test_kv_scan_for_less_has_a_form_of_its_own);
-    tcase_add_test(tests, test_kv_look_that_peeks_needs_no_feature);
-    tcase_add_test(tests, test_kv_largest_call_and_answer_fit_their_limits);
-    tcase_add_test(tests, test_kv_answers_round_trip);
-    tcase_add_test(tests, test_kv_page_round_trips);
-    tcase_add_test(tests, test_kv_page_with_pairs_missing_or_left_over_is_bad);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,5 +1,5 @@
 #include <stdio.h>
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/map.h"
 
 static struct wire_map map_of(uint8_t server_rf, uint32_t server_count)
@@ -23,7 +23,9 @@ static void assert_same_map(const struct wire_map *a, const struct wire_map *b)
     }
 }
 
-START_TEST(test_map_answer_round_trips)
+TEST_CASE("map", "map");
+
+TEST(test_map_answer_round_trips)
 {
     for (int verdict = 0; verdict < WIRE_MAP_VERDICTS; verdict++) {
         struct wire_map map = map_of(3, 6);
@@ -42,9 +44,8 @@ START_TEST(test_map_answer_round_trips)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_map_answer_without_its_map_or_with_one_too_many_is_refused)
+TEST(test_map_answer_without_its_map_or_with_one_too_many_is_refused)
 {
     struct wire_map map = map_of(1, 1);
     struct wire_map read = {.cluster = 7};
@@ -59,9 +60,8 @@ START_TEST(test_map_answer_without_its_map_or_with_one_too_many_is_refused)
     wire_map_free(&map);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_map_register_round_trips)
+TEST(test_map_register_round_trips)
 {
     struct wire_map_call call = {.op = WIRE_MAP_REGISTER, .cluster = 5, .partition = 6};
     struct wire_map_call read;
@@ -78,7 +78,6 @@ START_TEST(test_map_register_round_trips)
     ck_assert_int_eq(wire_map_call_decode(wire_writer_span(&out), &read), WIRE_MALFORMED);
     wire_writer_free(&out);
 }
-END_TEST
 
 static enum wire_error decode_found(uint64_t cluster, uint8_t server_rf, uint32_t server_count,
                                     const char *address)
@@ -96,7 +95,7 @@ static enum wire_error decode_found(uint64_t cluster, uint8_t server_rf, uint32_
     return error;
 }
 
-START_TEST(test_map_found_wants_a_legal_topology)
+TEST(test_map_found_wants_a_legal_topology)
 {
     for (uint8_t rf = 1; rf <= WIRE_REPLICA_COUNT_MAX; rf++) {
         enum wire_error expected = rf % 2 == 1 ? WIRE_OK : WIRE_MALFORMED;
@@ -115,9 +114,8 @@ START_TEST(test_map_found_wants_a_legal_topology)
     ck_assert_int_eq(decode_found(1, 3, 3, "no port"), WIRE_MALFORMED);
     ck_assert_int_eq(decode_found(1, 3, 3, ""), WIRE_MALFORMED);
 }
-END_TEST
 
-START_TEST(test_map_call_that_is_refused_is_zero)
+TEST(test_map_call_that_is_refused_is_zero)
 {
     struct wire_map_call call;
     memset(&call, 0x5a, sizeof call);
@@ -125,9 +123,8 @@ START_TEST(test_map_call_that_is_refused_is_zero)
     ck_assert_ptr_null(call.map.servers);
     ck_assert_uint_eq(call.map.server_count, 0);
 }
-END_TEST
 
-START_TEST(test_map_copy_is_deep_and_frees_what_was_there)
+TEST(test_map_copy_is_deep_and_frees_what_was_there)
 {
     struct wire_map from = map_of(3, 6);
     struct wire_map to = map_of(1, 2);
@@ -142,9 +139,8 @@ START_TEST(test_map_copy_is_deep_and_frees_what_was_there)
     wire_map_free(&to);
     wire_map_free(&to);
 }
-END_TEST
 
-START_TEST(test_map_topology_tells_flags_apart)
+TEST(test_map_topology_tells_flags_apart)
 {
     struct wire_map map = map_of(3, 6);
     uint64_t topology = wire_map_topology(3, &map);
@@ -160,10 +156,9 @@ START_TEST(test_map_topology_tells_flags_apart)
     ck_assert_uint_ne(wire_map_topology(3, &map), topology);
     wire_map_free(&map);
 }
-END_TEST
 
 /* Every hash slot has one owner, and no partition owns much more than another. */
-START_TEST(test_map_partitions_share_the_hash_slots_evenly)
+TEST(test_map_partitions_share_the_hash_slots_evenly)
 {
     for (uint32_t partitions = 1; partitions <= WIRE_PARTITION_COUNT_MAX; partitions++) {
         uint32_t owned[WIRE_PARTITION_COUNT_MAX] = {0};
@@ -180,9 +175,8 @@ START_TEST(test_map_partitions_share_the_hash_slots_evenly)
                       owned[i] <= WIRE_HASH_SLOT_COUNT / partitions + 1);
     }
 }
-END_TEST
 
-START_TEST(test_map_knows_the_words_for_protocols)
+TEST(test_map_knows_the_words_for_protocols)
 {
     enum wire_protocol protocol = WIRE_PROTOCOL_CHAIN;
     ck_assert(wire_protocol_parse("multipaxos", &protocol));
@@ -192,22 +186,4 @@ START_TEST(test_map_knows_the_words_for_protocols)
     ck_assert(!wire_protocol_parse("Chain", &protocol) && !wire_protocol_parse("", &protocol));
     ck_assert_int_eq(protocol, WIRE_PROTOCOL_CHAIN);
     ck_assert_str_eq(wire_protocol_text(protocol), "chain");
-}
-END_TEST
-
-Suite *map_suite(void)
-{
-    Suite *suite = suite_create("map");
-    TCase *tests = tcase_create("map");
-    tcase_add_test(tests, test_map_answer_round_trips);
-    tcase_add_test(tests, test_map_answer_without_its_map_or_with_one_too_many_is_refused);
-    tcase_add_test(tests, test_map_register_round_trips);
-    tcase_add_test(tests, test_map_found_wants_a_legal_topology);
-    tcase_add_test(tests, test_map_call_that_is_refused_is_zero);
-    tcase_add_test(tests, test_map_copy_is_deep_and_frees_what_was_there);
-    tcase_add_test(tests, test_map_topology_tells_flags_apart);
-    tcase_add_test(tests, test_map_partitions_share_the_hash_slots_evenly);
-    tcase_add_test(tests, test_map_knows_the_words_for_protocols);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,5 +1,5 @@
 #include "tests/unit/support/seeds.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 
 enum {
     ROUNDS = 200 /* random messages per type */
@@ -22,7 +22,9 @@ static void assert_round_trip(const struct wire_message *message)
     wire_writer_free(&second);
 }
 
-START_TEST(test_message_of_every_type_round_trips)
+TEST_CASE("message", "message");
+
+TEST(test_message_of_every_type_round_trips)
 {
     struct wire_random random = {.state = 1};
     for (int type = 1; type < WIRE_MESSAGE_END; type++) {
@@ -32,9 +34,8 @@ START_TEST(test_message_of_every_type_round_trips)
         }
     }
 }
-END_TEST
 
-START_TEST(test_message_keeps_every_field_where_it_was)
+TEST(test_message_keeps_every_field_where_it_was)
 {
     struct wire_message message = {.type = WIRE_MESSAGE_PROMISE};
     message.sender = (struct wire_sender){.cluster = 1, .group = 2, .role = WIRE_ROLE_ACCEPTOR};
@@ -65,9 +66,8 @@ START_TEST(test_message_keeps_every_field_where_it_was)
     ck_assert_uint_eq(read.promise.chosen, 12);
     ck_assert_uint_eq(read.promise.cut, 13);
 }
-END_TEST
 
-START_TEST(test_message_that_is_refused_leaves_its_target_untouched)
+TEST(test_message_that_is_refused_leaves_its_target_untouched)
 {
     struct wire_random random = {.state = 2};
     struct wire_message message = seed_message_of(&random, WIRE_MESSAGE_ACCEPT);
@@ -80,7 +80,6 @@ START_TEST(test_message_that_is_refused_leaves_its_target_untouched)
         ck_assert_uint_eq(((const uint8_t *)&read)[i], 0x5a);
     wire_writer_free(&out);
 }
-END_TEST
 
 static void write_head(struct wire_writer *out, uint32_t values, uint64_t type, uint64_t format,
                        uint64_t role)
@@ -98,7 +97,7 @@ static void write_head(struct wire_writer *out, uint32_t values, uint64_t type, 
 }
 
 /* Of a later version; but bytes behind the array are damage. */
-START_TEST(test_message_with_further_fields_is_read_without_them)
+TEST(test_message_with_further_fields_is_read_without_them)
 {
     struct wire_message message = {.type = WIRE_MESSAGE_FEATURES, .features = {.replica = 2, .known = 3, .used = 1}};
     struct wire_message read;
@@ -120,9 +119,8 @@ START_TEST(test_message_with_further_fields_is_read_without_them)
     ck_assert_int_eq(wire_message_decode(wire_writer_span(&out), &read), WIRE_MALFORMED);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_message_of_another_format_type_or_role_is_refused)
+TEST(test_message_of_another_format_type_or_role_is_refused)
 {
     static const struct {
         uint32_t values;
@@ -150,9 +148,8 @@ START_TEST(test_message_of_another_format_type_or_role_is_refused)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_message_with_a_slot_that_would_wrap_is_refused)
+TEST(test_message_with_a_slot_that_would_wrap_is_refused)
 {
     struct wire_message message = {.type = WIRE_MESSAGE_LEARN};
     struct wire_message read;
@@ -166,9 +163,8 @@ START_TEST(test_message_with_a_slot_that_would_wrap_is_refused)
     ck_assert_int_eq(wire_message_decode(wire_writer_span(&out), &read), WIRE_MALFORMED);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_message_prints_within_its_room)
+TEST(test_message_prints_within_its_room)
 {
     struct wire_random random = {.state = 3};
     char text[400];
@@ -183,9 +179,8 @@ START_TEST(test_message_prints_within_its_room)
         ck_assert_ptr_eq(strstr(text, wire_type_text((enum wire_type)type)), text);
     }
 }
-END_TEST
 
-START_TEST(test_message_names_are_there_for_every_number)
+TEST(test_message_names_are_there_for_every_number)
 {
     for (int i = -1; i < 300; i++) {
         ck_assert_ptr_nonnull(wire_role_text((enum wire_role)i));
@@ -198,21 +193,4 @@ START_TEST(test_message_names_are_there_for_every_number)
     ck_assert_str_eq(wire_error_text(WIRE_NOT_FOUND), "not found");
     ck_assert(wire_type_has_payload(WIRE_MESSAGE_ACCEPT));
     ck_assert(!wire_type_has_payload(WIRE_MESSAGE_ACCEPTED));
-}
-END_TEST
-
-Suite *message_suite(void)
-{
-    Suite *suite = suite_create("message");
-    TCase *tests = tcase_create("message");
-    tcase_add_test(tests, test_message_of_every_type_round_trips);
-    tcase_add_test(tests, test_message_keeps_every_field_where_it_was);
-    tcase_add_test(tests, test_message_that_is_refused_leaves_its_target_untouched);
-    tcase_add_test(tests, test_message_with_further_fields_is_read_without_them);
-    tcase_add_test(tests, test_message_of_another_format_type_or_role_is_refused);
-    tcase_add_test(tests, test_message_with_a_slot_that_would_wrap_is_refused);
-    tcase_add_test(tests, test_message_prints_within_its_room);
-    tcase_add_test(tests, test_message_names_are_there_for_every_number);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 #include "tests/unit/support/random.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/pack.h"
 
 static struct wire_reader reader_of(const struct wire_writer *out)
@@ -8,7 +8,9 @@ static struct wire_reader reader_of(const struct wire_writer *out)
     return wire_reader_of(wire_writer_span(out));
 }
 
-START_TEST(test_pack_uints_round_trip_at_every_size)
+TEST_CASE("pack", "pack");
+
+TEST(test_pack_uints_round_trip_at_every_size)
 {
     struct wire_random random = {.state = 1};
     struct wire_writer out = {0};
@@ -23,9 +25,8 @@ START_TEST(test_pack_uints_round_trip_at_every_size)
     ck_assert_int_eq(wire_read_end(&in), WIRE_OK);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_pack_bins_round_trip_around_the_size_classes)
+TEST(test_pack_bins_round_trip_around_the_size_classes)
 {
     static const size_t sizes[] = {0, 1, 255, 256, 65535, 65536, 1 << 20};
     uint8_t *bytes = wire_alloc(1 << 20);
@@ -44,9 +45,8 @@ START_TEST(test_pack_bins_round_trip_around_the_size_classes)
     }
     free(bytes);
 }
-END_TEST
 
-START_TEST(test_pack_reader_stays_bad_and_yields_zero)
+TEST(test_pack_reader_stays_bad_and_yields_zero)
 {
     static const uint8_t text[] = {0xc1, 0x01, 0xc3, 0x91};
     struct wire_reader in = wire_reader_of(span_of(text, sizeof text));
@@ -60,9 +60,8 @@ START_TEST(test_pack_reader_stays_bad_and_yields_zero)
     ck_assert(!wire_read_more(&in));
     ck_assert_int_eq(wire_read_end(&in), WIRE_MALFORMED);
 }
-END_TEST
 
-START_TEST(test_pack_writer_drops_what_is_written_elsewhere)
+TEST(test_pack_writer_drops_what_is_written_elsewhere)
 {
     enum { KEPT = 64, SIZE = 1000 };
     uint8_t bytes[SIZE];
@@ -80,9 +79,8 @@ START_TEST(test_pack_writer_drops_what_is_written_elsewhere)
     ck_assert_uint_eq(out.capacity, KEPT);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_pack_reader_takes_empty_input)
+TEST(test_pack_reader_takes_empty_input)
 {
     struct wire_reader in = wire_reader_of(span_of(NULL, 0));
     ck_assert(!wire_read_more(&in));
@@ -91,10 +89,9 @@ START_TEST(test_pack_reader_takes_empty_input)
     ck_assert_uint_eq(wire_read_uint(&in, 9), 0);
     ck_assert_int_eq(wire_read_end(&in), WIRE_MALFORMED);
 }
-END_TEST
 
 /* A declared size is worth nothing: what is announced has to be there. */
-START_TEST(test_pack_declared_sizes_past_the_end_are_refused)
+TEST(test_pack_declared_sizes_past_the_end_are_refused)
 {
     static const struct {
         uint8_t bytes[10];
@@ -135,9 +132,8 @@ START_TEST(test_pack_declared_sizes_past_the_end_are_refused)
         free(exact);
     }
 }
-END_TEST
 
-START_TEST(test_pack_writer_takes_what_it_wrote_and_starts_anew)
+TEST(test_pack_writer_takes_what_it_wrote_and_starts_anew)
 {
     struct wire_writer out = {0};
     wire_write_uint(&out, 5);
@@ -154,20 +150,4 @@ START_TEST(test_pack_writer_takes_what_it_wrote_and_starts_anew)
     ck_assert_ptr_null(buf_ref(NULL));
     ck_assert_uint_eq(buf_span(NULL).size, 0);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *pack_suite(void)
-{
-    Suite *suite = suite_create("pack");
-    TCase *tests = tcase_create("pack");
-    tcase_add_test(tests, test_pack_uints_round_trip_at_every_size);
-    tcase_add_test(tests, test_pack_bins_round_trip_around_the_size_classes);
-    tcase_add_test(tests, test_pack_reader_stays_bad_and_yields_zero);
-    tcase_add_test(tests, test_pack_reader_takes_empty_input);
-    tcase_add_test(tests, test_pack_writer_drops_what_is_written_elsewhere);
-    tcase_add_test(tests, test_pack_declared_sizes_past_the_end_are_refused);
-    tcase_add_test(tests, test_pack_writer_takes_what_it_wrote_and_starts_anew);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

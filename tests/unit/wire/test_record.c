@@ -1,5 +1,5 @@
 #include "tests/unit/support/seeds.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 enum { ROUNDS = 200 };
@@ -17,7 +17,9 @@ static void write_record(struct wire_writer *out, wire_slot slot, bool learned)
     buf_unref(&batch);
 }
 
-START_TEST(test_slot_record_round_trips)
+TEST_CASE("record", "record");
+
+TEST(test_slot_record_round_trips)
 {
     for (int learned = 0; learned < 2; learned++) {
         struct wire_writer out = {0};
@@ -32,11 +34,10 @@ START_TEST(test_slot_record_round_trips)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
 /* A good record in the wrong place is as useless as a broken one: a page of the disk went astray.
  */
-START_TEST(test_slot_record_of_another_slot_is_damaged)
+TEST(test_slot_record_of_another_slot_is_damaged)
 {
     struct wire_writer out = {0};
     struct wire_slot_record read;
@@ -46,10 +47,9 @@ START_TEST(test_slot_record_of_another_slot_is_damaged)
     ck_assert_int_eq(wire_slot_record_decode(wire_writer_span(&out), 4, &read), WIRE_DAMAGED);
     wire_writer_free(&out);
 }
-END_TEST
 
 /* Two good records, the prefix of one before the batch of the other. */
-START_TEST(test_slot_record_with_the_batch_of_another_is_damaged)
+TEST(test_slot_record_with_the_batch_of_another_is_damaged)
 {
     struct wire_writer first = {0};
     struct wire_writer second = {0};
@@ -64,9 +64,8 @@ START_TEST(test_slot_record_with_the_batch_of_another_is_damaged)
     wire_writer_free(&first);
     wire_writer_free(&second);
 }
-END_TEST
 
-START_TEST(test_slot_record_is_found_where_more_follows)
+TEST(test_slot_record_is_found_where_more_follows)
 {
     struct wire_writer out = {0};
     struct wire_slot_record read;
@@ -84,9 +83,8 @@ START_TEST(test_slot_record_is_found_where_more_follows)
     ck_assert_int_eq(wire_slot_record_find(span_of(both.data, first - 1), &read, &size), WIRE_DAMAGED);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_hard_state_round_trips)
+TEST(test_hard_state_round_trips)
 {
     struct wire_random random = {.state = 1};
     for (int i = 0; i < ROUNDS; i++) {
@@ -103,9 +101,8 @@ START_TEST(test_hard_state_round_trips)
             ck_assert(birth_equal(read.births[replica], state.births[replica]));
     }
 }
-END_TEST
 
-START_TEST(test_identity_round_trips)
+TEST(test_identity_round_trips)
 {
     struct wire_random random = {.state = 2};
     for (int i = 0; i < ROUNDS; i++) {
@@ -123,9 +120,8 @@ START_TEST(test_identity_round_trips)
         ck_assert(birth_equal(read.birth, identity.birth));
     }
 }
-END_TEST
 
-START_TEST(test_records_of_one_kind_are_not_taken_for_the_other)
+TEST(test_records_of_one_kind_are_not_taken_for_the_other)
 {
     struct wire_random random = {.state = 3};
     struct wire_hard_state state = seed_hard_state_of(&random);
@@ -137,20 +133,4 @@ START_TEST(test_records_of_one_kind_are_not_taken_for_the_other)
     wire_identity_encode(&identity, &out);
     ck_assert_int_eq(wire_hard_state_decode(wire_writer_span(&out), &state), WIRE_DAMAGED);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *record_suite(void)
-{
-    Suite *suite = suite_create("record");
-    TCase *tests = tcase_create("record");
-    tcase_add_test(tests, test_slot_record_round_trips);
-    tcase_add_test(tests, test_slot_record_of_another_slot_is_damaged);
-    tcase_add_test(tests, test_slot_record_with_the_batch_of_another_is_damaged);
-    tcase_add_test(tests, test_slot_record_is_found_where_more_follows);
-    tcase_add_test(tests, test_hard_state_round_trips);
-    tcase_add_test(tests, test_identity_round_trips);
-    tcase_add_test(tests, test_records_of_one_kind_are_not_taken_for_the_other);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

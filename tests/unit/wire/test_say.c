@@ -13,7 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 #include "tests/unit/support/capture.h"
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/error.h"
 #include "wire/say.h"
 
@@ -30,7 +30,9 @@ static void say_some(void *context)
         wire_say("a\nb\tc\x1b[2J\x7f d");
 }
 
-START_TEST(test_say_prints_one_clean_line_each)
+TEST_CASE("say", "say");
+
+TEST(test_say_prints_one_clean_line_each)
 {
     struct capture seen = capture_run(say_some, NULL);
     ck_assert_str_eq(seen.err, "madkv: before a name\n"
@@ -38,7 +40,6 @@ START_TEST(test_say_prints_one_clean_line_each)
                                "madkv-server s0.1: a?b?c?[2J? d\n");
     ck_assert_str_eq(seen.out, "");
 }
-END_TEST
 
 static void say_much(void *context)
 {
@@ -50,14 +51,13 @@ static void say_much(void *context)
     wire_say("%s", text);
 }
 
-START_TEST(test_say_cuts_long_lines)
+TEST(test_say_cuts_long_lines)
 {
     struct capture seen = capture_run(say_much, NULL);
     ck_assert_uint_le(strlen(seen.err), 1024);
     ck_assert_ptr_eq(strchr(seen.err, '\n'), seen.err + strlen(seen.err) - 1);
     ck_assert_ptr_eq(strchr(seen.err, ':'), seen.err + 63);
 }
-END_TEST
 
 static void say_gated(void *context)
 {
@@ -67,14 +67,13 @@ static void say_gated(void *context)
         wire_say_gated(&gate, now, "dropped at %d", (int)(now / WIRE_MS));
 }
 
-START_TEST(test_say_gate_lets_one_line_a_second_pass_and_counts_the_rest)
+TEST(test_say_gate_lets_one_line_a_second_pass_and_counts_the_rest)
 {
     struct capture seen = capture_run(say_gated, NULL);
     ck_assert_str_eq(seen.err, "madkv: dropped at 0\n"
                                "madkv: dropped at 1100 (and 10 like it before)\n"
                                "madkv: dropped at 2100 (and 9 like it before)\n");
 }
-END_TEST
 
 static void say_die(void *context)
 {
@@ -82,13 +81,12 @@ static void say_die(void *context)
     wire_say_die(WIRE_EXIT_STORAGE, "the disk is %s", "full");
 }
 
-START_TEST(test_say_die_ends_with_its_status)
+TEST(test_say_die_ends_with_its_status)
 {
     struct capture seen = capture_run(say_die, NULL);
     ck_assert_str_eq(seen.err, "madkv: the disk is full\n");
     ck_assert_int_eq(seen.status, WIRE_EXIT_STORAGE);
 }
-END_TEST
 
 static void say_into_nothing(void *context)
 {
@@ -97,11 +95,10 @@ static void say_into_nothing(void *context)
     wire_say("nobody hears");
 }
 
-START_TEST(test_say_survives_a_closed_stderr)
+TEST(test_say_survives_a_closed_stderr)
 {
     ck_assert_int_eq(capture_run(say_into_nothing, NULL).status, 0);
 }
-END_TEST
 
 /* Whoever collects the lines stands still; whoever says them must not. */
 static void say_into_a_full_pipe(void *context)
@@ -121,12 +118,11 @@ static void say_into_a_full_pipe(void *context)
     wire_say_die(WIRE_EXIT_STORAGE, "nor this");
 }
 
-START_TEST(test_say_waits_for_nobody)
+TEST(test_say_waits_for_nobody)
 {
     struct capture seen = capture_run(say_into_a_full_pipe, NULL);
     ck_assert_int_eq(seen.status, WIRE_EXIT_STORAGE);
 }
-END_TEST
 
 static void say_levels(void)
 {
@@ -142,7 +138,7 @@ static void say_with_times(void *context)
     say_levels();
 }
 
-START_TEST(test_say_puts_time_and_level_first)
+TEST(test_say_puts_time_and_level_first)
 {
     struct capture seen = capture_run(say_with_times, NULL);
     regex_t pattern;
@@ -154,7 +150,6 @@ START_TEST(test_say_puts_time_and_level_first)
     ck_assert_msg(regexec(&pattern, seen.err, 0, NULL, 0) == 0, "%s", seen.err);
     regfree(&pattern);
 }
-END_TEST
 
 static void say_json(void *context)
 {
@@ -181,7 +176,7 @@ static const char *next_json(char **rest)
     return line + sizeof begin - 1;
 }
 
-START_TEST(test_say_writes_an_object_a_line)
+TEST(test_say_writes_an_object_a_line)
 {
     struct capture seen = capture_run(say_json, NULL);
     char *rest = seen.err;
@@ -197,7 +192,6 @@ START_TEST(test_say_writes_an_object_a_line)
     ck_assert_str_eq(next_json(&rest), "\"level\":\"error\",\"node\":\"s0.1\",\"message\":\"the disk is full\"}");
     ck_assert_str_eq(rest, "");
 }
-END_TEST
 
 /* As systemd starts a program; context: in which layout. */
 static void say_to_a_journal(void *context)
@@ -212,7 +206,7 @@ static void say_to_a_journal(void *context)
     wire_say_die(WIRE_EXIT_STORAGE, "the disk is full");
 }
 
-START_TEST(test_say_gives_a_journal_priorities)
+TEST(test_say_gives_a_journal_priorities)
 {
     for (enum wire_layout layout = WIRE_LAYOUT_TEXT; layout <= WIRE_LAYOUT_TIME; layout++) {
         struct capture seen = capture_run(say_to_a_journal, &layout);
@@ -224,7 +218,6 @@ START_TEST(test_say_gives_a_journal_priorities)
     struct capture seen = capture_run(say_to_a_journal, &layout);
     ck_assert_ptr_eq(strstr(seen.err, "<6>{\"time\":"), seen.err);
 }
-END_TEST
 
 /* The variable is inherited by processes whose stderr is another file. */
 static void say_beside_a_journal(void *context)
@@ -234,13 +227,12 @@ static void say_beside_a_journal(void *context)
     wire_say("to a file");
 }
 
-START_TEST(test_say_gives_other_readers_no_priorities)
+TEST(test_say_gives_other_readers_no_priorities)
 {
     ck_assert_str_eq(capture_run(say_beside_a_journal, NULL).err, "madkv: to a file\n");
 }
-END_TEST
 
-START_TEST(test_print_waits_until_a_pipe_that_never_blocks_has_room)
+TEST(test_print_waits_until_a_pipe_that_never_blocks_has_room)
 {
     static uint8_t bytes[300000];
     int ends[2], status;
@@ -263,24 +255,4 @@ START_TEST(test_print_waits_until_a_pipe_that_never_blocks_has_room)
     ck_assert_uint_eq(size, sizeof bytes);
     ck_assert_int_eq(status, 0);
     close(ends[0]);
-}
-END_TEST
-
-Suite *say_suite(void)
-{
-    Suite *suite = suite_create("say");
-    TCase *tests = tcase_create("say");
-    tcase_add_test(tests, test_say_prints_one_clean_line_each);
-    tcase_add_test(tests, test_say_cuts_long_lines);
-    tcase_add_test(tests, test_say_gate_lets_one_line_a_second_pass_and_counts_the_rest);
-    tcase_add_test(tests, test_say_die_ends_with_its_status);
-    tcase_add_test(tests, test_say_survives_a_closed_stderr);
-    tcase_add_test(tests, test_say_waits_for_nobody);
-    tcase_add_test(tests, test_say_puts_time_and_level_first);
-    tcase_add_test(tests, test_say_writes_an_object_a_line);
-    tcase_add_test(tests, test_say_gives_a_journal_priorities);
-    tcase_add_test(tests, test_say_gives_other_readers_no_priorities);
-    tcase_add_test(tests, test_print_waits_until_a_pipe_that_never_blocks_has_room);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,4 +1,4 @@
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/hash.h"
 #include "wire/map.h"
 #include "wire/slots.h"
@@ -20,7 +20,9 @@ static uint32_t moved(const struct wire_table *from, const struct wire_table *to
     return count;
 }
 
-START_TEST(test_tag_is_what_stands_between_the_first_braces)
+TEST_CASE("slots", "slots", .timeout_s = 60);
+
+TEST(test_tag_is_what_stands_between_the_first_braces)
 {
     static const char *const cases[][2] = {
         {"plain", "plain"}, {"{a}b", "a"},        {"x{user:1}y{z}", "user:1"},
@@ -35,9 +37,8 @@ START_TEST(test_tag_is_what_stands_between_the_first_braces)
         ck_assert_uint_eq(wire_key_slot(key, false), wire_hash_slot(key));
     }
 }
-END_TEST
 
-START_TEST(test_sets_join_part_and_meet)
+TEST(test_sets_join_part_and_meet)
 {
     struct wire_slots a = {0};
     struct wire_slots b = {0};
@@ -54,9 +55,8 @@ START_TEST(test_sets_join_part_and_meet)
     wire_slots_keep(&a, &b);
     ck_assert(wire_slots_count(&a) == 1 && wire_slots_has(&a, 9));
 }
-END_TEST
 
-START_TEST(test_hash_of_a_set_names_its_keys)
+TEST(test_hash_of_a_set_names_its_keys)
 {
     struct wire_slots all;
     struct wire_slots none = {0};
@@ -66,9 +66,8 @@ START_TEST(test_hash_of_a_set_names_its_keys)
     wire_slots_add(&none, 1);
     ck_assert_uint_ne(wire_slots_hash(&none, true), wire_slots_hash(&none, false));
 }
-END_TEST
 
-START_TEST(test_founded_table_is_the_formula_and_stays)
+TEST(test_founded_table_is_the_formula_and_stays)
 {
     struct wire_table table;
     struct wire_table fair;
@@ -82,9 +81,8 @@ START_TEST(test_founded_table_is_the_formula_and_stays)
         ck_assert_uint_eq(wire_table_reach(&table), count);
     }
 }
-END_TEST
 
-START_TEST(test_going_back_restores_a_founded_table)
+TEST(test_going_back_restores_a_founded_table)
 {
     struct wire_table founded;
     struct wire_table grown;
@@ -98,7 +96,6 @@ START_TEST(test_going_back_restores_a_founded_table)
         }
     }
 }
-END_TEST
 
 /* No fair table keeps more of a partition's slots than the even share, and one more for as many
  * partitions as there are spare slots. */
@@ -115,7 +112,7 @@ static uint32_t fewest_moves(const struct wire_table *now, uint32_t count)
     return SLOTS - kept;
 }
 
-START_TEST(test_fair_table_is_even_and_moves_the_fewest_slots)
+TEST(test_fair_table_is_even_and_moves_the_fewest_slots)
 {
     static const uint32_t counts[] = {2, 4, 3, 7, 256, 255, 5, 6, 1, 100, 9, 2};
     struct wire_table now = {0};
@@ -132,9 +129,8 @@ START_TEST(test_fair_table_is_even_and_moves_the_fewest_slots)
         }
     }
 }
-END_TEST
 
-START_TEST(test_sets_and_tables_arrive_as_they_were_sent)
+TEST(test_sets_and_tables_arrive_as_they_were_sent)
 {
     struct wire_writer out = {0};
     struct wire_table table;
@@ -155,9 +151,8 @@ START_TEST(test_sets_and_tables_arrive_as_they_were_sent)
     ck_assert_uint_eq(share(&table, 255), 2);
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_bad_sets_and_tables_are_refused)
+TEST(test_bad_sets_and_tables_are_refused)
 {
     static const struct {
         uint32_t count;
@@ -184,22 +179,4 @@ START_TEST(test_bad_sets_and_tables_are_refused)
     wire_slots_read(&in, &slots);
     ck_assert(in.bad && wire_slots_count(&slots) == 0);
     wire_writer_free(&out);
-}
-END_TEST
-
-Suite *slots_suite(void)
-{
-    Suite *suite = suite_create("slots");
-    TCase *tests = tcase_create("slots");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_tag_is_what_stands_between_the_first_braces);
-    tcase_add_test(tests, test_sets_join_part_and_meet);
-    tcase_add_test(tests, test_hash_of_a_set_names_its_keys);
-    tcase_add_test(tests, test_founded_table_is_the_formula_and_stays);
-    tcase_add_test(tests, test_going_back_restores_a_founded_table);
-    tcase_add_test(tests, test_fair_table_is_even_and_moves_the_fewest_slots);
-    tcase_add_test(tests, test_sets_and_tables_arrive_as_they_were_sent);
-    tcase_add_test(tests, test_bad_sets_and_tables_are_refused);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,6 +1,6 @@
 #include <string.h>
 
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/text.h"
 
 #define TEXT(literal)                                                                              \
@@ -31,8 +31,10 @@ static const struct {
     {TEXT("\xff\x01\x02"), TEXT("\xff\x01\x02")},
 };
 
+TEST_CASE("text", "text");
+
 /* Whole, and in pieces of every size. */
-START_TEST(test_text_means_the_same_however_it_was_saved)
+TEST_EACH(test_text_means_the_same_however_it_was_saved, cases)
 {
     struct wire_writer out = {0};
     size_t size = cases[_i].saved.size;
@@ -49,9 +51,8 @@ START_TEST(test_text_means_the_same_however_it_was_saved)
     }
     wire_writer_free(&out);
 }
-END_TEST
 
-START_TEST(test_text_names_what_people_do_not_see)
+TEST(test_text_names_what_people_do_not_see)
 {
     static const struct {
         const char *text, *name; /* NULL: nothing in it is strange */
@@ -73,16 +74,4 @@ START_TEST(test_text_names_what_people_do_not_see)
         ck_assert_msg(found == (texts[i].name != NULL), "%zu: '%s'", i, name);
         ck_assert_str_eq(name, found ? texts[i].name : "");
     }
-}
-END_TEST
-
-Suite *text_suite(void)
-{
-    Suite *suite = suite_create("text");
-    TCase *tests = tcase_create("text");
-    tcase_add_loop_test(tests, test_text_means_the_same_however_it_was_saved, 0,
-                        (int)(sizeof cases / sizeof cases[0]));
-    tcase_add_test(tests, test_text_names_what_people_do_not_see);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -2,7 +2,7 @@
  * says to the same bytes is compared in tests/unit/actors/door_test.c. */
 #include <stdlib.h>
 
-#include "tests/unit/wire/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/zmtp.h"
 
 enum {
@@ -106,7 +106,9 @@ static enum zmtp_event read_behind(bool whole_hello, const char *frames, size_t 
     return event;
 }
 
-START_TEST(test_zmtp_hello_is_as_the_rfc_draws_it)
+TEST_CASE("zmtp", "zmtp", .timeout_s = 60);
+
+TEST(test_zmtp_hello_is_as_the_rfc_draws_it)
 {
     static const char *const expected[] = {
         [ZMTP_DEALER] = "\4\x29\5READY\13Socket-Type\0\0\0\6DEALER\10Identity\0\0\0\0",
@@ -125,9 +127,8 @@ START_TEST(test_zmtp_hello_is_as_the_rfc_draws_it)
         wire_writer_free(&out);
     }
 }
-END_TEST
 
-START_TEST(test_zmtp_reads_messages_however_they_arrive)
+TEST(test_zmtp_reads_messages_however_they_arrive)
 {
     static uint8_t large[70000];
     struct wire_writer input = {0}, answers = {0};
@@ -146,9 +147,8 @@ START_TEST(test_zmtp_reads_messages_however_they_arrive)
     wire_writer_free(&input);
     wire_writer_free(&answers);
 }
-END_TEST
 
-START_TEST(test_zmtp_payloads_of_every_size_arrive_whole)
+TEST(test_zmtp_payloads_of_every_size_arrive_whole)
 {
     const size_t most = (size_t)WIRE_FRAME_BYTES_MAX;
     const size_t sizes[] = {0, 1, 254, 255, 256, 65535, 65536, most};
@@ -168,9 +168,8 @@ START_TEST(test_zmtp_payloads_of_every_size_arrive_whole)
     }
     free(bytes);
 }
-END_TEST
 
-START_TEST(test_zmtp_answers_ping_with_its_context)
+TEST(test_zmtp_answers_ping_with_its_context)
 {
     static const char pings[] = "\4\7\4PING\0\12"
                                 "\4\12\4PING\0\12abc"
@@ -187,11 +186,10 @@ START_TEST(test_zmtp_answers_ping_with_its_context)
     wire_writer_free(&input);
     wire_writer_free(&answers);
 }
-END_TEST
 
 /* libzmq sends them there, and closes the connection if the PONG waits for the rest of a message.
  */
-START_TEST(test_zmtp_answers_ping_amid_a_message_once_and_at_once)
+TEST(test_zmtp_answers_ping_amid_a_message_once_and_at_once)
 {
     static const char ping[] = "\4\10\4PING\0\12a", pong[] = "\4\6\4PONGa";
     struct wire_writer input = {0}, answers = {0}, pings = {0};
@@ -217,9 +215,8 @@ START_TEST(test_zmtp_answers_ping_amid_a_message_once_and_at_once)
     wire_writer_free(&answers);
     wire_writer_free(&pings);
 }
-END_TEST
 
-START_TEST(test_zmtp_many_commands_amid_a_message_are_looked_at_once)
+TEST(test_zmtp_many_commands_amid_a_message_are_looked_at_once)
 {
     static const char ping[] = "\4\7\4PING\0\12";
     struct wire_writer input = {0}, answers = {0}, pings = {0};
@@ -233,9 +230,8 @@ START_TEST(test_zmtp_many_commands_amid_a_message_are_looked_at_once)
     wire_writer_free(&answers);
     wire_writer_free(&pings);
 }
-END_TEST
 
-START_TEST(test_zmtp_half_a_handshake_is_no_fault)
+TEST(test_zmtp_half_a_handshake_is_no_fault)
 {
     struct wire_writer input = {0};
     write_hello(&input);
@@ -243,9 +239,8 @@ START_TEST(test_zmtp_half_a_handshake_is_no_fault)
         ck_assert_int_eq(read_once(span_of(input.data, size)), ZMTP_NOTHING);
     wire_writer_free(&input);
 }
-END_TEST
 
-START_TEST(test_zmtp_refuses_other_protocols)
+TEST(test_zmtp_refuses_other_protocols)
 {
     uint8_t bytes[HELLO_BYTES];
     ck_assert_int_eq(read_once(span_text("HTTP/1.1 400 Bad Request\r\n")), ZMTP_BAD);
@@ -253,15 +248,13 @@ START_TEST(test_zmtp_refuses_other_protocols)
     ck_assert_int_eq(read_once(greeting(bytes, 3, "CURVE")), ZMTP_BAD);
     ck_assert_int_eq(read_once(greeting(bytes, 3, "NULLX")), ZMTP_BAD);
 }
-END_TEST
 
-START_TEST(test_zmtp_refuses_message_before_ready)
+TEST(test_zmtp_refuses_message_before_ready)
 {
     ck_assert_int_eq(read_behind(false, "\0\1x", 3), ZMTP_BAD);
 }
-END_TEST
 
-START_TEST(test_zmtp_refuses_frames_that_make_no_sense)
+TEST(test_zmtp_refuses_frames_that_make_no_sense)
 {
     static const struct {
         const char *bytes;
@@ -277,7 +270,6 @@ START_TEST(test_zmtp_refuses_frames_that_make_no_sense)
     for (size_t i = 0; i < sizeof frames / sizeof *frames; i++)
         ck_assert_int_eq(read_behind(true, frames[i].bytes, frames[i].size), ZMTP_BAD);
 }
-END_TEST
 
 /* Each is dropped alone: the good one behind it arrives. */
 static void expect_dropped(struct span frames)
@@ -298,7 +290,7 @@ static void expect_dropped(struct span frames)
     wire_writer_free(&input);
 }
 
-START_TEST(test_zmtp_drops_messages_that_are_none_of_ours)
+TEST(test_zmtp_drops_messages_that_are_none_of_ours)
 {
     static const char no_head[] = "\0\3abc", empty[] = "\0\0", many[] = "\1\1a\1\1b\1\1c\0\1d";
     static const char delimiter[] = "\1\0\0\1x"; /* what a REQ puts in front */
@@ -309,9 +301,8 @@ START_TEST(test_zmtp_drops_messages_that_are_none_of_ours)
     uint8_t long_head[9 + 2000] = {2, 0, 0, 0, 0, 0, 0, 2000 >> 8, 2000 & 0xff};
     expect_dropped(span_of(long_head, sizeof long_head));
 }
-END_TEST
 
-START_TEST(test_zmtp_drops_messages_of_wrong_length)
+TEST(test_zmtp_drops_messages_of_wrong_length)
 {
     struct wire_writer good = {0};
     write_reply(&good, 1, span_text("x"));
@@ -323,26 +314,4 @@ START_TEST(test_zmtp_drops_messages_of_wrong_length)
     wire_write_raw(&good, span_of("\0\1y", 3));
     expect_dropped(wire_writer_span(&good));
     wire_writer_free(&good);
-}
-END_TEST
-
-Suite *zmtp_suite(void)
-{
-    Suite *suite = suite_create("zmtp");
-    TCase *tests = tcase_create("zmtp");
-    tcase_set_timeout(tests, 60);
-    tcase_add_test(tests, test_zmtp_hello_is_as_the_rfc_draws_it);
-    tcase_add_test(tests, test_zmtp_reads_messages_however_they_arrive);
-    tcase_add_test(tests, test_zmtp_payloads_of_every_size_arrive_whole);
-    tcase_add_test(tests, test_zmtp_answers_ping_with_its_context);
-    tcase_add_test(tests, test_zmtp_answers_ping_amid_a_message_once_and_at_once);
-    tcase_add_test(tests, test_zmtp_many_commands_amid_a_message_are_looked_at_once);
-    tcase_add_test(tests, test_zmtp_half_a_handshake_is_no_fault);
-    tcase_add_test(tests, test_zmtp_refuses_other_protocols);
-    tcase_add_test(tests, test_zmtp_refuses_message_before_ready);
-    tcase_add_test(tests, test_zmtp_refuses_frames_that_make_no_sense);
-    tcase_add_test(tests, test_zmtp_drops_messages_that_are_none_of_ours);
-    tcase_add_test(tests, test_zmtp_drops_messages_of_wrong_length);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

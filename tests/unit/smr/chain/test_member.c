@@ -3,7 +3,7 @@
 #include "smr/keeper/keeper.h"
 #include "smr/memory_log.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 /* Replica 0 of three, the head of epoch 3. */
 static struct stand *keeper(void)
@@ -19,7 +19,9 @@ static struct stand *keeper(void)
     return stand;
 }
 
-START_TEST(test_keeper_tells_of_an_epoch_once_it_is_durable)
+TEST_CASE("keeper", "keeper");
+
+TEST(test_keeper_tells_of_an_epoch_once_it_is_durable)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 0, PREPARE, .prepare = {BALLOT(4, 2), .from = 1}));
@@ -27,7 +29,6 @@ START_TEST(test_keeper_tells_of_an_epoch_once_it_is_durable)
     stand_sent_durable(stand, WIRE_MESSAGE_PROMISE, WIRE_ROLE_PROPOSER, 0);
     stand_free(stand);
 }
-END_TEST
 
 /* Its own forwarder, that others are in `epoch`, if that is newer than 3. */
 static void own_is_told_of_a_newer(struct stand *stand, uint64_t epoch)
@@ -39,7 +40,7 @@ static void own_is_told_of_a_newer(struct stand *stand, uint64_t epoch)
     assert_ballot(m->nack.promised, epoch, 0);
 }
 
-START_TEST(test_keeper_refuses_other_epochs)
+TEST(test_keeper_refuses_other_epochs)
 {
     struct stand *stand = keeper();
     for (uint64_t epoch = 2; epoch <= 4; epoch += 2) {
@@ -55,9 +56,8 @@ START_TEST(test_keeper_refuses_other_epochs)
     ck_assert_uint_eq(smr_keeper_counters(stand->role)->refused_epochs, 4);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_adopts_no_epoch_for_another_replica)
+TEST(test_keeper_adopts_no_epoch_for_another_replica)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 2, PREPARE, .prepare = {BALLOT(9, 2), .from = 1}));
@@ -65,9 +65,8 @@ START_TEST(test_keeper_adopts_no_epoch_for_another_replica)
     assert_ballot(smr_keeper_promised(stand->role), 3, 0);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_tells_both_forwarders_once_a_slot_is_durable)
+TEST(test_keeper_tells_both_forwarders_once_a_slot_is_durable)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 2, ACCEPT, .accept = {BALLOT(3, 0), .slot = 1},
@@ -77,9 +76,8 @@ START_TEST(test_keeper_tells_both_forwarders_once_a_slot_is_durable)
     assert_batch(stand_sent_durable(stand, WIRE_MESSAGE_STORED, WIRE_ROLE_PROPOSER, 0)->payload, "x");
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_tells_what_it_learned_once_that_is_durable)
+TEST(test_keeper_tells_what_it_learned_once_that_is_durable)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 0, CATCH_UP, .catch_up = {.upto = 1, .peer = 2}));
@@ -94,9 +92,8 @@ START_TEST(test_keeper_tells_what_it_learned_once_that_is_durable)
     ck_assert_uint_eq(heard->message.heard.chosen, 1);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_takes_no_value_for_what_is_acknowledged_to_its_forwarder)
+TEST(test_keeper_takes_no_value_for_what_is_acknowledged_to_its_forwarder)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 0, CATCH_UP, .catch_up = {.upto = 1, .peer = 2}));
@@ -116,9 +113,8 @@ START_TEST(test_keeper_takes_no_value_for_what_is_acknowledged_to_its_forwarder)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_answers_greetings_of_its_epoch_itself)
+TEST(test_keeper_answers_greetings_of_its_epoch_itself)
 {
     struct stand *stand = keeper();
     stand_feed(stand, FROM(PROPOSER, 2, GREET, .greet = {.ballot = BALLOT(3, 0)}));
@@ -128,7 +124,6 @@ START_TEST(test_keeper_answers_greetings_of_its_epoch_itself)
     stand_nothing(stand);
     stand_free(stand);
 }
-END_TEST
 
 static void store(struct stand *stand, wire_slot slot)
 {
@@ -147,7 +142,7 @@ static wire_slot cut_of(const struct stand *stand)
 }
 
 /* What is not acknowledged may be asked for by a new successor for as long as it likes. */
-START_TEST(test_keeper_cuts_behind_its_checkpoint_and_keeps_a_tail)
+TEST(test_keeper_cuts_behind_its_checkpoint_and_keeps_a_tail)
 {
     struct smr_config config = stand_config(3);
     config.protocol = WIRE_PROTOCOL_CHAIN;
@@ -169,9 +164,8 @@ START_TEST(test_keeper_cuts_behind_its_checkpoint_and_keeps_a_tail)
     ck_assert(m->promise.last);
     stand_free(stand);
 }
-END_TEST
 
-START_TEST(test_keeper_goes_on_from_a_snapshot_with_what_was_stored_behind_it)
+TEST(test_keeper_goes_on_from_a_snapshot_with_what_was_stored_behind_it)
 {
     struct stand *stand = keeper();
     store(stand, 4); /* the chain is ahead; slots 1 to 3 are cut at everybody */
@@ -188,22 +182,4 @@ START_TEST(test_keeper_goes_on_from_a_snapshot_with_what_was_stored_behind_it)
     ck_assert_uint_eq(m->promise.chosen, 3);
     ck_assert_uint_gt(m->payload->size, 0); /* slot 4 */
     stand_free(stand);
-}
-END_TEST
-
-Suite *keeper_suite(void)
-{
-    Suite *suite = suite_create("keeper");
-    TCase *tests = tcase_create("keeper");
-    tcase_add_test(tests, test_keeper_tells_of_an_epoch_once_it_is_durable);
-    tcase_add_test(tests, test_keeper_refuses_other_epochs);
-    tcase_add_test(tests, test_keeper_adopts_no_epoch_for_another_replica);
-    tcase_add_test(tests, test_keeper_tells_both_forwarders_once_a_slot_is_durable);
-    tcase_add_test(tests, test_keeper_tells_what_it_learned_once_that_is_durable);
-    tcase_add_test(tests, test_keeper_cuts_behind_its_checkpoint_and_keeps_a_tail);
-    tcase_add_test(tests, test_keeper_goes_on_from_a_snapshot_with_what_was_stored_behind_it);
-    tcase_add_test(tests, test_keeper_answers_greetings_of_its_epoch_itself);
-    tcase_add_test(tests, test_keeper_takes_no_value_for_what_is_acknowledged_to_its_forwarder);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

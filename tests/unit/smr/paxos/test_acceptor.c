@@ -2,7 +2,7 @@
 #include "smr/keeper/keeper.h"
 #include "smr/round.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -54,7 +54,9 @@ static void assert_nack(wire_replica to, uint64_t round, uint64_t promised_round
 
 /* --- promises ------------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_promise_waits_for_commit)
+TEST_CASE("acceptor", "acceptor", .setup = setup, .teardown = teardown);
+
+TEST(test_acceptor_promise_waits_for_commit)
 {
     prepare(3, 1, 1);
     assert_ballot(stand_put_state(stand)->promised, 3, 1);
@@ -69,9 +71,8 @@ START_TEST(test_acceptor_promise_waits_for_commit)
     stand_nothing(stand);
     assert_ballot(smr_keeper_promised(stand->role), 3, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_rejects_lower_ballot)
+TEST(test_acceptor_rejects_lower_ballot)
 {
     prepare(3, 1, 1);
     stand_forget(stand);
@@ -87,9 +88,8 @@ START_TEST(test_acceptor_rejects_lower_ballot)
     ck_assert_uint_eq(counters()->accepts, 0);
     assert_ballot(smr_keeper_promised(stand->role), 3, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_promises_the_same_ballot_again_without_another_put)
+TEST(test_acceptor_promises_the_same_ballot_again_without_another_put)
 {
     prepare(3, 1, 1);
     stand_forget(stand);
@@ -98,9 +98,8 @@ START_TEST(test_acceptor_promises_the_same_ballot_again_without_another_put)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->promises, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_remembers_its_promise_over_a_restart)
+TEST(test_acceptor_remembers_its_promise_over_a_restart)
 {
     prepare(3, 1, 1);
     stand_commit(stand);
@@ -109,9 +108,8 @@ START_TEST(test_acceptor_remembers_its_promise_over_a_restart)
     prepare(2, 2, 1);
     assert_nack(2, 2, 3);
 }
-END_TEST
 
-START_TEST(test_acceptor_was_not_heard_if_it_forgets_a_promise_in_a_crash)
+TEST(test_acceptor_was_not_heard_if_it_forgets_a_promise_in_a_crash)
 {
     prepare(3, 1, 1);
     stand_restart_acceptor(stand, true); /* the promise was not committed, so it did not leave */
@@ -120,9 +118,8 @@ START_TEST(test_acceptor_was_not_heard_if_it_forgets_a_promise_in_a_crash)
     assert_ballot(stand_put_state(stand)->promised, 2, 2);
     stand_forget(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_promise_tells_what_it_accepted)
+TEST(test_acceptor_promise_tells_what_it_accepted)
 {
     accept(3, 1, 1, "a");
     accept(3, 1, 2, "b");
@@ -138,9 +135,8 @@ START_TEST(test_acceptor_promise_tells_what_it_accepted)
     ck_assert(m->promise.last);
     buf_unref(&expected);
 }
-END_TEST
 
-START_TEST(test_acceptor_promise_marks_what_is_known_chosen)
+TEST(test_acceptor_promise_marks_what_is_known_chosen)
 {
     accept(3, 1, 1, "a");
     accept(3, 1, 2, "b");
@@ -153,9 +149,8 @@ START_TEST(test_acceptor_promise_marks_what_is_known_chosen)
     ck_assert_uint_eq(m->promise.chosen, 1);
     buf_unref(&expected);
 }
-END_TEST
 
-START_TEST(test_acceptor_tells_a_long_promise_in_chunks)
+TEST(test_acceptor_tells_a_long_promise_in_chunks)
 {
     struct buf *batch = batch_of_size(WIRE_CHUNK_BYTES * 2 / 3);
     for (wire_slot slot = 1; slot <= 3; slot++)
@@ -175,11 +170,10 @@ START_TEST(test_acceptor_tells_a_long_promise_in_chunks)
     ck_assert(m->promise.last);
     buf_unref(&batch);
 }
-END_TEST
 
 /* --- votes --------------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_accepted_waits_for_commit)
+TEST(test_acceptor_accepted_waits_for_commit)
 {
     prepare(3, 1, 1);
     stand_forget(stand);
@@ -196,9 +190,8 @@ START_TEST(test_acceptor_accepted_waits_for_commit)
     ck_assert_uint_eq(m->accepted.slot, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_stores_what_is_chosen_already_without_an_answer)
+TEST(test_acceptor_stores_what_is_chosen_already_without_an_answer)
 {
     stand_feed(stand, FROM(PROPOSER, 0, HAND, .hand = {.ballot = BALLOT(3, 0), .slot = 1},
                            .payload = batch_of("a")));
@@ -207,9 +200,8 @@ START_TEST(test_acceptor_stores_what_is_chosen_already_without_an_answer)
     stand_nothing(stand); /* a vote for it would count nowhere, so nobody waits for this commit */
     ck_assert_uint_eq(smr_keeper_chosen(stand->role), 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_promises_the_ballot_it_accepts)
+TEST(test_acceptor_promises_the_ballot_it_accepts)
 {
     accept(3, 1, 1, "a");
     stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0);
@@ -220,9 +212,8 @@ START_TEST(test_acceptor_promises_the_ballot_it_accepts)
     prepare(2, 2, 1);
     assert_nack(2, 2, 3);
 }
-END_TEST
 
-START_TEST(test_acceptor_accepts_again_without_another_put)
+TEST(test_acceptor_accepts_again_without_another_put)
 {
     accept(3, 1, 1, "a");
     stand_forget(stand);
@@ -231,9 +222,8 @@ START_TEST(test_acceptor_accepts_again_without_another_put)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->accepts_again, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_never_accepts_two_values_of_one_ballot)
+TEST(test_acceptor_never_accepts_two_values_of_one_ballot)
 {
     accept(3, 1, 1, "a");
     stand_forget(stand);
@@ -241,9 +231,8 @@ START_TEST(test_acceptor_never_accepts_two_values_of_one_ballot)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->senseless_messages, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_overwrites_a_value_of_a_lower_ballot)
+TEST(test_acceptor_overwrites_a_value_of_a_lower_ballot)
 {
     accept(3, 1, 1, "a");
     stand_forget(stand);
@@ -254,9 +243,8 @@ START_TEST(test_acceptor_overwrites_a_value_of_a_lower_ballot)
     stand_sent_durable(stand, WIRE_MESSAGE_ACCEPTED, WIRE_ROLE_PROPOSER, 2);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_acknowledges_a_chosen_slot_without_storing_it)
+TEST(test_acceptor_acknowledges_a_chosen_slot_without_storing_it)
 {
     accept(3, 1, 1, "a");
     heartbeat(3, 1, 1, 1);
@@ -268,9 +256,8 @@ START_TEST(test_acceptor_acknowledges_a_chosen_slot_without_storing_it)
     ck_assert_uint_eq(m->accepted.chosen, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_takes_no_slot_too_far_ahead_and_says_how_far_it_is)
+TEST(test_acceptor_takes_no_slot_too_far_ahead_and_says_how_far_it_is)
 {
     accept(3, 1, WIRE_AHEAD_SLOTS, "a");
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ACCEPTED), 1);
@@ -284,9 +271,8 @@ START_TEST(test_acceptor_takes_no_slot_too_far_ahead_and_says_how_far_it_is)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->accepts_ahead, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_stores_its_chosen_bar_only_with_something_else)
+TEST(test_acceptor_stores_its_chosen_bar_only_with_something_else)
 {
     accept(3, 1, 1, "a");
     heartbeat(3, 1, 1, 1);
@@ -303,11 +289,10 @@ START_TEST(test_acceptor_stores_its_chosen_bar_only_with_something_else)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_keeper_chosen(stand->role), 2);
 }
-END_TEST
 
 /* --- leaders ---------------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_acknowledges_a_heartbeat_at_once)
+TEST(test_acceptor_acknowledges_a_heartbeat_at_once)
 {
     heartbeat(3, 1, 0, 42);
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0);
@@ -322,9 +307,8 @@ START_TEST(test_acceptor_acknowledges_a_heartbeat_at_once)
     stand_sent(stand, WIRE_MESSAGE_HEARTBEAT_ACK, WIRE_ROLE_PROPOSER, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_tells_its_proposer_how_things_stand)
+TEST(test_acceptor_tells_its_proposer_how_things_stand)
 {
     prepare(3, 1, 1);
     heartbeat(3, 1, 0, 1);
@@ -337,9 +321,8 @@ START_TEST(test_acceptor_tells_its_proposer_how_things_stand)
     ck_assert_uint_eq(m->heard.heard_ago, 70 * WIRE_MS);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_acceptor_helps_nobody_but_its_leader_during_a_lease)
+TEST(test_acceptor_helps_nobody_but_its_leader_during_a_lease)
 {
     heartbeat(3, 1, 0, 1);
     stand_forget(stand);
@@ -355,9 +338,8 @@ START_TEST(test_acceptor_helps_nobody_but_its_leader_during_a_lease)
     prepare(4, 2, 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_helps_the_holder_of_the_lease_to_a_new_ballot)
+TEST(test_acceptor_helps_the_holder_of_the_lease_to_a_new_ballot)
 {
     heartbeat(3, 1, 0, 1);
     stand_forget(stand);
@@ -365,9 +347,8 @@ START_TEST(test_acceptor_helps_the_holder_of_the_lease_to_a_new_ballot)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
     ck_assert_uint_eq(counters()->leases_kept, 0);
 }
-END_TEST
 
-START_TEST(test_acceptor_helps_nobody_after_a_restart_until_every_lease_is_over)
+TEST(test_acceptor_helps_nobody_after_a_restart_until_every_lease_is_over)
 {
     heartbeat(3, 1, 0, 1);
     stand_restart_acceptor(stand, true);
@@ -383,7 +364,6 @@ START_TEST(test_acceptor_helps_nobody_after_a_restart_until_every_lease_is_over)
     prepare(4, 2, 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
 }
-END_TEST
 
 static enum wire_verdict ask(uint64_t round, wire_replica replica, wire_slot chosen)
 {
@@ -396,14 +376,13 @@ static enum wire_verdict ask(uint64_t round, wire_replica replica, wire_slot cho
     return m->asked.verdict;
 }
 
-START_TEST(test_acceptor_asked_says_yes_and_promises_nothing)
+TEST(test_acceptor_asked_says_yes_and_promises_nothing)
 {
     ck_assert_int_eq(ask(1, 1, 0), WIRE_VERDICT_YES);
     assert_ballot(smr_keeper_promised(stand->role), 0, 0);
 }
-END_TEST
 
-START_TEST(test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise)
+TEST(test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise)
 {
     prepare(3, 1, 1);
     stand_forget(stand);
@@ -413,10 +392,9 @@ START_TEST(test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise)
     ck_assert_int_eq(ask(3, 1, 0), WIRE_VERDICT_PROMISED);
     ck_assert_int_eq(ask(3, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
 /* The lease is all that protects a leader, however young it is. */
-START_TEST(test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over)
+TEST(test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over)
 {
     prepare(3, 1, 1);
     heartbeat(3, 1, 0, 1);
@@ -426,10 +404,9 @@ START_TEST(test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over)
     stand_pass(stand, 1);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
 /* Where disks are slow the second one would beat the first as soon as that one leads, and so on. */
-START_TEST(test_acceptor_asked_says_no_while_somebody_else_campaigns)
+TEST(test_acceptor_asked_says_no_while_somebody_else_campaigns)
 {
     prepare(3, 1, 1);
     stand_forget(stand);
@@ -439,9 +416,8 @@ START_TEST(test_acceptor_asked_says_no_while_somebody_else_campaigns)
     stand_pass(stand, 1);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
-START_TEST(test_acceptor_asked_says_no_while_a_leader_has_its_lease)
+TEST(test_acceptor_asked_says_no_while_a_leader_has_its_lease)
 {
     heartbeat(3, 1, 0, 1);
     stand_forget(stand);
@@ -451,9 +427,8 @@ START_TEST(test_acceptor_asked_says_no_while_a_leader_has_its_lease)
     stand_pass(stand, 1);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
-START_TEST(test_acceptor_grants_as_long_a_lease_as_the_leader_wants)
+TEST(test_acceptor_grants_as_long_a_lease_as_the_leader_wants)
 {
     heartbeat(3, 1, 0, smr_round(1, 120 * WIRE_MS));
     stand_forget(stand);
@@ -462,10 +437,9 @@ START_TEST(test_acceptor_grants_as_long_a_lease_as_the_leader_wants)
     stand_pass(stand, 1);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
 /* After a restart it would not wait for the end. */
-START_TEST(test_acceptor_answers_no_leader_that_wants_more_than_the_longest_lease)
+TEST(test_acceptor_answers_no_leader_that_wants_more_than_the_longest_lease)
 {
     heartbeat(3, 1, 0, smr_round(1, SMR_LEASE_MAX + WIRE_MS));
     stand_nothing(stand);
@@ -473,10 +447,9 @@ START_TEST(test_acceptor_answers_no_leader_that_wants_more_than_the_longest_leas
     heartbeat(3, 1, 0, smr_round(2, SMR_LEASE_MAX));
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK)->heartbeat_ack.round, smr_round(2, SMR_LEASE_MAX));
 }
-END_TEST
 
 /* They may have been on a slow line for long. */
-START_TEST(test_acceptor_takes_no_late_value_for_a_sign_of_life)
+TEST(test_acceptor_takes_no_late_value_for_a_sign_of_life)
 {
     heartbeat(3, 1, 0, 1);
     stand_pass(stand, smr_lease_granted(SMR_LEASE_MAX));
@@ -488,9 +461,8 @@ START_TEST(test_acceptor_takes_no_late_value_for_a_sign_of_life)
     ck_assert_uint_eq(m->heard.leased, 0);
     ck_assert_int_eq(ask(4, 2, 0), WIRE_VERDICT_YES);
 }
-END_TEST
 
-START_TEST(test_acceptor_asked_sends_a_candidate_that_is_far_behind_to_catch_up)
+TEST(test_acceptor_asked_sends_a_candidate_that_is_far_behind_to_catch_up)
 {
     for (wire_slot slot = 1; slot <= WIRE_WINDOW_SLOTS + 1; slot++)
         accept(3, 1, slot, "a");
@@ -501,11 +473,10 @@ START_TEST(test_acceptor_asked_sends_a_candidate_that_is_far_behind_to_catch_up)
     ck_assert_int_eq(ask(4, 2, 1), WIRE_VERDICT_YES);
     ck_assert_int_eq(ask(4, 0, 0), WIRE_VERDICT_YES); /* the own proposer knows best */
 }
-END_TEST
 
 /* --- the door ---------------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_drops_ballots_that_are_not_their_senders)
+TEST(test_acceptor_drops_ballots_that_are_not_their_senders)
 {
     const struct wire_ballot stolen = BALLOT(9, 2);
     stand_feed(stand, FROM(PROPOSER, 1, ASK, .ask = {.ballot = stolen}));
@@ -516,9 +487,8 @@ START_TEST(test_acceptor_drops_ballots_that_are_not_their_senders)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->senseless_messages, 4);
 }
-END_TEST
 
-START_TEST(test_acceptor_drops_what_makes_no_sense)
+TEST(test_acceptor_drops_what_makes_no_sense)
 {
     prepare(0, 1, 1);
     prepare(3, 1, 0);
@@ -534,10 +504,9 @@ START_TEST(test_acceptor_drops_what_makes_no_sense)
     ck_assert_uint_eq(counters()->senseless_messages, 8);
     assert_ballot(smr_keeper_promised(stand->role), 0, 0);
 }
-END_TEST
 
 /* They are for the own replica's applier and streamer to say. */
-START_TEST(test_acceptor_drops_what_only_its_siblings_may_say)
+TEST(test_acceptor_drops_what_only_its_siblings_may_say)
 {
     static const enum wire_type types[] = {WIRE_MESSAGE_APPLIED, WIRE_MESSAGE_SNAPSHOT_ASK,
                                            WIRE_MESSAGE_STREAMING};
@@ -554,9 +523,8 @@ START_TEST(test_acceptor_drops_what_only_its_siblings_may_say)
         ck_assert_uint_eq(counters()->foreign_messages, i + 1);
     }
 }
-END_TEST
 
-START_TEST(test_acceptor_drops_strangers_older_disks_and_earlier_lives)
+TEST(test_acceptor_drops_strangers_older_disks_and_earlier_lives)
 {
     struct wire_message m = FROM(PROPOSER, 1, PREPARE,
                                  .prepare = {.ballot = BALLOT(3, 1), .from = 1});
@@ -579,49 +547,4 @@ START_TEST(test_acceptor_drops_strangers_older_disks_and_earlier_lives)
     ck_assert_uint_eq(counters()->foreign_messages, 1);
     ck_assert_uint_eq(counters()->old_starts, 1);
     ck_assert_uint_eq(counters()->old_births, 1);
-}
-END_TEST
-
-Suite *acceptor_suite(void)
-{
-    Suite *suite = suite_create("acceptor");
-    TCase *tests = tcase_create("acceptor");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_acceptor_promise_waits_for_commit);
-    tcase_add_test(tests, test_acceptor_rejects_lower_ballot);
-    tcase_add_test(tests, test_acceptor_promises_the_same_ballot_again_without_another_put);
-    tcase_add_test(tests, test_acceptor_remembers_its_promise_over_a_restart);
-    tcase_add_test(tests, test_acceptor_was_not_heard_if_it_forgets_a_promise_in_a_crash);
-    tcase_add_test(tests, test_acceptor_promise_tells_what_it_accepted);
-    tcase_add_test(tests, test_acceptor_promise_marks_what_is_known_chosen);
-    tcase_add_test(tests, test_acceptor_tells_a_long_promise_in_chunks);
-    tcase_add_test(tests, test_acceptor_accepted_waits_for_commit);
-    tcase_add_test(tests, test_acceptor_stores_what_is_chosen_already_without_an_answer);
-    tcase_add_test(tests, test_acceptor_promises_the_ballot_it_accepts);
-    tcase_add_test(tests, test_acceptor_accepts_again_without_another_put);
-    tcase_add_test(tests, test_acceptor_never_accepts_two_values_of_one_ballot);
-    tcase_add_test(tests, test_acceptor_overwrites_a_value_of_a_lower_ballot);
-    tcase_add_test(tests, test_acceptor_acknowledges_a_chosen_slot_without_storing_it);
-    tcase_add_test(tests, test_acceptor_takes_no_slot_too_far_ahead_and_says_how_far_it_is);
-    tcase_add_test(tests, test_acceptor_stores_its_chosen_bar_only_with_something_else);
-    tcase_add_test(tests, test_acceptor_acknowledges_a_heartbeat_at_once);
-    tcase_add_test(tests, test_acceptor_tells_its_proposer_how_things_stand);
-    tcase_add_test(tests, test_acceptor_helps_nobody_but_its_leader_during_a_lease);
-    tcase_add_test(tests, test_acceptor_helps_the_holder_of_the_lease_to_a_new_ballot);
-    tcase_add_test(tests, test_acceptor_grants_as_long_a_lease_as_the_leader_wants);
-    tcase_add_test(tests, test_acceptor_answers_no_leader_that_wants_more_than_the_longest_lease);
-    tcase_add_test(tests, test_acceptor_helps_nobody_after_a_restart_until_every_lease_is_over);
-    tcase_add_test(tests, test_acceptor_asked_says_yes_and_promises_nothing);
-    tcase_add_test(tests, test_acceptor_asked_says_no_to_a_ballot_it_could_not_promise);
-    tcase_add_test(tests, test_acceptor_asked_says_no_while_somebody_else_campaigns);
-    tcase_add_test(tests, test_acceptor_asked_says_yes_once_a_young_leaders_lease_is_over);
-    tcase_add_test(tests, test_acceptor_asked_says_no_while_a_leader_has_its_lease);
-    tcase_add_test(tests, test_acceptor_takes_no_late_value_for_a_sign_of_life);
-    tcase_add_test(tests, test_acceptor_asked_sends_a_candidate_that_is_far_behind_to_catch_up);
-    tcase_add_test(tests, test_acceptor_drops_ballots_that_are_not_their_senders);
-    tcase_add_test(tests, test_acceptor_drops_what_makes_no_sense);
-    tcase_add_test(tests, test_acceptor_drops_what_only_its_siblings_may_say);
-    tcase_add_test(tests, test_acceptor_drops_strangers_older_disks_and_earlier_lives);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

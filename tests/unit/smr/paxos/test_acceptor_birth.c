@@ -3,7 +3,7 @@
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -77,7 +77,9 @@ static bool votes(void)
 
 /* --- the first disk ------------------------------------------------------------------------------- */
 
-START_TEST(test_birth_is_told_to_every_peer_until_it_answers)
+TEST_CASE("acceptor_birth", "first", .setup = setup_first, .teardown = teardown);
+
+TEST(test_birth_is_told_to_every_peer_until_it_answers)
 {
     for (wire_replica peer = 1; peer < 5; peer++)
         ck_assert(!stand_sent_durable(stand, WIRE_MESSAGE_BIRTH, WIRE_ROLE_ACCEPTOR, peer)
@@ -90,9 +92,8 @@ START_TEST(test_birth_is_told_to_every_peer_until_it_answers)
     stand_sent_durable(stand, WIRE_MESSAGE_BIRTH, WIRE_ROLE_ACCEPTOR, 4);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_birth_counts_a_peer_once_and_itself_never)
+TEST(test_birth_counts_a_peer_once_and_itself_never)
 {
     stand_forget(stand);
     feed(known(2));
@@ -108,9 +109,8 @@ START_TEST(test_birth_counts_a_peer_once_and_itself_never)
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
-START_TEST(test_birth_that_votes_is_shown_to_every_peer_until_it_answers)
+TEST(test_birth_that_votes_is_shown_to_every_peer_until_it_answers)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(known(peer));
@@ -129,9 +129,8 @@ START_TEST(test_birth_that_votes_is_shown_to_every_peer_until_it_answers)
     stand_pass(stand, 5 * WIRE_SECOND);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_birth_comes_before_the_first_vote)
+TEST(test_birth_comes_before_the_first_vote)
 {
     stand_forget(stand);
     prepare();
@@ -150,10 +149,9 @@ START_TEST(test_birth_comes_before_the_first_vote)
     prepare();
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
 }
-END_TEST
 
 /* A peer without a vote may have been wiped too, and would know no older disk. */
-START_TEST(test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters)
+TEST(test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters)
 {
     for (wire_replica peer = 1; peer < 5; peer++) {
         struct wire_message m = peer == 1 ? remembers(peer, BALLOT(4, 2), 9) : known(peer);
@@ -166,9 +164,8 @@ START_TEST(test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
-START_TEST(test_birth_takes_no_word_about_a_disk_that_was_here_before)
+TEST(test_birth_takes_no_word_about_a_disk_that_was_here_before)
 {
     for (wire_replica peer = 1; peer < 5; peer++) {
         struct wire_message m = known(peer);
@@ -182,9 +179,8 @@ START_TEST(test_birth_takes_no_word_about_a_disk_that_was_here_before)
     stand_commit(stand);
     ck_assert(!votes());
 }
-END_TEST
 
-START_TEST(test_birth_is_asked_for_once_in_the_life_of_a_disk)
+TEST(test_birth_is_asked_for_once_in_the_life_of_a_disk)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(known(peer));
@@ -194,9 +190,8 @@ START_TEST(test_birth_is_asked_for_once_in_the_life_of_a_disk)
     prepare();
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
 }
-END_TEST
 
-START_TEST(test_birth_of_an_older_disk_ends_the_process)
+TEST(test_birth_of_an_older_disk_ends_the_process)
 {
     stand_forget(stand);
     feed(known(1));
@@ -206,7 +201,6 @@ START_TEST(test_birth_of_an_older_disk_ends_the_process)
     ck_assert_int_eq(stand->out.fatal, WIRE_IDENTITY);
     ck_assert_ptr_nonnull(stand->out.fatal_text);
 }
-END_TEST
 
 /* --- births of peers ------------------------------------------------------------------------------ */
 
@@ -223,7 +217,7 @@ static const struct wire_message *answer(void)
     return stand_sent_durable(stand, WIRE_MESSAGE_BIRTH_KNOWN, WIRE_ROLE_LEARNER, 3);
 }
 
-START_TEST(test_birth_of_a_peer_is_durable_before_it_is_known)
+TEST(test_birth_of_a_peer_is_durable_before_it_is_known)
 {
     stand_forget(stand);
     feed(birth(1, 103, false));
@@ -236,10 +230,9 @@ START_TEST(test_birth_of_a_peer_is_durable_before_it_is_known)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_keeper_counters(stand->role)->births_recorded, 1);
 }
-END_TEST
 
 /* Of votes too, not only of what it knows chosen. */
-START_TEST(test_birth_of_a_peer_is_answered_with_all_that_is_remembered)
+TEST(test_birth_of_a_peer_is_answered_with_all_that_is_remembered)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(known(peer));
@@ -254,9 +247,8 @@ START_TEST(test_birth_of_a_peer_is_answered_with_all_that_is_remembered)
     assert_ballot(m->birth_known.promised, 3, 1);
     ck_assert_uint_eq(m->birth_known.highest, 9);
 }
-END_TEST
 
-START_TEST(test_birth_of_a_newer_disk_replaces_that_of_an_older)
+TEST(test_birth_of_a_newer_disk_replaces_that_of_an_older)
 {
     feed(birth(1, 103, false));
     feed(birth(2, 5, false));
@@ -267,10 +259,9 @@ START_TEST(test_birth_of_a_newer_disk_replaces_that_of_an_older)
     ck_assert(answer()->birth_known.recorded);
     stand_nothing(stand);
 }
-END_TEST
 
 /* One that was wiped before it could vote, and another one that was let vote meanwhile. */
-START_TEST(test_birth_of_a_disk_that_votes_pushes_out_one_of_its_generation)
+TEST(test_birth_of_a_disk_that_votes_pushes_out_one_of_its_generation)
 {
     feed(birth(2, 5, false));
     stand_forget(stand);
@@ -280,9 +271,8 @@ START_TEST(test_birth_of_a_disk_that_votes_pushes_out_one_of_its_generation)
     ck_assert_uint_eq(stand_put_state(stand)->births[3].nonce, 6);
     ck_assert(answer()->birth_known.recorded);
 }
-END_TEST
 
-START_TEST(test_birth_of_a_stranger_is_not_written_down)
+TEST(test_birth_of_a_stranger_is_not_written_down)
 {
     stand_forget(stand);
     struct wire_message m = birth(1, 103, false);
@@ -291,9 +281,8 @@ START_TEST(test_birth_of_a_stranger_is_not_written_down)
     stand_nothing(stand);
     ck_assert_uint_eq(smr_keeper_counters(stand->role)->foreign_messages, 1);
 }
-END_TEST
 
-START_TEST(test_birth_once_written_down_is_remembered_over_a_restart)
+TEST(test_birth_once_written_down_is_remembered_over_a_restart)
 {
     feed(birth(1, 103, false));
     stand_commit(stand);
@@ -305,9 +294,8 @@ START_TEST(test_birth_once_written_down_is_remembered_over_a_restart)
     ck_assert_uint_eq(m->birth_known.generation, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_birth_that_is_gone_is_told_so_when_it_asks)
+TEST(test_birth_that_is_gone_is_told_so_when_it_asks)
 {
     feed(birth(2, 5, false));
     stand_forget(stand);
@@ -320,10 +308,9 @@ START_TEST(test_birth_that_is_gone_is_told_so_when_it_asks)
     ck_assert_uint_eq(m->birth_known.generation, 2);
     stand_nothing(stand);
 }
-END_TEST
 
 /* It is chosen whatever disk it lies on, and the streamer of a manager speaks from its first one. */
-START_TEST(test_birth_of_a_streamer_does_not_matter)
+TEST(test_birth_of_a_streamer_does_not_matter)
 {
     feed(birth(2, 5, false));
     stand_forget(stand);
@@ -332,7 +319,6 @@ START_TEST(test_birth_of_a_streamer_does_not_matter)
         stand_sent(stand, WIRE_MESSAGE_SNAPSHOT_DENIED, WIRE_ROLE_CHECKPOINTER, 0)->snapshot_denied.peer,
         3);
 }
-END_TEST
 
 /* --- reborn --------------------------------------------------------------------------------------- */
 
@@ -347,7 +333,9 @@ static struct wire_message learned(wire_slot from, wire_slot to)
     return m;
 }
 
-START_TEST(test_reborn_promises_the_highest_ballot_anybody_remembers)
+TEST_CASE("acceptor_birth", "reborn", .setup = setup_reborn, .teardown = teardown);
+
+TEST(test_reborn_promises_the_highest_ballot_anybody_remembers)
 {
     stand_forget(stand);
     feed(remembers(1, BALLOT(5, 2), 3));
@@ -360,9 +348,8 @@ START_TEST(test_reborn_promises_the_highest_ballot_anybody_remembers)
     ck_assert_uint_eq(m->heard.standing, WIRE_STANDING_CATCHING_UP);
     ck_assert_uint_eq(m->heard.wanted, 3);
 }
-END_TEST
 
-START_TEST(test_reborn_votes_once_it_holds_every_slot_and_leases_have_run_out)
+TEST(test_reborn_votes_once_it_holds_every_slot_and_leases_have_run_out)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(remembers(peer, BALLOT(5, 2), 3));
@@ -377,9 +364,8 @@ START_TEST(test_reborn_votes_once_it_holds_every_slot_and_leases_have_run_out)
     prepare(); /* ballot 3.1, lower than what was adopted */
     stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 1);
 }
-END_TEST
 
-START_TEST(test_reborn_waits_for_leases_of_the_old_disk)
+TEST(test_reborn_waits_for_leases_of_the_old_disk)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(known(peer));
@@ -392,10 +378,9 @@ START_TEST(test_reborn_waits_for_leases_of_the_old_disk)
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
 /* A process on the old disk may be there still, and lead, until the others know better. */
-START_TEST(test_reborn_waits_for_leases_that_last_until_the_others_have_answered)
+TEST(test_reborn_waits_for_leases_that_last_until_the_others_have_answered)
 {
     stand_pass(stand, 3 * WIRE_SECOND);
     for (wire_replica peer = 1; peer < 4; peer++)
@@ -407,9 +392,8 @@ START_TEST(test_reborn_waits_for_leases_that_last_until_the_others_have_answered
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
-START_TEST(test_reborn_asks_for_slots_and_asks_the_leader_to_fill_them)
+TEST(test_reborn_asks_for_slots_and_asks_the_leader_to_fill_them)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(remembers(peer, BALLOT(5, 2), 3));
@@ -422,11 +406,10 @@ START_TEST(test_reborn_asks_for_slots_and_asks_the_leader_to_fill_them)
     feed(FROM(PROPOSER, 2, HEARTBEAT, .heartbeat = {.ballot = BALLOT(5, 2), .chosen = 3}));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FILL), 0);
 }
-END_TEST
 
 /* One of those who answered had promised more, to somebody who never led, and is down since: nobody deposes the
  * leader, and where no client calls nobody else would have it choose more. */
-START_TEST(test_reborn_asks_a_leader_below_its_promise_to_fill_slots_too)
+TEST(test_reborn_asks_a_leader_below_its_promise_to_fill_slots_too)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(remembers(peer, BALLOT(5, peer), 3));
@@ -435,10 +418,9 @@ START_TEST(test_reborn_asks_a_leader_below_its_promise_to_fill_slots_too)
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FILL)->fill.upto, 3);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_HEARTBEAT_ACK), 0);
 }
-END_TEST
 
 /* One that does not vote has forgotten as much itself. */
-START_TEST(test_reborn_believes_voters_only)
+TEST(test_reborn_believes_voters_only)
 {
     for (wire_replica peer = 1; peer < 5; peer++) {
         struct wire_message m = known(peer);
@@ -456,10 +438,9 @@ START_TEST(test_reborn_believes_voters_only)
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
 /* Replica 1 answered, and was wiped itself before replica 2 answered, who knows. */
-START_TEST(test_reborn_drops_an_answer_of_a_disk_that_is_gone)
+TEST(test_reborn_drops_an_answer_of_a_disk_that_is_gone)
 {
     stand_outwait_leases(stand);
     feed(known(1));
@@ -479,9 +460,8 @@ START_TEST(test_reborn_drops_an_answer_of_a_disk_that_is_gone)
     stand_commit(stand);
     ck_assert(votes());
 }
-END_TEST
 
-START_TEST(test_reborn_names_the_births_it_was_told_of_with_its_votes)
+TEST(test_reborn_names_the_births_it_was_told_of_with_its_votes)
 {
     stand_outwait_leases(stand);
     struct wire_message m = known(1);
@@ -496,9 +476,8 @@ START_TEST(test_reborn_names_the_births_it_was_told_of_with_its_votes)
     prepare();
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PROMISE)->promise.births.of[4], 3);
 }
-END_TEST
 
-START_TEST(test_reborn_begins_anew_after_a_crash)
+TEST(test_reborn_begins_anew_after_a_crash)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(remembers(peer, BALLOT(5, 2), 3));
@@ -515,11 +494,12 @@ START_TEST(test_reborn_begins_anew_after_a_crash)
     ck_assert(votes());
     ck_assert_uint_eq(smr_keeper_promised(stand->role).round, 5);
 }
-END_TEST
 
 /* --- managers ------------------------------------------------------------------------------------- */
 
-START_TEST(test_manager_takes_the_next_generation_when_an_older_disk_is_known)
+TEST_CASE("acceptor_birth", "manager", .setup = setup_manager, .teardown = teardown);
+
+TEST(test_manager_takes_the_next_generation_when_an_older_disk_is_known)
 {
     stand_forget(stand);
     struct wire_message m = known(1);
@@ -548,10 +528,9 @@ START_TEST(test_manager_takes_the_next_generation_when_an_older_disk_is_known)
                                   ->sender.birth,
                               taken));
 }
-END_TEST
 
 /* Wrong directories must not put right ones out of date. */
-START_TEST(test_manager_takes_no_generation_among_others_that_do_not_vote)
+TEST(test_manager_takes_no_generation_among_others_that_do_not_vote)
 {
     for (wire_replica peer = 1; peer < 5; peer++) {
         struct wire_message m = known(peer);
@@ -567,7 +546,6 @@ START_TEST(test_manager_takes_no_generation_among_others_that_do_not_vote)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 1);
     ck_assert(!votes());
 }
-END_TEST
 
 static unsigned count_lines(void)
 {
@@ -578,7 +556,7 @@ static unsigned count_lines(void)
 }
 
 /* A copy of its flags on another machine: the manager that they are of may be well. */
-START_TEST(test_manager_takes_no_generation_where_no_peer_looks_for_it)
+TEST(test_manager_takes_no_generation_where_no_peer_looks_for_it)
 {
     unsigned said = 0;
     for (wire_replica peer = 1; peer < 5; peer++) {
@@ -597,9 +575,8 @@ START_TEST(test_manager_takes_no_generation_where_no_peer_looks_for_it)
     prepare();
     ck_assert_uint_eq(stand_put_state(stand)->births[0].generation, 2);
 }
-END_TEST
 
-START_TEST(test_manager_keeps_the_generation_it_took_over_a_restart)
+TEST(test_manager_keeps_the_generation_it_took_over_a_restart)
 {
     struct wire_message m = known(1);
     m.birth_known.recorded = false;
@@ -613,9 +590,8 @@ START_TEST(test_manager_keeps_the_generation_it_took_over_a_restart)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 5);
     ck_assert(!votes());
 }
-END_TEST
 
-START_TEST(test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation)
+TEST(test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation)
 {
     for (wire_replica peer = 1; peer < 4; peer++)
         feed(known(peer));
@@ -628,51 +604,4 @@ START_TEST(test_manager_that_votes_shows_itself_to_who_knows_another_of_its_gene
     m.birth_known.generation++;
     feed(m); /* a newer one was let in since */
     ck_assert_int_eq(stand->out.fatal, WIRE_IDENTITY);
-}
-END_TEST
-
-Suite *acceptor_birth_suite(void)
-{
-    Suite *suite = suite_create("acceptor_birth");
-    TCase *tests = tcase_create("first");
-    tcase_add_checked_fixture(tests, setup_first, teardown);
-    tcase_add_test(tests, test_birth_is_told_to_every_peer_until_it_answers);
-    tcase_add_test(tests, test_birth_counts_a_peer_once_and_itself_never);
-    tcase_add_test(tests, test_birth_that_votes_is_shown_to_every_peer_until_it_answers);
-    tcase_add_test(tests, test_birth_comes_before_the_first_vote);
-    tcase_add_test(tests, test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters);
-    tcase_add_test(tests, test_birth_takes_no_word_about_a_disk_that_was_here_before);
-    tcase_add_test(tests, test_birth_is_asked_for_once_in_the_life_of_a_disk);
-    tcase_add_test(tests, test_birth_of_an_older_disk_ends_the_process);
-    tcase_add_test(tests, test_birth_of_a_peer_is_durable_before_it_is_known);
-    tcase_add_test(tests, test_birth_of_a_peer_is_answered_with_all_that_is_remembered);
-    tcase_add_test(tests, test_birth_of_a_newer_disk_replaces_that_of_an_older);
-    tcase_add_test(tests, test_birth_of_a_disk_that_votes_pushes_out_one_of_its_generation);
-    tcase_add_test(tests, test_birth_of_a_stranger_is_not_written_down);
-    tcase_add_test(tests, test_birth_once_written_down_is_remembered_over_a_restart);
-    tcase_add_test(tests, test_birth_that_is_gone_is_told_so_when_it_asks);
-    tcase_add_test(tests, test_birth_of_a_streamer_does_not_matter);
-    suite_add_tcase(suite, tests);
-    tests = tcase_create("reborn");
-    tcase_add_checked_fixture(tests, setup_reborn, teardown);
-    tcase_add_test(tests, test_reborn_promises_the_highest_ballot_anybody_remembers);
-    tcase_add_test(tests, test_reborn_votes_once_it_holds_every_slot_and_leases_have_run_out);
-    tcase_add_test(tests, test_reborn_waits_for_leases_of_the_old_disk);
-    tcase_add_test(tests, test_reborn_waits_for_leases_that_last_until_the_others_have_answered);
-    tcase_add_test(tests, test_reborn_asks_for_slots_and_asks_the_leader_to_fill_them);
-    tcase_add_test(tests, test_reborn_asks_a_leader_below_its_promise_to_fill_slots_too);
-    tcase_add_test(tests, test_reborn_believes_voters_only);
-    tcase_add_test(tests, test_reborn_drops_an_answer_of_a_disk_that_is_gone);
-    tcase_add_test(tests, test_reborn_names_the_births_it_was_told_of_with_its_votes);
-    tcase_add_test(tests, test_reborn_begins_anew_after_a_crash);
-    suite_add_tcase(suite, tests);
-    tests = tcase_create("manager");
-    tcase_add_checked_fixture(tests, setup_manager, teardown);
-    tcase_add_test(tests, test_manager_takes_the_next_generation_when_an_older_disk_is_known);
-    tcase_add_test(tests, test_manager_takes_no_generation_among_others_that_do_not_vote);
-    tcase_add_test(tests, test_manager_takes_no_generation_where_no_peer_looks_for_it);
-    tcase_add_test(tests, test_manager_keeps_the_generation_it_took_over_a_restart);
-    tcase_add_test(tests, test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -70,7 +70,9 @@ static void assert_log_begins_with(wire_slot slot)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.cut_slot"), slot - 1);
 }
 
-START_TEST(test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners)
+TEST_CASE("acceptor_cut", "acceptor_cut", .teardown = teardown);
+
+TEST(test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners)
 {
     begin(50);
     hear_applied(50, 50);
@@ -86,10 +88,9 @@ START_TEST(test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners)
     m = stand_find(stand, WIRE_MESSAGE_PROMISE);
     ck_assert_uint_eq(m->promise.cut, 50);
 }
-END_TEST
 
 /* The state was damaged and set aside, or is from another time. */
-START_TEST(test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log)
+TEST(test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log)
 {
     begin(50);
     hear_applied(50, 40);
@@ -124,11 +125,10 @@ START_TEST(test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log
     ck_assert(stand_find(stand, WIRE_MESSAGE_HEARD)->heard.fit);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHOSEN)->chosen.slot, 46);
 }
-END_TEST
 
 /* A snapshot was installed, or the bar in the log is older than the state: the log may hold other values
  * than those that led there, so none of it counts any more. */
-START_TEST(test_acceptor_takes_a_state_that_is_newer_than_its_log)
+TEST(test_acceptor_takes_a_state_that_is_newer_than_its_log)
 {
     begin(50);
     hear_applied(60, 60);
@@ -143,17 +143,4 @@ START_TEST(test_acceptor_takes_a_state_that_is_newer_than_its_log)
     stand_settle(stand);
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_CHOSEN);
     ck_assert_uint_eq(m->chosen.slot, 62); /* 61 went with the Accept of 62 */
-}
-END_TEST
-
-Suite *acceptor_cut_suite(void)
-{
-    Suite *suite = suite_create("acceptor_cut");
-    TCase *tests = tcase_create("acceptor_cut");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests, test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners);
-    tcase_add_test(tests, test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log);
-    tcase_add_test(tests, test_acceptor_takes_a_state_that_is_newer_than_its_log);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

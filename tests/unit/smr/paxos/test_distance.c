@@ -1,7 +1,7 @@
 /* Replicas that are farther from their leader than the group's times are for. */
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 #define REPLICAS 5
 #define PERIOD (21 * WIRE_SECOND) /* whenever it begins, a verdict rests on it alone once */
@@ -43,7 +43,9 @@ static unsigned warnings(unsigned late, bool once)
     return count;
 }
 
-START_TEST(test_leader_warns_once_of_a_replica_that_is_farther_than_its_flag_says)
+TEST_CASE("distance", "leader", .teardown = teardown);
+
+TEST(test_leader_warns_once_of_a_replica_that_is_farther_than_its_flag_says)
 {
     begin(0);
     ck_assert_uint_eq(warnings(0, false), 0);
@@ -52,24 +54,23 @@ START_TEST(test_leader_warns_once_of_a_replica_that_is_farther_than_its_flag_say
                       stand->config.timing.heartbeat);
     ck_assert_uint_eq(warnings(1, false), 0);
 }
-END_TEST
 
-START_TEST(test_leader_does_not_warn_of_distances_that_its_flag_allows)
+TEST(test_leader_does_not_warn_of_distances_that_its_flag_allows)
 {
     begin(100 * WIRE_MS);
     ck_assert_uint_eq(warnings(1, false), 0);
     ck_assert_uint_eq(warnings(2, false), 1);
 }
-END_TEST
 
-START_TEST(test_leader_does_not_take_a_busy_replica_for_a_far_one)
+TEST(test_leader_does_not_take_a_busy_replica_for_a_far_one)
 {
     begin(0);
     ck_assert_uint_eq(warnings(3, true), 0);
 }
-END_TEST
 
-START_TEST(test_times_for_any_distance_are_such_that_leases_hold)
+TEST_CASE("distance", "times");
+
+TEST(test_times_for_any_distance_are_such_that_leases_hold)
 {
     struct smr_timing near = smr_timing_default();
     for (wire_time far = 0; far <= SMR_FAR_MAX; far += WIRE_MS) {
@@ -79,20 +80,4 @@ START_TEST(test_times_for_any_distance_are_such_that_leases_hold)
         ck_assert_int_ge(10 * timing.lease, 12 * (far + 2 * timing.heartbeat));
         ck_assert(timing.silence_min == near.silence_min && timing.silence_max == near.silence_max);
     }
-}
-END_TEST
-
-Suite *distance_suite(void)
-{
-    Suite *suite = suite_create("distance");
-    TCase *leader = tcase_create("leader");
-    tcase_add_checked_fixture(leader, NULL, teardown);
-    tcase_add_test(leader, test_leader_warns_once_of_a_replica_that_is_farther_than_its_flag_says);
-    tcase_add_test(leader, test_leader_does_not_warn_of_distances_that_its_flag_allows);
-    tcase_add_test(leader, test_leader_does_not_take_a_busy_replica_for_a_far_one);
-    suite_add_tcase(suite, leader);
-    TCase *times = tcase_create("times");
-    tcase_add_test(times, test_times_for_any_distance_are_such_that_leases_hold);
-    suite_add_tcase(suite, times);
-    return suite;
 }

@@ -1,7 +1,7 @@
 /* Small rounds: a call waits for others to share one with, but not for long. */
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 #define GATHER (1 * WIRE_MS)
@@ -68,7 +68,9 @@ static void answer_four(void)
     choose(3);
 }
 
-START_TEST(test_gather_lone_call_does_not_wait)
+TEST_CASE("gather", "gather", .setup = setup, .teardown = teardown);
+
+TEST(test_gather_lone_call_does_not_wait)
 {
     for (wire_slot slot = 2; slot < 5; slot++) {
         submit(1);
@@ -76,9 +78,8 @@ START_TEST(test_gather_lone_call_does_not_wait)
         choose(slot);
     }
 }
-END_TEST
 
-START_TEST(test_gather_waits_for_the_clients_of_the_last_round)
+TEST(test_gather_waits_for_the_clients_of_the_last_round)
 {
     submit(1);
     assert_round(2, 1);
@@ -93,9 +94,8 @@ START_TEST(test_gather_waits_for_the_clients_of_the_last_round)
     submit(1);
     assert_round(4, 4);
 }
-END_TEST
 
-START_TEST(test_gather_goes_without_those_who_do_not_come)
+TEST(test_gather_goes_without_those_who_do_not_come)
 {
     answer_four();
     submit(2);
@@ -107,19 +107,17 @@ START_TEST(test_gather_goes_without_those_who_do_not_come)
     submit(2); /* and next time it does not wait for them */
     assert_round(5, 2);
 }
-END_TEST
 
-START_TEST(test_gather_expects_nobody_after_a_pause)
+TEST(test_gather_expects_nobody_after_a_pause)
 {
     answer_four();
     pass(GATHER);
     submit(1);
     assert_round(4, 1);
 }
-END_TEST
 
 /* Long rounds, of distant replicas or slow disks, do not make those wait who come in their midst. */
-START_TEST(test_gather_call_joins_no_round_that_takes_long)
+TEST(test_gather_call_joins_no_round_that_takes_long)
 {
     submit(1);
     assert_round(2, 1);
@@ -134,10 +132,9 @@ START_TEST(test_gather_call_joins_no_round_that_takes_long)
     pass(10 * GATHER);
     stand_nothing(stand); /* these are rounds enough */
 }
-END_TEST
 
 /* Else, after some time of work, a small one would be taken for one too many. */
-START_TEST(test_gather_counts_no_round_that_is_over)
+TEST(test_gather_counts_no_round_that_is_over)
 {
     static char large[WIRE_SMALL_ROUNDS_BYTES];
     memset(large, 'a', sizeof large - 1);
@@ -150,20 +147,4 @@ START_TEST(test_gather_counts_no_round_that_is_over)
     submit(1);
     pass(GATHER);
     assert_round(4, 1);
-}
-END_TEST
-
-Suite *gather_suite(void)
-{
-    Suite *suite = suite_create("gather");
-    TCase *tests = tcase_create("gather");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_gather_lone_call_does_not_wait);
-    tcase_add_test(tests, test_gather_waits_for_the_clients_of_the_last_round);
-    tcase_add_test(tests, test_gather_goes_without_those_who_do_not_come);
-    tcase_add_test(tests, test_gather_expects_nobody_after_a_pause);
-    tcase_add_test(tests, test_gather_counts_no_round_that_is_over);
-    tcase_add_test(tests, test_gather_call_joins_no_round_that_takes_long);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 #include "smr/keeper/keeper.h"
 #include "smr/memory_log.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/entry.h"
 
 static struct stand *stand;
@@ -63,7 +63,9 @@ static void assert_asks(wire_replica peer, wire_slot from)
 
 /* --- bars --------------------------------------------------------------------------------------- */
 
-START_TEST(test_learner_takes_accepted_slots_of_the_ballot_as_chosen)
+TEST_CASE("learner", "learner", .setup = setup, .teardown = teardown);
+
+TEST(test_learner_takes_accepted_slots_of_the_ballot_as_chosen)
 {
     accept(3, 1, 1, "a", 0);
     accept(3, 1, 2, "b", 0);
@@ -75,9 +77,8 @@ START_TEST(test_learner_takes_accepted_slots_of_the_ballot_as_chosen)
     ck_assert_uint_eq(chosen(), 3);
     ck_assert_uint_eq(counters()->learn_asks, 0);
 }
-END_TEST
 
-START_TEST(test_learner_asks_when_ballot_differs)
+TEST(test_learner_asks_when_ballot_differs)
 {
     accept(3, 1, 1, "a", 0);
     stand_forget(stand);
@@ -86,9 +87,8 @@ START_TEST(test_learner_asks_when_ballot_differs)
     assert_asks(2, 1); /* the leader is the likeliest to have it */
     ck_assert_uint_eq(counters()->gaps, 1);
 }
-END_TEST
 
-START_TEST(test_learner_asks_when_a_slot_is_missing)
+TEST(test_learner_asks_when_a_slot_is_missing)
 {
     accept(3, 1, 1, "a", 0);
     accept(3, 1, 3, "c", 0);
@@ -99,10 +99,9 @@ START_TEST(test_learner_asks_when_a_slot_is_missing)
     heartbeat(3, 1, 3); /* one question at a time */
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEARN), 0);
 }
-END_TEST
 
 /* A leader may need a second to find the way to a process that has just come back. */
-START_TEST(test_learner_that_comes_back_asks_without_waiting_for_a_leader)
+TEST(test_learner_that_comes_back_asks_without_waiting_for_a_leader)
 {
     accept(3, 1, 1, "a", 0);
     heartbeat(3, 1, 1);
@@ -116,9 +115,8 @@ START_TEST(test_learner_that_comes_back_asks_without_waiting_for_a_leader)
     stand_pass(stand, stand->config.timing.resend);
     assert_asks(2, 2); /* now it knows that there is more */
 }
-END_TEST
 
-START_TEST(test_learner_that_comes_back_asks_nothing_if_a_leader_was_faster)
+TEST(test_learner_that_comes_back_asks_nothing_if_a_leader_was_faster)
 {
     accept(3, 1, 1, "a", 0);
     heartbeat(3, 1, 1);
@@ -131,9 +129,8 @@ START_TEST(test_learner_that_comes_back_asks_nothing_if_a_leader_was_faster)
     stand_pass(stand, 2 * stand->config.timing.resend);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEARN), 0);
 }
-END_TEST
 
-START_TEST(test_learner_believes_only_its_own_proposer_what_it_chose)
+TEST(test_learner_believes_only_its_own_proposer_what_it_chose)
 {
     accept(3, 1, 1, "a", 0);
     stand_forget(stand);
@@ -144,9 +141,8 @@ START_TEST(test_learner_believes_only_its_own_proposer_what_it_chose)
                            .choose = {.ballot = BALLOT(3, 1), .chosen = 1}));
     ck_assert_uint_eq(chosen(), 1);
 }
-END_TEST
 
-START_TEST(test_learner_takes_a_repaired_slot_as_chosen_whatever_the_ballot)
+TEST(test_learner_takes_a_repaired_slot_as_chosen_whatever_the_ballot)
 {
     accept(4, 2, 2, "old", 0);
     heartbeat(4, 2, 1);
@@ -160,11 +156,10 @@ START_TEST(test_learner_takes_a_repaired_slot_as_chosen_whatever_the_ballot)
     ck_assert_uint_eq(chosen(), 1);
     ck_assert_uint_eq(counters()->learn_asks, 0);
 }
-END_TEST
 
 /* --- being taught ----------------------------------------------------------------------------------- */
 
-START_TEST(test_learner_stores_what_a_peer_knows_chosen)
+TEST(test_learner_stores_what_a_peer_knows_chosen)
 {
     heartbeat(3, 1, 3);
     stand_forget(stand);
@@ -179,9 +174,8 @@ START_TEST(test_learner_stores_what_a_peer_knows_chosen)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->learned_slots, 2);
 }
-END_TEST
 
-START_TEST(test_learner_ignores_entries_that_are_not_known_chosen)
+TEST(test_learner_ignores_entries_that_are_not_known_chosen)
 {
     heartbeat(3, 1, 2);
     stand_forget(stand);
@@ -190,9 +184,8 @@ START_TEST(test_learner_ignores_entries_that_are_not_known_chosen)
     ck_assert_uint_eq(chosen(), 0);
     ck_assert_uint_eq(counters()->learned_slots, 0);
 }
-END_TEST
 
-START_TEST(test_learner_asks_the_next_peer_when_one_does_not_help)
+TEST(test_learner_asks_the_next_peer_when_one_does_not_help)
 {
     heartbeat(3, 4, 2);
     assert_asks(4, 1);
@@ -209,9 +202,8 @@ START_TEST(test_learner_asks_the_next_peer_when_one_does_not_help)
     stand_pass(stand, 5 * WIRE_SECOND);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_learner_takes_a_late_answer_and_asks_nothing_more_for_it)
+TEST(test_learner_takes_a_late_answer_and_asks_nothing_more_for_it)
 {
     heartbeat(3, 1, 1);
     learned(1, 1, 1, ENTRIES({1, BALLOT(3, 1), true, "a"}));
@@ -222,9 +214,8 @@ START_TEST(test_learner_takes_a_late_answer_and_asks_nothing_more_for_it)
     ck_assert_uint_eq(stand_put_slot(stand)->slot, 2); /* and not 1 a second time */
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_learner_drops_lists_that_make_no_sense)
+TEST(test_learner_drops_lists_that_make_no_sense)
 {
     heartbeat(3, 1, 9);
     stand_forget(stand);
@@ -238,9 +229,8 @@ START_TEST(test_learner_drops_lists_that_make_no_sense)
     ck_assert_uint_eq(counters()->senseless_messages, 5);
     ck_assert_uint_eq(chosen(), 0);
 }
-END_TEST
 
-START_TEST(test_learner_fetches_what_its_proposer_says_is_missing)
+TEST(test_learner_fetches_what_its_proposer_says_is_missing)
 {
     stand_feed(stand, FROM(PROPOSER, 1, CATCH_UP, .catch_up = {.upto = 7, .peer = 3}));
     stand_nothing(stand); /* of another replica */
@@ -249,7 +239,6 @@ START_TEST(test_learner_fetches_what_its_proposer_says_is_missing)
     stand_feed(stand, FROM(PROPOSER, 0, CATCH_UP, .catch_up = {.upto = 6, .peer = 200}));
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- teaching --------------------------------------------------------------------------------------- */
 
@@ -262,7 +251,7 @@ static const struct wire_message *taught(wire_slot from)
     return m;
 }
 
-START_TEST(test_learner_teaches_only_what_is_chosen)
+TEST(test_learner_teaches_only_what_is_chosen)
 {
     accept(3, 1, 1, "a", 0);
     accept(3, 1, 2, "b", 0);
@@ -278,15 +267,13 @@ START_TEST(test_learner_teaches_only_what_is_chosen)
     ck_assert_uint_eq(taught(100)->payload->size, 0);
     ck_assert_uint_eq(counters()->taught_slots, 1);
 }
-END_TEST
 
-START_TEST(test_learner_has_no_slot_zero_to_teach)
+TEST(test_learner_has_no_slot_zero_to_teach)
 {
     stand_feed(stand, FROM(LEARNER, 2, LEARN, .learn = {.from = 0}));
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->senseless_messages, 1);
 }
-END_TEST
 
 /* --- the way to the applier --------------------------------------------------------------------------- */
 
@@ -327,7 +314,7 @@ static void choose(wire_slot count, struct buf *batch)
     }
 }
 
-START_TEST(test_learner_feeds_chosen_slots_in_order_once_the_applier_is_there)
+TEST(test_learner_feeds_chosen_slots_in_order_once_the_applier_is_there)
 {
     accept(3, 1, 1, "a", 0);
     accept(3, 1, 2, "b", 0);
@@ -343,9 +330,8 @@ START_TEST(test_learner_feeds_chosen_slots_in_order_once_the_applier_is_there)
     assert_batch(m->payload, "b");
     assert_feeds(1, 0);
 }
-END_TEST
 
-START_TEST(test_learner_says_that_many_more_are_to_come)
+TEST(test_learner_says_that_many_more_are_to_come)
 {
     struct buf *batch = batch_of("x");
     wire_slot count = WIRE_FEED_SLOTS;
@@ -359,9 +345,8 @@ START_TEST(test_learner_says_that_many_more_are_to_come)
     }
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_feeds_no_more_slots_than_the_applier_has_room_for)
+TEST(test_learner_feeds_no_more_slots_than_the_applier_has_room_for)
 {
     struct buf *batch = batch_of("x");
     choose(WIRE_FEED_SLOTS + 20, batch);
@@ -373,7 +358,6 @@ START_TEST(test_learner_feeds_no_more_slots_than_the_applier_has_room_for)
     assert_feeds(WIRE_FEED_SLOTS + 16, WIRE_FEED_SLOTS + 20);
     buf_unref(&batch);
 }
-END_TEST
 
 /* Says that it knows all of them chosen. */
 static void learned_all(wire_slot from, wire_slot to)
@@ -390,7 +374,7 @@ static void learned_all(wire_slot from, wire_slot to)
 }
 
 /* _i: whether the applier is so slow that the log does not wait for it. */
-START_TEST(test_learner_that_catches_up_gives_way_while_its_applier_has_enough)
+TEST_LOOP(test_learner_that_catches_up_gives_way_while_its_applier_has_enough, 0, 2)
 {
     const wire_slot first = WIRE_FEED_SLOTS + 10, then = first + 10;
     applied(0);
@@ -413,11 +397,10 @@ START_TEST(test_learner_that_catches_up_gives_way_while_its_applier_has_enough)
     }
     assert_asks(1, then + 1);
 }
-END_TEST
 
 /* The acceptor hears of what was applied only between two commits: with less, who has a slow disk and was away falls
  * further and further behind peers that choose some hundred slots a second. */
-START_TEST(test_learner_feeds_enough_for_the_time_that_a_slow_commit_takes)
+TEST(test_learner_feeds_enough_for_the_time_that_a_slow_commit_takes)
 {
     struct buf *batch = batch_of("x");
     choose(2000, batch);
@@ -425,9 +408,8 @@ START_TEST(test_learner_feeds_enough_for_the_time_that_a_slow_commit_takes)
     assert_feeds(1, 2000);
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_feeds_no_more_bytes_than_the_applier_has_room_for)
+TEST(test_learner_feeds_no_more_bytes_than_the_applier_has_room_for)
 {
     struct buf *batch = batch_of_size(1024 * 1024);
     choose(20, batch);
@@ -439,7 +421,6 @@ START_TEST(test_learner_feeds_no_more_bytes_than_the_applier_has_room_for)
     assert_feeds(10, 17);
     buf_unref(&batch);
 }
-END_TEST
 
 static bool says(const char *event)
 {
@@ -451,7 +432,7 @@ static bool says(const char *event)
 }
 
 /* Whoever has the slots and not yet what they do would give old answers. */
-START_TEST(test_learner_has_caught_up_once_the_state_has)
+TEST(test_learner_has_caught_up_once_the_state_has)
 {
     struct buf *batch = batch_of("x");
     wire_slot count = 3 * WIRE_WINDOW_SLOTS;
@@ -468,9 +449,8 @@ START_TEST(test_learner_has_caught_up_once_the_state_has)
     ck_assert(says("has caught up"));
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_feeds_again_what_was_lost_on_the_way)
+TEST(test_learner_feeds_again_what_was_lost_on_the_way)
 {
     struct buf *batch = batch_of("x");
     choose(3, batch);
@@ -489,10 +469,9 @@ START_TEST(test_learner_feeds_again_what_was_lost_on_the_way)
     stand_nothing(stand);
     buf_unref(&batch);
 }
-END_TEST
 
 /* The applier says again and again how far it is. */
-START_TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
+TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
 {
     struct smr_config config = stand_config(3);
     struct buf *batch = batch_of("x");
@@ -513,9 +492,8 @@ START_TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
     stand_forget(stand);
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed)
+TEST(test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed)
 {
     struct buf *batch = batch_of("x");
     choose(5, batch);
@@ -528,7 +506,6 @@ START_TEST(test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_fee
     assert_feeds(6, 6);
     buf_unref(&batch);
 }
-END_TEST
 
 /* The next slot, as the own proposer has it accepted and chosen. */
 static void lead(struct buf *batch)
@@ -540,7 +517,7 @@ static void lead(struct buf *batch)
     ck_assert_uint_eq(chosen(), slot);
 }
 
-START_TEST(test_learner_does_not_feed_what_the_own_proposer_handed_over)
+TEST(test_learner_does_not_feed_what_the_own_proposer_handed_over)
 {
     struct buf *batch = batch_of("x");
     choose(1, batch);
@@ -558,9 +535,8 @@ START_TEST(test_learner_does_not_feed_what_the_own_proposer_handed_over)
     assert_feeds(1, 0);
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_feeds_an_applier_that_is_too_far_behind_to_keep_what_is_handed_to_it)
+TEST(test_learner_feeds_an_applier_that_is_too_far_behind_to_keep_what_is_handed_to_it)
 {
     struct buf *batch = batch_of("x");
     applied(0);
@@ -569,7 +545,6 @@ START_TEST(test_learner_feeds_an_applier_that_is_too_far_behind_to_keep_what_is_
     assert_feeds(1, WIRE_WINDOW_SLOTS);
     buf_unref(&batch);
 }
-END_TEST
 
 /* From now on this replica leads. */
 static void heartbeat_of_its_own(void)
@@ -579,7 +554,7 @@ static void heartbeat_of_its_own(void)
     stand_feed(stand, own);
 }
 
-START_TEST(test_learner_feeds_at_once_where_it_leads)
+TEST(test_learner_feeds_at_once_where_it_leads)
 {
     applied(0);
     heartbeat_of_its_own();
@@ -589,10 +564,9 @@ START_TEST(test_learner_feeds_at_once_where_it_leads)
     stand_put_state(stand);
     ck_assert_uint_eq(stand_sent(stand, WIRE_MESSAGE_CHOSEN, WIRE_ROLE_APPLIER, 0)->chosen.slot, 1);
 }
-END_TEST
 
 /* Whoever a leader has let go of may be the next one in a moment. */
-START_TEST(test_learner_feeds_at_once_when_the_leader_hands_over)
+TEST(test_learner_feeds_at_once_when_the_leader_hands_over)
 {
     applied(0);
     accept(3, 1, 1, "a", 0);
@@ -608,10 +582,9 @@ START_TEST(test_learner_feeds_at_once_when_the_leader_hands_over)
     stand_put_state(stand);
     ck_assert_uint_eq(stand_sent(stand, WIRE_MESSAGE_CHOSEN, WIRE_ROLE_APPLIER, 0)->chosen.slot, 2);
 }
-END_TEST
 
 /* Whose own log gets what is chosen a little later, in company. */
-START_TEST(test_learner_soon_asks_again_if_a_leader_has_not_what_it_chose)
+TEST(test_learner_soon_asks_again_if_a_leader_has_not_what_it_chose)
 {
     stand->config.timing.company = 20 * WIRE_MS;
     stand_restart_acceptor(stand, true);
@@ -622,7 +595,6 @@ START_TEST(test_learner_soon_asks_again_if_a_leader_has_not_what_it_chose)
     stand_pass(stand, stand->config.timing.company);
     assert_asks(2, 1);
 }
-END_TEST
 
 static void saved(wire_slot slot)
 {
@@ -630,7 +602,7 @@ static void saved(wire_slot slot)
 }
 
 /* Its own acceptor was never told of a slot, and no peer has it any more: the state does. */
-START_TEST(test_learner_of_a_leader_goes_on_behind_its_own_state_if_the_peers_have_cut_their_logs)
+TEST(test_learner_of_a_leader_goes_on_behind_its_own_state_if_the_peers_have_cut_their_logs)
 {
     struct buf *batch = batch_of("x");
     applied(0);
@@ -646,10 +618,9 @@ START_TEST(test_learner_of_a_leader_goes_on_behind_its_own_state_if_the_peers_ha
     ck_assert_uint_eq(chosen(), 3);
     buf_unref(&batch);
 }
-END_TEST
 
 /* A checkpoint may be quicker than the proposer's word to its own acceptor, which waits for company. */
-START_TEST(test_learner_of_a_leader_does_not_cut_its_log_for_a_checkpoint_ahead_of_the_bar)
+TEST(test_learner_of_a_leader_does_not_cut_its_log_for_a_checkpoint_ahead_of_the_bar)
 {
     struct buf *batch = batch_of("x");
     applied(0);
@@ -665,9 +636,8 @@ START_TEST(test_learner_of_a_leader_does_not_cut_its_log_for_a_checkpoint_ahead_
     ck_assert_uint_eq(chosen(), 3);
     buf_unref(&batch);
 }
-END_TEST
 
-START_TEST(test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar)
+TEST(test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar)
 {
     struct buf *batch = batch_of("x");
     applied(0);
@@ -682,48 +652,4 @@ START_TEST(test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar)
     assert_feeds(1, 0);
     ck_assert_uint_eq(chosen(), 4);
     buf_unref(&batch);
-}
-END_TEST
-
-Suite *learner_suite(void)
-{
-    Suite *suite = suite_create("learner");
-    TCase *tests = tcase_create("learner");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_learner_takes_accepted_slots_of_the_ballot_as_chosen);
-    tcase_add_test(tests, test_learner_asks_when_ballot_differs);
-    tcase_add_test(tests, test_learner_asks_when_a_slot_is_missing);
-    tcase_add_test(tests, test_learner_that_comes_back_asks_without_waiting_for_a_leader);
-    tcase_add_test(tests, test_learner_that_comes_back_asks_nothing_if_a_leader_was_faster);
-    tcase_add_test(tests, test_learner_believes_only_its_own_proposer_what_it_chose);
-    tcase_add_test(tests, test_learner_takes_a_repaired_slot_as_chosen_whatever_the_ballot);
-    tcase_add_test(tests, test_learner_stores_what_a_peer_knows_chosen);
-    tcase_add_test(tests, test_learner_ignores_entries_that_are_not_known_chosen);
-    tcase_add_test(tests, test_learner_asks_the_next_peer_when_one_does_not_help);
-    tcase_add_test(tests, test_learner_takes_a_late_answer_and_asks_nothing_more_for_it);
-    tcase_add_test(tests, test_learner_drops_lists_that_make_no_sense);
-    tcase_add_test(tests, test_learner_fetches_what_its_proposer_says_is_missing);
-    tcase_add_test(tests, test_learner_teaches_only_what_is_chosen);
-    tcase_add_test(tests, test_learner_has_no_slot_zero_to_teach);
-    tcase_add_test(tests, test_learner_feeds_chosen_slots_in_order_once_the_applier_is_there);
-    tcase_add_test(tests, test_learner_says_that_many_more_are_to_come);
-    tcase_add_test(tests, test_learner_feeds_no_more_slots_than_the_applier_has_room_for);
-    tcase_add_loop_test(tests, test_learner_that_catches_up_gives_way_while_its_applier_has_enough, 0, 2);
-    tcase_add_test(tests, test_learner_feeds_enough_for_the_time_that_a_slow_commit_takes);
-    tcase_add_test(tests, test_learner_feeds_no_more_bytes_than_the_applier_has_room_for);
-    tcase_add_test(tests, test_learner_has_caught_up_once_the_state_has);
-    tcase_add_test(tests, test_learner_feeds_again_what_was_lost_on_the_way);
-    tcase_add_test(tests, test_learner_feeds_again_however_far_the_other_replicas_are);
-    tcase_add_test(tests, test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed);
-    tcase_add_test(tests, test_learner_does_not_feed_what_the_own_proposer_handed_over);
-    tcase_add_test(tests,
-                   test_learner_feeds_an_applier_that_is_too_far_behind_to_keep_what_is_handed_to_it);
-    tcase_add_test(tests, test_learner_feeds_at_once_where_it_leads);
-    tcase_add_test(tests, test_learner_feeds_at_once_when_the_leader_hands_over);
-    tcase_add_test(tests, test_learner_soon_asks_again_if_a_leader_has_not_what_it_chose);
-    tcase_add_test(tests, test_learner_of_a_leader_goes_on_behind_its_own_state_if_the_peers_have_cut_their_logs);
-    tcase_add_test(tests, test_learner_of_a_leader_does_not_cut_its_log_for_a_checkpoint_ahead_of_the_bar);
-    tcase_add_test(tests, test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -7,7 +7,7 @@
 #include "smr/keeper/keeper.h"
 #include "smr/snapshot.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -71,7 +71,9 @@ static const char *said(void)
 
 /* --- wanting one ---------------------------------------------------------------------------------------- */
 
-START_TEST(test_learner_asks_the_next_peer_at_once_if_one_has_cut_the_slot)
+TEST_CASE("learner_snapshot", "learner_snapshot", .teardown = teardown);
+
+TEST(test_learner_asks_the_next_peer_at_once_if_one_has_cut_the_slot)
 {
     begin(0);
     applied(3, 3);
@@ -86,10 +88,9 @@ START_TEST(test_learner_asks_the_next_peer_at_once_if_one_has_cut_the_slot)
     learned(1, 4, 60); /* from then on it takes its time */
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEARN), 0);
 }
-END_TEST
 
 /* Seed 1171: the own proposer had handed slots over that the own acceptor never got, and the peers cut them. */
-START_TEST(test_learner_has_its_own_state_saved_if_that_has_what_the_log_lacks)
+TEST(test_learner_has_its_own_state_saved_if_that_has_what_the_log_lacks)
 {
     begin(0);
     applied(55, 3);
@@ -102,9 +103,8 @@ START_TEST(test_learner_has_its_own_state_saved_if_that_has_what_the_log_lacks)
     applied(55, 55);
     ck_assert_uint_eq(smr_keeper_chosen(stand->role), 55);
 }
-END_TEST
 
-START_TEST(test_learner_gives_a_peer_time_that_lacks_the_slot_too)
+TEST(test_learner_gives_a_peer_time_that_lacks_the_slot_too)
 {
     begin(0);
     applied(3, 3);
@@ -114,9 +114,8 @@ START_TEST(test_learner_gives_a_peer_time_that_lacks_the_slot_too)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEARN), 0);
     stand_until(stand, WIRE_MESSAGE_LEARN);
 }
-END_TEST
 
-START_TEST(test_learner_wants_a_snapshot_once_all_peers_were_asked_for_the_slot)
+TEST(test_learner_wants_a_snapshot_once_all_peers_were_asked_for_the_slot)
 {
     begin(0);
     applied(3, 3);
@@ -137,9 +136,8 @@ START_TEST(test_learner_wants_a_snapshot_once_all_peers_were_asked_for_the_slot)
                            .payload = ENTRIES({4, BALLOT(7, 1), true, "x"})));
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FETCH)->fetch.from, 0); /* no longer */
 }
-END_TEST
 
-START_TEST(test_learner_with_a_peer_that_has_the_slot_wants_no_snapshot)
+TEST(test_learner_with_a_peer_that_has_the_slot_wants_no_snapshot)
 {
     begin(0);
     applied(3, 3);
@@ -152,11 +150,10 @@ START_TEST(test_learner_with_a_peer_that_has_the_slot_wants_no_snapshot)
     stand_pass(stand, WIRE_SECOND / 10);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FETCH), 0);
 }
-END_TEST
 
 /* That there is none yet of the slot wanted now, in a group where nothing more happens, is no reason to ask for
  * it for ever. */
-START_TEST(test_learner_forgets_who_has_cut_a_slot_that_it_got_otherwise)
+TEST(test_learner_forgets_who_has_cut_a_slot_that_it_got_otherwise)
 {
     begin(0);
     applied(3, 3);
@@ -176,9 +173,8 @@ START_TEST(test_learner_forgets_who_has_cut_a_slot_that_it_got_otherwise)
     stand_until(stand, WIRE_MESSAGE_FETCH);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FETCH)->fetch.from, 60);
 }
-END_TEST
 
-START_TEST(test_learner_wants_a_snapshot_for_a_damaged_slot_that_is_cut_at_peers)
+TEST(test_learner_wants_a_snapshot_for_a_damaged_slot_that_is_cut_at_peers)
 {
     begin(2);
     applied(1, 1);
@@ -188,9 +184,8 @@ START_TEST(test_learner_wants_a_snapshot_for_a_damaged_slot_that_is_cut_at_peers
     stand_until(stand, WIRE_MESSAGE_FETCH);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FETCH)->fetch.from, 60);
 }
-END_TEST
 
-START_TEST(test_learner_tells_people_of_a_slot_that_nobody_can_repair)
+TEST(test_learner_tells_people_of_a_slot_that_nobody_can_repair)
 {
     begin(2);
     applied(1, 1);
@@ -206,11 +201,10 @@ START_TEST(test_learner_tells_people_of_a_slot_that_nobody_can_repair)
     stand_feed(stand, FROM(PROPOSER, 2, PREPARE, .prepare = {.ballot = BALLOT(9, 2), .from = 1}));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 0);
 }
-END_TEST
 
 /* --- what passes through ---------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_carries_questions_and_answers_of_snapshots)
+TEST(test_acceptor_carries_questions_and_answers_of_snapshots)
 {
     begin(0);
     stand_feed(stand, FROM(CHECKPOINTER, 0, SNAPSHOT_ASK,
@@ -237,11 +231,10 @@ START_TEST(test_acceptor_carries_questions_and_answers_of_snapshots)
     stand_feed(stand, forged);
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- having one --------------------------------------------------------------------------------------------- */
 
-START_TEST(test_acceptor_cuts_its_log_up_to_an_installed_snapshot_and_keeps_its_promise)
+TEST(test_acceptor_cuts_its_log_up_to_an_installed_snapshot_and_keeps_its_promise)
 {
     begin(0);
     applied(3, 3);
@@ -264,9 +257,8 @@ START_TEST(test_acceptor_cuts_its_log_up_to_an_installed_snapshot_and_keeps_its_
     ck_assert_uint_eq(m->promise.cut, 50);
     ck_assert_uint_eq(m->payload->size, 0); /* nothing of what was voted for below */
 }
-END_TEST
 
-START_TEST(test_acceptor_is_fit_again_once_a_snapshot_holds_the_damaged_slot)
+TEST(test_acceptor_is_fit_again_once_a_snapshot_holds_the_damaged_slot)
 {
     begin(2);
     applied(1, 1);
@@ -277,25 +269,4 @@ START_TEST(test_acceptor_is_fit_again_once_a_snapshot_holds_the_damaged_slot)
     ck_assert(stand_find(stand, WIRE_MESSAGE_HEARD)->heard.fit);
     ck_assert_uint_eq(smr_keeper_chosen(stand->role), 3);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHOSEN)->chosen.slot, 3);
-}
-END_TEST
-
-Suite *learner_snapshot_suite(void)
-{
-    Suite *suite = suite_create("learner_snapshot");
-    TCase *tests = tcase_create("learner_snapshot");
-    tcase_add_checked_fixture(tests, NULL, teardown);
-    tcase_add_test(tests, test_learner_asks_the_next_peer_at_once_if_one_has_cut_the_slot);
-    tcase_add_test(tests, test_learner_has_its_own_state_saved_if_that_has_what_the_log_lacks);
-    tcase_add_test(tests, test_learner_gives_a_peer_time_that_lacks_the_slot_too);
-    tcase_add_test(tests, test_learner_wants_a_snapshot_once_all_peers_were_asked_for_the_slot);
-    tcase_add_test(tests, test_learner_with_a_peer_that_has_the_slot_wants_no_snapshot);
-    tcase_add_test(tests, test_learner_forgets_who_has_cut_a_slot_that_it_got_otherwise);
-    tcase_add_test(tests, test_learner_wants_a_snapshot_for_a_damaged_slot_that_is_cut_at_peers);
-    tcase_add_test(tests, test_learner_tells_people_of_a_slot_that_nobody_can_repair);
-    tcase_add_test(tests, test_acceptor_carries_questions_and_answers_of_snapshots);
-    tcase_add_test(tests, test_acceptor_cuts_its_log_up_to_an_installed_snapshot_and_keeps_its_promise);
-    tcase_add_test(tests, test_acceptor_is_fit_again_once_a_snapshot_holds_the_damaged_slot);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -1,7 +1,7 @@
 /* The leader's own vote: held back while the others may be a majority without it. */
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 #define OWN_VOTE (5 * WIRE_MS)
 
@@ -52,16 +52,17 @@ static void assert_asked(wire_replica acceptor, wire_slot slot, wire_slot chosen
     ck_assert_uint_eq(m->accept.chosen, chosen);
 }
 
-START_TEST(test_own_vote_is_held_back)
+TEST_CASE("own_vote", "own_vote", .setup = setup, .teardown = teardown);
+
+TEST(test_own_vote_is_held_back)
 {
     submit("a");
     assert_asked(1, 2, 1);
     assert_asked(2, 2, 1);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_own_acceptor_is_handed_what_the_others_chose)
+TEST(test_own_acceptor_is_handed_what_the_others_chose)
 {
     submit("a");
     stand_forget(stand);
@@ -78,9 +79,8 @@ START_TEST(test_own_acceptor_is_handed_what_the_others_chose)
     ck_assert_uint_eq(counters()->handed_slots, 2);
     ck_assert_uint_eq(counters()->own_votes_late, 0);
 }
-END_TEST
 
-START_TEST(test_own_vote_is_asked_for_when_the_others_are_late)
+TEST(test_own_vote_is_asked_for_when_the_others_are_late)
 {
     submit("a");
     stand_forget(stand);
@@ -96,10 +96,9 @@ START_TEST(test_own_vote_is_asked_for_when_the_others_are_late)
     stand_sent_lazy(stand, WIRE_MESSAGE_CHOOSE, WIRE_ROLE_ACCEPTOR);
     ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 2);
 }
-END_TEST
 
 /* One disk is slower than the others: it gets as long again as they took. */
-START_TEST(test_own_vote_is_asked_for_when_one_of_the_others_is_slow)
+TEST(test_own_vote_is_asked_for_when_one_of_the_others_is_slow)
 {
     submit("a");
     stand_pass(stand, OWN_VOTE / 4);
@@ -111,7 +110,6 @@ START_TEST(test_own_vote_is_asked_for_when_one_of_the_others_is_slow)
     assert_asked(0, 2, 1);
     ck_assert_uint_eq(counters()->own_votes_late, 1);
 }
-END_TEST
 
 static void choose(wire_slot slot)
 {
@@ -121,7 +119,7 @@ static void choose(wire_slot slot)
 }
 
 /* One slot after another is in flight, and never none. */
-START_TEST(test_own_vote_is_not_asked_for_while_the_others_are_in_time)
+TEST(test_own_vote_is_not_asked_for_while_the_others_are_in_time)
 {
     submit("a");
     for (wire_slot slot = 2; slot < 20; slot++) {
@@ -135,7 +133,6 @@ START_TEST(test_own_vote_is_not_asked_for_while_the_others_are_in_time)
     assert_asked(0, 20, 19);
     ck_assert_uint_eq(counters()->own_votes_late, 1);
 }
-END_TEST
 
 /* Proposes a slot and says whether all three acceptors are asked for it at once. */
 static bool asks_at_once(void)
@@ -148,7 +145,7 @@ static bool asks_at_once(void)
 }
 
 /* Longer each time that the others are late again, and never for good: they may be well again. */
-START_TEST(test_own_vote_is_asked_for_at_once_after_the_others_were_late)
+TEST(test_own_vote_is_asked_for_at_once_after_the_others_were_late)
 {
     wire_time eager = OWN_VOTE;
     wire_slot slot = 2;
@@ -173,30 +170,12 @@ START_TEST(test_own_vote_is_asked_for_at_once_after_the_others_were_late)
     stand_pass(stand, OWN_VOTE);
     ck_assert(!asks_at_once());
 }
-END_TEST
 
-START_TEST(test_own_vote_is_nobody_elses_business_when_alone)
+TEST(test_own_vote_is_nobody_elses_business_when_alone)
 {
     stand_free(stand);
     stand = patient_proposer(1);
     struct wire_ballot alone = campaign_claim(stand, 0, 0);
     campaign_promise(stand, 0, alone, 1, 0, true, NULL);
     assert_asked(0, 1, 0);
-}
-END_TEST
-
-Suite *own_vote_suite(void)
-{
-    Suite *suite = suite_create("own_vote");
-    TCase *tests = tcase_create("own_vote");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_own_vote_is_held_back);
-    tcase_add_test(tests, test_own_acceptor_is_handed_what_the_others_chose);
-    tcase_add_test(tests, test_own_vote_is_asked_for_when_the_others_are_late);
-    tcase_add_test(tests, test_own_vote_is_asked_for_when_one_of_the_others_is_slow);
-    tcase_add_test(tests, test_own_vote_is_not_asked_for_while_the_others_are_in_time);
-    tcase_add_test(tests, test_own_vote_is_asked_for_at_once_after_the_others_were_late);
-    tcase_add_test(tests, test_own_vote_is_nobody_elses_business_when_alone);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

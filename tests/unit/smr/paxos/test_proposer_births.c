@@ -1,7 +1,7 @@
 /* Which votes count at all: none of a disk that is known to be gone. */
 #include "smr/proposer/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -34,7 +34,9 @@ static bool is_chosen(void)
     return stand_figure(stand, "proposer.chosen_slot") == 1;
 }
 
-START_TEST(test_proposer_counts_no_vote_beside_one_that_names_a_newer_disk)
+TEST_CASE("proposer_births", "proposer_births", .setup = setup, .teardown = teardown);
+
+TEST(test_proposer_counts_no_vote_beside_one_that_names_a_newer_disk)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     campaign_accepted(stand, 1, ballot, 1);
@@ -47,9 +49,8 @@ START_TEST(test_proposer_counts_no_vote_beside_one_that_names_a_newer_disk)
     campaign_accepted(stand, 4, ballot, 1);
     ck_assert(is_chosen());
 }
-END_TEST
 
-START_TEST(test_proposer_counts_a_vote_beside_one_that_names_the_same_disk)
+TEST(test_proposer_counts_a_vote_beside_one_that_names_the_same_disk)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     campaign_accepted(stand, 1, ballot, 1);
@@ -57,9 +58,8 @@ START_TEST(test_proposer_counts_a_vote_beside_one_that_names_the_same_disk)
     stand_feed(stand, naming(3, ballot, 0));
     ck_assert(is_chosen());
 }
-END_TEST
 
-START_TEST(test_proposer_counts_the_vote_of_the_new_disk)
+TEST(test_proposer_counts_the_vote_of_the_new_disk)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     campaign_accepted(stand, 1, ballot, 1);
@@ -71,9 +71,8 @@ START_TEST(test_proposer_counts_the_vote_of_the_new_disk)
     campaign_accepted(stand, 2, ballot, 1);
     ck_assert(is_chosen());
 }
-END_TEST
 
-START_TEST(test_proposer_is_not_elected_by_the_promise_of_a_disk_that_is_gone)
+TEST(test_proposer_is_not_elected_by_the_promise_of_a_disk_that_is_gone)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 0, 0);
     campaign_promise(stand, 1, ballot, 1, 0, true, NULL);
@@ -86,9 +85,8 @@ START_TEST(test_proposer_is_not_elected_by_the_promise_of_a_disk_that_is_gone)
     campaign_promise(stand, 3, ballot, 1, 0, true, NULL);
     ck_assert(smr_proposer_leads(stand->role));
 }
-END_TEST
 
-START_TEST(test_proposer_of_an_old_disk_gives_up)
+TEST(test_proposer_of_an_old_disk_gives_up)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     struct wire_message m = naming(2, ballot, 0);
@@ -96,7 +94,6 @@ START_TEST(test_proposer_of_an_old_disk_gives_up)
     stand_feed(stand, m);
     ck_assert(!smr_proposer_leads(stand->role));
 }
-END_TEST
 
 static void know_a_newer_disk_than(uint64_t nonce)
 {
@@ -105,7 +102,7 @@ static void know_a_newer_disk_than(uint64_t nonce)
 }
 
 /* A node that slept, or was cut off, while another one took its place. */
-START_TEST(test_proposer_ends_once_peers_know_a_newer_disk)
+TEST(test_proposer_ends_once_peers_know_a_newer_disk)
 {
     uint64_t nonce = stand->config.self.birth.nonce;
     campaign_attach(stand, 0, 0);
@@ -114,9 +111,8 @@ START_TEST(test_proposer_ends_once_peers_know_a_newer_disk)
     know_a_newer_disk_than(nonce);
     ck_assert_int_eq(stand->out.fatal, WIRE_IDENTITY);
 }
-END_TEST
 
-START_TEST(test_proposer_speaks_from_the_disk_of_its_acceptor)
+TEST(test_proposer_speaks_from_the_disk_of_its_acceptor)
 {
     campaign_attach(stand, 0, 0);
     struct wire_message m = FROM(ACCEPTOR, 0, HEARD, .heard = {.fit = true});
@@ -126,9 +122,8 @@ START_TEST(test_proposer_speaks_from_the_disk_of_its_acceptor)
     stand_until(stand, WIRE_MESSAGE_ASK);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ASK)->sender.birth.nonce, 9);
 }
-END_TEST
 
-START_TEST(test_proposer_fills_slots_that_a_reborn_replica_waits_for)
+TEST(test_proposer_fills_slots_that_a_reborn_replica_waits_for)
 {
     campaign_open(stand, 0, 0);
     stand_forget(stand);
@@ -140,22 +135,4 @@ START_TEST(test_proposer_fills_slots_that_a_reborn_replica_waits_for)
     stand_feed(stand, FROM(ACCEPTOR, 1, FILL, .fill = {.upto = 1000000}));
     stand_settle(stand);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ACCEPT), 0);
-}
-END_TEST
-
-Suite *proposer_births_suite(void)
-{
-    Suite *suite = suite_create("proposer_births");
-    TCase *tests = tcase_create("proposer_births");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_proposer_counts_no_vote_beside_one_that_names_a_newer_disk);
-    tcase_add_test(tests, test_proposer_counts_a_vote_beside_one_that_names_the_same_disk);
-    tcase_add_test(tests, test_proposer_counts_the_vote_of_the_new_disk);
-    tcase_add_test(tests, test_proposer_is_not_elected_by_the_promise_of_a_disk_that_is_gone);
-    tcase_add_test(tests, test_proposer_of_an_old_disk_gives_up);
-    tcase_add_test(tests, test_proposer_ends_once_peers_know_a_newer_disk);
-    tcase_add_test(tests, test_proposer_speaks_from_the_disk_of_its_acceptor);
-    tcase_add_test(tests, test_proposer_fills_slots_that_a_reborn_replica_waits_for);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

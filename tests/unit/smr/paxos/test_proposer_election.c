@@ -1,7 +1,7 @@
 /* Standing for election: ask, claim, prepare. */
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -27,7 +27,9 @@ static bool leads(void)
 
 /* --- before ------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_asks_its_acceptor_until_it_speaks)
+TEST_CASE("proposer_election", "proposer_election", .setup = setup, .teardown = teardown);
+
+TEST(test_proposer_asks_its_acceptor_until_it_speaks)
 {
     stand_pass(stand, 3 * stand->config.timing.resend);
     for (int i = 0; i < 3; i++)
@@ -39,9 +41,8 @@ START_TEST(test_proposer_asks_its_acceptor_until_it_speaks)
     campaign_attach(stand, 0, 0);
     stand_until(stand, WIRE_MESSAGE_ASK);
 }
-END_TEST
 
-START_TEST(test_proposer_asks_its_acceptor_whom_it_heard_before_it_asks_others)
+TEST(test_proposer_asks_its_acceptor_whom_it_heard_before_it_asks_others)
 {
     campaign_attach(stand, 0, 0);
     campaign_heard(stand, BALLOT(2, 1), 2);
@@ -54,7 +55,6 @@ START_TEST(test_proposer_asks_its_acceptor_whom_it_heard_before_it_asks_others)
     stand_pass(stand, stand->config.timing.silence_min - 1); /* a leader lives */
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ASK), 0);
 }
-END_TEST
 
 /* When replica 0 of 5 in that group first asks for votes, if it hears of nobody. */
 static wire_time first_asks(uint32_t group)
@@ -72,16 +72,15 @@ static wire_time first_asks(uint32_t group)
     return took;
 }
 
-START_TEST(test_proposers_of_a_group_that_starts_stand_in_turn_once_acceptors_may_help)
+TEST(test_proposers_of_a_group_that_starts_stand_in_turn_once_acceptors_may_help)
 {
     wire_time turn = stand->config.timing.turn;
     for (uint32_t group = 0; group < 10; group++) {
         ck_assert_int_eq(first_asks(group), smr_lease_granted(SMR_LEASE_MAX) + group % 5 * turn);
     }
 }
-END_TEST
 
-START_TEST(test_proposer_does_not_stand_while_its_acceptor_cannot_read_what_is_chosen)
+TEST(test_proposer_does_not_stand_while_its_acceptor_cannot_read_what_is_chosen)
 {
     stand_feed(stand, FROM(ACCEPTOR, 0, HEARD, .heard = {.heard_ago = 1u << 30, .fit = false}));
     stand_pass(stand, 20 * WIRE_SECOND);
@@ -90,9 +89,8 @@ START_TEST(test_proposer_does_not_stand_while_its_acceptor_cannot_read_what_is_c
     campaign_attach(stand, 0, 0);
     stand_until(stand, WIRE_MESSAGE_ASK);
 }
-END_TEST
 
-START_TEST(test_proposer_tells_the_api_who_leads)
+TEST(test_proposer_tells_the_api_who_leads)
 {
     campaign_attach(stand, 0, 0);
     campaign_heard(stand, BALLOT(3, 2), 3);
@@ -111,11 +109,10 @@ START_TEST(test_proposer_tells_the_api_who_leads)
     ck_assert_uint_eq(stand_figure(stand, "proposer.leader_round"), 3);
     ck_assert_uint_eq(stand_figure(stand, "proposer.leader_replica"), 2);
 }
-END_TEST
 
 /* --- asking ------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_asks_all_and_claims_nothing_yet)
+TEST(test_proposer_asks_all_and_claims_nothing_yet)
 {
     campaign_attach(stand, 7, 4);
     stand_until(stand, WIRE_MESSAGE_ASK);
@@ -126,9 +123,8 @@ START_TEST(test_proposer_asks_all_and_claims_nothing_yet)
     }
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_claims_only_if_a_majority_and_its_own_acceptor_would_promise)
+TEST(test_proposer_claims_only_if_a_majority_and_its_own_acceptor_would_promise)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 0);
     campaign_asked(stand, 1, ballot, WIRE_VERDICT_YES);
@@ -144,9 +140,8 @@ START_TEST(test_proposer_claims_only_if_a_majority_and_its_own_acceptor_would_pr
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->stale_votes, 2);
 }
-END_TEST
 
-START_TEST(test_proposer_asks_again_soon_after_a_denial)
+TEST(test_proposer_asks_again_soon_after_a_denial)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 0);
     for (wire_replica i = 0; i < 5; i++)
@@ -158,9 +153,8 @@ START_TEST(test_proposer_asks_again_soon_after_a_denial)
     ck_assert_int_lt(stand->now - before, stand->config.timing.silence_min);
     ck_assert(ballot_equal(stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot, ballot));
 }
-END_TEST
 
-START_TEST(test_proposer_asks_with_a_higher_round_than_any_it_was_told)
+TEST(test_proposer_asks_with_a_higher_round_than_any_it_was_told)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 0);
     stand_feed(stand, FROM(ACCEPTOR, 3, ASKED,
@@ -170,9 +164,8 @@ START_TEST(test_proposer_asks_with_a_higher_round_than_any_it_was_told)
     stand_until(stand, WIRE_MESSAGE_ASK);
     assert_ballot(stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot, 42, 0);
 }
-END_TEST
 
-START_TEST(test_proposer_catches_up_first_when_told_that_it_is_behind)
+TEST(test_proposer_catches_up_first_when_told_that_it_is_behind)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 2);
     stand_feed(stand, FROM(ACCEPTOR, 3, ASKED,
@@ -187,9 +180,8 @@ START_TEST(test_proposer_catches_up_first_when_told_that_it_is_behind)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->behind_campaigns, 1);
 }
-END_TEST
 
-START_TEST(test_proposer_stops_asking_when_a_leader_is_heard)
+TEST(test_proposer_stops_asking_when_a_leader_is_heard)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 0);
     campaign_heard(stand, BALLOT(1, 3), 1);
@@ -198,11 +190,10 @@ START_TEST(test_proposer_stops_asking_when_a_leader_is_heard)
         campaign_asked(stand, i, ballot, WIRE_VERDICT_YES);
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- claiming and preparing ------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_tells_nobody_its_ballot_before_it_is_durable)
+TEST(test_proposer_tells_nobody_its_ballot_before_it_is_durable)
 {
     struct wire_ballot ballot = campaign_claim(stand, 0, 4);
     stand_pass(stand, stand->config.timing.resend);
@@ -217,9 +208,8 @@ START_TEST(test_proposer_tells_nobody_its_ballot_before_it_is_durable)
     }
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_sends_prepare_again_to_those_that_did_not_promise)
+TEST(test_proposer_sends_prepare_again_to_those_that_did_not_promise)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 0, 0);
     campaign_promise(stand, 3, ballot, 1, 0, true, NULL);
@@ -229,9 +219,8 @@ START_TEST(test_proposer_sends_prepare_again_to_those_that_did_not_promise)
     stand_sent(stand, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR, 4);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_leads_once_a_majority_promised)
+TEST(test_proposer_leads_once_a_majority_promised)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 0, 0);
     campaign_promise(stand, 1, ballot, 1, 0, true, NULL);
@@ -247,9 +236,8 @@ START_TEST(test_proposer_leads_once_a_majority_promised)
         stand_sent(stand, WIRE_MESSAGE_HEARTBEAT, WIRE_ROLE_ACCEPTOR, i);
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_counts_a_promise_once)
+TEST(test_proposer_counts_a_promise_once)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 0, 0);
     for (int i = 0; i < 3; i++)
@@ -259,9 +247,8 @@ START_TEST(test_proposer_counts_a_promise_once)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->doubled_votes, 3);
 }
-END_TEST
 
-START_TEST(test_proposer_drops_promises_of_another_ballot)
+TEST(test_proposer_drops_promises_of_another_ballot)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 4, 0);
     struct wire_ballot earlier = BALLOT(ballot.round - 1, 0);
@@ -270,9 +257,8 @@ START_TEST(test_proposer_drops_promises_of_another_ballot)
     ck_assert(!leads());
     ck_assert_uint_eq(counters()->stale_votes, 4);
 }
-END_TEST
 
-START_TEST(test_proposer_adopts_value_of_highest_ballot)
+TEST(test_proposer_adopts_value_of_highest_ballot)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     campaign_promise(stand, 1, ballot, 1, 2, true,
@@ -286,9 +272,8 @@ START_TEST(test_proposer_adopts_value_of_highest_ballot)
     ck_assert_uint_eq(counters()->recovered_slots, 2);
     ck_assert_uint_eq(counters()->noop_fills, 0);
 }
-END_TEST
 
-START_TEST(test_proposer_adopts_a_value_known_chosen_whatever_its_ballot)
+TEST(test_proposer_adopts_a_value_known_chosen_whatever_its_ballot)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     campaign_promise(stand, 1, ballot, 1, 2, true,
@@ -298,9 +283,8 @@ START_TEST(test_proposer_adopts_a_value_known_chosen_whatever_its_ballot)
     assert_accepts(stand, 1, "chosen");
     assert_accepts(stand, 2, "chosen");
 }
-END_TEST
 
-START_TEST(test_proposer_fills_gaps_with_noops)
+TEST(test_proposer_fills_gaps_with_noops)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
     campaign_promise(stand, 1, ballot, 5, 7, true, ENTRIES({7, BALLOT(5, 1), false, "x"}));
@@ -311,9 +295,8 @@ START_TEST(test_proposer_fills_gaps_with_noops)
     assert_accepts(stand, 8, NULL);
     ck_assert_uint_eq(counters()->noop_fills, 2);
 }
-END_TEST
 
-START_TEST(test_proposer_takes_an_unfinished_promise_for_none_and_asks_on)
+TEST(test_proposer_takes_an_unfinished_promise_for_none_and_asks_on)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     campaign_promise(stand, 1, ballot, 1, 1, false, ENTRIES({1, BALLOT(3, 1), false, "a"}));
@@ -331,9 +314,8 @@ START_TEST(test_proposer_takes_an_unfinished_promise_for_none_and_asks_on)
     ck_assert_uint_eq(counters()->promise_chunks, 1);
     ck_assert_uint_eq(counters()->doubled_votes, 2);
 }
-END_TEST
 
-START_TEST(test_proposer_drops_promises_that_make_no_sense)
+TEST(test_proposer_drops_promises_that_make_no_sense)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
     campaign_promise(stand, 1, ballot, 5, 9, true, text_buf("no list"));
@@ -342,9 +324,8 @@ START_TEST(test_proposer_drops_promises_that_make_no_sense)
     ck_assert(!leads());
     ck_assert_uint_eq(counters()->senseless_messages, 3);
 }
-END_TEST
 
-START_TEST(test_proposer_catches_up_first_when_a_log_is_cut_above_it)
+TEST(test_proposer_catches_up_first_when_a_log_is_cut_above_it)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
     stand_feed(stand, FROM(ACCEPTOR, 2, PROMISE,
@@ -363,9 +344,8 @@ START_TEST(test_proposer_catches_up_first_when_a_log_is_cut_above_it)
         campaign_promise(stand, i, ballot, 5, 4, true, NULL);
     ck_assert(!leads());
 }
-END_TEST
 
-START_TEST(test_proposer_catches_up_first_when_there_is_more_to_recover_than_it_can_hold)
+TEST(test_proposer_catches_up_first_when_there_is_more_to_recover_than_it_can_hold)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
     wire_slot bound = 5 + WIRE_RING_SLOTS - WIRE_WINDOW_SLOTS;
@@ -377,11 +357,10 @@ START_TEST(test_proposer_catches_up_first_when_there_is_more_to_recover_than_it_
     stand_sent(stand, WIRE_MESSAGE_CATCH_UP, WIRE_ROLE_ACCEPTOR, 0);
     stand_nothing(stand);
 }
-END_TEST
 
 /* --- giving up ------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_gives_a_campaign_up_that_comes_to_nothing)
+TEST(test_proposer_gives_a_campaign_up_that_comes_to_nothing)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     stand_pass(stand, 2 * stand->config.timing.ask);
@@ -392,11 +371,10 @@ START_TEST(test_proposer_gives_a_campaign_up_that_comes_to_nothing)
     stand_until(stand, WIRE_MESSAGE_ASK);
     ck_assert(ballot_less(ballot, stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot));
 }
-END_TEST
 
 /* Each commit takes longer than half of a campaign's first patience: a leader in office gets by with that, so a new
  * one must come about, too. */
-START_TEST(test_proposer_wins_in_the_end_where_every_disk_is_slow)
+TEST(test_proposer_wins_in_the_end_where_every_disk_is_slow)
 {
     wire_time commit = stand->config.timing.ask + 50 * WIRE_MS;
     campaign_attach(stand, 0, 0);
@@ -415,9 +393,8 @@ START_TEST(test_proposer_wins_in_the_end_where_every_disk_is_slow)
     }
     ck_assert(leads());
 }
-END_TEST
 
-START_TEST(test_proposer_is_as_impatient_as_ever_once_a_leader_was_heard)
+TEST(test_proposer_is_as_impatient_as_ever_once_a_leader_was_heard)
 {
     const struct smr_timing *timing = &stand->config.timing;
     campaign_attach(stand, 0, 0);
@@ -436,9 +413,8 @@ START_TEST(test_proposer_is_as_impatient_as_ever_once_a_leader_was_heard)
     stand_until(stand, WIRE_MESSAGE_ASK);
     ck_assert_int_le(stand->now - asked, 2 * timing->ask + 2 * timing->turn);
 }
-END_TEST
 
-START_TEST(test_proposer_yields_to_a_higher_promise_of_its_own_acceptor)
+TEST(test_proposer_yields_to_a_higher_promise_of_its_own_acceptor)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     stand_feed(stand, FROM(ACCEPTOR, 0, HEARD,
@@ -451,9 +427,8 @@ START_TEST(test_proposer_yields_to_a_higher_promise_of_its_own_acceptor)
     stand_until(stand, WIRE_MESSAGE_ASK);
     assert_ballot(stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot, 13, 0);
 }
-END_TEST
 
-START_TEST(test_proposer_yields_to_a_newer_leader)
+TEST(test_proposer_yields_to_a_newer_leader)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     campaign_heard(stand, BALLOT(8, 3), 8); /* an older one does not disturb */
@@ -463,9 +438,8 @@ START_TEST(test_proposer_yields_to_a_newer_leader)
     campaign_promise(stand, 2, ballot, 1, 0, true, NULL);
     ck_assert(!leads());
 }
-END_TEST
 
-START_TEST(test_proposer_gives_up_when_refused_for_a_higher_ballot)
+TEST(test_proposer_gives_up_when_refused_for_a_higher_ballot)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     campaign_nack(stand, 1, BALLOT(1, 0), BALLOT(99, 3)); /* of an earlier ballot of its own */
@@ -478,9 +452,8 @@ START_TEST(test_proposer_gives_up_when_refused_for_a_higher_ballot)
     stand_until(stand, WIRE_MESSAGE_ASK);
     assert_ballot(stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot, 100, 0);
 }
-END_TEST
 
-START_TEST(test_proposer_alone_leads_without_waiting)
+TEST(test_proposer_alone_leads_without_waiting)
 {
     stand_free(stand);
     stand = stand_proposer(1);
@@ -493,11 +466,10 @@ START_TEST(test_proposer_alone_leads_without_waiting)
     campaign_accepted(stand, 0, ballot, 1);
     ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 1);
 }
-END_TEST
 
 /* --- the door ---------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_drops_strangers_and_what_no_acceptor_says)
+TEST(test_proposer_drops_strangers_and_what_no_acceptor_says)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 0);
     struct wire_message m = FROM(ACCEPTOR, 1, PROMISE,
@@ -512,10 +484,9 @@ START_TEST(test_proposer_drops_strangers_and_what_no_acceptor_says)
     ck_assert_uint_eq(counters()->foreign_messages, 1);
     ck_assert_uint_eq(counters()->senseless_messages, 3);
 }
-END_TEST
 
 /* However late it is heard when the leader spoke last. */
-START_TEST(test_proposer_bears_no_silence_longer_than_the_longest)
+TEST(test_proposer_bears_no_silence_longer_than_the_longest)
 {
     const struct smr_timing *timing = &stand->config.timing;
     campaign_attach(stand, 0, 0);
@@ -529,46 +500,4 @@ START_TEST(test_proposer_bears_no_silence_longer_than_the_longest)
         ck_assert_int_ge(stand->now - spoke, timing->silence_min);
         ck_assert_int_le(stand->now - spoke, timing->silence_max + timing->heartbeat);
     }
-}
-END_TEST
-
-Suite *proposer_election_suite(void)
-{
-    Suite *suite = suite_create("proposer_election");
-    TCase *tests = tcase_create("proposer_election");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_add_test(tests, test_proposer_asks_its_acceptor_until_it_speaks);
-    tcase_add_test(tests, test_proposer_asks_its_acceptor_whom_it_heard_before_it_asks_others);
-    tcase_add_test(tests, test_proposer_bears_no_silence_longer_than_the_longest);
-    tcase_add_test(tests, test_proposers_of_a_group_that_starts_stand_in_turn_once_acceptors_may_help);
-    tcase_add_test(tests, test_proposer_does_not_stand_while_its_acceptor_cannot_read_what_is_chosen);
-    tcase_add_test(tests, test_proposer_tells_the_api_who_leads);
-    tcase_add_test(tests, test_proposer_asks_all_and_claims_nothing_yet);
-    tcase_add_test(tests, test_proposer_claims_only_if_a_majority_and_its_own_acceptor_would_promise);
-    tcase_add_test(tests, test_proposer_asks_again_soon_after_a_denial);
-    tcase_add_test(tests, test_proposer_asks_with_a_higher_round_than_any_it_was_told);
-    tcase_add_test(tests, test_proposer_catches_up_first_when_told_that_it_is_behind);
-    tcase_add_test(tests, test_proposer_stops_asking_when_a_leader_is_heard);
-    tcase_add_test(tests, test_proposer_tells_nobody_its_ballot_before_it_is_durable);
-    tcase_add_test(tests, test_proposer_sends_prepare_again_to_those_that_did_not_promise);
-    tcase_add_test(tests, test_proposer_leads_once_a_majority_promised);
-    tcase_add_test(tests, test_proposer_counts_a_promise_once);
-    tcase_add_test(tests, test_proposer_drops_promises_of_another_ballot);
-    tcase_add_test(tests, test_proposer_adopts_value_of_highest_ballot);
-    tcase_add_test(tests, test_proposer_adopts_a_value_known_chosen_whatever_its_ballot);
-    tcase_add_test(tests, test_proposer_fills_gaps_with_noops);
-    tcase_add_test(tests, test_proposer_takes_an_unfinished_promise_for_none_and_asks_on);
-    tcase_add_test(tests, test_proposer_drops_promises_that_make_no_sense);
-    tcase_add_test(tests, test_proposer_catches_up_first_when_a_log_is_cut_above_it);
-    tcase_add_test(tests, test_proposer_catches_up_first_when_there_is_more_to_recover_than_it_can_hold);
-    tcase_add_test(tests, test_proposer_gives_a_campaign_up_that_comes_to_nothing);
-    tcase_add_test(tests, test_proposer_wins_in_the_end_where_every_disk_is_slow);
-    tcase_add_test(tests, test_proposer_is_as_impatient_as_ever_once_a_leader_was_heard);
-    tcase_add_test(tests, test_proposer_yields_to_a_higher_promise_of_its_own_acceptor);
-    tcase_add_test(tests, test_proposer_yields_to_a_newer_leader);
-    tcase_add_test(tests, test_proposer_gives_up_when_refused_for_a_higher_ballot);
-    tcase_add_test(tests, test_proposer_alone_leads_without_waiting);
-    tcase_add_test(tests, test_proposer_drops_strangers_and_what_no_acceptor_says);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

@@ -3,7 +3,7 @@
 
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/paxos/campaign.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 static struct stand *stand;
@@ -49,7 +49,10 @@ static uint32_t batch_count(const struct buf *batch)
 
 /* --- votes --------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_counts_a_vote_once)
+TEST_CASE("proposer_leading", "proposer_leading", .setup = setup, .teardown = teardown,
+          .timeout_s = 30);
+
+TEST(test_proposer_counts_a_vote_once)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     for (int i = 0; i < 3; i++)
@@ -60,9 +63,8 @@ START_TEST(test_proposer_counts_a_vote_once)
     campaign_accepted(stand, 4, ballot, 1);
     ck_assert_uint_eq(chosen(), 1);
 }
-END_TEST
 
-START_TEST(test_proposer_drops_votes_of_another_ballot_or_slot)
+TEST(test_proposer_drops_votes_of_another_ballot_or_slot)
 {
     struct wire_ballot ballot = campaign_win(stand, 4, 0);
     for (wire_replica i = 0; i < 5; i++) {
@@ -73,9 +75,8 @@ START_TEST(test_proposer_drops_votes_of_another_ballot_or_slot)
     ck_assert_uint_eq(chosen(), 0);
     ck_assert_uint_eq(counters()->stale_votes, 15);
 }
-END_TEST
 
-START_TEST(test_proposer_never_calls_a_slot_behind_a_hole_chosen)
+TEST(test_proposer_never_calls_a_slot_behind_a_hole_chosen)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     submit(1, "a");
@@ -88,9 +89,8 @@ START_TEST(test_proposer_never_calls_a_slot_behind_a_hole_chosen)
     choose(ballot, 2);
     ck_assert_uint_eq(chosen(), 3);
 }
-END_TEST
 
-START_TEST(test_proposer_hands_what_is_chosen_to_its_applier_in_order)
+TEST(test_proposer_hands_what_is_chosen_to_its_applier_in_order)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     submit(1, "a");
@@ -106,9 +106,8 @@ START_TEST(test_proposer_hands_what_is_chosen_to_its_applier_in_order)
     ck_assert_uint_eq(m->chosen.slot, 3);
     assert_batch(m->payload, "b");
 }
-END_TEST
 
-START_TEST(test_proposer_tells_the_chosen_bar_to_its_acceptor_and_with_the_next_accept)
+TEST(test_proposer_tells_the_chosen_bar_to_its_acceptor_and_with_the_next_accept)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     submit(1, "a");
@@ -122,11 +121,10 @@ START_TEST(test_proposer_tells_the_chosen_bar_to_its_acceptor_and_with_the_next_
     ck_assert_uint_eq(m->choose.chosen, 2);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ACCEPT)->accept.chosen, 2);
 }
-END_TEST
 
 /* --- batches -------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_gathers_what_comes_while_rounds_are_in_flight)
+TEST(test_proposer_gathers_what_comes_while_rounds_are_in_flight)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     for (uint64_t tag = 1; tag <= WIRE_ROUNDS_MAX; tag++) {
@@ -143,7 +141,6 @@ START_TEST(test_proposer_gathers_what_comes_while_rounds_are_in_flight)
     ck_assert_uint_eq(batch_count(m->payload), 10);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ACCEPT), 4); /* to the others: one batch */
 }
-END_TEST
 
 /* A command of so many bytes. */
 static void submit_sized(size_t size)
@@ -162,7 +159,7 @@ static size_t accepts(void)
 
 /* Many clients fill few large batches: the second waits for as much as is in the first, and a third for one
  * of these two. */
-START_TEST(test_proposer_has_two_large_rounds_in_flight)
+TEST(test_proposer_has_two_large_rounds_in_flight)
 {
     const size_t large = 4 * WIRE_SMALL_ROUNDS_BYTES;
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
@@ -181,9 +178,8 @@ START_TEST(test_proposer_has_two_large_rounds_in_flight)
     ck_assert_uint_eq(batch_count(stand_find(stand, WIRE_MESSAGE_ACCEPT)->payload), 2);
     ck_assert_uint_eq(stand_figure(stand, "proposer.rounds_in_flight"), 2);
 }
-END_TEST
 
-START_TEST(test_proposer_does_not_hold_full_batches_back)
+TEST(test_proposer_does_not_hold_full_batches_back)
 {
     campaign_open(stand, 0, 0);
     for (uint64_t i = 0; i < WIRE_ROUNDS_MAX; i++)
@@ -197,9 +193,8 @@ START_TEST(test_proposer_does_not_hold_full_batches_back)
                       WIRE_BATCH_COMMANDS_MAX);
     ck_assert_uint_eq(stand_figure(stand, "proposer.queued_commands"), 5);
 }
-END_TEST
 
-START_TEST(test_proposer_has_no_more_than_a_window_of_slots_in_flight)
+TEST(test_proposer_has_no_more_than_a_window_of_slots_in_flight)
 {
     campaign_open(stand, 0, 0);
     for (uint64_t i = 0; i < (WIRE_WINDOW_SLOTS + 3) * WIRE_BATCH_COMMANDS_MAX; i++)
@@ -209,7 +204,6 @@ START_TEST(test_proposer_has_no_more_than_a_window_of_slots_in_flight)
     ck_assert_uint_eq(stand_figure(stand, "proposer.queued_commands"),
                       3 * WIRE_BATCH_COMMANDS_MAX);
 }
-END_TEST
 
 /* Submits a command of a megabyte. */
 static void submit_large(uint64_t tag)
@@ -219,7 +213,7 @@ static void submit_large(uint64_t tag)
     campaign_submit(stand, tag, text);
 }
 
-START_TEST(test_proposer_makes_no_batch_larger_than_an_acceptor_takes)
+TEST(test_proposer_makes_no_batch_larger_than_an_acceptor_takes)
 {
     campaign_open(stand, 0, 0);
     for (uint64_t tag = 1; tag <= 3; tag++)
@@ -234,9 +228,8 @@ START_TEST(test_proposer_makes_no_batch_larger_than_an_acceptor_takes)
     }
     stand_nothing(stand);
 }
-END_TEST
 
-START_TEST(test_proposer_counts_log_time_between_batches_and_at_most_a_second)
+TEST(test_proposer_counts_log_time_between_batches_and_at_most_a_second)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     submit(1, "a");
@@ -260,9 +253,8 @@ START_TEST(test_proposer_counts_log_time_between_batches_and_at_most_a_second)
     batch = stand_find(stand, WIRE_MESSAGE_ACCEPT)->payload;
     ck_assert_uint_eq(wire_batch_open(buf_span(batch)).elapsed_ms, WIRE_LOG_TIME_STEP_MS_MAX);
 }
-END_TEST
 
-START_TEST(test_proposer_opens_with_the_command_it_was_given)
+TEST(test_proposer_opens_with_the_command_it_was_given)
 {
     struct smr_config config = stand_config(3);
     config.opening = span_text("found");
@@ -273,11 +265,10 @@ START_TEST(test_proposer_opens_with_the_command_it_was_given)
     campaign_promise(stand, 1, ballot, 1, 0, true, NULL);
     assert_accepts(stand, 1, "found");
 }
-END_TEST
 
 /* --- resending and credit --------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_sends_accepts_again_to_those_that_did_not_answer)
+TEST(test_proposer_sends_accepts_again_to_those_that_did_not_answer)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     submit(1, "a");
@@ -302,7 +293,6 @@ START_TEST(test_proposer_sends_accepts_again_to_those_that_did_not_answer)
     stand_pass(stand, 4 * stand->config.timing.heartbeat);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ACCEPT), 0); /* it is chosen */
 }
-END_TEST
 
 /* Accepts of that many large batches, of which a majority (0, 1, 2) answers each. */
 static void flood(struct wire_ballot ballot, wire_slot first, int count)
@@ -315,7 +305,7 @@ static void flood(struct wire_ballot ballot, wire_slot first, int count)
     }
 }
 
-START_TEST(test_proposer_withholds_accepts_from_an_acceptor_that_owes_too_many_bytes)
+TEST(test_proposer_withholds_accepts_from_an_acceptor_that_owes_too_many_bytes)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     flood(ballot, 2, 7); /* 3 and 4 are silent, and owe almost 8 MiB each */
@@ -341,9 +331,8 @@ START_TEST(test_proposer_withholds_accepts_from_an_acceptor_that_owes_too_many_b
     ck_assert_uint_ge(to_three, 1);
     ck_assert_uint_eq(to_four, 0);
 }
-END_TEST
 
-START_TEST(test_proposer_always_sends_one_accept_however_large)
+TEST(test_proposer_always_sends_one_accept_however_large)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     flood(ballot, 2, 3);
@@ -351,10 +340,9 @@ START_TEST(test_proposer_always_sends_one_accept_however_large)
     campaign_accepted(stand, 3, ballot, 4); /* late and of no use, but the way is free */
     ck_assert_uint_eq(counters()->stale_votes, 1);
 }
-END_TEST
 
 /* On a link that is slow for what is sent heartbeats come late, behind Accepts, and so do their answers. */
-START_TEST(test_proposer_leads_on_while_a_majority_answers_late)
+TEST(test_proposer_leads_on_while_a_majority_answers_late)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     wire_time step = stand->config.timing.heartbeat;
@@ -371,10 +359,9 @@ START_TEST(test_proposer_leads_on_while_a_majority_answers_late)
     }
     ck_assert(smr_proposer_leads(stand->role));
 }
-END_TEST
 
 /* Twice as much makes a slow link slower still. */
-START_TEST(test_proposer_does_not_send_again_what_is_on_its_way)
+TEST(test_proposer_does_not_send_again_what_is_on_its_way)
 {
     campaign_open(stand, 0, 0);
     submit_large(1);
@@ -382,11 +369,10 @@ START_TEST(test_proposer_does_not_send_again_what_is_on_its_way)
     stand_pass(stand, stand->config.timing.step_down / 2);
     ck_assert_uint_eq(counters()->resent_accepts, 0);
 }
-END_TEST
 
 /* --- heartbeats ------------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_sends_heartbeats_to_all)
+TEST(test_proposer_sends_heartbeats_to_all)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     size_t sent[5] = {0};
@@ -409,9 +395,8 @@ START_TEST(test_proposer_sends_heartbeats_to_all)
         ck_assert_uint_eq(sent[i], 20);
     ck_assert_uint_ge(counters()->elections, 1);
 }
-END_TEST
 
-START_TEST(test_proposer_tells_the_api_again_and_again_that_it_leads)
+TEST(test_proposer_tells_the_api_again_and_again_that_it_leads)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     size_t told = 0;
@@ -425,9 +410,8 @@ START_TEST(test_proposer_tells_the_api_again_and_again_that_it_leads)
     ck_assert_uint_ge(told, 3);
     ck_assert_uint_le(told, 4);
 }
-END_TEST
 
-START_TEST(test_proposer_takes_no_heart_from_acks_that_do_not_fit)
+TEST(test_proposer_takes_no_heart_from_acks_that_do_not_fit)
 {
     struct wire_ballot ballot = campaign_open(stand, 3, 0);
     for (int i = 0; i < 12; i++) {
@@ -441,7 +425,6 @@ START_TEST(test_proposer_takes_no_heart_from_acks_that_do_not_fit)
     ck_assert(!smr_proposer_leads(stand->role));
     ck_assert_uint_eq(counters()->majority_lost, 1);
 }
-END_TEST
 
 static wire_slot safe_of_next_heartbeat(void)
 {
@@ -457,7 +440,7 @@ static void ack_stored(wire_replica from, struct wire_ballot ballot, wire_slot s
                            .heartbeat_ack = {.ballot = ballot, .round = 1, .stored = stored}));
 }
 
-START_TEST(test_proposer_calls_safe_what_every_replica_has_stored)
+TEST(test_proposer_calls_safe_what_every_replica_has_stored)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 40);
     for (wire_replica i = 0; i < 4; i++)
@@ -469,11 +452,10 @@ START_TEST(test_proposer_calls_safe_what_every_replica_has_stored)
     ack_stored(4, ballot, 13); /* an older one that comes late */
     ck_assert_uint_eq(safe_of_next_heartbeat(), 30);
 }
-END_TEST
 
 /* --- stepping down ---------------------------------------------------------------------------------- */
 
-START_TEST(test_proposer_steps_down_when_a_majority_is_silent)
+TEST(test_proposer_steps_down_when_a_majority_is_silent)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     for (uint64_t round = 2; round < 11; round++) {
@@ -499,9 +481,8 @@ START_TEST(test_proposer_steps_down_when_a_majority_is_silent)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->majority_lost, 1);
 }
-END_TEST
 
-START_TEST(test_proposer_steps_down_before_a_higher_ballot_and_names_its_leader)
+TEST(test_proposer_steps_down_before_a_higher_ballot_and_names_its_leader)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     campaign_nack(stand, 1, ballot, ballot); /* too far behind for a slot: no reason */
@@ -515,16 +496,14 @@ START_TEST(test_proposer_steps_down_before_a_higher_ballot_and_names_its_leader)
     campaign_accepted(stand, 1, ballot, 2);
     ck_assert_uint_eq(counters()->stale_votes, 1);
 }
-END_TEST
 
-START_TEST(test_proposer_steps_down_when_refused_for_a_higher_ballot)
+TEST(test_proposer_steps_down_when_refused_for_a_higher_ballot)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     campaign_nack(stand, 4, ballot, BALLOT(ballot.round, 4));
     ck_assert(!smr_proposer_leads(stand->role));
     ck_assert_uint_eq(counters()->step_downs, 1);
 }
-END_TEST
 
 /* How long a leader that is beaten now leaves it at that. */
 static wire_time rest_of_beaten(struct wire_ballot ballot)
@@ -537,46 +516,41 @@ static wire_time rest_of_beaten(struct wire_ballot ballot)
 }
 
 /* The other one may be refused for the sake of the lease that this one had. */
-START_TEST(test_proposer_that_was_beaten_asks_again_soon)
+TEST(test_proposer_that_was_beaten_asks_again_soon)
 {
     const struct smr_timing *timing = &stand->config.timing;
     ck_assert_int_lt(rest_of_beaten(campaign_open(stand, 0, 0)), timing->turn + timing->ask);
 }
-END_TEST
 
 /* Where disks are slow, two that each beat the other as soon as it leads would go on like that for ever. */
-START_TEST(test_proposer_that_was_beaten_before_it_chose_anything_leaves_the_other_in_peace)
+TEST(test_proposer_that_was_beaten_before_it_chose_anything_leaves_the_other_in_peace)
 {
     ck_assert_int_ge(rest_of_beaten(campaign_win(stand, 0, 0)), stand->config.timing.silence_min);
 }
-END_TEST
 
 /* Nobody ever read under it, and the other one would wait for it to run out. */
-START_TEST(test_proposer_that_was_beaten_before_it_chose_anything_has_its_lease_forgotten)
+TEST(test_proposer_that_was_beaten_before_it_chose_anything_has_its_lease_forgotten)
 {
     struct wire_ballot ballot = campaign_win(stand, 0, 0);
     campaign_nack(stand, 4, ballot, BALLOT(ballot.round, 4));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RELEASE), stand->config.replica_count);
 }
-END_TEST
 
-START_TEST(test_proposer_that_was_beaten_later_keeps_its_lease)
+TEST(test_proposer_that_was_beaten_later_keeps_its_lease)
 {
     struct wire_ballot ballot = campaign_open(stand, 0, 0);
     campaign_nack(stand, 4, ballot, BALLOT(ballot.round, 4));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RELEASE), 0);
 }
-END_TEST
 
-START_TEST(test_proposer_steps_down_when_its_acceptor_cannot_read_what_is_chosen)
+TEST(test_proposer_steps_down_when_its_acceptor_cannot_read_what_is_chosen)
 {
     campaign_open(stand, 0, 0);
     stand_feed(stand, FROM(ACCEPTOR, 0, HEARD, .heard = {.fit = false, .heard_ago = 1u << 30}));
     ck_assert(!smr_proposer_leads(stand->role));
 }
-END_TEST
 
-START_TEST(test_proposer_refuses_calls_while_it_does_not_lead)
+TEST(test_proposer_refuses_calls_while_it_does_not_lead)
 {
     campaign_attach(stand, 0, 0);
     campaign_submit(stand, 5, "a");
@@ -587,9 +561,8 @@ START_TEST(test_proposer_refuses_calls_while_it_does_not_lead)
     stand_nothing(stand);
     ck_assert_uint_eq(counters()->refused, 2);
 }
-END_TEST
 
-START_TEST(test_proposer_begins_a_second_leadership_afresh)
+TEST(test_proposer_begins_a_second_leadership_afresh)
 {
     struct wire_ballot first = campaign_open(stand, 0, 0);
     submit(1, "lost");
@@ -605,9 +578,8 @@ START_TEST(test_proposer_begins_a_second_leadership_afresh)
     ck_assert_uint_eq(chosen(), 2);
     ck_assert_uint_eq(stand_figure(stand, "proposer.rounds_in_flight"), 0);
 }
-END_TEST
 
-START_TEST(test_proposer_forgets_what_is_queued_when_it_ends)
+TEST(test_proposer_forgets_what_is_queued_when_it_ends)
 {
     campaign_win(stand, 0, 0);
     for (uint64_t tag = 0; tag < 200; tag++) {
@@ -616,47 +588,4 @@ START_TEST(test_proposer_forgets_what_is_queued_when_it_ends)
     }
     ck_assert_uint_eq(stand_figure(stand, "proposer.queued_commands"), 200);
     ck_assert_uint_eq(stand_figure(stand, "proposer.queued_reads"), 200);
-}
-END_TEST
-
-Suite *proposer_leading_suite(void)
-{
-    Suite *suite = suite_create("proposer_leading");
-    TCase *tests = tcase_create("proposer_leading");
-    tcase_add_checked_fixture(tests, setup, teardown);
-    tcase_set_timeout(tests, 30);
-    tcase_add_test(tests, test_proposer_counts_a_vote_once);
-    tcase_add_test(tests, test_proposer_drops_votes_of_another_ballot_or_slot);
-    tcase_add_test(tests, test_proposer_never_calls_a_slot_behind_a_hole_chosen);
-    tcase_add_test(tests, test_proposer_hands_what_is_chosen_to_its_applier_in_order);
-    tcase_add_test(tests, test_proposer_tells_the_chosen_bar_to_its_acceptor_and_with_the_next_accept);
-    tcase_add_test(tests, test_proposer_gathers_what_comes_while_rounds_are_in_flight);
-    tcase_add_test(tests, test_proposer_has_two_large_rounds_in_flight);
-    tcase_add_test(tests, test_proposer_does_not_hold_full_batches_back);
-    tcase_add_test(tests, test_proposer_has_no_more_than_a_window_of_slots_in_flight);
-    tcase_add_test(tests, test_proposer_makes_no_batch_larger_than_an_acceptor_takes);
-    tcase_add_test(tests, test_proposer_counts_log_time_between_batches_and_at_most_a_second);
-    tcase_add_test(tests, test_proposer_opens_with_the_command_it_was_given);
-    tcase_add_test(tests, test_proposer_sends_accepts_again_to_those_that_did_not_answer);
-    tcase_add_test(tests, test_proposer_withholds_accepts_from_an_acceptor_that_owes_too_many_bytes);
-    tcase_add_test(tests, test_proposer_always_sends_one_accept_however_large);
-    tcase_add_test(tests, test_proposer_leads_on_while_a_majority_answers_late);
-    tcase_add_test(tests, test_proposer_does_not_send_again_what_is_on_its_way);
-    tcase_add_test(tests, test_proposer_sends_heartbeats_to_all);
-    tcase_add_test(tests, test_proposer_tells_the_api_again_and_again_that_it_leads);
-    tcase_add_test(tests, test_proposer_takes_no_heart_from_acks_that_do_not_fit);
-    tcase_add_test(tests, test_proposer_calls_safe_what_every_replica_has_stored);
-    tcase_add_test(tests, test_proposer_steps_down_when_a_majority_is_silent);
-    tcase_add_test(tests, test_proposer_steps_down_before_a_higher_ballot_and_names_its_leader);
-    tcase_add_test(tests, test_proposer_steps_down_when_refused_for_a_higher_ballot);
-    tcase_add_test(tests, test_proposer_that_was_beaten_asks_again_soon);
-    tcase_add_test(tests, test_proposer_that_was_beaten_before_it_chose_anything_leaves_the_other_in_peace);
-    tcase_add_test(tests, test_proposer_that_was_beaten_before_it_chose_anything_has_its_lease_forgotten);
-    tcase_add_test(tests, test_proposer_that_was_beaten_later_keeps_its_lease);
-    tcase_add_test(tests, test_proposer_steps_down_when_its_acceptor_cannot_read_what_is_chosen);
-    tcase_add_test(tests, test_proposer_refuses_calls_while_it_does_not_lead);
-    tcase_add_test(tests, test_proposer_begins_a_second_leadership_afresh);
-    tcase_add_test(tests, test_proposer_forgets_what_is_queued_when_it_ends);
-    suite_add_tcase(suite, tests);
-    return suite;
 }

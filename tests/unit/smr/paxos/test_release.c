@@ -2,7 +2,7 @@
  * and the successor's: test_handover.c). */
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/stand.h"
-#include "tests/unit/smr/suites.h"
+#include "tests/unit/support/test.h"
 
 static struct stand *stand;
 
@@ -43,7 +43,9 @@ static enum wire_verdict verdict(uint64_t round, wire_replica candidate)
     return (enum wire_verdict)stand_find(stand, WIRE_MESSAGE_ASKED)->asked.verdict;
 }
 
-START_TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
+TEST_CASE("release", "acceptor", .setup = setup, .teardown = teardown);
+
+TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
 {
     heartbeat(3, 1);
     ck_assert(stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK)->heartbeat_ack.ready);
@@ -61,9 +63,8 @@ START_TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
     release(3, 1);
     stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_keeps_the_lease_of_another_ballot)
+TEST(test_acceptor_keeps_the_lease_of_another_ballot)
 {
     heartbeat(3, 1);
     heartbeat(5, 2);
@@ -73,9 +74,8 @@ START_TEST(test_acceptor_keeps_the_lease_of_another_ballot)
     heartbeat(3, 1); /* a deposed leader that does not know: it gets no lease */
     ck_assert_uint_eq(promises(6, 1), 0);
 }
-END_TEST
 
-START_TEST(test_acceptor_that_just_started_is_not_freed_by_a_release)
+TEST(test_acceptor_that_just_started_is_not_freed_by_a_release)
 {
     stand_restart_acceptor(stand, true);
     stand->now -= smr_lease_granted(SMR_LEASE_MAX);
@@ -90,9 +90,8 @@ START_TEST(test_acceptor_that_just_started_is_not_freed_by_a_release)
     release(3, 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RELEASED), 1);
 }
-END_TEST
 
-START_TEST(test_acceptor_says_when_its_disk_is_full)
+TEST(test_acceptor_says_when_its_disk_is_full)
 {
     stand->role.ops->room(stand->role.self, stand->now, SMR_ROOM_LITTLE, &stand->out);
     ck_assert(stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0)->heard.full);
@@ -105,9 +104,8 @@ START_TEST(test_acceptor_says_when_its_disk_is_full)
     m = stand_find(stand, WIRE_MESSAGE_HEARTBEAT_ACK);
     ck_assert(!m->heartbeat_ack.full && m->heartbeat_ack.ready);
 }
-END_TEST
 
-START_TEST(test_acceptor_tells_its_proposer_to_succeed_unless_it_is_late)
+TEST(test_acceptor_tells_its_proposer_to_succeed_unless_it_is_late)
 {
     heartbeat(3, 1);
     stand_forget(stand);
@@ -120,19 +118,4 @@ START_TEST(test_acceptor_tells_its_proposer_to_succeed_unless_it_is_late)
     stand_forget(stand);
     stand_feed(stand, FROM(PROPOSER, 1, SUCCEED, .succeed = {.ballot = BALLOT(3, 1)}));
     stand_nothing(stand);
-}
-END_TEST
-
-Suite *release_suite(void)
-{
-    Suite *suite = suite_create("release");
-    TCase *acceptor = tcase_create("acceptor");
-    tcase_add_checked_fixture(acceptor, setup, teardown);
-    tcase_add_test(acceptor, test_acceptor_lets_go_of_the_lease_and_helps_at_once);
-    tcase_add_test(acceptor, test_acceptor_keeps_the_lease_of_another_ballot);
-    tcase_add_test(acceptor, test_acceptor_that_just_started_is_not_freed_by_a_release);
-    tcase_add_test(acceptor, test_acceptor_says_when_its_disk_is_full);
-    tcase_add_test(acceptor, test_acceptor_tells_its_proposer_to_succeed_unless_it_is_late);
-    suite_add_tcase(suite, acceptor);
-    return suite;
 }
