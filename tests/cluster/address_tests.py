@@ -7,8 +7,9 @@ import socket
 import time
 
 import recipes
-from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip
-from harness import changed, figure, followers, judged, local, require, run, test, wait_level, wait_until
+from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, changed, run, test
+from lab import cluster as local
+from lab.checks import figure, followers, judged, require, wait_level, wait_until
 
 SERVER = "madkv-server"
 ANSWERED_S = 10  # no call may take longer while a name server is silent for 30 s

@@ -4,8 +4,9 @@ import json
 import os
 
 import releases
-from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, Ended, Place, figure, followers, kill, local, require, run,
-                     test, wait_until)
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Ended, run, test
+from lab import cluster as local
+from lab.checks import Place, figure, followers, kill, require, wait_until
 
 
 @test

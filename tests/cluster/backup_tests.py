@@ -12,7 +12,9 @@ from contextlib import contextmanager
 
 import releases
 from client_tests import nobody
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, kill, local, require, run, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab import cluster as local
+from lab.checks import Place, kill, require, wait_until
 
 EXIT_IDENTITY = 3
 EXIT_STORAGE = 6

@@ -7,8 +7,9 @@ import json
 import os
 import subprocess
 
-from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, SANITIZER_ENV
-from harness import kill, local, replicas, require, run, test
+from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, kill, replicas, require
 
 BENCH = "madkv-bench"
 NOBODY = "127.0.0.1:1"

@@ -10,8 +10,9 @@ import sys
 
 from course_logs import bench_results
 from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE
-from harness import figure, kill, local, require, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, test
+from lab import cluster as local
+from lab.checks import figure, kill, require, wait_until
 
 BENCHMARK = os.path.join(local.ROOT, "tools", "benchmark")
 RUN_LIMIT_S = 300.0

@@ -8,7 +8,9 @@ import subprocess
 
 import releases
 from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, local, require, run, test, wait_level
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab import cluster as local
+from lab.checks import Place, require, wait_level
 from rolling_tests import upgrade
 from shell_tests import Shell
 

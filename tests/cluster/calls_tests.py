@@ -5,7 +5,8 @@ import json
 import releases
 from bytes_tests import once
 from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, require, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab.checks import Place, require
 from rolling_tests import upgrade
 from shell_tests import ABSENT, Shell
 

@@ -8,9 +8,10 @@ calls is judged, and afterwards the chain has to be whole again.
 import json
 import time
 
-from harness import figure, hold, kill, local, replicas, require, run, say, test, wait_level
-from harness import WAIT_TIMEOUT_S
-from load import Load
+from harness import run, say, test
+from lab import cluster as local
+from lab.checks import WAIT_TIMEOUT_S, figure, hold, kill, replicas, require, wait_level
+from lab.load import Load
 
 CALLS = 1000
 LINK_PATIENCE_S = 4.0   # longer than a connection may be silent

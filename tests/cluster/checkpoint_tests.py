@@ -9,9 +9,10 @@ import os
 import subprocess
 import time
 
-from harness import SANITIZER_ENV
-from harness import figure, followers, kill, local, replicas, require, say, test, wait_level, wait_until
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.load import Load
 
 SERVERS = ("s0.0", "s0.1", "s0.2")
 VALUE_BYTES = 4000

@@ -7,8 +7,9 @@ import shutil
 import subprocess
 
 import releases
-import zmtp
-from harness import figure, in_own_network, kill, local, test, wait_until
+from harness import in_own_network, test
+from lab import cluster as local, zmtp
+from lab.checks import figure, kill, wait_until
 
 REGISTER, MOVE, PLAIN = 1, 24, 4
 NEAR, FAR = "10.9.9.1", "10.9.9.2"   # two machines; every call to the manager comes from NEAR

@@ -5,10 +5,10 @@ import os
 import signal
 import subprocess
 
-from harness import EXIT_FAILED, EXIT_OK, Skip
-from harness import hold, kill, local, require, run, test
-from harness import SANITIZER_ENV
-from load import Load
+from harness import EXIT_FAILED, EXIT_OK, Skip, run, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, hold, kill, require
+from lab.load import Load
 
 STOP_LIMIT_S = 10.0
 

@@ -10,7 +10,7 @@
 
 import re
 
-from harness import require
+from lab.checks import require
 
 NUMBER = r"(\d+(?:\.\d+)?)"
 VERDICTS = ("PASSED", "FAILED", "UNFAIR")

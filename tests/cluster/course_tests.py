@@ -14,12 +14,12 @@ import subprocess
 import threading
 import time
 
-import network
 import recipes
 from course_logs import bench_results, fuzz_verdict
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Failure, Skip
-from harness import local, require, say, test, wait_until
-from load import MIX
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, say, test
+from lab import cluster as local, network
+from lab.checks import Failure, require, wait_until
+from lab.load import MIX
 from recipes import EXAMPLE, Pipe, Recipes
 
 CALL_LIMIT_S = 60.0

@@ -12,10 +12,11 @@ import time
 
 from checkpoint_tests import SMALL, STEADY, volume
 from directory_tests import flags_of
-from harness import EXIT_OK, EXIT_USAGE, SANITIZER_ENV, Failure
-from harness import figure, followers, kill, local, require, run, say, test, wait_level, wait_until
-from load import Load
-from orders import MOVE_LEADER, order
+from harness import EXIT_OK, EXIT_USAGE, run, say, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, Failure, figure, followers, kill, require, wait_level, wait_until
+from lab.load import Load
+from lab.orders import MOVE_LEADER, order
 
 CALLS = 300
 CALLS_EACH = 40           # answered while the victim is down

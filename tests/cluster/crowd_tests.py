@@ -8,8 +8,9 @@ import struct
 import time
 
 from client_tests import nobody, service
-from harness import followers, hold, kill, local, require, run, say, test, wait_level, wait_until
-import zmtp
+from harness import run, say, test
+from lab import cluster as local, zmtp
+from lab.checks import followers, hold, kill, require, wait_level, wait_until
 
 FEW_FILES = 128          # open files of a process that serves alone
 CLUSTER_FILES = 256      # of one in a cluster

@@ -8,8 +8,9 @@ import unittest.mock
 from backup_tests import admin, dump
 from client_tests import nobody
 from deal_tests import ACCOUNTS, Worker, kept_transfer
-from disks import Disks
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, figure, kill, require, run, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab.checks import Place, figure, kill, require, wait_until
+from lab.disks import Disks
 
 ROUNDS = 2
 

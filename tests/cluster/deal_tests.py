@@ -10,8 +10,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from disk_tests import on_small_disks
-from disks import Disks
-from harness import EXIT_OK, Failure, Place, Skip, figure, followers, kill, local, require, run, test, wait_until
+from harness import EXIT_OK, Skip, run, test
+from lab import cluster as local
+from lab.checks import Failure, Place, figure, followers, kill, require, wait_until
+from lab.disks import Disks
 from library_tests import library_environment, python
 
 ACCOUNTS = 16

@@ -10,9 +10,10 @@ import shutil
 import socket
 import time
 
-from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY
-from harness import changed, followers, kill, local, require, run, test, wait_level
-from load import Load
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, changed, run, test
+from lab import cluster as local
+from lab.checks import followers, kill, require, wait_level
+from lab.load import Load
 
 CALLS = 1000
 

@@ -11,14 +11,14 @@ import shutil
 import subprocess
 import time
 
-from checkpoint_tests import SERVERS, volume
-from disks import Disks
-from harness import EXIT_STORAGE, Skip
-from harness import figure, followers, kill, replicas, require, say, test, wait_level, wait_until
-from load import Load
+from checkpoint_tests import SERVERS, SMALL, volume
+from harness import EXIT_STORAGE, Skip, say, test
+from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.disks import Disks
+from lab.load import Load
 from refusal_tests import mounted
 from resp import Said, Speaker, madkv_redis
-from snapshot_tests import AWAY, OTHERS, SMALL, write_much, write_while_away
+from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
 
 CALLS = 600
 SMALL_DISK, LARGE_DISK = "size=48m,mode=700", "size=512m"

@@ -6,7 +6,9 @@ import subprocess
 
 from bytes_tests import once
 from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, Place, local, require, run, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, run, test
+from lab import cluster as local
+from lab.checks import Place, require, wait_until
 
 PAIRS = 20000
 

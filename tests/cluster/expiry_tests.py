@@ -3,8 +3,9 @@
 import functools
 import time
 
-from harness import (EXIT_OK, Place, figure, hold, kill, local, replicas, require, run, say, test, wait_level,
-                     wait_until)
+from harness import EXIT_OK, run, say, test
+from lab import cluster as local
+from lab.checks import Place, figure, hold, kill, replicas, require, wait_level, wait_until
 
 LIFE_S = 1.0
 LATE_S = 30.0    # a slow machine under sanitizers, with an election amid it

@@ -6,9 +6,10 @@ by its wait status after; and at least a thousand calls have to be answered afte
 
 import time
 
-from harness import Failure, followers, hold, kill, require, say, test, wait_level
-from harness import figure, local, replicas, require_still_leads
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import Failure, figure, followers, hold, kill, replicas, require, require_still_leads, wait_level
+from lab.load import Load
 
 CALLS = 1000
 GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3

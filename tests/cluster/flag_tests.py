@@ -6,7 +6,8 @@ from contextlib import contextmanager
 from time import monotonic
 
 from client_tests import nobody
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Place, require, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab.checks import Place, require
 
 MANAGERS = "MADKV_MANAGER_ADDRS"
 

@@ -6,8 +6,9 @@ import signal
 import subprocess
 import sys
 
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE
-from harness import figure, local, require, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, test
+from lab import cluster as local
+from lab.checks import figure, require, wait_until
 
 FUZZ = os.path.join(local.ROOT, "tools", "fuzz")
 RESULT = "Fuzz testing result:"

@@ -9,8 +9,10 @@ import os
 import re
 import time
 
-from harness import local, require, say, test, wait_level
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import require, wait_level
+from lab.load import Load
 
 CALLS = 600
 PAUSE_LIMIT_S = {"rel": 1.0}        # by build; sanitized programs are several times slower

@@ -6,9 +6,10 @@ import random
 import struct
 import time
 
-from harness import replicas, require, require_still_leads, say, test, wait_level, wait_until
-from load import Load
-import zmtp
+from harness import say, test
+from lab import zmtp
+from lab.checks import replicas, require, require_still_leads, wait_level, wait_until
+from lab.load import Load
 
 CALLS = 1000
 RSS_GROWTH_BYTES_MAX = 64 << 20

@@ -1,6 +1,6 @@
 """A cluster on several machines: the file of hosts, and the commands over ssh.
 
-The machines are network namespaces with an address each (tools/network.py), and ssh is a program of
+The machines are network namespaces with an address each (tools/lab/network.py), and ssh is a program of
 that name, first on PATH, that enters one. tests/cluster/hosts_world is what happens in there; it
 makes a world of its own, so that whoever runs the tests sees nothing of it.
 """
@@ -11,9 +11,10 @@ import shlex
 import subprocess
 import sys
 
-import network
 import recipes
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, WAIT_TIMEOUT_S, local, require, say, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, say, test
+from lab import cluster as local, network
+from lab.checks import WAIT_TIMEOUT_S, require
 from recipes import EXAMPLE
 
 WORLD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "hosts_world")

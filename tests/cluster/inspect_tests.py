@@ -11,10 +11,11 @@ import shutil
 import subprocess
 
 from directory_tests import come_back, flags_of, run_node
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, SANITIZER_ENV
-from harness import figure, followers, kill, local, replicas, require, run, say, test, wait_level, wait_until
-from load import Load
-from orders import order_checkpoint
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, say, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.load import Load
+from lab.orders import order_checkpoint
 
 CALLS = 300
 FLIPS = 20

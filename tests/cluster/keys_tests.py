@@ -11,11 +11,11 @@ import shutil
 import unittest.mock
 
 import releases
-import zmtp
-from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, figure, in_own_network, local, require,
-                     run, test, wait_until)
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, run, test
+from lab import cluster as local, zmtp
+from lab.checks import figure, require, wait_until
+from lab.load import Load
 from library_tests import python
-from load import Load
 from resp import Speaker, madkv_redis
 
 EXIT_UNHEALTHY = 5

@@ -7,8 +7,10 @@ import textwrap
 
 from address_tests import Names
 from client_tests import nobody, service
-from harness import EXIT_OK, END_TIMEOUT_S, in_own_network, local, require, run, test
-from programs import library_directory
+from harness import END_TIMEOUT_S, EXIT_OK, in_own_network, run, test
+from lab import cluster as local
+from lab.checks import require
+from lab.guests import library_directory
 
 LIMIT_S = 2 * END_TIMEOUT_S
 LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"

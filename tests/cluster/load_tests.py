@@ -1,7 +1,8 @@
 """Nothing breaks: concurrent clients on shared keys, at replication factors 1, 3 and 5."""
 
-from harness import require, say, test, wait_level
-from load import Load
+from harness import say, test
+from lab.checks import require, wait_level
+from lab.load import Load
 
 CALLS = 4000
 

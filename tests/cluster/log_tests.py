@@ -3,7 +3,8 @@
 import json
 from datetime import datetime, timezone
 
-from harness import Place, require, test
+from harness import test
+from lab.checks import Place, require
 
 
 def lines(text: str) -> list[dict[str, str]]:

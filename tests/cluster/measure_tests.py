@@ -11,11 +11,9 @@ import subprocess
 import sys
 
 from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, SANITIZER_ENV, Skip
-from harness import figure, local, require, run, test, wait_until
-
-import measured    # tools/, which harness puts on the path
-import profiling
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, run, test
+from lab import cluster as local, measured, profiling
+from lab.checks import SANITIZER_ENV, figure, require, wait_until
 
 MEASURE = os.path.join(local.ROOT, "tools", "measure")
 LIMIT_S = 300.0

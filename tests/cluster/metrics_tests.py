@@ -10,7 +10,9 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from harness import EXIT_OK, END_TIMEOUT_S, Place, local, require, say, test, wait_until
+from harness import END_TIMEOUT_S, EXIT_OK, say, test
+from lab import cluster as local
+from lab.checks import Place, require, wait_until
 from monitor_tests import scrape
 from service_tests import unit
 

@@ -1,7 +1,9 @@
 """Watches and mirrors of the module for Python, and through it those of the library."""
 
 from client_tests import nobody, service
-from harness import local, require, test
+from harness import test
+from lab import cluster as local
+from lab.checks import require
 from library_tests import python
 
 

@@ -6,10 +6,12 @@ import sys
 
 import releases
 from directory_tests import flags_of
-from harness import (EXIT_IDENTITY, EXIT_OK, Place, figure, followers, local, require, run, test, wait_level,
-                     wait_until)
+from handover_tests import end
+from harness import EXIT_IDENTITY, EXIT_OK, run, test
+from lab import cluster as local
+from lab.checks import Place, figure, followers, require, wait_level, wait_until
 from resp import Said, Speaker, madkv_redis
-from rolling_tests import end, upgrade
+from rolling_tests import upgrade
 
 ONE, OTHER = "apple", "pear"   # where there are two partitions, each has one of them
 SOON_S = 5.0                   # for a call that waits for nothing, on a busy machine

@@ -8,8 +8,10 @@ import shutil
 import releases
 from bytes_tests import once
 from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume
-from harness import figure, followers, kill, local, replicas, require, say, test, wait_until
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import figure, followers, kill, replicas, require, wait_until
+from lab.load import Load
 from rolling_tests import upgrade, upgrade_all
 
 CALLS = 600

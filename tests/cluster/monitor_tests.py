@@ -13,8 +13,10 @@ import subprocess
 import sys
 import urllib.request
 
-from harness import EXIT_OK, Skip, local, require, run, say, test, wait_until
-from load import Load
+from harness import EXIT_OK, Skip, run, say, test
+from lab import cluster as local
+from lab.checks import require, wait_until
+from lab.load import Load
 
 sys.path.insert(0, os.path.join(local.ROOT, "tests", "unit", "monitor"))
 import exposition  # pylint: disable=wrong-import-position

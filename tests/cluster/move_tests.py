@@ -2,11 +2,11 @@
 
 import subprocess
 
-import partitioning
 from backup_tests import dump
 from disk_tests import LARGE_DISK, on_small_disks
-from harness import EXIT_OK, Place
-from harness import figure, kill, local, require, run, test, wait_until
+from harness import EXIT_OK, run, test
+from lab import cluster as local, partitioning
+from lab.checks import Place, figure, kill, require, wait_until
 from partition_tests import fill
 from refusal_tests import mounted
 

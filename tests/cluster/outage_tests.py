@@ -2,9 +2,10 @@
 
 import time
 
-from harness import hold, kill, local, require, say, test, wait_level
-from harness import followers, replicas
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import followers, hold, kill, replicas, require, wait_level
+from lab.load import Load
 
 CALLS = 1000
 SILENCE_S = 10.0

@@ -10,7 +10,9 @@ import signal
 import subprocess
 import sys
 
-from harness import EXIT_OK, END_TIMEOUT_S, Skip, local, require, test, wait_until
+from harness import END_TIMEOUT_S, EXIT_OK, Skip, test
+from lab import cluster as local
+from lab.checks import require, wait_until
 from resp import Speaker
 
 PACKAGES_TIMEOUT_S = 1800.0  # the whole tree is compiled, and others may be busy

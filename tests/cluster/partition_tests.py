@@ -10,18 +10,16 @@ import subprocess
 from collections.abc import Callable, Iterator
 from typing import Any
 
-import partitioning
 import releases
 from backup_tests import admin, dump
 from disk_tests import on_small_disks
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, Place
-from harness import changed, figure, kill, local, require, run, say, test, wait_until
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, changed, run, say, test
 from keys_tests import keyed_cluster, make_keys
-from load import Load
-from programs import Guest, Programs
+from lab import cluster as local, partitioning
+from lab.checks import Place, figure, kill, require, wait_until
+from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
+from lab.load import Load
 from resp import Speaker, madkv_redis
-from torment_guests import GUESTS, Bank
-from torment_mirror import Mirrored, mirrored
 
 CALLS = 100
 PAIRS = 300

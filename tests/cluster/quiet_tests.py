@@ -6,9 +6,10 @@ import signal
 import subprocess
 import time
 
-from harness import EXIT_OK, SANITIZER_ENV
-from harness import hold, local, require, run, say, test
-from load import Load
+from harness import EXIT_OK, run, say, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, hold, require
+from lab.load import Load
 from resp import Speaker, madkv_redis
 
 IDLE_S = 5.0

@@ -10,11 +10,11 @@ import time
 
 from chain_tests import chain_of, wait_chain
 from client_tests import nobody, service
-from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, WAIT_TIMEOUT_S
-from harness import figure, followers, kill, local, replicas, require, run, say, test, wait_level
-from harness import wait_until
+from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, run, say, test
 from inspect_tests import inspect
-from load import Load
+from lab import cluster as local
+from lab.checks import WAIT_TIMEOUT_S, figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.load import Load
 
 CALLS = 1000
 

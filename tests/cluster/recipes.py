@@ -13,7 +13,9 @@ import subprocess
 import time
 import uuid
 
-from harness import END_TIMEOUT_S, Ended, local, require, wait_until
+from harness import END_TIMEOUT_S, Ended
+from lab import cluster as local
+from lab.checks import require, wait_until
 
 MARK = "MADKV_TEST_MARK"
 EXAMPLE = "; for example: just "

@@ -4,9 +4,10 @@ import json
 import os
 import subprocess
 
-from harness import Skip, local, require, test
+from harness import Skip, test
+from lab import cluster as local, network
+from lab.checks import require
 
-import network    # tools/, which harness puts on the path
 
 RECORDS = 2000
 

@@ -3,7 +3,9 @@
 import shutil
 import subprocess
 
-from harness import EXIT_OK, Place, Skip, local, require, run, test, wait_until
+from harness import EXIT_OK, Skip, run, test
+from lab import cluster as local
+from lab.checks import Place, require, wait_until
 from redis_tests import alone, python_with_redis
 from resp import Said, Speaker, madkv_redis
 

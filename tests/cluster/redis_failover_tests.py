@@ -5,7 +5,9 @@ import os
 import shutil
 import subprocess
 
-from harness import EXIT_OK, Place, kill, local, require, test
+from harness import EXIT_OK, test
+from lab import cluster as local
+from lab.checks import Place, kill, require
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import Speaker, madkv_redis

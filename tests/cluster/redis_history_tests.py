@@ -3,8 +3,10 @@
 import shutil
 import subprocess
 
-from harness import EXIT_OK, Skip, kill, local, require, test
-from load import Load
+from harness import EXIT_OK, Skip, test
+from lab import cluster as local
+from lab.checks import kill, require
+from lab.load import Load
 from resp import Speaker, madkv_redis
 
 CALLS = 600

@@ -11,7 +11,9 @@ import subprocess
 
 import releases
 from client_tests import nobody, service
-from harness import EXIT_OK, EXIT_USAGE, Place, kill, local, require, run, test, wait_until
+from harness import EXIT_OK, EXIT_USAGE, run, test
+from lab import cluster as local
+from lab.checks import Place, kill, require, wait_until
 from redis_history_tests import install_node_clients
 from redis_tests import alone, python_with_redis
 from resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis

@@ -7,9 +7,10 @@ import shutil
 import subprocess
 import time
 
-import network
-from harness import EXIT_OK, hold, in_own_network, local, require, say, test, wait_until
-from load import END_LIMIT_S, Call, check_history, history_line, parse
+from harness import EXIT_OK, in_own_network, say, test
+from lab import cluster as local, network
+from lab.checks import hold, require, wait_until
+from lab.load import END_LIMIT_S, Call, check_history, history_line, parse
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import madkv_redis

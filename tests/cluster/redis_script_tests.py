@@ -10,7 +10,9 @@ import subprocess
 import time
 
 from client_tests import nobody, service
-from harness import EXIT_OK, SANITIZER_ENV, kill, local, require, test, wait_until
+from harness import EXIT_OK, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, kill, require, wait_until
 from redis_history_tests import install_node_clients
 from redis_tests import KEYS, alone, any_call, both, compare, python_with_redis
 from resp import Said, Speaker, madkv_redis, real_redis, started

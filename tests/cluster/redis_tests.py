@@ -10,8 +10,9 @@ import sys
 import threading
 
 from client_tests import nobody, service
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, Skip
-from harness import kill, local, require, run, test, wait_until
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, Skip, run, test
+from lab import cluster as local
+from lab.checks import kill, require, wait_until
 from resp import Said, Speaker, madkv_redis, real_redis, started
 
 KEYS = ("a", "b", "c", "d")

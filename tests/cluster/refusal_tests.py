@@ -8,8 +8,9 @@ import os
 import socket
 import subprocess
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip
-from harness import changed, local, require, run, say, test
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, changed, run, say, test
+from lab import cluster as local
+from lab.checks import require
 
 MANAGER = "madkv-manager"
 SERVER = "madkv-server"

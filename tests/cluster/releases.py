@@ -14,7 +14,9 @@ import shutil
 import subprocess
 import tarfile
 
-from harness import SANITIZER_ENV, Failure, Skip, judged, local, require
+from harness import Skip
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, Failure, judged, require
 
 FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
@@ -27,7 +29,7 @@ MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: ("client/libmadkv.so.0.1.0", "client/re
 # -- its programs
 
 def programs(release=FORMAT_3):
-    """The build of a release's programs, as tools/cluster.py names builds. The first caller builds them, which takes
+    """The build of a release's programs, as tools/lab/cluster.py names builds. The first caller builds them, which takes
     some twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
     directory = os.path.join(local.ROOT, ".build", release)
     os.makedirs(os.path.dirname(directory), exist_ok=True)
@@ -104,7 +106,7 @@ class Directories:
             self.manifest = json.load(manifest)
 
     def unpack(self, directory):
-        """Lays them out as tools/cluster.py does: data/<node> in `directory`."""
+        """Lays them out as tools/lab/cluster.py does: data/<node> in `directory`."""
         with tarfile.open(self.path + ".tar.xz") as packed:
             packed.extractall(directory)
 

@@ -11,11 +11,12 @@ import shutil
 
 from chain_tests import chain_of
 from checkpoint_tests import each, figures, require_same_state, volume
-from harness import EXIT_STORAGE
-from harness import figure, followers, kill, local, require, say, test, wait_level, wait_until
+from harness import EXIT_STORAGE, say, test
 from inspect_tests import flip_value, inspect
-from load import Load
-from orders import order_checkpoint
+from lab import cluster as local
+from lab.checks import figure, followers, kill, require, wait_level, wait_until
+from lab.load import Load
+from lab.orders import order_checkpoint
 
 SMALL = ["--checkpoint_mb", "1", "--log_tail_mb", "1"]
 LIMIT_S = 120.0    # for anything here, on a slow machine

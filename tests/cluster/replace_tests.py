@@ -7,12 +7,12 @@ import shutil
 import subprocess
 from collections.abc import Iterator
 
-import network
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
-from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Place
-from harness import figure, in_own_network, kill, local, require, run, say, test, wait_level, wait_until
-from load import Load
+from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, run, say, test
+from lab import cluster as local, network
+from lab.checks import Place, figure, kill, require, wait_level, wait_until
+from lab.load import Load
 
 CALLS = 300
 REPLACED = ("s0.0", "s0.1", "s0.2", "m.1", "m.2")

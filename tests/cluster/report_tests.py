@@ -13,8 +13,9 @@ import sys
 import tarfile
 
 from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip
-from harness import local, require, test, wait_until
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, test
+from lab import cluster as local
+from lab.checks import require, wait_until
 
 sys.path.insert(0, os.path.join(local.ROOT, "tools", "report"))
 import document  # pylint: disable=wrong-import-position

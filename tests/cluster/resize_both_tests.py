@@ -1,10 +1,11 @@
 """A cluster changes both its number of replicas and its number of partitions."""
 
-import partitioning
 import replace_tests
 import resize_tests
 from backup_tests import dump
-from harness import Place, kill, require, test
+from harness import test
+from lab import partitioning
+from lab.checks import Place, kill, require
 from partition_tests import fill, shares
 
 

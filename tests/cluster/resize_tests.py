@@ -6,13 +6,14 @@ import shutil
 import subprocess
 from typing import Any
 
-import network
 import releases
 from backup_tests import admin, dump
 from checkpoint_tests import SMALL, volume
-from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Place
-from harness import changed, figure, in_own_network, kill, local, require, run, say, test, wait_until
-from load import Load
+from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed,
+                     in_own_network, run, say, test)
+from lab import cluster as local, network
+from lab.checks import Place, figure, kill, require, wait_until
+from lab.load import Load
 from partition_tests import fill, guests, kill_leader, operate, torment
 from rolling_tests import upgrade
 

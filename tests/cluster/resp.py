@@ -5,8 +5,9 @@ import shutil
 import socket
 import subprocess
 
-from harness import EXIT_OK, SANITIZER_ENV, Skip
-from harness import local, require, wait_until
+from harness import EXIT_OK, Skip
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, require, wait_until
 
 ANSWER_TIMEOUT_S = 30.0
 STOP_LIMIT_S = 10.0

@@ -10,8 +10,10 @@ import time
 
 import releases
 from handover_tests import end, report_pause
-from harness import EXIT_OK, local, require, run, test, wait_level
-from load import Load
+from harness import EXIT_OK, run, test
+from lab import cluster as local
+from lab.checks import require, wait_level
+from lab.load import Load
 from package_tests import CHECKED, CHECKS
 
 CALLS = 600

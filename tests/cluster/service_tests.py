@@ -10,8 +10,9 @@ import subprocess
 import sys
 
 import recipes
-from harness import EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, END_TIMEOUT_S
-from harness import SANITIZER_ENV, Skip, WAIT_TIMEOUT_S, check_logs, local, require, test, wait_until
+from harness import END_TIMEOUT_S, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, check_logs, require, wait_until
 
 UNITS = {"madkv-manager@.service": "m.0", "madkv-server@.service": "s0.0"}
 GIVES_UP_ON = {EXIT_USAGE, EXIT_IDENTITY, EXIT_TOPOLOGY}

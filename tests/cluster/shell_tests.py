@@ -12,7 +12,9 @@ import subprocess
 import termios
 import time
 
-from harness import EXIT_OK, Failure, local, require, run, test, wait_until
+from harness import EXIT_OK, run, test
+from lab import cluster as local
+from lab.checks import Failure, require, wait_until
 
 ABSENT, FAILED, USAGE = 8, 1, 2
 LIMIT_S = 30

@@ -7,9 +7,11 @@ With small checkpoints and a short tail of the log, so that little must be writt
 import time
 
 from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume
-from harness import figure, kill, local, require, say, test, wait_until
-from load import Load
-from orders import MOVE_LEADER, order, order_checkpoint
+from harness import say, test
+from lab import cluster as local
+from lab.checks import figure, kill, require, wait_until
+from lab.load import Load
+from lab.orders import MOVE_LEADER, order, order_checkpoint
 
 AWAY = "s0.2"             # who is away
 OTHERS = ("s0.0", "s0.1")

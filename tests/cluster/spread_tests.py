@@ -1,8 +1,10 @@
 """--reads spread: every replica answers reads, and they are as current as the leader's."""
 
 import releases
-from harness import Place, figure, kill, local, require, say, test
-from load import Load
+from harness import say, test
+from lab import cluster as local
+from lab.checks import Place, figure, kill, require
+from lab.load import Load
 
 CALLS = 3000
 SERVERS = ("s0.0", "s0.1", "s0.2")

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 from typing import Any
 
 from client_tests import nobody, service
-from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, Place
-from harness import changed, figure, kill, local, require, run, test, wait_level, wait_until
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, changed, run, test
+from lab import cluster as local
+from lab.checks import Place, figure, kill, require, wait_level, wait_until
 
 FRUIT = ["GET fruit apple"]
 

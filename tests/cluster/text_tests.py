@@ -17,10 +17,11 @@ import shutil
 import subprocess
 import time
 
-import network
 import recipes
 from course_tests import TEXTS
-from harness import EXIT_OK, Skip, local, require, say, test
+from harness import EXIT_OK, Skip, say, test
+from lab import cluster as local, network
+from lab.checks import require
 
 BLOCK = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 SAID = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.M)

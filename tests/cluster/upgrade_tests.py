@@ -12,9 +12,9 @@ import subprocess
 
 import releases
 from directory_tests import flags_of, run_node
-from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_TOPOLOGY
-from harness import changed, in_own_network, require, run, test, wait_level, wait_until
-from load import Load
+from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_TOPOLOGY, changed, in_own_network, run, test
+from lab.checks import require, wait_level, wait_until
+from lab.load import Load
 
 CALLS = 100
 MOUNT_BYTES = 256 << 20

@@ -10,8 +10,9 @@ import threading
 
 import releases
 from client_tests import nobody, service
-from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, SANITIZER_ENV, WAIT_TIMEOUT_S, Failure, figure, local, require,
-                     run, test, wait_until)
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, Failure, figure, require, wait_until
 from shell_tests import Shell
 
 

@@ -7,8 +7,9 @@ import subprocess
 import sys
 
 from course_logs import TYPE_LINE
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE
-from harness import local, require, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, test
+from lab import cluster as local
+from lab.checks import require
 
 YCSB = os.path.join(local.ROOT, "tools", "ycsb")
 LIMIT_S = 120.0

@@ -1,6 +1,6 @@
 /* Undo logs: what a power loss takes away. One file per watched file, in MADKV_SHIM_UNDO, named by
  * device and inode; it outlives the process, as the page cache does, and the next one goes on with
- * it. tests/cluster/disks.py plays it back, once the process is dead.
+ * it. tools/lab/disks.py plays it back, once the process is dead.
  *
  *     text, one line:   the path of the file, as it was when the log began
  *     then records:     kind, offset, length, file size, size (u64 each), then `size` bytes

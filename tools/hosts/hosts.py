@@ -21,7 +21,7 @@ import collections
 import os
 import re
 
-import cluster
+from lab import cluster
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server

@@ -17,7 +17,7 @@ import datetime
 import json
 import os
 
-import measured
+from lab import measured
 import plots
 
 FACTS_FILE = "machine.json"  # in the project's log directory: the machine as it was at the runs

@@ -9,11 +9,10 @@ import subprocess
 import threading
 import time
 
-import cluster as local
+from lab import cluster as local, measured
+from lab.story import say
 import document
 import logs
-import measured
-from story import say
 
 TOOLS = {"bench": "benchmark", "fuzz": "fuzz", "testcase": "testcases"}
 CRASH_PAUSE_S = 1.5     # between a replica's end and its return, and the next one's end

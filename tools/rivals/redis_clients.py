@@ -13,9 +13,9 @@ from typing import NamedTuple
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-import cluster as local
-from measured import Measured, Progress
-from story import say
+from lab import cluster as local
+from lab.measured import Measured, Progress
+from lab.story import say
 # pylint: enable=wrong-import-position
 
 CONNECTIONS = (1, 50, 200)

@@ -17,10 +17,9 @@ import tempfile
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-import cluster as local
+from lab import cluster as local, story
+from lab.measured import Measured, cpu_s, median
 import redis_clients
-import story
-from measured import Measured, cpu_s, median
 # pylint: enable=wrong-import-position
 
 CLIENTS = 50

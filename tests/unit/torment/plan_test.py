@@ -7,7 +7,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools"))
-import torment_plan as plan  # pylint: disable=wrong-import-position
+from lab import schedule as plan  # pylint: disable=wrong-import-position
 
 SEEDS = 60
 SECONDS = 120.0
@@ -27,7 +27,7 @@ def schedules():
 
 
 class PlanTest(unittest.TestCase):
-    """See the top of tools/torment_plan.py."""
+    """See the top of tools/lab/schedule.py."""
 
     def test_a_seed_repeats_its_schedule_and_another_does_not(self):
         groups = groups_of(3)

@@ -17,7 +17,7 @@ import bisect
 import os
 import struct
 
-import cluster as local
+from lab import cluster as local
 
 SECTOR_BYTES = 512
 RECORD = struct.Struct("=5Q")   # kind, offset, length, file size, size: tests/shim/undo.c

@@ -1,4 +1,4 @@
-"""A network of its own for a cluster of tools/cluster.py, in which links can be cut.
+"""A network of its own for a cluster of tools/lab/cluster.py, in which links can be cut.
 
     network.enter()                               # first thing: this process moves in
     net = network.Network(names)                  # an address for each node, all on one bridge

@@ -20,12 +20,10 @@ import random
 import re
 import time
 
-import cluster as local
-import network
-import story
-from harness import Failure, replicas, require, wait_level, wait_until
-from load import Load
-from story import say
+from lab import cluster as local, story
+from lab.checks import Failure, replicas, require, wait_level, wait_until
+from lab.load import Load
+from lab.story import say
 
 MANAGERS, PARTITIONS = 3, 2
 CLIENTS, KEYS = 8, 6
@@ -247,7 +245,7 @@ def keys_by_partition(cluster, count, more=()):
 def under_load(place, title, rf=3, seed=1, quick=False, net=None, prepare=None):
     """A Scene, judged when its story ends: the record, the read-back, the nodes, their logs.
 
-    `place`: a harness.Place. `title`: of the record of calls, kept under /tmp/madkv-p3/chaos/, with the
+    `place`: a checks.Place. `title`: of the record of calls, kept under /tmp/madkv-p3/chaos/, with the
     protocol's name behind it if that was asked for.
     `quick`: for plans, to do things once. `net`: a network.Network, or None for loopback.
     `prepare`: a function of the cluster, called before anybody else calls it; its value is

@@ -13,9 +13,8 @@ import re
 import shutil
 import subprocess
 
-import cluster as local
-import measured
-from story import say
+from lab import cluster as local, measured
+from lab.story import say
 
 SECONDS = 8            # of load
 SAMPLE_SECONDS = 5     # of it, in the middle

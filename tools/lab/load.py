@@ -20,7 +20,8 @@ import subprocess
 import threading
 import time
 
-from harness import Failure, local, require, wait_until
+from lab import cluster as local
+from lab.checks import Failure, require, wait_until
 
 CALL_LIMIT_S = 120.0      # one call, through any fault of these tests
 WAIT_LIMIT_S = 120.0      # for the calls that a test waits for

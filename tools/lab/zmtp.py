@@ -10,7 +10,8 @@ import re
 import socket
 import struct
 
-from harness import local, require
+from lab import cluster as local
+from lab.checks import require
 
 TIMEOUT_S = 10.0
 MORE, LONG, COMMAND = 1, 2, 4

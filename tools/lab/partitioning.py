@@ -1,11 +1,11 @@
-"""Gives a cluster of tools/cluster.py another number of partitions, as an operator does it with madkv-admin."""
+"""Gives a cluster of tools/lab/cluster.py another number of partitions, as an operator does it with madkv-admin."""
 
 import json
 import shlex
 import subprocess
 from typing import Any
 
-import cluster as local
+from lab import cluster as local
 
 LIMIT_S = 600.0   # only ends a change that hangs
 

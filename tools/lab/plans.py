@@ -7,10 +7,9 @@ on is a Failure or a ClusterError.
 
 import time
 
-import cluster as local
-import network
-from harness import followers, hold, require
-from scene import NotRun
+from lab import cluster as local, network
+from lab.checks import followers, hold, require
+from lab.scene import NotRun
 
 WARM_UP_CALLS = 500
 CALLS_DURING = 400        # that each fault has to be lived through with

@@ -24,9 +24,7 @@ import sys
 import tempfile
 import time
 
-import cluster as local
-
-sys.dont_write_bytecode = True  # nothing of a run stays in the tree
+from lab import cluster as local
 
 RUN_LIMIT_S = 120.0          # beyond a run's own length
 COUNTS = struct.Struct("4Q")  # fdatasync, fsync, msync, durable writes; see flushes.c
@@ -46,7 +44,7 @@ def flush_library(build=None):
 
 
 class Measured(local.Cluster):
-    """A cluster of real processes (tools/cluster.py) that counts what its servers do."""
+    """A cluster of real processes (tools/lab/cluster.py) that counts what its servers do."""
 
     def __init__(self, managers=1, partitions=1, rf=3, **options):
         self._counts = None

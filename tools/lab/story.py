@@ -1,18 +1,11 @@
-"""What the demo, the demonstrations, the fuzzer and the chaos plans have in common.
-
-How they talk, how they end on a signal, and where the recorded load and the cluster's judge come
-from: tests/cluster has both, and the tools that break things on purpose use the very same ones.
-"""
+"""What the programs of tools/ have in common: their parameters, how they talk, and how they end."""
 
 import os
 import signal
 import subprocess
 import sys
 
-import cluster as local
-
-sys.dont_write_bytecode = True  # nothing of a run stays in the tree
-sys.path.insert(0, os.path.join(local.ROOT, "tests", "cluster"))
+from lab import cluster as local
 
 CALL_LIMIT_S = 60.0
 CHECK_LIMIT_S = 300.0

@@ -12,9 +12,8 @@ import os
 import subprocess
 import sys
 
-import cluster as local
-import measured
-from story import say
+from lab import cluster as local, measured
+from lab.story import say
 
 POINTS = [(workload, clients) for workload in "acw" for clients in (1, 10, 100)]
 FACTOR = 3

@@ -31,8 +31,8 @@ import sys
 import tempfile
 import time
 
-ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
-# `meson install` puts this file into PREFIX/share/madkv, without the tree.
+ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+# `meson install` puts this file into PREFIX/share/madkv/lab, without the tree.
 IS_INSTALLED = not os.path.isfile(os.path.join(ROOT, "meson.build"))
 HOST = "127.0.0.1"
 
@@ -138,7 +138,7 @@ class Topology:
 
         `protocol`: the servers'; else what MADKV_PROTOCOL says.
 
-        `hosts`: {node: address} of nodes that have one of their own (tools/network.py); the others
+        `hosts`: {node: address} of nodes that have one of their own (tools/lab/network.py); the others
         are on loopback.
         """
         self.managers = managers
@@ -376,7 +376,7 @@ class Cluster:
         `ports`: of a cluster that was founded before, as Topology takes them; its data in `directory` are kept.
         `network`: a network.Network that gives each node an address; else all are on loopback.
         `hosts`: {node: name or address} in place of loopback's number.
-        `disks`: a disks.Disks (tests/cluster) that makes the nodes' disks fail when told.
+        `disks`: a disks.Disks that makes the nodes' disks fail when told.
         `protocol`: the servers'; else what MADKV_PROTOCOL says.
         `before`: begins each node's command: a program that becomes the node, such as prlimit.
         """

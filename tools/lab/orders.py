@@ -1,7 +1,7 @@
 """Orders to nodes that were started with --allow_admin, as madkv-monitor gives them."""
 
-import zmtp
-from harness import figure, wait_until
+from lab import zmtp
+from lab.checks import figure, wait_until
 
 MOVE_LEADER, CHECKPOINT = 1, 2   # what an ADMIN asks for
 NOBODY = 255

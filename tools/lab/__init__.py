@@ -1,0 +1,26 @@
+"""The lab: all that the programs of tools/ and the cluster tests need to start, load, break and measure a cluster.
+
+It imports nothing from tests/. A program in tools/ finds it by itself; any other puts tools/ on its path.
+
+    A cluster
+        cluster       real processes on this machine, their clients and STATUS. `madkv-cluster` is installed with this
+                      module alone, so it imports no other
+        network       an address for each node, with links that can be cut or slowed
+        disks         disks that fail, stall, and lose what was not synced
+        partitioning  another number of partitions, as an operator orders it
+        orders, zmtp  messages to a node, written by hand
+    What must hold
+        checks        `require`, waits, what STATUS says of a node, and a cluster that is judged when it ends
+        load          clients that call at random, and their history for madkv-check
+        guests        the examples as a load, each with its invariant
+    Faults
+        scene         a cluster under load, in which each fault is proved and told
+        plans         the named plans of tools/chaos
+        schedule      the random plan of tools/torment
+    Figures
+        measured      a cluster that counts flushes and processor time, and the machine's own limits
+        regress       two builds side by side
+        profiling     perf's view of the servers
+    A program
+        story         its parameters, its output, and its end on a signal or an error
+"""

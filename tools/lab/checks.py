@@ -1,0 +1,173 @@
+"""What must hold of a cluster, for the tests and for the programs that break one on purpose.
+
+Nothing here sleeps in the hope that something is ready by then: what waits polls STATUS or counts answered calls,
+against a deadline. `hold` is the exception, for the few sentences of the contract that are about a stretch of time
+("no byte for ten seconds").
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import tempfile
+import threading
+import time
+from collections.abc import Callable, Iterator
+from typing import Any
+
+from lab import cluster as local
+
+WAIT_TIMEOUT_S = 60.0   # for anything a cluster has to do
+
+# What a sanitizer or an assertion writes into a log before it ends a process.
+BAD_WORDS = re.compile(r"Sanitizer|runtime error:|Assertion .* failed|: bug:|did not end in")
+# What a node says of others that do not belong to it: true only where a test lets some connect.
+STRANGER_WORDS = re.compile(r"it is no peer of this replica")
+# AddressSanitizer keeps so much freed memory back; 256 MB unless told, and every process would seem to grow.
+QUARANTINE = "quarantine_size_mb=8"
+SANITIZER_ENV = {"ASAN_OPTIONS": ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), QUARANTINE])),
+                 "UBSAN_OPTIONS": "halt_on_error=1:print_stacktrace=1",
+                 "TSAN_OPTIONS": "halt_on_error=0:suppressions=" + os.path.join(local.ROOT, "tests", "tsan.supp")}
+
+
+class Failure(Exception):
+    """Something was not as promised."""
+
+
+def require(condition: object, text: str) -> None:
+    """Like assert, but it stays on and says what was wrong."""
+    if not condition:
+        raise Failure(text)
+
+
+def hold(seconds: float) -> None:
+    """Lets a stretch of time pass that the tested sentence itself names. Never to synchronise."""
+    threading.Event().wait(seconds)
+
+
+def wait_until(what: str, condition: Callable[[], Any], timeout_s: float = WAIT_TIMEOUT_S) -> Any:
+    """Polls until `condition()` is true, and returns its value."""
+    deadline = time.monotonic() + timeout_s
+    while not (value := condition()):
+        require(time.monotonic() < deadline, f"not {what} within {timeout_s:g} s")
+        time.sleep(local.POLL_INTERVAL_S)
+    return value
+
+
+# -- clusters that are judged
+
+class Place:
+    """The directory of one test or run, and what runs in it."""
+
+    def __init__(self, name: str) -> None:
+        self.directory = tempfile.mkdtemp(prefix=f"madkv-{name[5:45]}-")
+        self._count = 0
+
+    def path(self, name: str) -> str:
+        """A path in it."""
+        return os.path.join(self.directory, name)
+
+    def remove(self) -> None:
+        """Takes it away, with everything in it."""
+        shutil.rmtree(self.directory, ignore_errors=True)
+
+    @contextlib.contextmanager
+    def cluster(self, managers: int = 3, partitions: int = 1, rf: int = 3, *,  # pylint: disable=invalid-name
+                strangers: bool = False, **options: Any) -> Iterator[local.Cluster]:
+        """A running cluster. It has to end well: no node ended by itself, every log is clean, and SIGTERM ends each
+        node that still runs with exit status 0. Unless `strangers` connect to it, no log tells of any."""
+        self._count += 1
+        env = {**SANITIZER_ENV, **options.pop("env", {})}
+        cluster = local.Cluster(managers, partitions, rf, env=env,
+                                directory=self.path(f"cluster{self._count}"), **options)
+        cluster.start()
+        with judged(cluster, strangers):
+            yield cluster
+
+
+@contextlib.contextmanager
+def judged(cluster: local.Cluster, strangers: bool = False) -> Iterator[local.Cluster]:
+    """Nodes at work, which have to end well, as Place.cluster says."""
+    logs = os.path.join(cluster.directory, "logs")
+    try:
+        yield cluster
+        cluster.check()
+    except BaseException:
+        cluster.stop(graceful=False)
+        raise
+    statuses = cluster.stop(graceful=True)
+    bad = {name: status for name, status in statuses.items() if status != 0}
+    require(not bad, f"SIGTERM ended nodes with statuses {bad}")
+    check_logs(logs)
+    if not strangers:
+        check_logs(logs, STRANGER_WORDS)
+
+
+def check_logs(directory: str, bad_words: re.Pattern[str] = BAD_WORDS) -> None:
+    """Requires that no log tells of a bug, or of something else that is not so."""
+    for name in sorted(os.listdir(directory)):
+        with open(os.path.join(directory, name), encoding="utf-8", errors="replace") as log:
+            for line in log:
+                require(not bad_words.search(line), f"{name}: {line.strip()}")
+
+
+# -- nodes
+
+def replicas(status: Any, group: str) -> Any:
+    """The replicas of a group in a STATUS picture."""
+    return next(entry["replicas"] for entry in status["groups"] if entry["group"] == group)
+
+
+def followers(cluster: local.Cluster, group: str) -> Any:
+    """Names of the replicas of `group` that STATUS calls followers, by the processes we started."""
+    leader = cluster.leader(group)
+
+    def find(status: Any) -> list[str] | None:
+        found = [replica["node"] for replica in replicas(status, group)
+                 if replica["up"] and replica["role"] == "follower"
+                 and replica["pid"] == cluster.pid(replica["node"])]
+        return found if leader not in found and len(found) > 0 else None
+    return cluster.wait_for(f"seen with followers ({group})", find, WAIT_TIMEOUT_S)
+
+
+def require_still_leads(cluster: local.Cluster, leader: str, text: str) -> None:
+    """Unless it gave a reason that no test is to blame for: on a busy machine a real disk stalls, too."""
+    require(cluster.leader(leader.partition(".")[0]) == leader or "its disk stalls" in cluster.log(leader),
+            f"{text}; {leader} said:\n{cluster.log(leader)[-1000:]}")
+
+
+def kill(cluster: local.Cluster, *names: str) -> int:
+    """SIGKILLs nodes that run, and makes sure that this is what ended them. Returns when, as Load counts time."""
+    for name in names:
+        require(cluster.is_running(name), f"{name} does not run, so it cannot be killed")
+    for name in names:
+        cluster.kill(name)
+    for name in names:
+        require(cluster.exit_status(name) == -9, f"{name} ended with {cluster.exit_status(name)}")
+    return time.monotonic_ns()
+
+
+def wait_level(cluster: local.Cluster, group: str) -> Any:
+    """Waits until every replica of `group` is up and has applied what any of them had at first; returns up to
+    which slot that is. (Followers apply several slots at once, so under load they are hardly ever equal.)"""
+    goal = []
+
+    def find(status: Any) -> Any:
+        found = replicas(status, group)
+        if not all(replica["up"] and replica["applied_slot"] is not None for replica in found):
+            return None   # or an applier is too busy to tell
+        applied = [replica["applied_slot"] for replica in found]
+        goal.append(max(applied))
+        return goal[0] if min(applied) >= goal[0] else None
+    return cluster.wait_for(f"level ({group})", find, WAIT_TIMEOUT_S)
+
+
+def figure(cluster: local.Cluster, name: str, figure_name: str) -> Any:
+    """One figure of a node's STATUS."""
+    def find(status: Any) -> list[Any] | None:
+        for entry in status["groups"]:
+            for replica in entry["replicas"]:
+                if replica["node"] == name and replica["up"]:
+                    return [replica["figures"].get(figure_name, 0)]
+        return None
+    return cluster.wait_for(f"told {figure_name} by {name}", find, WAIT_TIMEOUT_S)[0]
