@@ -21,6 +21,7 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         measured      a cluster that counts flushes and processor time, and the machine's own limits
         regress       two builds side by side
         profiling     perf's view of the servers
-    A program
-        story         its parameters, its output, and its end on a signal or an error
+    Programs
+        processes     other programs, run to their end or beside a block, and what /proc says of them
+        story         a program's own parameters, output, and end on a signal or an error
 """

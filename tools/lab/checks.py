@@ -12,7 +12,7 @@ import shutil
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from typing import Any
 
 from lab import cluster as local
@@ -45,23 +45,81 @@ def hold(seconds: float) -> None:
     threading.Event().wait(seconds)
 
 
-def wait_until(what: str, condition: Callable[[], Any], timeout_s: float = WAIT_TIMEOUT_S) -> Any:
+def poll(condition: Callable[[], Any], timeout_s: float, complaint: str,
+         interval_s: float = local.POLL_INTERVAL_S) -> Any:
     """Polls until `condition()` is true, and returns its value."""
     deadline = time.monotonic() + timeout_s
     while not (value := condition()):
-        require(time.monotonic() < deadline, f"not {what} within {timeout_s:g} s")
-        time.sleep(local.POLL_INTERVAL_S)
+        require(time.monotonic() < deadline, complaint)
+        time.sleep(interval_s)
     return value
+
+
+def wait_until(what: str, condition: Callable[[], Any], timeout_s: float = WAIT_TIMEOUT_S) -> Any:
+    """`poll` with the usual complaint."""
+    return poll(condition, timeout_s, f"not {what} within {timeout_s:g} s")
+
+
+def at_once(work: Callable[[Any], object], items: Iterable[Any]) -> None:
+    """Runs `work` on each item, in a thread each, and raises the first of their errors when all have ended."""
+    errors = []
+
+    def guarded(item: Any) -> None:
+        try:
+            work(item)
+        except Exception as error:  # pylint: disable=broad-except
+            errors.append(error)
+    threads = [threading.Thread(target=guarded, args=(item,), daemon=True) for item in items]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    if errors:
+        raise errors[0]
+
+
+@contextlib.contextmanager
+def at_work(work: Callable[[], object], pause_s: float = 0.0) -> Iterator[None]:
+    """A thread calls `work` again and again meanwhile, each time after that pause. No call may fail."""
+    is_over, problems = threading.Event(), []
+
+    def go_on() -> None:
+        try:
+            while not is_over.wait(pause_s):
+                work()
+        except Exception as error:  # pylint: disable=broad-except
+            problems.append(error)
+    thread = threading.Thread(target=go_on)
+    thread.start()
+    try:
+        yield
+    finally:
+        is_over.set()
+        thread.join()
+    require(not problems, f"the load ended: {problems}")
 
 
 # -- clusters that are judged
 
 class Place:
-    """The directory of one test or run, and what runs in it."""
+    """The directory of one test or run, and what runs in it. A `with` removes it in the end, unless it is kept."""
 
     def __init__(self, name: str) -> None:
         self.directory = tempfile.mkdtemp(prefix=f"madkv-{name[5:45]}-")
         self._count = 0
+        self._is_kept = False
+
+    def __enter__(self) -> "Place":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        if not self._is_kept:
+            self.remove()
+
+    def keep(self) -> str:
+        """It stays, for a look at what failed; returns the directory."""
+        self._is_kept = True
+        return self.directory
 
     def path(self, name: str) -> str:
         """A path in it."""
@@ -88,7 +146,7 @@ class Place:
 @contextlib.contextmanager
 def judged(cluster: local.Cluster, strangers: bool = False) -> Iterator[local.Cluster]:
     """Nodes at work, which have to end well, as Place.cluster says."""
-    logs = os.path.join(cluster.directory, "logs")
+    logs = os.path.join(str(cluster.directory), "logs")
     try:
         yield cluster
         cluster.check()
@@ -147,6 +205,12 @@ def kill(cluster: local.Cluster, *names: str) -> int:
     return time.monotonic_ns()
 
 
+def end(cluster: local.Cluster, name: str) -> None:
+    """SIGTERM; the node has to end by itself, with exit status 0."""
+    status = cluster.terminate(name)
+    require(status == 0, f"SIGTERM ended {name} with {local.describe_status(status)}")
+
+
 def wait_level(cluster: local.Cluster, group: str) -> Any:
     """Waits until every replica of `group` is up and has applied what any of them had at first; returns up to
     which slot that is. (Followers apply several slots at once, so under load they are hardly ever equal.)"""
@@ -162,12 +226,14 @@ def wait_level(cluster: local.Cluster, group: str) -> Any:
     return cluster.wait_for(f"level ({group})", find, WAIT_TIMEOUT_S)
 
 
+def figures_of(cluster: local.Cluster, name: str) -> Any:
+    """All figures of a node's STATUS, once it is up."""
+    def find(status: Any) -> Any:
+        node = local.nodes_in(status).get(name)
+        return node and node["up"] and node
+    return cluster.wait_for(f"told the figures by {name}", find, WAIT_TIMEOUT_S)["figures"]
+
+
 def figure(cluster: local.Cluster, name: str, figure_name: str) -> Any:
-    """One figure of a node's STATUS."""
-    def find(status: Any) -> list[Any] | None:
-        for entry in status["groups"]:
-            for replica in entry["replicas"]:
-                if replica["node"] == name and replica["up"]:
-                    return [replica["figures"].get(figure_name, 0)]
-        return None
-    return cluster.wait_for(f"told {figure_name} by {name}", find, WAIT_TIMEOUT_S)[0]
+    """One of them."""
+    return figures_of(cluster, name).get(figure_name, 0)

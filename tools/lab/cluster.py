@@ -83,6 +83,11 @@ def describe_status(status):
     return f"exit status {status}"
 
 
+def build_directory(build=None):
+    """`.build/<build>`; without `build`, the one that MADKV_BUILD names."""
+    return os.path.join(ROOT, ".build", build or os.environ.get("MADKV_BUILD") or "rel")
+
+
 def program_path(name, build=None):
     """Path of program `name` in build directory `.build/<build>`, or where it was installed with this file."""
     if IS_INSTALLED:
@@ -91,10 +96,9 @@ def program_path(name, build=None):
             raise ClusterError(f"no {name} on PATH: install it")
         return path
     build = build or os.environ.get("MADKV_BUILD") or "rel"
-    top = os.path.join(ROOT, ".build", build)
     for folder in ("", "manager", "server", "client", "tools", "tools/admin", "tools/monitor", "tools/bench",
                    "tools/inspect", "tools/check", "tools/rivals", "tools/hosts", "client/redis"):
-        path = os.path.join(top, folder, name)
+        path = os.path.join(build_directory(build), folder, name)
         if os.path.isfile(path) and os.access(path, os.X_OK):
             return path
     raise ClusterError(f"no {name} under .build/{build}: run tools/build {build}")
@@ -209,6 +213,12 @@ class Topology:
         return flags
 
 
+def alone_command(address, backer_path="none", build=None):
+    """Command of a whole service in one process: a server without managers."""
+    return [program_path("madkv-server", build), "--manager_addrs", "none", "--api_listen", address,
+            "--backer_path", backer_path]
+
+
 def monitor_command(manager_addrs, *flags, build=None):
     """Command that shows a cluster; flags such as --once or --json say how."""
     return [program_path("madkv-monitor", build), "--manager_addrs", manager_addrs, *flags]
@@ -229,7 +239,12 @@ def read_status(manager_addrs, build=None):
         monitor.communicate()
 
 
-def _with_parent(command):
+def nodes_in(status):
+    """{name: what a STATUS picture says of that node}."""
+    return {replica["node"]: replica for group in status["groups"] for replica in group["replicas"]}
+
+
+def with_parent(command):
     """`command`, SIGKILLed by the kernel when the thread that started it ends."""
     return ["setpriv", "--pdeathsig", "KILL", "--", *command]
 
@@ -241,7 +256,7 @@ _spawner = concurrent.futures.ThreadPoolExecutor(max_workers=1, thread_name_pref
 
 def start_with_parent(command, **options):
     """subprocess.Popen of a command that does not outlive this process."""
-    return _spawner.submit(lambda: subprocess.Popen(_with_parent(command), **options)).result()
+    return _spawner.submit(lambda: subprocess.Popen(with_parent(command), **options)).result()
 
 
 class Client:
@@ -513,6 +528,15 @@ class Cluster:
     def manager_addrs(self):
         """The list that clients are given."""
         return self.topology.manager_addrs
+
+    @property
+    def servers(self):
+        """Names of all servers."""
+        return [name for name in self.names if name[0] == "s"]
+
+    def command(self, program, *words, build=None):
+        """Command that runs a client program, such as madkv-admin, on this cluster."""
+        return [program_path(program, build), "--manager_addrs", self.manager_addrs, *words]
 
     def data_path(self, name):
         """Storage directory of a node."""

@@ -26,8 +26,7 @@ WRITE, DURABLE, SYNCED, LOST = 1, 2, 3, 4
 
 def shim_path(build=None):
     """The library, or None if this build has none (sanitizers)."""
-    build = build or os.environ.get("MADKV_BUILD") or "rel"
-    path = os.path.join(local.ROOT, ".build", build, "tests", "shim", "libmadkv_shim.so")
+    path = os.path.join(local.build_directory(build), "tests", "shim", "libmadkv_shim.so")
     return path if os.path.exists(path) else None
 
 

@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING
 
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
+from lab.processes import Ended, execute, read, write
 
 if TYPE_CHECKING:
     import madkv
@@ -50,14 +51,13 @@ PAUSE_S = 0.02  # between two commands of a writer
 
 def library_directory() -> str:
     """Where the build has libmadkv.so."""
-    return os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
+    return os.path.join(local.build_directory(), "client")
 
 
 def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
     """What a command of madkv-client or madkv-admin prints; it has to end well."""
-    done = subprocess.run([local.program_path(program), "--manager_addrs", managers, *words], input=stdin,
-                          capture_output=True, text=True, check=False)
-    require(done.returncode == 0, f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
+    done = execute([local.program_path(program), "--manager_addrs", managers, *words], stdin=stdin)
+    require(done.status == 0, f"{program} {' '.join(words)} ended with {done.status}: {done.stderr.strip()}")
     return done.stdout
 
 
@@ -100,12 +100,10 @@ class Guest(abc.ABC):
         except (OSError, ValueError, Failure) as error:
             self.problems.append(str(error))
 
-    def example(self, program: str, *words: str, allowed: tuple[int, ...] = (0,)) -> subprocess.CompletedProcess[str]:
+    def example(self, program: str, *words: str, allowed: tuple[int, ...] = (0,)) -> Ended:
         """Runs a program of client/examples/, which has to end with one of these statuses."""
-        command = [local.program_path("example-" + program), self.managers, *words]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
-        require(done.returncode in allowed,
-                f"{program} {' '.join(words)} ended with {done.returncode}: {done.stderr.strip()}")
+        done = execute([local.program_path("example-" + program), self.managers, *words])
+        require(done.status in allowed, f"{program} {' '.join(words)} ended with {done.status}: {done.stderr.strip()}")
         return done
 
 
@@ -115,13 +113,11 @@ class Programs(Guest):
 
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
         super().__init__(manager_addrs, prefix, directory)
-        self._held = os.path.join(directory, prefix + "held")
+        self._held = write(os.path.join(directory, prefix + "held"), "0\n")
         self._added: list[int] = []    # by processes that ended well
         self._ran: list[int] = []      # exit statuses of commands under the lock
         self._pushed: list[str] = []
         self._popped: list[str] = []
-        with open(self._held, "w", encoding="ascii") as file:
-            file.write("0\n")
 
     def uses(self) -> list[Callable[[], None]]:
         return [functools.partial(use, user)
@@ -130,7 +126,7 @@ class Programs(Guest):
     def _run(self, program: str, name: str, *words: str, allowed: tuple[int, ...] = (0,)) -> tuple[int, str]:
         """Exit status and output."""
         done = self.example(program, self.prefix + name, *words, allowed=allowed)
-        return done.returncode, done.stdout
+        return done.status, done.stdout
 
     # -- what they do
 
@@ -160,8 +156,7 @@ class Programs(Guest):
         _, total = self._run("counter", "visits", "0")
         added = sum(self._added)
         require(int(total) == added, f"the counter is {total.strip()} after {added} additions")
-        with open(self._held, encoding="ascii") as file:
-            held = int(file.read())
+        held = int(read(self._held))
         require(self._ran.count(0) <= held <= len(self._ran),
                 f"{held} commands counted themselves; {self._ran.count(0)} of {len(self._ran)} ended well")
         while (popped := self._run("queue", "mail", "pop", allowed=(0, EMPTY)))[0] == 0:
@@ -211,8 +206,8 @@ class Bank(Guest):
         source, target = random.sample(self._names, 2)
         amount = random.randint(1, BALANCE // 10)
         done = self.example("transfer", source, target, str(amount), allowed=(0, 1))
-        require(done.returncode == 0 or "has only" in done.stderr, done.stderr.strip())
-        if done.returncode == 0:
+        require(done.status == 0 or "has only" in done.stderr, done.stderr.strip())
+        if done.status == 0:
             self._moved.append((source, target, amount))
 
     def _require_sum(self, found: int, what: str) -> None:

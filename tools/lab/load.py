@@ -15,6 +15,7 @@ What stops a load is a count of calls, never time; the limits here only end a te
 """
 
 import collections
+import contextlib
 import random
 import subprocess
 import threading
@@ -22,6 +23,7 @@ import time
 
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
+from lab.processes import execute
 
 CALL_LIMIT_S = 120.0      # one call, through any fault of these tests
 WAIT_LIMIT_S = 120.0      # for the calls that a test waits for
@@ -279,12 +281,53 @@ class Load:
         check_history(self.path)
 
 
+@contextlib.contextmanager
+def judged_load(place, cluster, name="history", **options):
+    """A Load with its history in `place`, judged when it ends; before that its fresh keys are read back."""
+    with Load(cluster, place.path(name), **options) as load:
+        yield load
+    if load.fresh:
+        load.read_back()
+    load.judge()
+
+
+class Service:
+    """A service that runs already, as far as a Load needs a cluster. Its clients end with the `with`."""
+
+    def __init__(self, addrs, flag="--manager_addrs", log=None):
+        """`flag`, `log`: as local.Client takes them."""
+        self.addrs = addrs
+        self.flag = flag
+        self.log = log
+        self._clients = []
+
+    def client(self, name=""):
+        """A new client program."""
+        del name
+        self._clients.append(local.Client(self.addrs, log=self.log, flag=self.flag))
+        return self._clients[-1]
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for client in self._clients:
+            client.kill()
+
+
+def run_checker(path):
+    """(exit status, output) of madkv-check; a status of None: it took too long."""
+    try:
+        done = execute([local.program_path("madkv-check"), path], joined=True, timeout=CHECK_LIMIT_S)
+    except subprocess.TimeoutExpired:
+        return None, f"madkv-check did not end within {CHECK_LIMIT_S:g} s"
+    return done.status, done.stdout
+
+
 def check_history(path):
     """Requires that the history in that file is linearizable."""
-    done = subprocess.run([local.program_path("madkv-check"), path], check=False, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, timeout=CHECK_LIMIT_S)
-    require(done.returncode == 0, f"madkv-check {path} ended with {done.returncode}:\n"
-                                  f"{done.stdout.decode(errors='replace')[-3000:]}")
+    status, output = run_checker(path)
+    require(status == 0, f"madkv-check {path} ended with {status}:\n{output[-3000:]}")
 
 
 def history_line(call):

@@ -5,7 +5,7 @@
         run["tput"], run["p99_us"]                      # as madkv-bench --json says
         run["flushes_per_s"], run["flushes_per_commit"]
         run["cpu_us_per_op"], run["rss_bytes"]          # of all servers together
-    run["sent_bytes_per_op"]                        # {server: to other replicas}
+        run["sent_bytes_per_op"]                        # {server: to other replicas}
 
 Flushes are counted from outside the servers, by a library that is preloaded into them
 (tools/bench/flushes.c) and knows nothing of them; processor time and memory are the kernel's figures.
@@ -20,17 +20,15 @@ import shutil
 import statistics
 import struct
 import subprocess
-import sys
 import tempfile
 import time
 
-from lab import cluster as local
+from lab import cluster as local, story
+from lab.processes import cpu_s, execute, read, resident_bytes
 
 RUN_LIMIT_S = 120.0          # beyond a run's own length
 COUNTS = struct.Struct("4Q")  # fdatasync, fsync, msync, durable writes; see flushes.c
-TICKS_PER_S = os.sysconf("SC_CLK_TCK")
 TO_REPLICAS = re.compile(r"\.to_(acceptor|proposer|learner|streamer)_\d\.sent_bytes$")
-PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 
 
 def flush_library(build=None):
@@ -64,11 +62,6 @@ class Measured(local.Cluster):
             if self._counts:
                 shutil.rmtree(self._counts, ignore_errors=True)
 
-    @property
-    def servers(self):
-        """Names of all servers."""
-        return [name for name in self.names if name[0] == "s"]
-
     def flushes(self):
         """Flushes of all servers so far, or None: they are not counted in this build."""
         if not self._counts:
@@ -82,19 +75,16 @@ class Measured(local.Cluster):
     def commits(self):
         """Commits of all servers' logs so far, as they say."""
         def find(status):
-            found = [replica["figures"]["log.commits"] for group in status["groups"]
-                     for replica in group["replicas"]
-                     if replica["node"] in self.servers and "log.commits" in replica["figures"]]  # a busy thread tells none
+            found = [node["figures"]["log.commits"] for name, node in local.nodes_in(status).items()
+                     if name in self.servers and "log.commits" in node["figures"]]  # a busy thread tells none
             return [sum(found)] if len(found) == len(self.servers) else None
         return self.wait_for("told the commits", find)[0]
 
     def sent_bytes(self):
         """{server: bytes of messages that it has sent to other replicas so far}, as they say."""
         def find(status):
-            found = {replica["node"]: sum(number for name, number in replica["figures"].items()
-                                          if TO_REPLICAS.search(name))
-                     for group in status["groups"] for replica in group["replicas"]
-                     if replica["node"] in self.servers and replica["up"]}
+            found = {name: sum(number for what, number in node["figures"].items() if TO_REPLICAS.search(what))
+                     for name, node in local.nodes_in(status).items() if name in self.servers and node["up"]}
             return found if len(found) == len(self.servers) else None
         return self.wait_for("told what was sent", find)
 
@@ -110,11 +100,7 @@ class Measured(local.Cluster):
 
     def rss_bytes(self):
         """Resident memory of all servers."""
-        total = 0
-        for name in self.servers:
-            with open(f"/proc/{self.pid(name)}/statm", encoding="ascii") as file:
-                total += int(file.read().split()[1]) * PAGE_BYTES
-        return total
+        return sum(resident_bytes(self.pid(name)) for name in self.servers)
 
     def bench(self, workload, clients, seconds, *flags):
         """One run of madkv-bench straight at the service; loads the records before the first."""
@@ -139,8 +125,7 @@ class Measured(local.Cluster):
         return result
 
     def _run_bench(self, *flags, timeout_s=RUN_LIMIT_S):
-        command = [local.program_path("madkv-bench", self.build), "--manager_addrs",
-                   self.manager_addrs, "--json", *flags]
+        command = self.command("madkv-bench", "--json", *flags, build=self.build)
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                               check=False, timeout=timeout_s)
         self.check()
@@ -155,13 +140,6 @@ class Measured(local.Cluster):
         return result
 
 
-def cpu_s(pid):
-    """Processor time of a process so far, in user and kernel mode."""
-    with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / TICKS_PER_S
-
-
 def disk_flushes():
     """How often the disk below the directory for temporary files has been told to flush its cache since the machine was
     started, as the kernel's block layer counts it, or None: it does not for this one. Two that ask at the same time may
@@ -171,8 +149,7 @@ def disk_flushes():
     if os.path.exists(os.path.join(path, "partition")):
         path = os.path.dirname(path)
     try:
-        with open(os.path.join(path, "stat"), encoding="ascii") as file:
-            fields = file.read().split()
+        fields = read(os.path.join(path, "stat")).split()
     except FileNotFoundError:
         return None
     return int(fields[15]) if len(fields) > 15 and fields[15] != "0" else None
@@ -204,20 +181,22 @@ LIMITS = {  # of limits(), in words
 def machine():
     """The machine in a few words each: {what: value}."""
     facts = {"kernel": platform.release(), "processors": str(os.cpu_count())}
-    with open("/proc/cpuinfo", encoding="utf-8", errors="replace") as file:
-        if found := re.search(r"^model name\s*:\s*(.+)$", file.read(), re.M):
-            facts["processors"] += f" ({found[1]})"
-    with open("/proc/meminfo", encoding="ascii") as file:
-        total = int(re.search(r"^MemTotal:\s*(\d+) kB", file.read(), re.M)[1])
+    if found := re.search(r"^model name\s*:\s*(.+)$", read("/proc/cpuinfo"), re.M):
+        facts["processors"] += f" ({found[1]})"
+    total = int(re.search(r"^MemTotal:\s*(\d+) kB", read("/proc/meminfo"), re.M)[1])
     facts["memory"] = f"{total / 1024 / 1024:.0f} GiB"
     place = tempfile.gettempdir()
-    done = subprocess.run(["df", "--output=fstype,source", place], stdout=subprocess.PIPE,
-                          stderr=subprocess.DEVNULL, text=True, check=False)
-    if done.returncode == 0:
+    done = execute(["df", "--output=fstype,source", place])
+    if done.status == 0:
         facts["disk"] = f"{' on '.join(done.stdout.splitlines()[1].split())} ({place})"
-    with open("/proc/loadavg", encoding="ascii") as file:
-        facts["load before"] = " ".join(file.read().split()[:3])
+    facts["load before"] = " ".join(read("/proc/loadavg").split()[:3])
     return facts
+
+
+def say_conditions(facts, runs, seconds):
+    """The line below a table. `facts`: of `machine`."""
+    story.say("\n" + "; ".join(f"{what}: {value}" for what, value in facts.items())
+              + f". Medians of {runs} runs of {seconds} s.")
 
 
 def median(values):
@@ -245,16 +224,12 @@ class Progress:
         if self.done:
             took = time.monotonic() - self.began
             left = f", {took / self.done * (self.steps - self.done):.0f} s left"
-        self._show(f"{self.done + 1} of {self.steps}{left}: {what}")
+        story.show_progress(f"{self.done + 1} of {self.steps}{left}: {what}")
         self.done += 1
 
     def end(self):
         """All is done."""
-        self._show("")
-
-    def _show(self, text):
-        if sys.stderr.isatty():
-            print(f"\r\033[K{text}", end="", file=sys.stderr, flush=True)
+        story.show_progress("")
 
 
 def figure(run):

@@ -25,8 +25,10 @@ payload pass, so that one direction is cut and the other goes on as if nothing h
 import json
 import os
 import shutil
-import subprocess
 import sys
+
+from lab import cluster as local
+from lab.processes import execute
 
 os.environ["PATH"] += ":/usr/sbin:/sbin"  # where ip and nft are, and a user's PATH does not lead
 
@@ -44,7 +46,7 @@ WORDS = {OUT: "outgoing packets", IN: "incoming packets", BOTH: "all packets"}
 PAYLOAD = "meta length > 80"
 
 
-class NetworkError(Exception):
+class NetworkError(local.ClusterError):
     """The network cannot be had here; the text says why."""
 
 
@@ -60,12 +62,9 @@ def why_not():
     if missing:
         return f"{', '.join(missing)} not found: install iproute2 and nftables"
     probe = "ip link add madkv-probe type bridge && nft add table inet madkv_probe"
-    done = subprocess.run([*namespaces(), "sh", "-c", probe], check=False,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT)
-    if done.returncode != 0:
-        said = done.stdout.decode(errors="replace").strip()
-        return f"this machine allows no network namespaces (are you root?): {said}"
+    done = execute([*namespaces(), "sh", "-c", probe], joined=True)
+    if done.status != 0:
+        return f"this machine allows no network namespaces (are you root?): {done.stdout.strip()}"
     return ""
 
 
@@ -86,10 +85,8 @@ def enter():
 
 def _run(*command, stdin=None):
     """Output of a command that has to succeed."""
-    done = subprocess.run(command, check=False, input=stdin, stdin=None if stdin else
-                          subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                          text=True)
-    if done.returncode != 0:
+    done = execute(command, stdin=stdin)
+    if done.status != 0:
         raise NetworkError(f"{' '.join(command)}: {done.stderr.strip()}")
     return done.stdout
 

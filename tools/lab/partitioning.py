@@ -6,25 +6,24 @@ import subprocess
 from typing import Any
 
 from lab import cluster as local
+from lab.processes import execute
 
 LIMIT_S = 600.0   # only ends a change that hangs
 
 
-def command(cluster: local.Cluster, count: int, *words: str) -> list[str]:
+def command(cluster: local.Cluster, count: int, *words: str) -> Any:
     """The command that orders so many partitions, and prints lines of JSON."""
-    return [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "--json", "partitions",
-            str(count), *words]
+    return cluster.command("madkv-admin", "--json", "partitions", str(count), *words)
 
 
 def run(cluster: local.Cluster, count: int, *words: str) -> list[dict[str, Any]]:
     """What that command prints; it has to end well."""
     try:
-        done = subprocess.run(command(cluster, count, *words), stdin=subprocess.DEVNULL, capture_output=True,
-                              text=True, timeout=LIMIT_S, check=False)
+        done = execute(command(cluster, count, *words), timeout=LIMIT_S)
     except subprocess.TimeoutExpired as late:
         raise local.ClusterError(f"partitions {count} did not end; it said {(late.stdout or b'')[-500:]!r}") from late
-    if done.returncode != 0:
-        raise local.ClusterError(f"partitions {count} ended with {done.returncode}: {done.stderr.strip()}")
+    if done.status != 0:
+        raise local.ClusterError(f"partitions {count} ended with {done.status}: {done.stderr.strip()}")
     return [json.loads(line) for line in done.stdout.splitlines()]
 
 
@@ -51,7 +50,7 @@ def start(cluster: local.Cluster, servers: dict[str, list[str]]) -> None:
 
 def stop_emptied(cluster: local.Cluster, count: int) -> None:
     """Ends the servers of the partitions from `count` on."""
-    for name in [name for name in cluster.names if name[0] == "s" and int(name[1:].partition(".")[0]) >= count]:
+    for name in [name for name in cluster.servers if int(name[1:].partition(".")[0]) >= count]:
         cluster.remove(name)
 
 

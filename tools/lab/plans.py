@@ -1,19 +1,17 @@
 """The plans of tools/chaos: what is broken, when, and how it is proved to have been broken.
 
 A plan is a function of a Scene (scene.py), which knows how to break things and to prove it. It
-returns with everything put right again. A proof that fails is a NotRun; a cluster that does not go
-on is a Failure or a ClusterError.
+begins under a load that is in full swing, and returns with everything put right again. A proof that
+fails is a NotRun; a cluster that does not go on is a Failure or a ClusterError.
 """
 
 import time
 
-from lab import cluster as local, network
+from lab import network
 from lab.checks import followers, hold, require
 from lab.scene import NotRun
 
-WARM_UP_CALLS = 500
 CALLS_DURING = 400        # that each fault has to be lived through with
-CALLS_BETWEEN = 150
 CUT_S = 3.0               # the shortest cut: longer than an election and the client's patience
 PAUSE_S = 3.0
 NEW_CLIENTS = 10
@@ -26,7 +24,6 @@ DEAF, MUTE = "hears nothing from its peers", "is not heard by its peers"
 
 def plan_leader(scene):
     """kill -9 of a partition's leader, in turns."""
-    scene.go_on(WARM_UP_CALLS)
     for number in range(scene.rounds(6)):
         group = scene.partitions[number % len(scene.partitions)]
         victim = scene.cluster.leader(group)
@@ -41,7 +38,6 @@ def plan_leader(scene):
 
 def plan_followers(scene):
     """kill -9 of as many followers as can be spared, in every partition at once."""
-    scene.go_on(WARM_UP_CALLS)
     for _ in range(scene.rounds(3)):
         victims = []
         for group in scene.partitions:
@@ -58,16 +54,13 @@ def plan_followers(scene):
 def plan_rolling(scene):
     """SIGTERM and a new start for every node, one after the other. The quick form runs beside other clusters, so it
     leaves the bound on a client's wait to tests/cluster/handover_tests.py, which runs alone."""
-    scene.go_on(WARM_UP_CALLS)
     for victim in scene.cluster.names:
         role = scene.role(victim)
         if role not in ("leader", "follower"):
             raise NotRun(f"STATUS shows {victim} as {role}; expected leader or follower")
-        scene.note_faults()
-        status = scene.cluster.terminate(victim)
-        require(status == 0, f"SIGTERM ended {victim} with {local.describe_status(status)}")
+        scene.terminate(victim)
         scene.tell(f"SIGTERM ended {victim}, {role} according to STATUS")
-        scene.go_on(CALLS_BETWEEN)
+        scene.go_on()
         scene.restart(victim)
         scene.cluster.wait_healthy()
     scene.heal()
@@ -80,7 +73,6 @@ def plan_rolling(scene):
 
 def plan_pause(scene):
     """SIGSTOP of a leader, who wakes up believing that he leads; then of followers."""
-    scene.go_on(WARM_UP_CALLS)
     for number in range(scene.rounds(3)):
         group = scene.partitions[number % len(scene.partitions)]
         victim = scene.cluster.leader(group)
@@ -125,7 +117,6 @@ def cut_for_a_while(scene, name, others, directions, payload_only=False, success
 
 def plan_partition(scene):
     """Cuts in both directions; clients reach the victim still, or they do not."""
-    scene.go_on(WARM_UP_CALLS)
     for _ in range(scene.rounds(2)):
         victim = scene.cluster.leader("s0")
         scene.tell(f"{victim}, leader of s0 according to STATUS, loses its peers; clients still reach it")
@@ -145,7 +136,6 @@ def plan_partition(scene):
 
 def plan_oneway(scene):
     """Cuts in one direction. A leader that speaks but hears nobody must be replaced."""
-    scene.go_on(WARM_UP_CALLS)
     for number in range(scene.rounds(2)):
         group = scene.partitions[number % len(scene.partitions)]
         for directions, payload_only, word in ((network.IN, True, DEAF), (network.OUT, True, MUTE),
@@ -162,7 +152,6 @@ def plan_oneway(scene):
 
 def plan_managers(scene):
     """Managers die while clients join and a server comes back."""
-    scene.go_on(WARM_UP_CALLS)
     for number in range(scene.rounds(3)):
         leader = scene.cluster.leader("m")
         scene.kill(leader)
@@ -188,7 +177,6 @@ def plan_managers(scene):
 
 def plan_unmanaged(scene):
     """A replica loses sight of the managers alone. A chain cuts it out; others start without them."""
-    scene.go_on(WARM_UP_CALLS)
     for number in range(scene.rounds(3)):
         group = scene.partitions[number % len(scene.partitions)]
         leader = scene.cluster.leader(group)
@@ -234,7 +222,7 @@ def storm_of_some(scene):
         scene.pause(victim)
     scene.tell("; ".join(([f"kill -9 of {', '.join(dead)}"] if dead else [])
                          + ([f"SIGSTOP of {', '.join(stopped)}"] if stopped else [])))
-    scene.go_on(CALLS_BETWEEN)
+    scene.go_on()
     for victim in stopped:
         scene.cluster.resume(victim)
     scene.restart(*dead)
@@ -253,7 +241,6 @@ def storm_of_all(scene, names, what):
 
 def plan_storm(scene):
     """A random mix, the same for the same seed."""
-    scene.go_on(WARM_UP_CALLS)
     events = STORM_EVENTS_QUICK if scene.quick else STORM_EVENTS
     for number in range(events):
         if number == events // 3:

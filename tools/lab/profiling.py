@@ -14,6 +14,8 @@ import shutil
 import subprocess
 
 from lab import cluster as local, measured
+from lab.checks import figures_of
+from lab.processes import execute, write
 from lab.story import say
 
 SECONDS = 8            # of load
@@ -48,12 +50,9 @@ def sampled(pids):
 
 def perf_text(name, *words):
     """perf's answer about the samples, kept in a file as well."""
-    done = subprocess.run(["perf", *words, "-i", path_of("perf.data")], stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True, check=False,
-                          errors="replace")
+    done = execute(["perf", *words, "-i", path_of("perf.data")])
     if name:
-        with open(path_of(name), "w", encoding="utf-8") as file:
-            file.write(done.stdout)
+        write(path_of(name), done.stdout)
     return done.stdout
 
 
@@ -87,16 +86,6 @@ def draw():
     return None
 
 
-def figures(cluster):
-    """The leader's figures, by name."""
-    leader = cluster.leader("s0")
-
-    def find(status):
-        return [replica["figures"] for group in status["groups"] for replica in group["replicas"]
-                if replica["node"] == leader and replica["up"]]
-    return cluster.wait_for("told the figures", find)[0]
-
-
 def stages(before, after):
     """Lines: how often each stage was passed meanwhile, and the mean time it took."""
     lines = []
@@ -120,17 +109,15 @@ def profile(workload="a", clients=10, factor=3):
     os.makedirs(DIRECTORY)
     with measured.Measured(rf=factor) as cluster:
         cluster.bench("c", 1, 1)  # loads the records
-        before = figures(cluster)
+        before = figures_of(cluster, cluster.leader("s0"))
         with sampled([cluster.pid(name) for name in cluster.servers]):
             result = cluster.bench(workload, clients, SECONDS)
-        table = stages(before, figures(cluster))
-    with open(path_of("stages.txt"), "w", encoding="utf-8") as file:
-        file.write("\n".join(table) + "\n")
+        table = stages(before, figures_of(cluster, cluster.leader("s0")))
+    write(path_of("stages.txt"), "\n".join(table) + "\n")
     report = perf_text("report.txt", "report", "--stdio", "--no-children", "-g", "none", "--sort",
                        "comm,dso,symbol")
     folded = fold(perf_text(None, "script", "-F", "comm,tid,ip,sym,dso"))
-    with open(path_of("folded.txt"), "w", encoding="utf-8") as file:
-        file.writelines(f"{stack} {count}\n" for stack, count in sorted(folded.items()))
+    write(path_of("folded.txt"), "".join(f"{stack} {count}\n" for stack, count in sorted(folded.items())))
     say(f"workload {workload.upper()}, {clients} clients, rf {factor}: {result['tput']:,.0f} a second, "
         f"{result['cpu_us_per_op']:.0f} us of server CPU each; leader's stages:")
     say("\n".join("  " + line for line in table))

@@ -10,10 +10,10 @@ What is said of a point is the ratio of the medians, B to A, and how far apart t
 
 import os
 import subprocess
-import sys
 
 from lab import cluster as local, measured
-from lab.story import say
+from lab.processes import execute
+from lab.story import say, show_progress
 
 POINTS = [(workload, clients) for workload in "acw" for clients in (1, 10, 100)]
 FACTOR = 3
@@ -24,9 +24,8 @@ REVISIONS = os.path.join(local.ROOT, ".build", "revisions")
 
 def git(*words):
     """What git says, or None: it fails."""
-    done = subprocess.run(["git", "-C", local.ROOT, *words], stdout=subprocess.PIPE,
-                          stderr=subprocess.DEVNULL, text=True, check=False)
-    return done.stdout.strip() if done.returncode == 0 else None
+    done = execute(["git", "-C", local.ROOT, *words])
+    return done.stdout.strip() if done.status == 0 else None
 
 
 def build_of(name):
@@ -71,10 +70,8 @@ def regress(first, second, rounds=ROUNDS, seconds=SECONDS):
             for point in POINTS:
                 for which in (0, 1) if number % 2 == 0 else (1, 0):
                     taken[point, which].append(clusters[which].bench(*point, seconds))
-            if sys.stderr.isatty():
-                print(f"\r\033[Kround {number + 1} of {rounds}", end="", file=sys.stderr, flush=True)
-    if sys.stderr.isatty():
-        print("\r\033[K", end="", file=sys.stderr, flush=True)
+            show_progress(f"round {number + 1} of {rounds}")
+    show_progress("")
     say(f"A is {first}, B is {second}; rf {FACTOR}, medians of {rounds} rounds of {seconds} s; "
         "B/A above 1 means that B is faster (ops/s) or slower (p99)")
     say(f"{'workload':8} {'clients':>7} {'A ops/s':>9} {'B ops/s':>9} {'B/A':>6} {'rounds':>13} "

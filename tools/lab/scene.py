@@ -21,14 +21,16 @@ import re
 import time
 
 from lab import cluster as local, story
-from lab.checks import Failure, replicas, require, wait_level, wait_until
+from lab.checks import Failure, end, replicas, require, wait_level, wait_until
 from lab.load import Load
+from lab.processes import stat, write
 from lab.story import say
 
 MANAGERS, PARTITIONS = 3, 2
 CLIENTS, KEYS = 8, 6
 FRESH_SHARE = 0.1            # of the calls: a key written once, for the read-back at the end
 GUARDED_SHARE = 0.1          # of the others: a CAS on the value that the client saw last
+LOAD = {"clients": CLIENTS, "keys": KEYS, "fresh": FRESH_SHARE, "guarded": GUARDED_SHARE}
 CALLS_AFTER_FAULT = 1000     # answered during and after the first fault: fewer make no test
 CALLS_BETWEEN = 150
 FAULT_TIMEOUT_S = 30.0
@@ -67,11 +69,6 @@ class Scene:
     def is_chain(self):
         """Do the partitions run as chains?"""
         return self.cluster.topology.protocol == local.CHAIN
-
-    @property
-    def servers(self):
-        """Names of all servers."""
-        return [name for name in self.cluster.names if name[0] == "s"]
 
     @property
     def partitions(self):
@@ -145,6 +142,11 @@ class Scene:
             if (status := self.cluster.exit_status(name)) != -9:
                 raise NotRun(f"{name} ended with {local.describe_status(status)}, not by the kill")
 
+    def terminate(self, name):
+        """SIGTERM; the node has to end in good order."""
+        self.note_faults()
+        end(self.cluster, name)
+
     def restart(self, *names):
         """Starts nodes again on their directories."""
         for name in names:
@@ -154,13 +156,8 @@ class Scene:
         """SIGSTOP; the process's state proves it."""
         self.note_faults()
         self.cluster.pause(name)
-        pid = self.cluster.pid(name)
-
-        def is_stopped():
-            with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-                return file.read().rpartition(")")[2].split()[0] == "T"
         try:
-            wait_until("stopped", is_stopped, FAULT_TIMEOUT_S)
+            wait_until("stopped", lambda: stat(self.cluster.pid(name))[:1] == ["T"], FAULT_TIMEOUT_S)
         except Failure as error:
             raise NotRun(f"{name} was sent SIGSTOP and is {error}") from error
 
@@ -254,14 +251,12 @@ def under_load(place, title, rf=3, seed=1, quick=False, net=None, prepare=None):
     protocol = local.protocol_of_environment()
     title += "" if protocol == local.MULTIPAXOS else "-" + protocol
     history = os.path.join(story.output_directory("chaos"), title + ".history")
-    with open(history, "w", encoding="ascii"):
-        pass  # that it cannot be written is better known now than at the end
+    write(history, "")  # that it cannot be written is better known now than at the end
     with place.cluster(MANAGERS, PARTITIONS, rf, network=net) as cluster:
         prepared = prepare(cluster) if prepare else None
         say(f"    up: {MANAGERS} managers, {PARTITIONS} partitions of {rf} replicas; "
             f"{CLIENTS} clients call it; all calls are recorded in {history}")
-        load = Load(cluster, history, clients=CLIENTS, keys=KEYS, fresh=FRESH_SHARE, seed=seed,
-                    guarded=GUARDED_SHARE)
+        load = Load(cluster, history, seed=seed, **LOAD)
         scene = Scene(cluster, load, seed, quick)
         scene.prepared = prepared
         try:

@@ -6,17 +6,17 @@ import subprocess
 import sys
 
 from lab import cluster as local
+from lab.checks import Failure, require
 
 CALL_LIMIT_S = 60.0
-CHECK_LIMIT_S = 300.0
 OUTPUT_ROOT = "/tmp/madkv-"   # and the project: p1, p2, p3
 SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+PROBLEM_LINES_MAX = 60
+# What may go wrong without a bug in the program itself.
+ERRORS = (Failure, local.ClusterError, OSError, subprocess.SubprocessError)
 
-LINEARIZABLE, VIOLATION = 0, 1  # exit statuses of madkv-check
-
-
-class Wrong(Exception):
-    """Something was not as promised."""
+class Usage(Exception):
+    """What is wrong with a program's parameters."""
 
 
 _log = []   # the file that say() writes to beside stdout, once there is one
@@ -40,12 +40,33 @@ def say(text):
         forget_stdout()
 
 
+def say_row(*cells):
+    """A row of a table in markdown."""
+    say("|" + "".join(f" {cell} |" if cell != "" else " |" for cell in cells))
+
+
+def say_head(*cells):
+    """The first row of such a table, and the rule below it."""
+    say_row(*cells)
+    say("|---" * len(cells) + "|")
+
+
+def show_progress(text):
+    """In place of the last such line, if stderr is a terminal; "" takes it away."""
+    if sys.stderr.isatty():
+        print(f"\r\033[K{text}", end="", file=sys.stderr, flush=True)
+
+
+def first_lines(problem):
+    """As much of a long text or error as a person reads."""
+    return "\n".join(str(problem).splitlines()[:PROBLEM_LINES_MAX])
+
+
 def expect(client, call, answer):
     """Run one call, show it, and compare its answer (lines)."""
     lines = client.call(call, CALL_LIMIT_S)
     show(call, lines)
-    if lines != answer:
-        raise Wrong(f"{call} was answered {lines}; expected {answer}")
+    require(lines == answer, f"{call} was answered {lines}; expected {answer}")
 
 
 def show(call, lines):
@@ -53,17 +74,6 @@ def show(call, lines):
     say(f"    > {call}")
     for line in lines:
         say(f"      {line}")
-
-
-def check_history(path):
-    """(exit status, output) of madkv-check; a status of None: it took too long."""
-    try:
-        done = subprocess.run([local.program_path("madkv-check"), path], check=False,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, timeout=CHECK_LIMIT_S)
-    except subprocess.TimeoutExpired:
-        return None, f"madkv-check did not end within {CHECK_LIMIT_S:g} s"
-    return done.returncode, done.stdout.decode(errors="replace").strip()
 
 
 def output_directory(name, project="p3"):
@@ -125,6 +135,49 @@ def refuse(recipe, problem, example):
     print(f"madkv: {recipe}: {problem}; for example: just {recipe} {example}".rstrip(),
           file=sys.stderr)
     return 2
+
+
+def number_above_0(word, name):
+    """That parameter as a number."""
+    if not (word.isascii() and word.isdigit() and int(word) > 0):
+        raise Usage(f"{name} is '{word}'; expected a number above 0")
+    return int(word)
+
+
+def take_value(words, flag, missing):
+    """Takes a flag and its value out of the list. Returns the value, `missing` if there is none, and None if there is
+    no such flag."""
+    if flag not in words:
+        return None
+    at = words.index(flag)
+    value = (words[at + 1:] or [missing])[0]
+    del words[at:at + 2]
+    return value
+
+
+def first_word(program, name, choices):
+    """(first parameter, the others). Ends the program with one line unless the first is among the choices."""
+    word, *rest = sys.argv[1:] or [""]
+    if word not in choices:
+        print(f"madkv: {program}: {name} is '{word}'; expected {words_of(tuple(choices))}", file=sys.stderr)
+        sys.exit(2)
+    return word, rest
+
+
+def run(name, main, manual=None, example=""):
+    """Ends the program with the exit status that `main` returns, or with one line about an error. With --help it
+    prints the `manual` instead. `example`: a recipe with parameters that work, for the line about a Usage."""
+    try:
+        if manual and "--help" in sys.argv:
+            print(manual.strip())
+            sys.exit(0)
+        sys.exit(main())
+    except Usage as problem:
+        print(f"madkv: {name}: {problem}" + (f"; for example: just {example}" if example else ""), file=sys.stderr)
+        sys.exit(2)
+    except ERRORS as error:
+        print(f"madkv: {name}: {error}", file=sys.stderr)
+        sys.exit(1)
 
 
 def end_on_signals():

@@ -4,19 +4,18 @@ the recipes run. A log is what says that a run is done, so that stopping in the 
 import contextlib
 import json
 import os
-import socket
 import subprocess
 import threading
 import time
 
 from lab import cluster as local, measured
+from lab.processes import running, wait_listening
 from lab.story import say
 import document
 import logs
 
 TOOLS = {"bench": "benchmark", "fuzz": "fuzz", "testcase": "testcases"}
 CRASH_PAUSE_S = 1.5     # between a replica's end and its return, and the next one's end
-READY_LIMIT_S = 30.0
 TOOK_FILE = "took.json"  # in the project's log directory: seconds that each run took
 
 
@@ -47,30 +46,12 @@ def single(run):
     """One server in memory, without managers."""
     del run
     address = f"{local.HOST}:{local.free_ports(1)[0]}"
-    command = ["setpriv", "--pdeathsig", "KILL", "--", local.program_path("madkv-server"),
-               "--manager_addrs", "none", "--api_listen", address, "--backer_path", "none"]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL) as process:
-        try:
-            wait_for_listener(address, process)
-            yield address, None
-        finally:
-            process.terminate()
+    with running(local.alone_command(address)) as process:
+        wait_listening(process, address, f"no server listens on {address}")
+        yield address, None
 
 
 SERVICES = {"replicated": replicated, "partitioned": partitioned, "single": single}
-
-
-def wait_for_listener(address, process):
-    """Until the server takes connections."""
-    host, _, port = address.rpartition(":")
-    deadline = time.monotonic() + READY_LIMIT_S
-    while process.poll() is None and time.monotonic() < deadline:
-        with contextlib.suppress(OSError):
-            socket.create_connection((host, int(port)), timeout=1).close()
-            return
-        time.sleep(local.POLL_INTERVAL_S)
-    raise local.ClusterError(f"no server listens on {address}")
 
 
 class Crashes:

@@ -3,10 +3,7 @@
 import contextlib
 import csv
 import os
-import socket
-import subprocess
 import sys
-import time
 from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
@@ -15,7 +12,8 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 # pylint: disable=wrong-import-position
 from lab import cluster as local
 from lab.measured import Measured, Progress
-from lab.story import say
+from lab.processes import execute, running, wait_listening
+from lab.story import say, say_head, say_row
 # pylint: enable=wrong-import-position
 
 CONNECTIONS = (1, 50, 200)
@@ -24,7 +22,6 @@ KEYS = 100_000
 VALUE_BYTES = 1000
 PROBE_CALLS = 20        # of each connection, before the run that counts
 RUN_LIMIT_S = 120.0
-START_LIMIT_S = 30.0
 
 Point = tuple[str, int, int]
 POINTS: list[Point] = [(command, depth, connections)
@@ -34,12 +31,11 @@ POINTS: list[Point] = [(command, depth, connections)
 def run(port: int, point: Point, calls: int, keys: int = KEYS) -> tuple[float, float]:
     """Commands a second, and the 99th percentile in ms, of so many commands."""
     command, depth, connections = point
-    done = subprocess.run(["redis-benchmark", "-p", str(port), "-t", command.lower(), "-P", str(depth), "-c",
-                           str(connections), "-n", str(calls), "-r", str(keys), "-d", str(VALUE_BYTES), "--csv"],
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                          check=False, timeout=RUN_LIMIT_S)
+    done = execute(["redis-benchmark", "-p", str(port), "-t", command.lower(), "-P", str(depth), "-c", str(connections),
+                    "-n", str(calls), "-r", str(keys), "-d", str(VALUE_BYTES), "--csv"],
+                   joined=True, timeout=RUN_LIMIT_S)
     rows = list(csv.DictReader(done.stdout.splitlines()))
-    if done.returncode != 0 or len(rows) != 1 or not rows[0].get("p99_latency_ms"):
+    if done.status != 0 or len(rows) != 1 or not rows[0].get("p99_latency_ms"):
         raise local.ClusterError(f"redis-benchmark: {done.stdout.strip()}")
     return float(rows[0]["rps"]), float(rows[0]["p99_latency_ms"])
 
@@ -68,26 +64,10 @@ def madkv_redis() -> Iterator[int]:
 def door_before_cluster() -> Iterator[tuple[Measured, Door]]:
     """Starts three replicas and a madkv-redis before them."""
     port = local.free_ports(1)[0]
-    with Measured(rf=3) as cluster:
-        with local.start_with_parent([local.program_path("madkv-redis"), "--manager_addrs", cluster.manager_addrs,
-                                      "--listen", f"{local.HOST}:{port}"], stdin=subprocess.DEVNULL,
-                                     stderr=subprocess.DEVNULL) as process:
-            try:
-                deadline = time.monotonic() + START_LIMIT_S
-                while not answers(port):
-                    if process.poll() is not None or time.monotonic() > deadline:
-                        raise local.ClusterError("madkv-redis does not serve")
-                    time.sleep(local.POLL_INTERVAL_S)
-                yield cluster, Door(process.pid, port)
-            finally:
-                process.kill()
-
-
-def answers(port: int) -> bool:
-    """Whether somebody listens there."""
-    with contextlib.suppress(OSError), socket.create_connection((local.HOST, port)):
-        return True
-    return False
+    address = f"{local.HOST}:{port}"
+    with Measured(rf=3) as cluster, running(cluster.command("madkv-redis", "--listen", address)) as process:
+        wait_listening(process, address, "madkv-redis does not serve")
+        yield cluster, Door(process.pid, port)
 
 
 def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: int) -> None:
@@ -96,9 +76,8 @@ def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds
     progress = Progress(len(stores) * len(POINTS))
     say("\nThe same two under redis-benchmark, with values of 1 KB and 1, 50 and 200 connections; -P 16: each sends 16 "
         "commands before it reads an answer. Commands a second (99th percentile in ms):\n")
-    say("| | " + " | ".join(f"{command}{' -P 16' if depth > 1 else ''}, {connections}"
-                            for command, depth, connections in POINTS) + " |")
-    say("|---" * (len(POINTS) + 1) + "|")
+    say_head("", *(f"{command}{' -P 16' if depth > 1 else ''}, {connections}"
+                   for command, depth, connections in POINTS))
     for name, start in stores.items():
         cells = []
         with start() as port:
@@ -106,5 +85,5 @@ def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds
                 progress.step(f"{name}, {point[0]}, {point[2]} connections")
                 rate, p99 = measure(port, point, seconds)
                 cells.append(f"{rate:,.0f} ({p99:.1f})")
-        say(f"| {name} | " + " | ".join(cells) + " |")
+        say_row(name, *cells)
     progress.end()

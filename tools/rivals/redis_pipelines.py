@@ -17,9 +17,10 @@ import tempfile
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-from lab import cluster as local, story
-from lab.measured import Measured, cpu_s, median
 import redis_clients
+from lab import story
+from lab.measured import Measured, median
+from lab.processes import cpu_s
 # pylint: enable=wrong-import-position
 
 CLIENTS = 50
@@ -52,26 +53,18 @@ def measure(keys: int, seconds: int, runs: int) -> str:
 def main() -> int:
     """Checks the parameters and prints the table."""
     words = sys.argv[1:]
-    if "--help" in words:
-        print(__doc__.strip())
-        return 0
     problem = story.parameter_problem(words[:2], [("seconds", range(1, 31)), ("runs", range(1, 101))]) or \
         (f"one parameter too many: '{words[2]}'" if len(words) > 2 else "")
     if problem:
-        print(f"madkv: redis_pipelines: {problem}", file=sys.stderr)
-        return 2
+        raise story.Usage(problem)
     seconds, runs = (*words, "", "")[:2]
     story.end_on_signals()
     story.say("| keys | madkv-bench, a second | replicas, us a write | SET, a second | replicas, us a SET "
               "| madkv-redis, us a SET | ratio |\n" + "|---" * 7 + "|")
-    try:
-        for keys in KEY_COUNTS:
-            story.say(measure(keys, int(seconds or 2), int(runs or 5)))
-    except (local.ClusterError, OSError) as error:
-        print(f"madkv: redis_pipelines: {error}", file=sys.stderr)
-        return 1
+    for keys in KEY_COUNTS:
+        story.say(measure(keys, int(seconds or 2), int(runs or 5)))
     return 0
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    story.run("redis_pipelines", main, __doc__)
