@@ -7,26 +7,20 @@ import socket
 import time
 
 import recipes
-from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, changed, run, test
+from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, nobody, test
+from nodes import come_back, restart, run_node
 from lab import cluster as local
-from lab.checks import figure, followers, judged, require, wait_level, wait_until
+from lab.checks import figure, followers, judged, kill, require, wait_level, wait_until
 
-SERVER = "madkv-server"
 ANSWERED_S = 10  # no call may take longer while a name server is silent for 30 s
 CALLS = 200
 WAIT_S = 30
 SILENT_MS = 5000  # a peer that is heard speaks more often
 
 
-def flags_of(cluster, name, **changes):
-    """The flags of a node, with other values for some."""
-    return changed(cluster.topology.flags(name, cluster.data_path(name)), **changes)
-
-
 @test
-def test_recipes_take_lists_as_people_type_them(place):
+def test_recipes_take_lists_as_people_type_them(_place):
     """With blanks at the commas, and one at the end; but no empty address."""
-    del place
     for given, status in (("127.0.0.1:1, 127.0.0.1:2 ,[::1]:3,", EXIT_OK), ("127.0.0.1:1,,127.0.0.1:2", EXIT_USAGE)):
         ended = recipes.run("p3::client", given)
         require(ended.status == status, f"{given}: {ended.stderr}")
@@ -55,8 +49,7 @@ def test_server_finds_its_peers_although_its_list_is_wrong(place):
             victim = cluster.leader("s0") if cluster.leader("s0") != "s0.2" else "s0.0"
             cluster.kill(victim)
             require(client.call("PUT k v", ANSWERED_S)[0].startswith("PUT k "), "no answer with two of three up")
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
 
 
 @test
@@ -67,12 +60,10 @@ def test_wrong_peer_is_refused_while_the_right_one_is_down(place):
         given = f"{topology.p2p_address('m.0')},{topology.p2p_address('s0.1')}"
         cluster.terminate("s0.2")
         cluster.kill("s0.0")
-        ended = run(SERVER, flags_of(cluster, "s0.2", peer_addrs=given))
+        ended = run_node(cluster, "s0.2", peer_addrs=given)
         last = ended.stderr.splitlines()[-1]
         require(ended.status == EXIT_TOPOLOGY and "--peer_addrs" in last and "m.0 answers there" in last, ended.stderr)
-        cluster.restart("s0.0")
-        cluster.restart("s0.2")
-        cluster.wait_healthy()
+        come_back(cluster, "s0.0", "s0.2")
 
 
 @test
@@ -81,20 +72,18 @@ def test_server_that_clients_would_not_find_is_refused(place):
     with place.cluster() as cluster:
         listed = cluster.topology.address("s0.2")
         cluster.terminate("s0.2")
-        other = f"{local.HOST}:{local.free_ports(1)[0]}"
-        ended = run(SERVER, flags_of(cluster, "s0.2", api_listen=other))
+        other = nobody()
+        ended = run_node(cluster, "s0.2", api_listen=other)
         line = ended.stderr.splitlines()[-1]
         require(ended.status == EXIT_TOPOLOGY, f"status {ended.status}: {ended.stderr}")
         for word in ("--api_listen", other, listed, "nothing listens"):
             require(word in line, f"{word} is not in: {line}")
-        cluster.restart("s0.2")
-        cluster.wait_healthy()
+        come_back(cluster, "s0.2")
 
 
 def names_shim():
     """Path of the name server that misbehaves."""
-    path = os.path.join(os.path.dirname(local.program_path("madkv-server")), "..", "tests", "shim",
-                        "libmadkv_names.so")
+    path = os.path.join(local.build_directory(), "tests", "shim", "libmadkv_names.so")
     if not os.path.exists(path):
         raise Skip("this build has no shim")
     return os.path.realpath(path)
@@ -140,9 +129,7 @@ def test_two_of_three_go_on_while_names_cannot_be_looked_up(place):
         newcomer = cluster.client()
         names.tell(machine0=local.HOST, machine1=local.HOST, machine2=local.HOST)
         newcomer.call("GET before")
-        cluster.restart("m." + victim[-1])
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, "m." + victim[-1], victim)
 
 
 @test
@@ -151,8 +138,7 @@ def test_all_numbers_of_a_machine_are_tried(place):
     names = Names(place)
     with named(place, names) as cluster:
         names.tell(**{machine: "224.0.0.1 " + local.HOST for machine in names.numbers})
-        for name in cluster.names:
-            cluster.kill(name)
+        kill(cluster, *cluster.names)
         for name in cluster.names:  # a name would stand for its first number here
             listens = {flag: f"{local.HOST}:{address.rpartition(':')[2]}" for flag, address in (
                 ("--man_listen" if name.startswith("m") else "--api_listen", cluster.topology.address(name)),
@@ -169,13 +155,10 @@ def test_machine_is_replaced_behind_its_name(place):
     with named(place, names) as cluster:
         client = cluster.client()
         client.call("PUT before x")
-        for node in ("s0.2", "m.2"):
-            cluster.kill(node)
+        kill(cluster, "s0.2", "m.2")
         client.call("PUT while down")
         names.tell(machine2="127.0.0.7")
-        for node in ("m.2", "s0.2"):
-            cluster.restart(node)
-        cluster.wait_healthy()
+        come_back(cluster, "m.2", "s0.2")
         wait_level(cluster, "s0")
 
 
@@ -189,8 +172,7 @@ def test_machines_that_took_each_others_numbers_are_found_again(place):
     ports = local.Topology(3, 1, 3).choose_ports()
     ports["s0.2"] = ports["s0.1"]
     with place.cluster(hosts=hosts, ports=ports, env=names.env) as cluster:
-        for node in ("s0.1", "s0.2"):
-            cluster.kill(node)
+        kill(cluster, "s0.1", "s0.2")
         cluster.topology.hosts.update({"s0.1": "127.0.0.12", "s0.2": "127.0.0.11"})
         for node in ("s0.2", "s0.1"):
             cluster.restart(node)
@@ -212,8 +194,7 @@ def test_manager_that_a_new_cluster_waits_for_is_named(place):
     cluster = local.Cluster(3, 1, 3, directory=place.path("cluster"), ports=local.Topology(3, 1, 3).choose_ports())
     cluster.prepare()
     with judged(cluster):
-        for name in ("m.0", "m.1", "s0.0", "s0.1", "s0.2"):
-            cluster.restart(name)
+        restart(cluster, "m.0", "m.1", "s0.0", "s0.1", "s0.2")
         client = cluster.client(name="client")
         client.send("PUT k v")
         missing = f"nothing answers at {cluster.topology.address('m.2')};"
@@ -247,8 +228,7 @@ def test_replica_is_found_again_where_another_program_answered(place):
         victim = followers(cluster, "s0")[0]
         cluster.kill(victim)
         greet_wrongly(cluster.topology.p2p_address(victim), 2)
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
         wait_level(cluster, "s0")
         wait_until("heard by its peers", lambda: all(
             figure(cluster, name, f"peer_{victim[-1]}.silent_ms") < SILENT_MS

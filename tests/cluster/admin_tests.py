@@ -4,15 +4,17 @@ import json
 import os
 
 import releases
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Ended, run, test
+from backup_tests import admin
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from nodes import restart
 from lab import cluster as local
 from lab.checks import Place, figure, followers, kill, require, wait_until
+from lab.processes import Ended
 
 
 @test
-def test_admin_names_its_commands_and_refuses_others(place: Place) -> None:
+def test_admin_names_its_commands_and_refuses_others(_place: Place) -> None:
     """With one line each."""
-    del place
     run("madkv-admin", []).refused(EXIT_USAGE, "given nothing, expected a command: ")
     run("madkv-admin", ["chekpoint"]).refused(EXIT_USAGE, "given 'chekpoint', expected a command: ")
     run("madkv-admin", ["checkpoint"]).refused(EXIT_USAGE, "--manager_addrs: given nothing")
@@ -26,9 +28,7 @@ def test_checkpoint_saves_what_every_server_has_applied(place: Place) -> None:
     with place.cluster(1, 2, 1, server_args=["--allow_admin"]) as cluster:
         cluster.client().call("PUT k v")
         applied = {name: figure(cluster, name, "applier.applied_slot") for name in ("s0.0", "s1.0")}
-        done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "checkpoint", "--json"])
-        require(done.status == EXIT_OK, f"it ended with {done.status}: {done.stderr}")
-        for node in json.loads(done.stdout):
+        for node in admin(cluster.manager_addrs, "checkpoint"):
             require(applied[node["node"]] <= node["slot"] <= figure(cluster, node["node"], "applier.saved_slot"),
                     f"{node} is not saved; {applied}")
     with place.cluster(1, 1, 1) as cluster:
@@ -45,9 +45,8 @@ def test_transfer_has_another_replica_lead(place: Place) -> None:
         for group in ("s0", "m"):
             successor = followers(cluster, group)[0]
             for _ in range(2):
-                done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "transfer", successor, "--json"])
-                require(done.status == EXIT_OK, f"{successor}: it ended with {done.status}: {done.stderr}")
-                require(json.loads(done.stdout) == {"leader": successor, "problem": None}, f"it said {done.stdout}")
+                said = admin(cluster.manager_addrs, "transfer", successor)
+                require(said == {"leader": successor, "problem": None}, f"it said {said}")
                 require(cluster.leader(group) == successor, f"{successor} does not lead")
     with place.cluster(managers=1) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs, "transfer"]
@@ -74,8 +73,7 @@ def test_preferred_leader_is_known_to_all_servers_and_outlives_their_processes(p
         require(done.stdout == "s0.2 leads s0 whenever it can\n", f"it said {done.stdout!r}, {done.stderr!r}")
         wait_preferred(cluster, 2)
         kill(cluster, *cluster.topology.group("s0"))
-        for name in cluster.topology.group("s0"):
-            cluster.restart(name)
+        restart(cluster, *cluster.topology.group("s0"))
         wait_preferred(cluster, 2)
         cluster.leader("s0")
         done = prefer(cluster, "s0", "none", "--json")

@@ -7,62 +7,40 @@ import re
 import shutil
 import subprocess
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
 
 import releases
-from client_tests import nobody
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, nobody, run, test
+from nodes import SERVERS, come_back, restart
 from lab import cluster as local
-from lab.checks import Place, kill, require, wait_until
+from lab.checks import Place, at_work, kill, require, wait_until
+from lab.processes import read, running, write
 
-EXIT_IDENTITY = 3
-EXIT_STORAGE = 6
 PAIRS = 2000
 ROUNDS = 5    # backups under load
 BOTH = ("multipaxos", "chain")
-SERVERS = ("s0.0", "s0.1", "s0.2")
 
 
 def admin(managers: str, *words: str) -> dict:
     """A command that has to end well; returns what it says."""
-    done = run("madkv-admin", ["--manager_addrs", managers, "--json", *words], timeout_s=120)
-    require(done.status == EXIT_OK, f"madkv-admin {words} ended with {done.status}: {done.stderr}")
-    return json.loads(done.stdout)
+    return json.loads(run("madkv-admin", ["--manager_addrs", managers, "--json", *words], timeout_s=120).succeeded())
 
 
 def dump(managers: str) -> str:
     """All pairs as text."""
-    done = run("madkv-client", ["--manager_addrs", managers, "dump"])
-    require(done.status == EXIT_OK, f"dump: {done.stderr}")
-    return done.stdout
+    return run("madkv-client", ["--manager_addrs", managers, "dump"]).succeeded()
+
+
+def restored(place: Place, backup: str, partitions: int = 1, replicas: int = 1, **options: str) -> str:
+    """All pairs of a backup, as a dump of a new cluster shows them."""
+    with place.cluster(1, partitions, replicas, **options) as other:
+        admin(other.manager_addrs, "restore", backup)
+        return dump(other.manager_addrs)
 
 
 def value(text: str, key: str) -> int:
     """The number under a key of a dump; 0: it is not there."""
     found = [line.split()[2] for line in text.splitlines() if line.startswith(f"PUT {key} ")]
     return int(found[0]) if found else 0
-
-
-@contextmanager
-def at_work(work: Callable[[], None]) -> Iterator[None]:
-    """Calls `work` again and again meanwhile."""
-    is_over, problems = threading.Event(), []
-
-    def go_on() -> None:
-        try:
-            while not is_over.is_set():
-                work()
-        except Exception as error:  # pylint: disable=broad-except
-            problems.append(error)
-    thread = threading.Thread(target=go_on)
-    thread.start()
-    try:
-        yield
-    finally:
-        is_over.set()
-        thread.join()
-    require(not problems, f"the load ended: {problems}")
 
 
 class Counters:
@@ -84,8 +62,7 @@ class Counters:
 def load(managers: str) -> None:
     """Writes many pairs."""
     text = "".join(f"PUT key{number} {number}\n" for number in range(PAIRS)) + "STOP\n"
-    done = run("madkv-client", ["--manager_addrs", managers, "load"], stdin=text)
-    require(done.status == EXIT_OK, f"load: {done.stderr}")
+    run("madkv-client", ["--manager_addrs", managers, "load"], stdin=text).succeeded()
 
 
 def others(text: str) -> list[str]:
@@ -115,13 +92,12 @@ def test_counters_written_in_turn_are_never_reversed_in_a_backup(place: Place) -
         written = back_up_at_work(place, protocol).count
         before = 0
         for turn in range(ROUNDS):
-            with place.cluster(managers=1, partitions=1 + turn % 3, rf=1 + 2 * (turn % 2), protocol=protocol) as other:
-                admin(other.manager_addrs, "restore", place.path(f"{protocol}{turn}"))
-                restored = dump(other.manager_addrs)
-            first, second = (value(restored, name) for name in Counters.NAMES)
+            pairs = restored(place, place.path(f"{protocol}{turn}"), 1 + turn % 3, 1 + 2 * (turn % 2),
+                             protocol=protocol)
+            first, second = (value(pairs, name) for name in Counters.NAMES)
             require(second <= first <= second + 1, f"{protocol}: the counters are {first} and {second}")
             require(before <= first <= written, f"{protocol}: the first counter went from {before} to {first}")
-            require(others(restored) == sorted(f"PUT key{number} {number}" for number in range(PAIRS)), "other pairs")
+            require(others(pairs) == sorted(f"PUT key{number} {number}" for number in range(PAIRS)), "other pairs")
             before = first
 
 
@@ -164,8 +140,7 @@ def test_backup_writes_into_no_directory_that_is_in_use_or_not_empty(place: Plac
         fcntl.flock(descriptor, fcntl.LOCK_EX)
         run("madkv-admin", [*flags, place.path("used")]).refused(EXIT_IDENTITY, "in use")
         os.close(descriptor)
-        with open(place.path("used") + "/letter", "w", encoding="ascii") as file:
-            file.write("dear")
+        write(place.path("used") + "/letter", "dear")
         run("madkv-admin", [*flags, place.path("used")]).refused(EXIT_IDENTITY, "'letter'")
         require(os.listdir(place.path("used")) == ["letter"], "the directory was changed")
         admin(cluster.manager_addrs, "backup", place.path("new"))
@@ -189,10 +164,8 @@ def test_interrupted_commands_are_repeated(place: Place) -> None:
         command = ["--manager_addrs", cluster.manager_addrs, "restore"]
         run("madkv-admin", [*command, damaged]).refused(EXIT_STORAGE, "cut short")
         require("PUT" not in dump(cluster.manager_addrs), "some of a damaged backup was restored")
-        with local.start_with_parent([local.program_path("madkv-admin"), *command, place.path("backup")],
-                                     stdout=subprocess.DEVNULL) as interrupted:
+        with running(cluster.command("madkv-admin", "restore", place.path("backup"))):   # killed on its way
             wait_until("pairs restored", lambda: "PUT" in dump(cluster.manager_addrs))
-            interrupted.kill()
         for _ in range(2):
             admin(cluster.manager_addrs, "restore", place.path("backup"))
             require(dump(cluster.manager_addrs) == everything, "the pairs are others")
@@ -231,17 +204,14 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
                 done = run("madkv-admin", command)
                 require(done.status == EXIT_OK and "answered changes may be missing" in done.stderr, f"{done.stderr}")
                 said[name] = json.loads(done.stdout)["partitions"][0]
-            for name in SERVERS:
-                cluster.restart(name)
+            restart(cluster, *SERVERS)
             truth = numbers(dump(cluster.manager_addrs))
             require(truth >= set(range(1, answered + 1)), "the cluster itself has lost answered changes")
         for name in SERVERS:
-            with place.cluster(managers=1, partitions=2, rf=1) as other:
-                admin(other.manager_addrs, "restore", place.path(protocol + name))
-                restored = dump(other.manager_addrs)
-            saved, part = numbers(restored), said[name]
+            pairs = restored(place, place.path(protocol + name), partitions=2)
+            saved, part = numbers(pairs), said[name]
             guessed = part["slot"] - part["known_slot"]  # each has one of the writes at most
-            require(others(restored) == sorted(f"PUT key{number} {number}" for number in range(PAIRS)), "other pairs")
+            require(others(pairs) == sorted(f"PUT key{number} {number}" for number in range(PAIRS)), "other pairs")
             require(saved == set(range(1, len(saved) + 1)), f"{protocol} {name}: changes are missing in between")
             require(truth >= set(range(1, len(saved) - guessed + 1)), f"{protocol} {name}: a known change is wrong")
             # A leader puts its own vote on the disk a little after those of the others.
@@ -263,15 +233,13 @@ def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -
         require(not os.path.exists(place.path("new")), "a directory was made")
         flags = [*cluster.topology.flags("s0.0", place.path("waits")), "--manager_addrs", nobody(),
                  "--api_listen", nobody()]
-        with local.start_with_parent([local.program_path("madkv-server"), *flags], stderr=subprocess.PIPE) as waits:
+        with running([local.program_path("madkv-server"), *flags], stderr=subprocess.PIPE) as waits:
             waits.stderr.readline()  # it waits for its managers, so its directory is made
-            waits.kill()
         done = run("madkv-admin", [*into, place.path("waits")])
         require(done.status == EXIT_USAGE and "none of these directories" in done.stderr, f"{done.stderr}")
         done = run("madkv-admin", [*into, paths["s0.0"], place.path("waits"), paths["s1.0"]])
         require(done.status == EXIT_OK and "holds nothing yet" in done.stderr, f"{done.stderr}")
-        for name in ("s0.0", "s1.0"):
-            cluster.restart(name)
+        restart(cluster, "s0.0", "s1.0")
         require(cluster.client().call("GET k") == ["GET k v"], "the servers do not go on")
 
 
@@ -282,15 +250,14 @@ def test_backup_begins_again_when_the_replica_that_gives_it_dies(place: Place) -
         managers = cluster.manager_addrs
         text = "".join(f"PUT key{number} {'x' * 10000}\n" for number in range(500)) + "STOP\n"
         run("madkv-client", ["--manager_addrs", managers, "load"], stdin=text)
-        command = [local.program_path("madkv-admin"), "--manager_addrs", managers, "backup", "--rate_mb", "1"]
-        with subprocess.Popen([*command, place.path("backup")], stderr=subprocess.PIPE, text=True) as backup:
+        command = cluster.command("madkv-admin", "backup", "--rate_mb", "1", place.path("backup"))
+        with running(command, stderr=subprocess.PIPE, text=True) as backup:
             giver = wait_until("a replica gives its state", lambda: next(
                 (name for name in SERVERS if "for a backup" in cluster.log(name)), None))
             kill(cluster, giver)
             _, said = backup.communicate(timeout=100)
         require(backup.returncode == EXIT_OK and "beginning again" in said, f"{backup.returncode}: {said}")
-        cluster.restart(giver)
-        cluster.wait_healthy()
+        come_back(cluster, giver)
     require(run("madkv-admin", ["check", place.path("backup")]).status == EXIT_OK, "the backup is not whole")
 
 
@@ -327,9 +294,7 @@ def shell_line(unit: str, name: str) -> str:
 @test
 def test_nightly_backups_are_made_and_the_oldest_go(place: Place) -> None:
     """As the lines of the unit say. What is no whole backup does not count."""
-    build = os.path.join(local.ROOT, ".build", os.environ.get("MADKV_BUILD") or "rel")
-    with open(os.path.join(build, "tools", "systemd", "madkv-backup.service"), encoding="utf-8") as file:
-        unit = file.read()
+    unit = read(os.path.join(local.build_directory(), "tools", "systemd", "madkv-backup.service"))
     lines = [re.sub(r"\S*/madkv-admin", local.program_path("madkv-admin"), shell_line(unit, name))
              for name in ("ExecStart", "ExecStartPost")]
     state = place.path("backups")

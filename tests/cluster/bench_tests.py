@@ -4,12 +4,13 @@ fast anything is: these machines are shared.
 
 import contextlib
 import json
-import os
 import subprocess
 
 from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from nodes import come_back
 from lab import cluster as local
-from lab.checks import SANITIZER_ENV, kill, replicas, require
+from lab.checks import kill, replicas, require
+from lab.processes import execute, running, write
 
 BENCH = "madkv-bench"
 NOBODY = "127.0.0.1:1"
@@ -24,8 +25,7 @@ def bench_flags(addresses, *more):
 
 def figures(ended, status=EXIT_OK):
     """The JSON of a run that ended with that status."""
-    require(ended.status == status, f"ended with {ended.status}, said {ended.stderr!r}")
-    lines = ended.stdout.splitlines()
+    lines = ended.ended_with(status).splitlines()
     require(len(lines) == 1, f"--json printed {ended.stdout!r}")
     return json.loads(lines[0])
 
@@ -45,8 +45,7 @@ def check_sums(result):
 def test_bench_refuses_bad_flags_with_one_line(place):
     """And bad property files."""
     path = place.path("properties")
-    with open(path, "w", encoding="ascii") as file:
-        file.write("requestdistribution=zipfian\nreadproportion=most\n")
+    write(path, "requestdistribution=zipfian\nreadproportion=most\n")
     to_nobody = ["--manager_addrs", NOBODY]
     for flags, *words in [
             ([], "--workload", "nothing"),
@@ -73,9 +72,8 @@ def test_bench_refuses_bad_flags_with_one_line(place):
 
 
 @test
-def test_bench_says_that_nobody_answers(place):
+def test_bench_says_that_nobody_answers(_place):
     """After a while, and fails."""
-    del place
     ended = run(BENCH, ["--manager_addrs", NOBODY, "--workload", "c"])
     require(ended.status == EXIT_FAILED, f"ended with {ended.status}")
     require(ended.stderr.count("\n") == 1 and "the managers: no replica answers" in ended.stderr,
@@ -88,12 +86,9 @@ def test_bench_ends_when_some_clients_get_no_sockets(place):
     with place.cluster(managers=1, rf=1) as cluster:
         command = ["prlimit", "--nofile=40", local.program_path(BENCH), "--server_addrs",
                    cluster.topology.server_addrs, "--workload", "c", "--no_load", "--clients", "100"]
-        done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                              stderr=subprocess.PIPE, text=True, timeout=END_TIMEOUT_S, check=False,
-                              env={**os.environ, **SANITIZER_ENV})
-        require(done.returncode == EXIT_FAILED, f"ended with {done.returncode}")
-        require(done.stderr.count("\n") == 1 and "Too many open files" in done.stderr,
-                f"said {done.stderr!r}")
+        done = execute(command, timeout=END_TIMEOUT_S)
+        done.ended_with(EXIT_FAILED)
+        require(done.stderr.count("\n") == 1 and "Too many open files" in done.stderr, f"said {done.stderr!r}")
 
 
 @test
@@ -180,15 +175,10 @@ def running_bench(cluster, *more):
     def applied(status):
         return max(replica["applied_slot"] for replica in replicas(status, "s0"))
     before = cluster.wait_for("told the slot", lambda status: [applied(status)])[0]
-    command = ["setpriv", "--pdeathsig", "KILL", "--", local.program_path(BENCH),
-               *bench_flags(cluster.manager_addrs, "--workload", "a", "--json", *more)]
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True,
-                          env={**os.environ, **SANITIZER_ENV}) as process:
-        try:
-            cluster.wait_for("busy", lambda status: applied(status) > before + UNDER_WAY_SLOTS)
-            yield process
-        finally:
-            process.kill()
+    command = [local.program_path(BENCH), *bench_flags(cluster.manager_addrs, "--workload", "a", "--json", *more)]
+    with running(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
+        cluster.wait_for("busy", lambda status: applied(status) > before + UNDER_WAY_SLOTS)
+        yield process
 
 
 @test
@@ -215,6 +205,4 @@ def test_bench_keeps_partial_results_of_a_dead_service(place):
         result = json.loads(stdout)
         require(result["partial"] and result["ops"] > 0 and result["unanswered"] > 0, f"{result}")
         require(stderr.count("\n") == 1 and "results are partial" in stderr, f"said {stderr!r}")
-        for name in cluster.names:
-            cluster.restart(name)
-        cluster.wait_healthy()
+        come_back(cluster, *cluster.names)

@@ -5,33 +5,22 @@ import contextlib
 import os
 import re
 import signal
-import subprocess
-import sys
 
 from course_logs import bench_results
-from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, test
-from lab import cluster as local
+from harness import EXIT_FAILED, EXIT_USAGE, output_of, run_tool, running_tool, test, wait_gone
+from nodes import come_back
 from lab.checks import figure, kill, require, wait_until
+from lab.processes import children, read
 
-BENCHMARK = os.path.join(local.ROOT, "tools", "benchmark")
-RUN_LIMIT_S = 300.0
 CALLS_OF = {"a": {"READ", "UPDATE"}, "b": {"READ", "UPDATE"}, "c": {"READ"},
             "d": {"READ", "INSERT"}, "e": {"SCAN", "INSERT"}, "f": {"READ", "UPDATE"}}
 CALLS_EACH = 200
 UNDER_WAY_SLOTS = 100
 
 
-def benchmark(*words):
-    """A started benchmark, its stderr joined to its stdout."""
-    return subprocess.Popen([sys.executable, BENCHMARK, *words], stdin=subprocess.DEVNULL,
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-
-
 def log_of(name):
     """Text of the log the contract names."""
-    with open(f"/tmp/madkv-p3/bench/{name}.log", encoding="utf-8") as file:
-        return file.read()
+    return read(f"/tmp/madkv-p3/bench/{name}.log")
 
 
 @test
@@ -40,9 +29,8 @@ def test_benchmark_logs_what_scripts_parse(place):
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
         for workload, calls in CALLS_OF.items():
             given = "5" if workload == "f" else "1"
-            with benchmark("p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH)) as process:
-                output, _ = process.communicate(timeout=RUN_LIMIT_S)
-            require(process.returncode == EXIT_OK, f"it ended with {process.returncode}: {output}")
+            output = run_tool("benchmark", "p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH),
+                              joined=True).succeeded()
             require(log_of(f"bench-3-{workload}-{given}") == output, "the log is not what was said")
             require(f"{CALLS_EACH} calls each, server_rf 1\n" in output and output.startswith(
                 "the service has server_rf 1; 5 was given, and names the log\n" if given == "5" else "YCSB"), output)
@@ -66,22 +54,13 @@ def test_benchmark_logs_what_scripts_parse(place):
 @contextlib.contextmanager
 def under_way(cluster, clients):
     """A long benchmark in the middle of its run; yields it and the ids of its clients."""
-    with benchmark("p3", str(clients), "a", "3", cluster.manager_addrs, "1000000") as process:
-        try:
-            bench = wait_until("at madkv-bench", lambda: children(process.pid, "madkv-bench"))[0]
-            wait_until("in its run", lambda: "[Load]" in log_of(f"bench-{clients}-a-3"))
-            wait_until("at its clients", lambda: len(children(bench, "madkv-client")) == clients)
-            begin = figure(cluster, "s0.0", "applier.applied_slot")
-            wait_until("in full swing", lambda: figure(
-                cluster, "s0.0", "applier.applied_slot") > begin + UNDER_WAY_SLOTS)
-            yield process, children(bench, "madkv-client")
-        finally:
-            process.kill()
-
-
-def require_gone(pids):
-    """None of them runs any more."""
-    wait_until("all gone", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids))
+    with running_tool("benchmark", "p3", str(clients), "a", "3", cluster.manager_addrs, "1000000") as process:
+        bench = wait_until("at madkv-bench", lambda: children(process.pid, "madkv-bench"))[0]
+        wait_until("in its run", lambda: "[Load]" in log_of(f"bench-{clients}-a-3"))
+        wait_until("at its clients", lambda: len(children(bench, "madkv-client")) == clients)
+        begin = figure(cluster, "s0.0", "applier.applied_slot")
+        wait_until("in full swing", lambda: figure(cluster, "s0.0", "applier.applied_slot") > begin + UNDER_WAY_SLOTS)
+        yield process, children(bench, "madkv-client")
 
 
 @test
@@ -90,16 +69,13 @@ def test_benchmark_keeps_partial_figures_of_a_dead_service(place):
     with place.cluster(managers=1, rf=3) as cluster:
         with under_way(cluster, 2) as (process, clients):
             kill(cluster, *cluster.names)
-            output, _ = process.communicate(timeout=RUN_LIMIT_S)
-        require(process.returncode == EXIT_FAILED, f"it ended with {process.returncode}: {output}")
+            output = output_of(process, EXIT_FAILED)
         require("PARTIAL: the phase ended early, with 2 calls unanswered" in output, output)
         require(output.count("results are partial") == 1, output)
         results = bench_results(output)
         require(results["Run"]["READ"]["ops"] > 0, output)
-        require_gone(clients)
-        for name in cluster.names:
-            cluster.restart(name)
-        cluster.wait_healthy()
+        wait_gone(clients)
+        come_back(cluster, *cluster.names)
 
 
 @test
@@ -108,10 +84,9 @@ def test_benchmark_ends_when_a_client_does(place):
     with place.cluster(managers=1, rf=3) as cluster:
         with under_way(cluster, 3) as (process, clients):
             os.kill(clients[1], signal.SIGKILL)
-            output, _ = process.communicate(timeout=RUN_LIMIT_S)
-        require(process.returncode == EXIT_FAILED, f"it ended with {process.returncode}: {output}")
+            output = output_of(process, EXIT_FAILED)
         require(re.search("a client program ended; results are partial", output), output)
-        require_gone(clients)
+        wait_gone(clients)
 
 
 @test
@@ -120,17 +95,15 @@ def test_benchmark_leaves_no_client_behind(place):
     with place.cluster(managers=1, rf=3) as cluster:
         with under_way(cluster, 2) as (process, clients):
             process.send_signal(signal.SIGTERM)
-            output, _ = process.communicate(timeout=RUN_LIMIT_S)
-        require(process.returncode == 128 + signal.SIGTERM, f"it ended with {process.returncode}")
+            output = output_of(process, 128 + signal.SIGTERM)
         require(output.count("\n") < 12 and "PARTIAL: the phase ended early" in output, output)
         require(bench_results(output)["Run"]["READ"]["ops"] > 0, output)
-        require_gone(clients)
+        wait_gone(clients)
 
 
 @test
-def test_benchmark_refuses_wrong_parameters(place):
+def test_benchmark_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
-    del place
     one = "127.0.0.1:1"
     for words, named in ((("p3",), "nclis is missing"), (("p3", "0", "a", "3", one), "nclis is '0'"),
                          (("p3", "1", "g", "3", one), "wload is 'g'"),
@@ -140,7 +113,4 @@ def test_benchmark_refuses_wrong_parameters(place):
                          (("p3", "1", "a", "3", one, "1", "1"), "too many: '1'"),
                          (("p2", "1", "a", "0", one), "nservers is '0'"),
                          (("p1", "1", "a"), "server is missing"), (("p4",), "'p4'")):
-        with benchmark(*words) as process:
-            output, _ = process.communicate(timeout=RUN_LIMIT_S)
-        require(process.returncode == EXIT_USAGE and named in output and output.count("\n") == 1,
-                f"{words}: {process.returncode} {output!r}")
+        run_tool("benchmark", *words).refused(EXIT_USAGE, named)

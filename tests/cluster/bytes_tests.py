@@ -7,12 +7,11 @@ import json
 import subprocess
 
 import releases
-from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, service_flags, test
+from nodes import upgrade
+from shell_tests import at_prompt
 from lab import cluster as local
 from lab.checks import Place, require, wait_level
-from rolling_tests import upgrade
-from shell_tests import Shell
 
 PICTURE = bytes(range(256)) * 4096   # 1 MiB, as large as a value may be
 
@@ -26,12 +25,9 @@ def once(flags: list[str], *words: str, value: bytes = b"", status: int = EXIT_O
 
 
 @test
-def test_one_call_stores_and_reads_any_bytes(place: Place) -> None:
+def test_one_call_stores_and_reads_any_bytes(_place: Place) -> None:
     """From a word or standard input, and back raw, as JSON and with escapes."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
-    with service(address):
+    with service_flags() as flags:
         require(once(flags, "put", "my picture", "-", value=PICTURE) == b"not_found\n", "put from standard input")
         require(once(flags, "-w", "raw", "get", "my picture") == PICTURE, "the picture is another one")
         require(once(flags, "get", "my picture") == PICTURE + b"\n", "plain is raw with an end of line")
@@ -48,13 +44,10 @@ def test_one_call_stores_and_reads_any_bytes(place: Place) -> None:
 
 
 @test
-def test_lines_hold_any_bytes_where_escapes_are_asked_for(place: Place) -> None:
+def test_lines_hold_any_bytes_where_escapes_are_asked_for(_place: Place) -> None:
     """Else what would break a line is one ERROR, and the lines around it are as ever."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
     calls = "\n".join((r"PUT a\x20b x\\y", r"GET a\x20b", r"PUT c \e", r"SWAP c \x0a", "SCAN a z", r"GET \q", "STOP\n"))
-    with service(address):
+    with service_flags() as flags:
         done = run("madkv-client", [*flags, "-w", "escaped"], stdin=calls)
         lines = done.stdout.splitlines()
         require(lines[:4] == [r"PUT a\x20b not_found", r"GET a\x20b x\\y", "PUT c not_found", r"SWAP c \e"], f"{lines}")
@@ -73,16 +66,12 @@ def test_lines_hold_any_bytes_where_escapes_are_asked_for(place: Place) -> None:
 @test
 def test_shell_quotes_as_shells_do(place: Place) -> None:
     """And shows in quotes what is not one word."""
-    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster, at_prompt(place, cluster) as shell:
         shell.ask("put 'my key' \"it's \\\"two\\\" words\"", "not_found")
         shell.ask(r"get my\ key", "'it's \"two\" words'")
         shell.ask("put e ''", "not_found")
         shell.ask("get e", "''")
         shell.ask("get 'open", "not closed")
-        shell.type("exit\r")
-        require(shell.end() == EXIT_OK, "the shell ended badly")
 
 
 @test

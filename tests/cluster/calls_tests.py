@@ -4,20 +4,16 @@ import json
 
 import releases
 from bytes_tests import once
-from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_USAGE, run, service_flags, test
+from nodes import upgrade
+from shell_tests import ABSENT, at_prompt
 from lab.checks import Place, require
-from rolling_tests import upgrade
-from shell_tests import ABSENT, Shell
 
 
 @test
-def test_one_call_changes_only_what_it_expects(place: Place) -> None:
+def test_one_call_changes_only_what_it_expects(_place: Place) -> None:
     """The exit status says whether it did, and JSON what is there."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
-    with service(address):
+    with service_flags() as flags:
         require(once(flags, "cas", "k", "a", "b", status=ABSENT) == b"not_swapped\n", "cas of nothing")
         require(once(flags, "create", "k", "a") == b"created\n", "create")
         require(once(flags, "create", "k", "b", status=ABSENT) == b"not_created\n", "create of what is there")
@@ -33,12 +29,9 @@ def test_one_call_changes_only_what_it_expects(place: Place) -> None:
 
 
 @test
-def test_one_call_counts(place: Place) -> None:
+def test_one_call_counts(_place: Place) -> None:
     """Up and down; what is no number is left as it is."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
-    with service(address):
+    with service_flags() as flags:
         require(once(flags, "incr", "n") == b"1\n" and once(flags, "incr", "n", "41") == b"42\n", "incr")
         require(once(flags, "incr", "n", "-50") == b"-8\n", "incr by a negative number")
         once(flags, "incr", "n", "1.5", status=EXIT_USAGE)
@@ -62,15 +55,12 @@ def test_lines_and_the_shell_have_these_calls_too(place: Place) -> None:
                               "INCR k 6", "INCR k -2"], f"{lines}")
         require(lines[6].startswith("ERROR a call is in upper case"), f"{lines}")
         require(lines[8] == "ERROR the value is no whole number of 64 bits", f"{lines}")
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
-        shell.ask("create 'my k' ''", "created")
-        shell.ask("cas 'my k' '' 'my v'", "swapped")
-        shell.ask("incr count -3", "-3  ")
-        shell.ask("incr 'my k'", "ERROR the value is no whole number")
-        shell.ask("help", "sets k to new if its value is old")
-        shell.type("exit\r")
-        require(shell.end() == EXIT_OK, "the shell ended badly")
+        with at_prompt(place, cluster) as shell:
+            shell.ask("create 'my k' ''", "created")
+            shell.ask("cas 'my k' '' 'my v'", "swapped")
+            shell.ask("incr count -3", "-3  ")
+            shell.ask("incr 'my k'", "ERROR the value is no whole number")
+            shell.ask("help", "sets k to new if its value is old")
 
 
 @test
@@ -112,12 +102,9 @@ def test_scans_show_as_much_as_is_asked_for(place: Place) -> None:
                 [key for key, _ in pairs[3000:4500]], "json")
         for words in (("get", "k", "--limit", "3"), ("scan", "a"), ("load", "--prefix", "p")):
             once(flags, *words, status=EXIT_USAGE)
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
-        shell.ask("scan --prefix user: --limit 2 --keys", "  user:0000\r\n  user:0001\r\n2 pairs")
-        shell.ask("scan --size 2", "SCAN takes two keys or none")
-        shell.type("exit\r")
-        require(shell.end() == EXIT_OK, "the shell ended badly")
+        with at_prompt(place, cluster) as shell:
+            shell.ask("scan --prefix user: --limit 2 --keys", "  user:0000\r\n  user:0001\r\n2 pairs")
+            shell.ask("scan --size 2", "SCAN takes two keys or none")
 
 
 @test

@@ -9,15 +9,15 @@ import json
 import time
 
 from harness import run, say, test
+from nodes import come_back, report_gap
 from lab import cluster as local
-from lab.checks import WAIT_TIMEOUT_S, figure, hold, kill, replicas, require, wait_level
-from lab.load import Load
+from lab.checks import WAIT_TIMEOUT_S, end, figure, hold, kill, replicas, require, wait_level
+from lab.load import Load, judged_load
 
 CALLS = 1000
 LINK_PATIENCE_S = 4.0   # longer than a connection may be silent
 ROUNDS = 3
 LEASE_PULSES = 100     # that three replicas send in more than a lease
-GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3
 
 
 def chain_of(cluster, group="s0"):
@@ -52,18 +52,10 @@ def wait_chain(cluster, members, group="s0"):
     return now
 
 
-def report(load, since_ns):
-    """Says how long the client waited that noticed it most."""
-    gap_s = load.longest_gap_s(since_ns)
-    say(f"longest time a client went without an answer: {gap_s:.2f} s; "
-        f"{load.answered_after(since_ns)} calls answered after the fault")
-    require(gap_s < GAP_LIMIT_S, f"a client went without an answer for {gap_s:.2f} s")
-
-
 def kill_and_bring_back(place, at):
     """kill -9 of the member at that place of a chain of three; it returns as the tail."""
     with place.cluster(protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history"), keys=6, fresh=0.1) as load:
+        with judged_load(place, cluster, keys=6, fresh=0.1) as load:
             load.wait(CALLS)
             members = chain_of(cluster)
             victim = members.pop(at)
@@ -75,10 +67,8 @@ def kill_and_bring_back(place, at):
             require(after == [*members, victim], f"the order is {after}; expected {victim} last")
             cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns)
-        report(load, killed_ns)
+        report_gap(load, killed_ns)
         wait_level(cluster, "s0")
 
 
@@ -104,7 +94,7 @@ def test_chain_whose_tail_is_killed_goes_on(place):
 def test_chain_of_three_survives_all_but_one(place):
     """Two are killed at once, whoever is left; then they return one after the other."""
     with place.cluster(protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.1) as load:
+        with judged_load(place, cluster, fresh=0.1) as load:
             load.wait(CALLS)
             first, middle, last = chain_of(cluster)
             killed_ns = kill(cluster, first, last)
@@ -116,10 +106,8 @@ def test_chain_of_three_survives_all_but_one(place):
             wait_chain(cluster, [middle, last, first])
             cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns)
-        report(load, killed_ns)
+        report_gap(load, killed_ns)
         wait_level(cluster, "s0")
 
 
@@ -156,7 +144,7 @@ def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
     """SIGTERM of each in turn. The managers cut it out because it says that it leaves, while it still runs: so no
     client waits for its lease."""
     with place.cluster(protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             cluster.wait_for("led for longer than a lease", lambda status: any(
                 replica["figures"].get("oracle.pulses", 0) > LEASE_PULSES
@@ -165,35 +153,28 @@ def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
             for name in chain_of(cluster):
                 began = time.monotonic()
                 before = cuts(cluster)
-                status = cluster.terminate(name)
-                require(status == 0, f"SIGTERM ended {name} with {local.describe_status(status)}")
+                end(cluster, name)
                 say(f"{name} ended within {time.monotonic() - began:.2f} s")
                 load.wait(200)
                 after = cuts(cluster)
                 require(after == {"left": before["left"] + 1, "ended": before["ended"]},
                         f"{name} did not leave in good order: members were cut out {before}, and then {after}")
-                cluster.restart(name)
-                cluster.wait_healthy()
+                come_back(cluster, name)
             load.wait(CALLS)
-        load.judge()
         load.require_after(began_ns)
-        report(load, began_ns)
+        report_gap(load, began_ns)
 
 
 @test
 def test_chain_that_was_killed_whole_loses_nothing(place):
     """Everybody at once, managers too; then all return."""
     with place.cluster(protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.1) as load:
+        with judged_load(place, cluster, fresh=0.1) as load:
             load.wait(CALLS)
             cluster.kill_all()
             killed_ns = time.monotonic_ns()
-            for name in cluster.names:
-                cluster.restart(name)
-            cluster.wait_healthy()
+            come_back(cluster, *cluster.names)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns)
         wait_level(cluster, "s0")
 
@@ -229,9 +210,8 @@ def test_links_of_a_chain_are_never_taken_for_dead(place):
 def test_reads_are_answered_by_every_member_of_a_chain(place):
     """STATUS tells where they went."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history"), clients=4) as load:
+        with judged_load(place, cluster, clients=4) as load:
             load.wait(CALLS)
-        load.judge()
         for name in chain_of(cluster):
             count = figure(cluster, name, "proposer.clean_reads") + figure(cluster, name,
                                                                            "proposer.dirty_reads")

@@ -6,15 +6,15 @@ madkv-bench makes the volume, a Load the history that is judged.
 
 import contextlib
 import os
-import subprocess
+import shutil
 import time
 
-from harness import say, test
-from lab import cluster as local
-from lab.checks import SANITIZER_ENV, figure, followers, kill, replicas, require, wait_level, wait_until
-from lab.load import Load
+from harness import EXIT_STORAGE, say, test
+from nodes import SERVERS, come_back, wait_end
+from lab.checks import figure, followers, kill, poll, replicas, require, wait_level, wait_until
+from lab.load import judged_load
+from lab.processes import running
 
-SERVERS = ("s0.0", "s0.1", "s0.2")
 VALUE_BYTES = 4000
 RECORDS = 20000           # of the volume: about 80 MB of live data
 VOLUME_BYTES = 400e6      # through the log of each replica
@@ -32,19 +32,11 @@ SMALL = ["--checkpoint_mb", str(SMALL_MB), "--log_tail_mb", str(SMALL_MB)]
 TAIL_MB = 128             # for a replica that catches up by it
 
 
-@contextlib.contextmanager
 def volume(cluster, value_bytes=VALUE_BYTES, records=RECORDS, more=()):
     """Overwrites records as fast as it goes until the block ends. `more`: flags of madkv-bench."""
-    command = ["setpriv", "--pdeathsig", "KILL", "--", local.program_path("madkv-bench"),
-               "--manager_addrs", cluster.manager_addrs, "--workload", "w", "--clients", "16",
-               "--pipeline", "16", "--value_size", str(value_bytes), "--records", str(records),
-               "--seconds", "600", "--json", *more]
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL, env={**os.environ, **SANITIZER_ENV}) as bench:
-        try:
-            yield bench
-        finally:
-            bench.kill()
+    return running(cluster.command("madkv-bench", "--workload", "w", "--clients", "16", "--pipeline", "16",
+                                   "--value_size", str(value_bytes), "--records", str(records), "--seconds", "600",
+                                   "--json", *more))
 
 
 def figures(cluster, names=SERVERS):
@@ -59,6 +51,12 @@ def figures(cluster, names=SERVERS):
 def each(found, figure_name):
     """One of them, by node."""
     return {name: held.get(figure_name, 0) for name, held in found.items()}
+
+
+def wait_cut(cluster, names, limit_s):
+    """Until these replicas have cut their logs behind all that is chosen by now."""
+    beyond = max(each(figures(cluster, names), "acceptor.chosen_slot").values())
+    wait_until("the log cut", lambda: min(each(figures(cluster, names), "acceptor.cut_slot").values()) > beyond, limit_s)
 
 
 def require_same_state(cluster):
@@ -85,7 +83,7 @@ def require_tail_only(before, after):
 def test_log_is_cut_behind_checkpoints_and_a_restart_replays_its_tail(place):
     """Several hundred megabytes through logs that stay small; then everything dies at once."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 peak = 0
                 began = time.monotonic()
@@ -104,13 +102,9 @@ def test_log_is_cut_behind_checkpoints_and_a_restart_replays_its_tail(place):
             require(min(checkpoints.values()) >= 3, f"checkpoints: {checkpoints}")
             require(peak < FILE_BYTES_MAX, f"a log took {peak / 1e6:.0f} MB")
             killed_ns = kill(cluster, *SERVERS)
-            for name in SERVERS:
-                cluster.restart(name)
-            cluster.wait_healthy()
+            come_back(cluster, *SERVERS)
             require_tail_only(before, figures(cluster))
             load.wait(100)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, 100)
         held = require_same_state(cluster)
         say(f"{VOLUME_BYTES / 1e6:.0f} MB in {took_s:.0f} s, {min(checkpoints.values())} "
@@ -192,30 +186,23 @@ def wait_for_checkpoint(cluster, name):
     """Until the file of its state changes: then a checkpoint is on its way to the disk."""
     path = os.path.join(cluster.data_path(name), "state", "data.mdb")
     before = os.stat(path).st_mtime_ns
-    deadline = time.monotonic() + 60.0
-    while os.stat(path).st_mtime_ns == before:
-        require(time.monotonic() < deadline, f"{name} made no checkpoint")
-        time.sleep(0.001)
+    poll(lambda: os.stat(path).st_mtime_ns != before, 60.0, f"{name} made no checkpoint", 0.001)
 
 
 @test
 def test_kill_in_the_middle_of_a_checkpoint_loses_nothing(place):
     """All servers die the moment one of them begins to write its state down; again and again."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 first_ns = None
                 for turn in range(ROUNDS):
                     wait_for_checkpoint(cluster, SERVERS[turn % len(SERVERS)])
                     killed_ns = kill(cluster, *SERVERS)
                     first_ns = first_ns or killed_ns
-                    for name in SERVERS:
-                        cluster.restart(name)
-                    cluster.wait_healthy()
+                    come_back(cluster, *SERVERS)
                     load.wait(30)
             load.wait(100)
-        load.read_back()
-        load.judge()
         load.require_after(first_ns, 100)
         require_same_state(cluster)
         restored = each(figures(cluster), "applier.restores")
@@ -232,13 +219,9 @@ def test_state_that_is_older_than_its_log_is_refused(place):
         state = os.path.join(cluster.data_path("s0.0"), "state")
         os.rename(state, state + ".away")
         cluster.restart("s0.0")
-        wait_until("refused", lambda: not cluster.is_running("s0.0"))
-        status, said = cluster.exit_status("s0.0"), cluster.log("s0.0").splitlines()[-1]
-        for name in os.listdir(state):
-            os.remove(os.path.join(state, name))
-        os.rmdir(state)
+        wait_end(cluster, "s0.0", EXIT_STORAGE)
+        said = cluster.log("s0.0").splitlines()[-1]
+        shutil.rmtree(state)
         os.rename(state + ".away", state)
-        cluster.restart("s0.0")
-        cluster.wait_healthy()
-        require(status == 6, f"it ended with {status}")
+        come_back(cluster, "s0.0")
         require("the state is older than the log" in said, f"it said {said!r}")

@@ -3,13 +3,14 @@
 
 import contextlib
 import os
-import shutil
 import subprocess
 
 import releases
 from harness import in_own_network, test
-from lab import cluster as local, zmtp
+from nodes import come_back, lose_disk
+from lab import zmtp
 from lab.checks import figure, kill, wait_until
+from lab.processes import running
 
 REGISTER, MOVE, PLAIN = 1, 24, 4
 NEAR, FAR = "10.9.9.1", "10.9.9.2"   # two machines; every call to the manager comes from NEAR
@@ -32,13 +33,6 @@ def until_refused(cluster, body, words):
         wait_until(f"said: {words}", lambda: connection.sendall(call) or words in cluster.log("m.0"))
 
 
-def lose_disk(cluster, name):
-    """It starts again on an empty directory."""
-    kill(cluster, name)
-    shutil.rmtree(cluster.data_path(name))
-    cluster.restart(name)
-
-
 def wait_back(cluster, name):
     """Until it votes again."""
     wait_until(f"{name} votes", lambda: figure(cluster, name, "acceptor.admitted"))
@@ -56,20 +50,14 @@ def test_no_message_alone_puts_a_disk_out_of_date(place):
         kill(cluster, "s0.1")
         until_refused(cluster, [REGISTER, 0, 0, 1, 99, 1], f"s0.1, claimed from {NEAR}, is not registered: no server")
         kill(cluster, "s0.0")
-        for name in ("s0.0", "s0.1"):
-            cluster.restart(name)
-        cluster.wait_healthy()
+        come_back(cluster, "s0.0", "s0.1")
         lose_disk(cluster, "s0.2")
         wait_back(cluster, "s0.2")
         seats = [word for at in range(3) for word in (f"s1.{at}", f"{FAR}:{10 + at},{FAR}:{20 + at}")]
-        order = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "partitions", "2", *seats]
-        with local.start_with_parent([*order, "--without_tags"], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                     stderr=subprocess.DEVNULL) as admin:
-            try:   # a seat that the flags do not name
-                wait_until("ordered", lambda: figure(cluster, "m.0", "map.partitions") == 2)
-                until_refused(cluster, [REGISTER, 0, 1, 0, 99, 1], f"s1.0, claimed from {NEAR}, is not registered: no")
-            finally:
-                admin.kill()
+        with running(cluster.command("madkv-admin", "partitions", "2", *seats, "--without_tags")):
+            wait_until("ordered", lambda: figure(cluster, "m.0", "map.partitions") == 2)
+            # a seat that the flags do not name
+            until_refused(cluster, [REGISTER, 0, 1, 0, 99, 1], f"s1.0, claimed from {NEAR}, is not registered: no")
 
 
 @test

@@ -1,43 +1,21 @@
 """The client program, where its service is dead, slow or gone."""
 
-import contextlib
 import os
-import signal
 import subprocess
 
-from harness import EXIT_FAILED, EXIT_OK, Skip, run, test
+from harness import EXIT_FAILED, EXIT_OK, Skip, nobody, run, service, test
+from nodes import restart
 from lab import cluster as local
-from lab.checks import SANITIZER_ENV, hold, kill, require
-from lab.load import Load
+from lab.checks import hold, kill, require
+from lab.load import judged_load
+from lab.processes import execute, read, running, write
 
 STOP_LIMIT_S = 10.0
 
 
-def nobody():
-    """An address where nobody listens."""
-    return f"{local.HOST}:{local.free_ports(1)[0]}"
-
-
-@contextlib.contextmanager
-def service(address, backer_path="none", args=(), before=()):
-    """A whole service in one process; ended with SIGTERM, which has to end it well. `before`: as of Cluster."""
-    command = ["setpriv", "--pdeathsig", "KILL", "--", *before, local.program_path("madkv-server"),
-               "--manager_addrs", "none", "--api_listen", address, "--backer_path", backer_path, *args]
-    process = subprocess.Popen(command, stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                               env={**os.environ, **SANITIZER_ENV})
-    try:
-        yield process
-        process.send_signal(signal.SIGTERM)
-        require(process.wait(STOP_LIMIT_S) == EXIT_OK, "SIGTERM did not end the service well")
-    finally:
-        process.kill()
-        process.wait()
-
-
 @test
-def test_client_answers_every_kind_of_call(place):
+def test_client_answers_every_kind_of_call(_place):
     """What a line gets for an answer, word by word, through real processes."""
-    del place
     address = nobody()
     calls = ("PUT k1 v1\n  PUT   k1   v2  \n\nGET k1\nGET k2\nSWAP k1 v3\nSWAP k3 v4\nSCAN a z\n"
              "SCAN x z\nDELETE k1\nDELETE k1\nget k1\nPUT k1\nGET\nPUT a b c\nGET k1\nSTOP\n"
@@ -56,9 +34,8 @@ def test_client_answers_every_kind_of_call(place):
 
 
 @test
-def test_client_takes_any_byte_and_the_largest_key_and_value(place):
+def test_client_takes_any_byte_and_the_largest_key_and_value(_place):
     """Bytes that are no text, 511 bytes of key, 1 MiB of value; one more of each is an ERROR."""
-    del place
     address = nobody()
     odd = b"".join(bytes([byte]) for byte in range(1, 256) if byte not in b" \t\n\v\f\r")
     key, value = b"k" * 511, b"v" * (1 << 20)
@@ -83,10 +60,8 @@ def test_client_waits_for_a_service_that_appears_late(place):
     address = nobody()
     log = place.path("client.log")
     command = [local.program_path("madkv-client"), "--server_addrs", address]
-    with open(log, "wb") as stderr:
-        client = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                                  stderr=stderr, bufsize=0)
-    try:
+    with open(log, "wb") as stderr, \
+            running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr, bufsize=0) as client:
         client.stdin.write(b"PUT k v\n")
         os.set_blocking(client.stdout.fileno(), False)
         hold(3.0)
@@ -96,11 +71,7 @@ def test_client_waits_for_a_service_that_appears_late(place):
             require(client.stdout.read(100) == b"PUT k not_found\n", "another answer")
             client.stdin.write(b"STOP\n")
             require(client.wait(STOP_LIMIT_S) == EXIT_OK, "STOP did not end it well")
-    finally:
-        client.kill()
-        client.wait()
-    with open(log, encoding="utf-8") as text:
-        said = text.read().splitlines()
+    said = read(log).splitlines()
     require(len(said) == 2, f"it says once that it waits and once that it goes on: {said}")
 
 
@@ -114,8 +85,7 @@ def test_client_outlives_a_dead_cluster(place):
         client.send("SWAP k w")
         hold(3.0)
         require(client.received_bytes(0) == 0, "an answer of the dead")
-        for name in cluster.names:
-            cluster.restart(name)
+        restart(cluster, *cluster.names)
         require(client.receive() == ["SWAP k v"], "a wrong answer after the restart")
         require(client.close() == EXIT_OK, "STOP did not end it well")
 
@@ -124,9 +94,8 @@ def test_client_outlives_a_dead_cluster(place):
 def test_timeout_says_whether_the_call_may_still_take_effect(place):
     """Never sent: it took no effect. Sent to a leader without a majority: it may."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(200)
-        load.judge()
         client = cluster.client(["--timeout", "2"])
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
         leader = cluster.leader("s0")
@@ -148,9 +117,8 @@ def test_timeout_says_whether_the_call_may_still_take_effect(place):
 
 
 @test
-def test_stop_and_end_of_input_never_wait_for_the_service(place):
+def test_stop_and_end_of_input_never_wait_for_the_service(_place):
     """Nobody is there, and no call needs anybody."""
-    del place
     for text, answer in (("STOP\n", "STOP\n"), ("", ""), ("\n \n", "")):
         done = run("madkv-client", ["--manager_addrs", nobody()], STOP_LIMIT_S, text)
         require(done.status == EXIT_OK and done.stdout == answer,
@@ -176,27 +144,20 @@ def test_names_mean_to_clients_what_they_mean_to_servers(place):
     """localhost is ::1, too, on most machines; servers take a name for its IPv4 address."""
     if os.geteuid() != 0:
         raise Skip("only root can give a program another /etc/hosts")
-    with open(place.path("hosts"), "w", encoding="ascii") as hosts:
-        hosts.write("127.0.0.1 localhost\n::1 localhost\n")
+    write(place.path("hosts"), "127.0.0.1 localhost\n::1 localhost\n")
     address = nobody().replace(local.HOST, "localhost")
     there = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', place.path("hosts")]
     with service(address):
         for words in (["madkv-client", "--timeout", "5", "put", "k", "v"],
                       ["madkv-bench", "--workload", "c", "--records", "1", "--ops", "1"]):
-            done = subprocess.run([*there, local.program_path(words[0]), "--server_addrs", address, *words[1:]],
-                                  stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
-                                  timeout=60, check=False)
-            require(done.returncode == EXIT_OK, f"{words[0]} said {done.stderr}")
+            execute([*there, local.program_path(words[0]), "--server_addrs", address, *words[1:]], timeout=60).succeeded()
 
 
 @test
-def test_retrying_client_ends_once_its_reader_is_gone(place):
+def test_retrying_client_ends_once_its_reader_is_gone(_place):
     """A driver that was killed leaks no client."""
-    del place
-    client = subprocess.Popen([local.program_path("madkv-client"), "--manager_addrs", nobody()],
-                              stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE)
-    try:
+    with running([local.program_path("madkv-client"), "--manager_addrs", nobody()], stdin=subprocess.PIPE,
+                 stdout=subprocess.PIPE, stderr=subprocess.PIPE) as client:
         client.stdin.write(b"GET k\n")
         client.stdin.flush()
         said = client.stderr.readline()
@@ -204,8 +165,3 @@ def test_retrying_client_ends_once_its_reader_is_gone(place):
         require(client.poll() is None, "it ended though its reader was there")
         client.stdout.close()
         client.wait(STOP_LIMIT_S)
-    finally:
-        client.kill()
-        client.wait()
-        client.stdin.close()
-        client.stderr.close()

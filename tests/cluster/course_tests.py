@@ -10,17 +10,16 @@ import random
 import re
 import shutil
 import signal
-import subprocess
-import threading
 import time
 
 import recipes
 from course_logs import bench_results, fuzz_verdict
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, say, test
-from lab import cluster as local, network
-from lab.checks import Failure, require, wait_until
-from lab.load import MIX
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, need_network, say, test
 from recipes import EXAMPLE, Pipe, Recipes
+from lab import cluster as local, network
+from lab.checks import at_once, require, wait_until
+from lab.load import MIX
+from lab.processes import execute, read
 
 CALL_LIMIT_S = 60.0
 STOP_LIMIT_S = 10.0
@@ -44,35 +43,27 @@ def port_of(address):
 
 # -- the pipe
 
-def drive(pipe, number, errors):
+def drive(pipe, number):
     """What a driver does with one client: calls one at a time, then STOP."""
     source = random.Random(number)
-    try:
-        for count in range(CALLS_EACH):
-            op = source.choices(list(MIX), list(MIX.values()))[0]
-            key = f"pipe{source.randrange(5)}"
-            words = {"PUT": [f"v{number}.{count}"], "SWAP": [f"v{number}.{count}"],
-                     "SCAN": [key + "~"]}.get(op, [])
-            lines = pipe.call(" ".join([op, key, *words]), CALL_LIMIT_S)
-            require(lines[0].startswith(f"{op} {key} "), f"{op} {key} was answered {lines}")
-        pipe.stop(STOP_LIMIT_S)
-    except (Failure, OSError) as error:
-        errors.append(error)
+    for count in range(CALLS_EACH):
+        op = source.choices(list(MIX), list(MIX.values()))[0]
+        key = f"pipe{source.randrange(5)}"
+        words = {"PUT": [f"v{number}.{count}"], "SWAP": [f"v{number}.{count}"],
+                 "SCAN": [key + "~"]}.get(op, [])
+        lines = pipe.call(" ".join([op, key, *words]), CALL_LIMIT_S)
+        require(lines[0].startswith(f"{op} {key} "), f"{op} {key} was answered {lines}")
+    pipe.stop(STOP_LIMIT_S)
 
 
 def replay(mark, clients, recipe, *words):
     """So many clients at once, each driven by a thread; SIGKILL to every `just` afterwards."""
-    errors = []
     pipes = [Pipe(mark, recipe, *words) for _ in range(clients)]
-    threads = [threading.Thread(target=drive, args=(pipe, number, errors))
-               for number, pipe in enumerate(pipes)]
-    for thread in threads:
-        thread.start()
-    for thread in threads:
-        thread.join()
-    for pipe in pipes:
-        pipe.kill()
-    require(not errors, f"{errors}")
+    try:
+        at_once(lambda number: drive(pipes[number], number), range(clients))
+    finally:
+        for pipe in pipes:
+            pipe.kill()
     require_gone(mark)
 
 
@@ -89,8 +80,7 @@ def require_gone(mark):
 def describe(pid):
     """Its command line."""
     try:
-        with open(f"/proc/{pid}/cmdline", encoding="utf-8", errors="replace") as file:
-            return file.read().replace("\0", " ")
+        return read(f"/proc/{pid}/cmdline").replace("\0", " ")
     except OSError:
         return str(pid)
 
@@ -148,11 +138,9 @@ def test_project_1_by_its_recipes(place):
         require(done.stdout == "PUT k not_found\nGET k v\nSTOP\n", f"answered {done.stdout!r}")
         for number in ("1", "2", "3", "4", "5"):
             done = recipes.run("p1::test" + number, address, timeout_s=RUN_LIMIT_S)
-            require(done.status == EXIT_OK and done.stdout.endswith(f"Testcase {number}: PASSED\n"),
-                    f"test{number} ended with {done.status}: {done.stdout[-1000:]}")
+            require(done.succeeded().endswith(f"Testcase {number}: PASSED\n"), done.stdout[-1000:])
         done = recipes.run("p1::testcase", "1", address, timeout_s=RUN_LIMIT_S)
-        with open("/tmp/madkv-p1/tests/test1.log", encoding="utf-8") as log:
-            require(log.read() == done.stdout, "the log is not what was said")
+        require(read("/tmp/madkv-p1/tests/test1.log") == done.stdout, "the log is not what was said")
         replay(service.mark + "-clients", 5, "p1::client", address)
         for conflict in ("no", "yes"):
             done = recipes.run("p1::fuzz", "2", conflict, address, timeout_s=RUN_LIMIT_S)
@@ -165,26 +153,21 @@ def test_project_1_by_its_recipes(place):
 
 def check_bench(done, path):
     """A parser finds both phases in its output and in its log."""
-    require(done.status == EXIT_OK, f"{done.command} ended with {done.status}: {done.stdout}")
-    results = bench_results(done.stdout)
+    results = bench_results(done.succeeded())
     require(results["Load"]["INSERT"]["ops"] == 1000 and results["Run"]["READ"]["ops"] > 0,
             f"{results}")
-    with open(path, encoding="utf-8") as log:
-        require(bench_results(log.read()) == results, f"{path} says otherwise")
+    require(bench_results(read(path)) == results, f"{path} says otherwise")
 
 
 def check_fuzz(done, path):
     """It passed, by its status, its output and its log."""
-    require(done.status == EXIT_OK, f"{done.command} ended with {done.status}: {done.stdout}")
-    require(fuzz_verdict(done.stdout) == "PASSED", done.stdout)
-    with open(path, encoding="utf-8") as log:
-        require(fuzz_verdict(log.read()) == "PASSED", f"{path} says otherwise")
+    require(fuzz_verdict(done.succeeded()) == "PASSED", done.stdout)
+    require(fuzz_verdict(read(path)) == "PASSED", f"{path} says otherwise")
 
 
 @test
-def test_testcases_fail_without_a_server(place):
+def test_testcases_fail_without_a_server(_place):
     """And say what is missing."""
-    del place
     done = recipes.run("p1::testcase", "1", NOBODY)
     require(done.status == EXIT_FAILED and "no server answers at 127.0.0.1:1" in done.stdout
             and "FAILED" in done.stdout.splitlines()[-1], f"{done.status}: {done.stdout}")
@@ -240,12 +223,10 @@ def test_project_2_servers_refuse_managers_of_another_list(place):
 
 
 @test
-def test_project_2_testcase_passes(place):
+def test_project_2_testcase_passes(_place):
     """The scripted one."""
-    del place
     done = recipes.run("p2::testcase", timeout_s=RUN_LIMIT_S)
-    require(done.status == EXIT_OK and done.stdout.endswith("Testcase 1: PASSED\n"),
-            f"it ended with {done.status}: {done.stdout[-1000:]}{done.stderr}")
+    require(done.succeeded().endswith("Testcase 1: PASSED\n"), done.stdout[-1000:])
 
 
 @test
@@ -336,9 +317,8 @@ REFUSED = [
 
 
 @test
-def test_recipes_refuse_wrong_parameters_with_an_example(place):
+def test_recipes_refuse_wrong_parameters_with_an_example(_place):
     """One line: what was given, what is expected, and parameters that work."""
-    del place
     for words, said in REFUSED:
         done = recipes.run(*words)
         done.refused(EXIT_USAGE, "madkv: ", said, EXAMPLE)
@@ -356,18 +336,16 @@ def test_utils_build_takes_the_modes_of_the_course(place):
 
 
 @test
-def test_module_alone_lists_its_recipes(place):
+def test_module_alone_lists_its_recipes(_place):
     """As the course's own template does; nothing is started."""
-    del place
     for module, recipe in (("p1", "testcase"), ("p2", "bench"), ("p3", "demo1"), ("cluster", "plan"), ("utils", "ycsb")):
         done = recipes.run(module)
         require(done.status == EXIT_OK and re.search(rf"^ +{recipe}\b", done.stdout, re.M), f"{module}: {done.stdout}")
 
 
 @test
-def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(place):
+def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):
     """What it noted would be in the way of the next try."""
-    del place
     state = os.path.join(local.ROOT, ".run", "cluster.json")
     there_was = os.path.exists(state)
     recipes.run("up", MADKV_PROTOCOL="chains").refused(
@@ -387,15 +365,12 @@ def test_extra_flags_reach_the_program(place):
 
 
 @test
-def test_a_client_recipe_takes_a_call_in_place_of_its_address(place):
+def test_a_client_recipe_takes_a_call_in_place_of_its_address(_place):
     """Then it is that of the recipe's default, where nothing listens here."""
-    if reason := network.why_not():
-        raise Skip(reason)
-    del place
+    need_network()
     for recipe, *words in (["p1::client", "get", "k", "--timeout", "0.1"], ["p3::client", "--timeout", "0.1", "get", "k"]):
-        done = subprocess.run([*network.namespaces(), recipes.just(), recipe, *words], cwd=local.ROOT, check=False,
-                              stdin=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
-        require(done.returncode == EXIT_FAILED and "timeout" in done.stderr, f"{recipe} {words}: {done.stderr}")
+        done = execute([*network.namespaces(), recipes.just(), recipe, *words], cwd=local.ROOT)
+        require(done.status == EXIT_FAILED and "timeout" in done.stderr, f"{recipe} {words}: {done.stderr}")
 
 
 @test
@@ -417,9 +392,7 @@ TEXTS = sorted(glob.glob("**/README.md", root_dir=local.ROOT, recursive=True))
 
 def recipes_there_are():
     """Names of all recipes and aliases, with their modules, and of the modules, which list theirs."""
-    dump = subprocess.run([recipes.just(), "--dump", "--dump-format", "json"], cwd=local.ROOT,
-                          check=True, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-    top = json.loads(dump.stdout)
+    top = json.loads(recipes.run("--dump", "--dump-format", "json").succeeded())
     names = set(top["recipes"]) | set(top["aliases"]) | set(top["modules"])
     for module, content in top["modules"].items():
         names |= {f"{module}::{name}" for name in [*content["recipes"], *content["aliases"]]}
@@ -427,14 +400,12 @@ def recipes_there_are():
 
 
 @test
-def test_texts_name_only_recipes_that_there_are(place):
+def test_texts_name_only_recipes_that_there_are(_place):
     """After `just`, or with a module's name before them."""
-    del place
     known = recipes_there_are()
     require({"p1::test5", "p2::testcase", "p3::test4", "cluster::plan", "up"} <= known, f"{known}")
     for path in TEXTS:
-        with open(os.path.join(local.ROOT, path), encoding="utf-8") as file:
-            text = file.read()
+        text = read(os.path.join(local.ROOT, path))
         named = set(re.findall(r"(?:`|\| )just ([a-z][a-z0-9-]*(?:::[a-z][a-z0-9-]*)?)", text))
         named |= set(re.findall(r"\b((?:p[123]|utils|cluster)::[a-z][a-z0-9-]*)", text))
         require(named <= known, f"{path} names {sorted(named - known)}")
@@ -460,33 +431,25 @@ kill -0 "$decoy"
 
 
 @test
-def test_kill_knows_every_program_that_is_installed(place):
+def test_kill_knows_every_program_that_is_installed(_place):
     """So that a new one is not forgotten. A script is none: its process is its interpreter's."""
-    del place
-    build = os.path.join(local.ROOT, ".build", os.environ.get("MADKV_BUILD") or "rel")
-    listed = subprocess.run(["meson", "introspect", "--installed", build], check=True,
-                            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE)
-    programs = {os.path.basename(path) for source, path in json.loads(listed.stdout).items()
+    listed = execute(["meson", "introspect", "--installed", local.build_directory()]).succeeded()
+    programs = {os.path.basename(path) for source, path in json.loads(listed).items()
                 if "/bin/" in path and os.path.isabs(source)}   # a program that was built
     require("madkv-server" in programs, f"installs {programs}")
-    with open(os.path.join(local.ROOT, "tools", "kill"), encoding="utf-8") as file:
-        known = set(re.findall(r'"(madkv-\w+)"', file.read()))
+    known = set(re.findall(r'"(madkv-\w+)"', read(os.path.join(local.ROOT, "tools", "kill"))))
     require(programs <= known, f"tools/kill does not know {sorted(programs - known)}")
 
 
 @test
 def test_kill_ends_every_component_and_nothing_else(place):
     """In a process namespace of its own: a stopped server goes, a program of another name stays."""
-    probe = subprocess.run(["unshare", "-pf", "--mount-proc", "true"], check=False,
-                           stdin=subprocess.DEVNULL, stderr=subprocess.PIPE)
-    if probe.returncode != 0:
-        raise Skip(f"no process namespaces here: {probe.stderr.decode(errors='replace').strip()}")
+    probe = execute(["unshare", "-pf", "--mount-proc", "true"])
+    if probe.status != 0:
+        raise Skip(f"no process namespaces here: {probe.stderr.strip()}")
     path = os.path.dirname(recipes.just()) + ":" + os.environ["PATH"]
     for project in ("p1", "p2", "p3"):
         address, = addresses(1)
-        done = subprocess.run(
-            ["unshare", "-pf", "--mount-proc", "sh", "-c", KILLED, "sh", place.directory, project,
-             local.program_path("madkv-server"), address], cwd=local.ROOT, check=False,
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-            timeout=RUN_LIMIT_S, env={**os.environ, "PATH": path})
-        require(done.returncode == 0, f"{project}::kill: {done.stdout.decode(errors='replace')}")
+        execute(["unshare", "-pf", "--mount-proc", "sh", "-c", KILLED, "sh", place.directory, project,
+                 local.program_path("madkv-server"), address],
+                cwd=local.ROOT, timeout=RUN_LIMIT_S, env={"PATH": path}).succeeded()

@@ -3,20 +3,19 @@ of a leader and of a follower, under load that is judged.
 """
 
 import contextlib
-import os
 import random
 import re
-import shutil
 import subprocess
 import time
 
 from checkpoint_tests import SMALL, STEADY, volume
-from directory_tests import flags_of
-from harness import EXIT_OK, EXIT_USAGE, run, say, test
+from harness import EXIT_USAGE, nobody, run, say, test
+from nodes import come_back, flags_of, wait_end, wipe
 from lab import cluster as local
-from lab.checks import SANITIZER_ENV, Failure, figure, followers, kill, require, wait_level, wait_until
-from lab.load import Load
+from lab.checks import Failure, figure, followers, kill, require, wait_level, wait_until
+from lab.load import judged_load
 from lab.orders import MOVE_LEADER, order
+from lab.processes import execute, running
 
 CALLS = 300
 CALLS_EACH = 40           # answered while the victim is down
@@ -29,9 +28,7 @@ OLDER_PLACES = ("convert",)             # which only a directory of an older for
 
 def places():
     """All names, as --help_testing lists them."""
-    done = run("madkv-server", ["--help-testing"])
-    require(done.status == EXIT_OK, "--help-testing failed")
-    return re.findall(r"^  ([a-z]+\.(?:before|after)): ", done.stdout, re.M)
+    return re.findall(r"^  ([a-z]+\.(?:before|after)): ", run("madkv-server", ["--help-testing"]).succeeded(), re.M)
 
 
 def kind_of(place_name):
@@ -52,26 +49,22 @@ def lead(cluster, name):
     wait_until(f"led by {name}", leads)
 
 
-def die_at(cluster, load, name, place_name, count, leads):
+def die_and_return(cluster, load, name, place_name, count, leads):
     """Restarts a node that ended, so that it dies there, and waits until it has; then brings it back."""
     cluster.restart(name, env={"MADKV_CRASH_AT": f"{place_name}:{count}"})
     if leads:
         # It may die on the way there: then it died as a follower about to lead.
         with contextlib.suppress(local.ClusterError, Failure, OSError):
             lead(cluster, name)
-    wait_until(f"dead at {place_name} ({name})", lambda: not cluster.is_running(name))
-    require(cluster.exit_status(name) == -9,
-            f"{name} ended with {cluster.exit_status(name)} at {place_name}")
-    cluster.kill(name)   # it is dead; that was meant
+    wait_end(cluster, name, -9)
     load.wait(CALLS_EACH)
-    cluster.restart(name)
-    cluster.wait_healthy()
+    come_back(cluster, name)
 
 
 def walk(place, chosen, counts):
     """Through all of `chosen`, as follower and as leader; judged."""
     with place.cluster(managers=1, server_args=["--allow_admin", *SMALL]) as cluster:
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
             with volume(cluster, more=STEADY) if counts is None else contextlib.nullcontext():
@@ -80,10 +73,8 @@ def walk(place, chosen, counts):
                         victim = followers(cluster, "s0")[0]
                         kill(cluster, victim)
                         count = 1 if counts is None else counts.randint(1, COUNT_MAX)
-                        die_at(cluster, load, victim, place_name, count, leads)
+                        die_and_return(cluster, load, victim, place_name, count, leads)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns)
         wait_level(cluster, "s0")
 
@@ -114,23 +105,18 @@ def test_death_amid_a_snapshot_loses_no_answered_write(place):
     chosen = [name for name in places() if kind_of(name) in SNAPSHOT_PLACES]
     require(len(chosen) >= 4, f"only {chosen}")
     with place.cluster(managers=1, server_args=SMALL) as cluster:
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             with volume(cluster, more=STEADY):
                 wait_until("the log cut", lambda: figure(cluster, "s0.0", "acceptor.cut_slot") > 0)
                 began_ns = time.monotonic_ns()
                 for place_name in chosen:
-                    kill(cluster, victim)
-                    shutil.rmtree(cluster.data_path(victim))
-                    die_at(cluster, load, victim, place_name, 1, False)
+                    wipe(cluster, victim)
+                    die_and_return(cluster, load, victim, place_name, 1, False)
                     wait_until("voting", lambda: figure(cluster, victim, "acceptor.admitted") == 1)
                 kill(cluster, victim)
-                looked = run("madkv-inspect", [cluster.data_path(victim)])
-                require(looked.status == EXIT_OK, f"a directory after snapshots: {looked.stdout}")
-                cluster.restart(victim)
-                cluster.wait_healthy()
+                run("madkv-inspect", [cluster.data_path(victim)]).succeeded()
+                come_back(cluster, victim)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns)
         wait_level(cluster, "s0")
         taken = cluster.log(victim).count("installed the snapshot")
@@ -147,9 +133,7 @@ def test_death_at_any_place_of_a_first_start_leaves_a_directory_to_start_on(plac
                 kill(cluster, name)
                 cluster.restart(name, env={"MADKV_CRASH_AT": place_name})
                 if kind_of(place_name) != "identity":   # which is written down already
-                    wait_until("dead", lambda name=name: not cluster.is_running(name))
-                    require(cluster.exit_status(name) == -9, f"{name}: {cluster.exit_status(name)}")
-                    cluster.kill(name)
+                    wait_end(cluster, name, -9)
                     cluster.restart(name)
             cluster.wait_healthy()
             client = cluster.client()
@@ -160,22 +144,10 @@ def test_death_at_any_place_of_a_first_start_leaves_a_directory_to_start_on(plac
 
 def die_fresh(cluster, directory, place_name):
     """A fresh service of one dies at its first steps, and comes up on what that left."""
-    flags = ["--manager_addrs", "none", "--backer_path", directory, "--api_listen",
-             f"{local.HOST}:{local.free_ports(1)[0]}"]
-    program = local.program_path("madkv-server")
-    command = ["setpriv", "--pdeathsig", "KILL", "--", program, *flags]
-    env = {**os.environ, **SANITIZER_ENV}
-    died = subprocess.run(command, env={**env, "MADKV_CRASH_AT": place_name}, timeout=60, check=False,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL)
-    require(died.returncode == -9, f"at {place_name} it ended with {died.returncode}")
-    with subprocess.Popen(command, env=env, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                          text=True) as process:
-        try:
-            require(any("elected" in line for line in process.stderr),
-                    f"after {place_name} it does not serve")
-        finally:
-            process.kill()
+    command = local.alone_command(nobody(), directory)
+    execute(local.with_parent(command), env={"MADKV_CRASH_AT": place_name}, timeout=60).ended_with(-9)
+    with running(command, stderr=subprocess.PIPE, text=True) as process:
+        require(any("elected" in line for line in process.stderr), f"after {place_name} it does not serve")
 
 
 @test
@@ -184,11 +156,6 @@ def test_bad_place_is_refused_in_one_line(place):
     with place.cluster(managers=1, rf=1) as cluster:
         kill(cluster, "s0.0")
         for given in ("commit.sideways", "commit.after:0", "commit.after:x", ":1", ""):
-            os.environ["MADKV_CRASH_AT"] = given
-            try:
-                done = run("madkv-server", flags_of(cluster, "s0.0"))
-            finally:
-                del os.environ["MADKV_CRASH_AT"]
+            done = run("madkv-server", flags_of(cluster, "s0.0"), env={"MADKV_CRASH_AT": given})
             done.refused(EXIT_USAGE, f"'{given}'", "--help_testing")
-        cluster.restart("s0.0")
-        cluster.wait_healthy()
+        come_back(cluster, "s0.0")

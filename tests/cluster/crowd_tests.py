@@ -2,15 +2,14 @@
 others are served on."""
 
 import contextlib
-import os
 import socket
 import struct
 import time
 
-from client_tests import nobody, service
-from harness import run, say, test
+from harness import nobody, run, say, service, test
 from lab import cluster as local, zmtp
 from lab.checks import followers, hold, kill, require, wait_level, wait_until
+from lab.processes import cpu_s, resident_bytes
 
 FEW_FILES = 128          # open files of a process that serves alone
 CLUSTER_FILES = 256      # of one in a cluster
@@ -31,19 +30,6 @@ def files(count):
     return ["prlimit", f"--nofile={count}"]
 
 
-def processor_s(pid):
-    """Processor time that a process took so far."""
-    with open(f"/proc/{pid}/stat", encoding="ascii", errors="replace") as stat:
-        words = stat.read().rpartition(")")[2].split()
-    return (int(words[11]) + int(words[12])) / os.sysconf("SC_CLK_TCK")
-
-
-def resident_bytes(pid):
-    """Memory that a process has now."""
-    with open(f"/proc/{pid}/statm", encoding="ascii") as statm:
-        return int(statm.read().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-
-
 def connect_many(held, address, count):
     """So many clients that greet and say no more; they leave with `held`."""
     for _ in range(count):
@@ -53,18 +39,17 @@ def connect_many(held, address, count):
 
 
 @test
-def test_service_with_more_idle_clients_than_open_files_serves_on(place):
+def test_service_with_more_idle_clients_than_open_files_serves_on(_place):
     """Whoever was there before has its answers, the processor rests, and new clients get in when others leave."""
-    del place
     address = nobody()
     with service(address, before=files(FEW_FILES)) as process:
         early = local.Client(address, flag="--server_addrs")
         with early, contextlib.ExitStack() as held:
             wait_until("answering", lambda: early.call("PUT a 1"))
             connect_many(held, address, 2 * FEW_FILES)
-            before = processor_s(process.pid)
+            before = cpu_s(process.pid)
             hold(WATCHED_S)
-            busy = (processor_s(process.pid) - before) / WATCHED_S
+            busy = (cpu_s(process.pid) - before) / WATCHED_S
             require(busy < BUSY_SHARE, f"{busy:.0%} of a core with a crowd that says nothing")
             for number in range(20):
                 early.call(f"PUT b{number} 1", CALL_S)
@@ -107,9 +92,8 @@ def test_small_messages_and_pings_before_a_reset_end_no_server(place):
 
 
 @test
-def test_values_that_clients_do_not_read_use_bounded_memory(place):
+def test_values_that_clients_do_not_read_use_bounded_memory(_place):
     """As clients that were paused with many reads in flight: each may be owed much, all together not."""
-    del place
     address = nobody()
     ask = zmtp.message(zmtp.head("REQUEST", {"tag": 1, "kind": READ}), b"\x92" + zmtp.pack(GET) + zmtp.pack(b"a"))
     with service(address) as process, contextlib.ExitStack() as held:

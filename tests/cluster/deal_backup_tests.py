@@ -3,14 +3,13 @@
 import os
 import re
 import shutil
-import unittest.mock
 
-from backup_tests import admin, dump
-from client_tests import nobody
+from backup_tests import admin, dump, restored
 from deal_tests import ACCOUNTS, Worker, kept_transfer
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, test
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.disks import Disks
+from lab.processes import read
 
 ROUNDS = 2
 
@@ -22,18 +21,9 @@ def require_sum(text: str, what: str) -> None:
     require(sum(int(held) for _, held in found) == 0, f"money appeared or vanished in {what}: {text}")
 
 
-def restored(place: Place, backup: str) -> str:
-    """All pairs of a backup, as a dump of a new cluster shows them."""
-    with place.cluster(managers=1, partitions=1, rf=1) as other:
-        admin(other.manager_addrs, "restore", backup)
-        return dump(other.manager_addrs)
-
-
 def dump_at_once(managers: str, *words: str) -> str:
     """What the command prints; it has to end well."""
-    done = run("madkv-client", ["--manager_addrs", managers, "dump", "--at_once", *words], timeout_s=120)
-    require(done.status == EXIT_OK, f"dump --at_once: {done.stderr}")
-    return done.stdout
+    return run("madkv-client", ["--manager_addrs", managers, "dump", "--at_once", *words], timeout_s=120).succeeded()
 
 
 @test
@@ -82,14 +72,13 @@ def test_dump_at_once_is_the_text_of_any_dump(place: Place) -> None:
         run("madkv-client", [*flags, "load"], stdin=text)
         run("madkv-client", [*flags, "put", "seat", "", "--life", "3000"])
         require(dump_at_once(managers, place.path("dump")) == "3001 pairs\n", "a dump into a file")
-        with open(place.path("dump"), encoding="ascii") as file:
-            require(file.read() == text == dump(managers), "the two dumps differ")
+        require(read(place.path("dump")) == text == dump(managers), "the two dumps differ")
         said = dump_at_once(managers, "--prefix", "se", "--lives")
         life = re.fullmatch(r"PUT seat \\e (\d+)\nSTOP\n", said)
         require(life is not None and 2_000_000 < int(life[1]) <= 3_000_001, said)
         run("madkv-client", [*flags, "dump", "--at_once", place.path("dump")]).refused(EXIT_FAILED, "File exists")
-        with unittest.mock.patch.dict(os.environ, TMPDIR=place.path("nowhere")):
-            done = run("madkv-client", [*flags, "dump", "--at_once", place.path("other")])
+        done = run("madkv-client", [*flags, "dump", "--at_once", place.path("other")],
+                   env={"TMPDIR": place.path("nowhere")})
         require(done.status == EXIT_FAILED and "nowhere': takes no temporary file" in done.stderr, done.stderr)
         require(not os.path.exists(place.path("other")), "an incomplete dump was left")
         run("madkv-client", [*flags, "scan", "--at_once"]).refused(EXIT_USAGE, "--at_once", "dump")

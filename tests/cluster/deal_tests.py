@@ -11,10 +11,11 @@ from contextlib import contextmanager, suppress
 
 from disk_tests import on_small_disks
 from harness import EXIT_OK, Skip, run, test
+from library_tests import library_environment, python
 from lab import cluster as local
 from lab.checks import Failure, Place, figure, followers, kill, require, wait_until
 from lab.disks import Disks
-from library_tests import library_environment, python
+from lab.processes import execute, running
 
 ACCOUNTS = 16
 READERS = 12
@@ -132,14 +133,11 @@ def kept_transfer(cluster: local.Cluster, disks: Disks) -> Iterator[tuple[str, s
             return bool(wait_until("kept", lambda: min(figures(keeper, "deals.oldest_ms")) >= KEPT_MS, HOLD_UP_S))
         finish()
         return False
-    with subprocess.Popen([sys.executable, "-c", TRANSFER, cluster.manager_addrs], env=library_environment(), text=True,
-                          stdin=subprocess.PIPE, stdout=subprocess.PIPE) as caller:
-        try:
-            wait_until("a transfer held up", is_held_up)
-            yield home, keeper
-            finish()
-        finally:
-            caller.kill()
+    with running([sys.executable, "-c", TRANSFER, cluster.manager_addrs], env=library_environment(), text=True,
+                 stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=None) as caller:
+        wait_until("a transfer held up", is_held_up)
+        yield home, keeper
+        finish()
 
 
 @test
@@ -175,19 +173,16 @@ def test_check_takes_keys_of_any_partitions(place: Place) -> None:
 @test
 def test_examples_move_money_that_is_there(place: Place) -> None:
     """In C and in Python, between accounts of different partitions, too."""
-    binaries = os.path.join(os.path.dirname(os.path.dirname(local.program_path("madkv-server"))), "client")
-    programs = ([os.path.join(binaries, "example-transfer")],
+    programs = ([local.program_path("example-transfer")],
                 [sys.executable, os.path.join(local.ROOT, "client", "examples", "transfer.py")])
     with place.cluster(1, 3, 1) as cluster:
         cluster.client().call("PUT bank 1000")
         for i, program in enumerate(programs * 4):
-            done = subprocess.run([*program, cluster.manager_addrs, "bank", f"friend{i}", "100"], check=False,
-                                  env=library_environment(), text=True, capture_output=True)
+            done = execute([*program, cluster.manager_addrs, "bank", f"friend{i}", "100"], env=library_environment())
             require(done.stdout == f"bank {900 - 100 * i}\nfriend{i} 100\n", f"it said {done}")
         for program in programs:
-            done = subprocess.run([*program, cluster.manager_addrs, "bank", "friend", "201"], check=False,
-                                  env=library_environment(), text=True, capture_output=True)
-            require(done.returncode == 1 and "bank has only 200" in done.stderr, f"it said {done}")
+            done = execute([*program, cluster.manager_addrs, "bank", "friend", "201"], env=library_environment())
+            require(done.status == 1 and "bank has only 200" in done.stderr, f"it said {done}")
 
 
 @test

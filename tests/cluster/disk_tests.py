@@ -11,14 +11,15 @@ import shutil
 import subprocess
 import time
 
-from checkpoint_tests import SERVERS, SMALL, volume
+from checkpoint_tests import SMALL, volume
 from harness import EXIT_STORAGE, Skip, say, test
-from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
-from lab.disks import Disks
-from lab.load import Load
+from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
 from resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
+from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.disks import Disks
+from lab.load import judged_load
 
 CALLS = 600
 SMALL_DISK, LARGE_DISK = "size=48m,mode=700", "size=512m"
@@ -34,14 +35,12 @@ def on_bad_disks(place, **options):
     if disks.shim is None:
         raise Skip("this build has no shim")
     with place.cluster(disks=disks, **options) as cluster:
-        with Load(cluster, place.path("history"), clients=6, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=6, fresh=0.3) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
             yield cluster, disks, load
             cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns, CALLS)
         for group in cluster.topology.groups:
             wait_level(cluster, group)
@@ -49,10 +48,8 @@ def on_bad_disks(place, **options):
 
 def end_of_bad_disk(cluster, disks, victim, already_said):
     """Waits until a node has ended for its disk, and requires that it said so in one line, its last."""
-    wait_until(f"ended ({victim})", lambda: not cluster.is_running(victim))
-    status, said = cluster.exit_status(victim), cluster.log(victim).splitlines()[already_said:]
-    cluster.kill(victim)   # it has ended already, and that was expected
-    require(status == EXIT_STORAGE, f"{victim} ended with {status} and said {said}")
+    wait_end(cluster, victim, EXIT_STORAGE)
+    said = cluster.log(victim).splitlines()[already_said:]
     told = [line for line in said if "Input/output error" in line]
     require(told == said[-1:] and cluster.data_path(victim) in told[0], f"{victim} said {said}")
     require(disks.strikes(victim), f"nothing struck {victim}")
@@ -63,8 +60,7 @@ def start_again(cluster, disks, victim):
     lost, _ = disks.lose_power(victim)
     require(lost > 0, f"nothing was lost with the power of {victim}")
     disks.tell(victim)
-    cluster.restart(victim)
-    cluster.wait_healthy()
+    come_back(cluster, victim)
 
 
 @test
@@ -118,8 +114,7 @@ def test_start_on_a_disk_that_cannot_sync_is_refused(place):
             end_of_bad_disk(cluster, disks, victim, already_said)
             disks.lose_power(victim)
             disks.tell(victim)
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
 
 
 def lose_power(cluster, disks, names, torn=None):
@@ -138,8 +133,7 @@ def test_power_loss_of_one_replica_loses_no_answered_write(place):
                       followers(cluster, "s0")[0] if turn % 4 == 2 else cluster.leader("m"))
             lost += lose_power(cluster, disks, [victim], torn if turn % 2 else None)
             load.wait(50)
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
             load.wait(50)
         require(lost > 0, "no power loss took anything")
         say(f"{lost} bytes were lost")
@@ -210,7 +204,7 @@ def test_small_disks_fill_up_and_are_freed(place):
         with on_small_disks(cluster, SERVERS):
             client = cluster.client()
             require(client.call("PUT marker before") == ["PUT marker not_found"], "a wrong answer")
-            with Load(cluster, place.path("history"), clients=3, fresh=0.5) as load:
+            with judged_load(place, cluster, clients=3, fresh=0.5) as load:
                 load.wait(100)
                 with volume(cluster):
                     wait_until("full", lambda: any(
@@ -227,8 +221,6 @@ def test_small_disks_fill_up_and_are_freed(place):
                     subprocess.run(["mount", "-o", "remount," + LARGE_DISK, cluster.data_path(name)],
                                    check=True)
                 load.wait(CALLS)
-            load.read_back()
-            load.judge()
             load.require_after(full_ns, CALLS)
             require(any("there is room on the disk again" in cluster.log(name) for name in SERVERS),
                     "nobody says that there is room again")
@@ -283,7 +275,7 @@ def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place
     needed for every write, since only two of three are up."""
     with place.cluster(managers=1, server_args=SMALL) as cluster:
         with on_small_disks(cluster, SERVERS, SENDERS_DISK):
-            with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+            with judged_load(place, cluster, clients=2, fresh=0.3) as load:
                 with volume(cluster, records=SENT_RECORDS):
                     write_while_away(cluster)
                     cluster.restart(AWAY)
@@ -294,10 +286,7 @@ def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place
                 load.wait(CALLS)
                 for name in OTHERS:
                     require("room" not in cluster.log(name), f"{name} is short of room")
-                cluster.restart(AWAY)
-                cluster.wait_healthy()
-            load.read_back()
-            load.judge()
+                come_back(cluster, AWAY)
             load.require_after(killed_ns, CALLS)
 
 
@@ -310,7 +299,7 @@ def test_checkpoints_that_fall_behind_fill_no_small_disk_for_good(place):
         raise Skip("this build has no shim")
     with place.cluster(managers=1, server_args=SMALL, disks=disks) as cluster:
         with on_small_disks(cluster, SERVERS, SENDERS_DISK):
-            with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+            with judged_load(place, cluster, clients=2, fresh=0.3) as load:
                 with volume(cluster, records=SENT_RECORDS):
                     for name in SERVERS:
                         disks.tell(name, "sync delay=10000 file=state/data.mdb")
@@ -320,8 +309,6 @@ def test_checkpoints_that_fall_behind_fill_no_small_disk_for_good(place):
                         disks.tell(name)
                     load.wait(CALLS)
                     write_much(cluster, SENT_MORE_BYTES)
-            load.read_back()
-            load.judge()
             load.require_after(full_ns, CALLS)
 
 

@@ -5,10 +5,10 @@ import signal
 import subprocess
 
 from bytes_tests import once
-from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, run, test
+from harness import EXIT_FAILED, EXIT_OK, run, service_flags, test
 from lab import cluster as local
 from lab.checks import Place, require, wait_until
+from lab.processes import write
 
 PAIRS = 20000
 
@@ -42,15 +42,12 @@ def test_dump_is_loaded_again_byte_by_byte(place: Place) -> None:
 
 
 @test
-def test_load_stops_at_the_first_wrong_line_and_goes_on_there(place: Place) -> None:
+def test_load_stops_at_the_first_wrong_line_and_goes_on_there(_place: Place) -> None:
     """One message with its number; all before it is stored."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
     text = lines_of(500)
     wrong = {"PUT k\n": "PUT takes a key and a value", "GET k\n": "expected PUT", "STOP\nPUT k v\n": "behind STOP",
              "PUT k \\q\n": "backslash", "PUT k v": "the line has no end"}
-    with service(address):
+    with service_flags() as flags:
         for line, problem in wrong.items():
             done = run("madkv-client", [*flags, "load"], stdin=text + line)
             number = 501 + line.startswith("STOP")
@@ -71,11 +68,10 @@ def test_load_stops_at_the_first_wrong_line_and_goes_on_there(place: Place) -> N
 @test
 def test_load_survives_the_death_of_a_leader(place: Place) -> None:
     """Every pair is stored, however many calls were in flight."""
-    with open(place.path("text"), "w", encoding="ascii") as file:
-        file.write(lines_of(PAIRS) + "STOP\n")
+    write(place.path("text"), lines_of(PAIRS) + "STOP\n")
     with place.cluster(managers=1, partitions=1, rf=3) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
-        command = [local.program_path("madkv-client"), *flags, "load", place.path("text")]
+        command = cluster.command("madkv-client", "load", place.path("text"))
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as loader:
             wait_until("the first pairs", lambda: once(flags, "scan", "--keys", "--limit", "9").count(b"\n") == 9)
             cluster.kill(cluster.leader("s0"))
@@ -85,12 +81,9 @@ def test_load_survives_the_death_of_a_leader(place: Place) -> None:
 
 
 @test
-def test_load_says_where_it_was_interrupted(place: Place) -> None:
+def test_load_says_where_it_was_interrupted(_place: Place) -> None:
     """Ctrl-C while it waits for more."""
-    del place
-    address = nobody()
-    flags = ["--server_addrs", address]
-    with service(address):
+    with service_flags() as flags:
         with subprocess.Popen([local.program_path("madkv-client"), *flags, "load"], text=True, stdin=subprocess.PIPE,
                               stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) as loader:
             assert loader.stdin is not None and loader.stderr is not None

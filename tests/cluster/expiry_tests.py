@@ -4,6 +4,7 @@ import functools
 import time
 
 from harness import EXIT_OK, run, say, test
+from nodes import come_back
 from lab import cluster as local
 from lab.checks import Place, figure, hold, kill, replicas, require, wait_level, wait_until
 
@@ -62,8 +63,7 @@ def lose_leader_amid_a_life(place: Place, protocol: str) -> None:
         victim = cluster.leader("s0")
         kill(cluster, victim)
         wait_gone(client, "short", began)
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
         wait_until("swept everywhere", lambda: expiring(cluster) == [1, 1, 1], LATE_S)
         require(client.call("GET long") == ["GET long v"], "a pair went long before its time")
         require(all(replica["up"] for replica in replicas(cluster.status(), "s0")), "a replica is down")

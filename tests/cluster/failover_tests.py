@@ -7,28 +7,20 @@ by its wait status after; and at least a thousand calls have to be answered afte
 import time
 
 from harness import say, test
+from nodes import come_back, report_gap
 from lab import cluster as local
 from lab.checks import Failure, figure, followers, hold, kill, replicas, require, require_still_leads, wait_level
-from lab.load import Load
+from lab.load import Load, judged_load
 
 CALLS = 1000
-GAP_LIMIT_S = 10.0   # generous, for CI; the figure is printed, and it should be under 3
 PAUSE_S = 3.0
-
-
-def report_gap(load, killed_ns):
-    """Says how long the failover took for the client that noticed it most."""
-    gap_s = load.longest_gap_s(killed_ns)
-    say(f"longest time a client went without an answer: {gap_s:.2f} s; "
-        f"{load.answered} calls, {load.answered_after(killed_ns)} of them after the fault")
-    require(gap_s < GAP_LIMIT_S, f"a client went without an answer for {gap_s:.2f} s")
 
 
 @test
 def test_leader_killed_under_load_is_replaced_and_catches_up(place):
     """kill -9 of a partition's leader; later it comes back on its directory."""
     with place.cluster(partitions=2) as cluster:
-        with Load(cluster, place.path("history"), keys=6, fresh=0.1) as load:
+        with judged_load(place, cluster, keys=6, fresh=0.1) as load:
             load.wait(CALLS)
             victim = cluster.leader("s0")
             killed_ns = kill(cluster, victim)
@@ -36,11 +28,8 @@ def test_leader_killed_under_load_is_replaced_and_catches_up(place):
             heir = cluster.leader("s0", other_than=victim)
             require(heir != victim, "the dead leader leads")
             missed = figure(cluster, heir, "applier.applied_slot")
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns)
         report_gap(load, killed_ns)
         require(wait_level(cluster, "s0") > missed, "the old leader did not apply what it missed")
@@ -50,7 +39,7 @@ def test_leader_killed_under_load_is_replaced_and_catches_up(place):
 def kill_leaders_in_a_row(place, protocol):
     """Five, each brought back at once, so that logs of many ballots meet."""
     with place.cluster(managers=1, protocol=protocol) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.1) as load:
+        with judged_load(place, cluster, fresh=0.1) as load:
             first_ns = None
             for _ in range(5):
                 victim = cluster.leader("s0")
@@ -58,10 +47,7 @@ def kill_leaders_in_a_row(place, protocol):
                 first_ns = first_ns or killed_ns
                 load.wait(300)
                 load.wait_each(5)   # else a client may miss a leader that lives so shortly
-                cluster.restart(victim)
-                cluster.wait_healthy()
-        load.read_back()
-        load.judge()
+                come_back(cluster, victim)
         load.require_after(first_ns)
         report_gap(load, first_ns)
         wait_level(cluster, "s0")
@@ -100,18 +86,15 @@ def test_five_writers_on_five_keys_at_rf_5_survive_two_kills(place):
 def test_f_followers_killed_are_not_missed(place):
     """At rf 5, both followers that may go; the leader stays the same one."""
     with place.cluster(rf=5, managers=1) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             victims = followers(cluster, "s0")[:2]
             leader = cluster.leader("s0")
             killed_ns = kill(cluster, *victims)
             load.wait(CALLS)
             require_still_leads(cluster, leader, "the leader changed, though it lived")
-            for victim in victims:
-                cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, *victims)
             load.wait(CALLS)
-        load.judge()
         load.require_after(killed_ns)
         report_gap(load, killed_ns)
         wait_level(cluster, "s0")
@@ -121,7 +104,7 @@ def test_f_followers_killed_are_not_missed(place):
 def test_leading_manager_killed_while_clients_join(place):
     """New clients, each asking for the map, before, during and after the managers' failover."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(200)
             victim = cluster.leader("m")
             slowest_s = 0.0
@@ -134,10 +117,8 @@ def test_leading_manager_killed_while_clients_join(place):
                     require(answer == [f"PUT joined{number} not_found"], f"it was told {answer}")
                 slowest_s = max(slowest_s, time.monotonic() - began)
             cluster.leader("m", other_than=victim)
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
             load.wait(CALLS)
-        load.judge()
         load.require_after(killed_ns)
         say(f"30 clients joined, the slowest in {slowest_s:.2f} s; the load's "
             f"longest time without an answer was {load.longest_gap_s(killed_ns):.2f} s")
@@ -148,7 +129,7 @@ def test_leading_manager_killed_while_clients_join(place):
 def test_paused_leader_is_replaced_and_does_no_harm_when_it_wakes(place):
     """SIGSTOP for three seconds: it wakes up believing that it leads."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             victim = cluster.leader("s0")
             paused_ns = time.monotonic_ns()
@@ -160,7 +141,6 @@ def test_paused_leader_is_replaced_and_does_no_harm_when_it_wakes(place):
             load.wait(CALLS)
             cluster.wait_healthy()
             load.wait(200)
-        load.judge()
         load.require_after(paused_ns)
         report_gap(load, paused_ns)
         require(cluster.is_running(victim), "the paused leader ended")
@@ -171,7 +151,7 @@ def test_paused_leader_is_replaced_and_does_no_harm_when_it_wakes(place):
 def test_every_follower_paused_in_turn_does_no_harm(place):
     """One at a time and each a second, so that the leader's window to it fills and drains."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             began_ns = time.monotonic_ns()
             for victim in followers(cluster, "s0"):
                 cluster.pause(victim)
@@ -180,7 +160,6 @@ def test_every_follower_paused_in_turn_does_no_harm(place):
                 cluster.resume(victim)
                 cluster.wait_healthy()
                 load.wait(200)
-        load.judge()
         load.require_after(began_ns)
         wait_level(cluster, "s0")
 

@@ -10,9 +10,10 @@ import re
 import time
 
 from harness import say, test
+from nodes import come_back, report_gap
 from lab import cluster as local
-from lab.checks import require, wait_level
-from lab.load import Load
+from lab.checks import end, require, wait_level
+from lab.load import judged_load
 
 CALLS = 600
 PAUSE_LIMIT_S = {"rel": 1.0}        # by build; sanitized programs are several times slower
@@ -28,31 +29,20 @@ def pause_limit_s(protocol):
 
 def report_pause(load, since_ns):
     """Says how long the client that noticed most was made to wait, and requires that it was short."""
-    limit_s = pause_limit_s(load.cluster.topology.protocol)
-    longest_s = load.longest_gap_s(since_ns)
-    say(f"longest time a client went without an answer: {longest_s:.3f} s; {load.answered} calls, "
-        f"{load.answered_after(since_ns)} of them after the first node was told to end")
-    require(longest_s < limit_s, f"a client went without an answer for {longest_s:.2f} s")
-
-
-def end(cluster, name):
-    """SIGTERM; it has to end by itself, with status 0."""
-    status = cluster.terminate(name)
-    require(status == 0, f"SIGTERM ended {name} with {status}")
+    report_gap(load, since_ns, pause_limit_s(load.cluster.topology.protocol))
 
 
 @test
 def test_leader_told_to_end_hands_over(place):
     """Another one leads at once, though nobody was silent; what it said says why."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
             victim = cluster.leader("s0")
             end(cluster, victim)
             successor = cluster.leader("s0", other_than=victim)
             load.wait(CALLS)
-        load.judge()
         report_pause(load, began_ns)
         said = cluster.log(victim)
         require(re.search(r"stepped down: group s0 .*: this process is ending", said),
@@ -63,7 +53,7 @@ def test_leader_told_to_end_hands_over(place):
 def roll(place, rf, protocol=None):
     """Restarts every node of a cluster, one at a time, under load."""
     with place.cluster(managers=3, partitions=2, rf=rf, protocol=protocol) as cluster:
-        with Load(cluster, place.path("history"), keys=8, fresh=0.1) as load:
+        with judged_load(place, cluster, keys=8, fresh=0.1) as load:
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
             leaders = 0
@@ -71,11 +61,8 @@ def roll(place, rf, protocol=None):
                 leaders += cluster.leader(name.split(".")[0]) == name
                 end(cluster, name)
                 load.wait(50)
-                cluster.restart(name)
-                cluster.wait_healthy()
+                come_back(cluster, name)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns)
         say(f"{len(cluster.names)} nodes were restarted, {leaders} of them leaders by STATUS")
         require(leaders > 0, "no leader was among them")

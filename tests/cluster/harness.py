@@ -1,11 +1,15 @@
-"""What the cluster tests have in common beside the lab (tools/lab): a registry, and programs run to their end.
+"""What the cluster tests have in common beside the lab (tools/lab): a registry, and the programs that they run.
+nodes.py has what they do to the nodes of a cluster.
 
 A test is a function `test_<behaviour>(place)` marked with @test. `place` is its lab.checks.Place: a directory
 of its own, which goes when the test passes and stays, with all data, logs and histories, when it fails.
 """
 
 import contextlib
+import dataclasses
 import functools
+import importlib.machinery
+import importlib.util
 import os
 import re
 import signal
@@ -19,18 +23,23 @@ sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "tools"))
 # pylint: disable=wrong-import-position
 from lab import cluster as local, network
-from lab.checks import SANITIZER_ENV, Failure, require
+from lab.checks import Failure, require, wait_until
+from lab.processes import JOINED, execute, running
 # pylint: enable=wrong-import-position
+
+HERE = os.path.dirname(os.path.abspath(__file__))
 
 EXIT_OK = 0
 EXIT_FAILED = 1
 EXIT_USAGE = 2
 EXIT_IDENTITY = 3
 EXIT_ADDRESS = 4
+EXIT_UNHEALTHY = 5
 EXIT_STORAGE = 6
 EXIT_TOPOLOGY = 7
 
 END_TIMEOUT_S = 30.0    # for a program that has to end by itself
+TOOL_TIMEOUT_S = 300.0  # for a program of tools/ that starts clusters or loads one
 
 # How a program ends that has a bug, whatever the test is about.
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
@@ -54,6 +63,12 @@ def full_name(function):
     return f"{function.__module__}.{function.__name__}"
 
 
+def need_network():
+    """Skips the test where there can be no network namespaces."""
+    if reason := network.why_not():
+        raise Skip(reason)
+
+
 def in_own_network(function):
     """Of a test that needs certain ports: runs it in a process in a network of its own, where every port is free."""
     @functools.wraps(function)
@@ -62,11 +77,9 @@ def in_own_network(function):
             network.enter()
             function(place)
             return
-        if reason := network.why_not():
-            raise Skip(reason)
-        runner = os.path.join(os.path.dirname(os.path.abspath(__file__)), "run")
+        need_network()
         done = local.start_with_parent(
-            [*network.namespaces(), sys.executable, runner, "--exactly", full_name(function)],
+            [*network.namespaces(), sys.executable, os.path.join(HERE, "run"), "--exactly", full_name(function)],
             env={**os.environ, network.INSIDE: "1", "TMPDIR": place.directory},   # what it leaves is in `place`
             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
         said, _ = done.communicate()
@@ -150,40 +163,80 @@ def watched():
         yield watch
 
 
-class Ended:
-    """How a program ended and what it said."""
+# -- programs
 
-    def __init__(self, command, status, stdout, stderr):
-        self.command = command
-        self.status = status
-        self.stdout = stdout
-        self.stderr = stderr
-
-    def refused(self, status, *words):
-        """Requires that exit status, and exactly one line on stderr that holds each of `words`."""
-        said = f"{os.path.basename(self.command[0])} {' '.join(self.command[1:])}\n" \
-               f"  ended with {local.describe_status(self.status)} and said: {self.stderr!r}"
-        require(self.status == status, f"expected exit status {status} of {said}")
-        require(self.stderr.endswith("\n") and self.stderr.count("\n") == 1,
-                f"expected one line on stderr of {said}")
-        require(self.stdout == "", f"expected nothing on stdout ({self.stdout!r}) of {said}")
-        for word in words:
-            require(word in self.stderr, f"expected {word!r} in the line of {said}")
-        return self
-
-
-def run(name, flags, timeout_s=END_TIMEOUT_S, stdin="", build=None):
+def run(name, flags, timeout_s=END_TIMEOUT_S, stdin="", build=None, env=None):
     """Runs program `name` to its end; `build`: of another build than the one that is tested."""
-    command = ["setpriv", "--pdeathsig", "KILL", "--", local.program_path(name, build), *flags]
+    command = [local.program_path(name, build), *flags]
     try:
-        done = subprocess.run(command, input=stdin.encode(), stdout=subprocess.PIPE,
-                              stderr=subprocess.PIPE, timeout=timeout_s, check=False,
-                              env={**os.environ, **SANITIZER_ENV})
+        done = execute(local.with_parent(command), stdin=stdin, env=env, timeout=timeout_s)
     except subprocess.TimeoutExpired as error:
         raise Failure(f"{name} {' '.join(flags)} did not end within {timeout_s:g} s; it said: "
                       f"{(error.stderr or b'').decode(errors='replace')!r}") from error
-    return Ended(command[4:], done.returncode, done.stdout.decode(errors="replace"),
-                 done.stderr.decode(errors="replace"))
+    return dataclasses.replace(done, command=command)
+
+
+def tool(name, *words):
+    """The command of a program in Python below tools/."""
+    return [sys.executable, os.path.join(local.ROOT, "tools", name), *words]
+
+
+def run_tool(name, *words, timeout_s=TOOL_TIMEOUT_S, **options):
+    """Runs such a program to its end; `options`: of `execute`."""
+    return execute(tool(name, *words), timeout=timeout_s, **options)
+
+
+def running_tool(name, *words):
+    """Such a program beside a block, its stderr joined to its stdout."""
+    return running(tool(name, *words), **JOINED)
+
+
+def output_of(process, status):
+    """Waits for the end of that program, which has to have this exit status; returns what it said."""
+    output, _ = process.communicate(timeout=TOOL_TIMEOUT_S)
+    require(process.returncode == status, f"it ended with {process.returncode}, not {status}: {output}")
+    return output
+
+
+def tool_module(name):
+    """Such a program as a module."""
+    loader = importlib.machinery.SourceFileLoader(name.replace("/", "_") + "_tool", tool(name)[1])
+    module = importlib.util.module_from_spec(importlib.util.spec_from_loader(loader.name, loader))
+    loader.exec_module(module)
+    return module
+
+
+def require_ends_well(process, timeout_s=END_TIMEOUT_S):
+    """SIGTERM has to end it with exit status 0."""
+    process.terminate()
+    status = process.wait(timeout_s)
+    require(status == EXIT_OK, f"SIGTERM ended {process.args} with {local.describe_status(status)}")
+
+
+def wait_gone(pids):
+    """Until none of these processes is there any more."""
+    wait_until(f"rid of processes {pids}", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in pids))
+
+
+def nobody():
+    """An address where nobody listens."""
+    return f"{local.HOST}:{local.free_ports(1)[0]}"
+
+
+@contextlib.contextmanager
+def service(address, backer_path="none", args=(), before=()):
+    """A whole service in one process; ended with SIGTERM, which has to end it well. `before`: as of Cluster."""
+    with running([*before, *local.alone_command(address, backer_path), *args]) as process:
+        yield process
+        require_ends_well(process, local.STOP_TIMEOUT_S)
+
+
+@contextlib.contextmanager
+def service_flags():
+    """Such a service in memory; gives the flags of its clients."""
+    address = nobody()
+    with service(address):
+        yield ["--server_addrs", address]
 
 
 def changed(flags, **changes):

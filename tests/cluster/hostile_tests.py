@@ -7,9 +7,9 @@ import struct
 import time
 
 from harness import say, test
-from lab import zmtp
+from lab import cluster as local, zmtp
 from lab.checks import replicas, require, require_still_leads, wait_level, wait_until
-from lab.load import Load
+from lab.load import judged_load
 
 CALLS = 1000
 RSS_GROWTH_BYTES_MAX = 64 << 20
@@ -51,8 +51,7 @@ def attack(cluster, per_port):
 def figures(cluster):
     """{node: figures} of all nodes, all of which have to be up."""
     def find(status):
-        nodes = [replica for entry in status["groups"] for replica in entry["replicas"]]
-        return status["healthy"] and {node["node"]: node["figures"] for node in nodes}
+        return status["healthy"] and {name: node["figures"] for name, node in local.nodes_in(status).items()}
     return cluster.wait_for("seen whole", find)
 
 
@@ -68,7 +67,7 @@ def under_attack(place):
     counted(name of a figure, nodes): waits until it rose at each of the nodes.
     """
     with place.cluster(strangers=True) as cluster:
-        with Load(cluster, place.path("history"), clients=4) as load:
+        with judged_load(place, cluster, clients=4) as load:
             load.wait(CALLS)
             leaders = [cluster.leader(group) for group in ("m", "s0")]
             before = figures(cluster)
@@ -82,7 +81,6 @@ def under_attack(place):
                                > before[name].get(figure, 0))
             yield cluster, load, counted
             load.wait(CALLS)
-        load.judge()
         load.require_after(began_ns)
         after = figures(cluster)
         for name in cluster.names:

@@ -8,16 +8,16 @@ makes a world of its own, so that whoever runs the tests sees nothing of it.
 import contextlib
 import os
 import shlex
-import subprocess
 import sys
 
 import recipes
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, say, test
-from lab import cluster as local, network
-from lab.checks import WAIT_TIMEOUT_S, require
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, HERE, Skip, need_network, say, test
 from recipes import EXAMPLE
+from lab import cluster as local
+from lab.checks import WAIT_TIMEOUT_S, require
+from lab.processes import execute, running, write
 
-WORLD = os.path.join(os.path.dirname(os.path.abspath(__file__)), "hosts_world")
+WORLD = os.path.join(HERE, "hosts_world")
 WORLD_LIMIT_S = 600.0
 GOOD = "10.0.0.1 m.0 s0.0\n10.0.0.2 m.1 s0.1\n10.0.0.3 m.2 s0.2\n"
 
@@ -60,10 +60,7 @@ BAD = [
 
 def hosts_file(place, text):
     """Path of a file of hosts."""
-    path = place.path("cluster.hosts")
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
-    return path
+    return write(place.path("cluster.hosts"), text)
 
 
 @test
@@ -104,8 +101,7 @@ def test_plan_prints_lines_that_start_every_node(place):
 @test
 def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers(place):
     """Three replicas became one, and two partitions three."""
-    with open(place.path("first.hosts"), "w", encoding="utf-8") as file:
-        file.write("a m.0 s0.0 s1.0\nb s0.1 s1.1\nc s0.2 s1.2\n")
+    write(place.path("first.hosts"), "a m.0 s0.0 s1.0\nb s0.1 s1.1\nc s0.2 s1.2\n")
     path = hosts_file(place, "founded = first.hosts\na m.0 s0.0 s1.0\nb s2.0:4777/4707\n")
     founded = "a:3777,b:3778,c:3779,a:3780,b:3781,c:3782"
     plan = recipes.run("cluster::plan", path).stdout
@@ -167,12 +163,7 @@ def test_nodes_with_ipv6_addresses_hear_each_other(place):
              if line.startswith("just p3::service ")]
     with contextlib.ExitStack() as stack:
         for line in lines:
-            process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--",
-                                        os.path.join(local.ROOT, "tools", "launch"), *line[1:]], cwd=local.ROOT,
-                                       stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                                       stderr=subprocess.DEVNULL)
-            stack.callback(process.wait)
-            stack.callback(process.kill)
+            stack.enter_context(running([os.path.join(local.ROOT, "tools", "launch"), *line[1:]], cwd=local.ROOT))
         client = stack.enter_context(local.Client(lines[0][3]))
         require(client.call("PUT k v", timeout_s=WAIT_TIMEOUT_S) == ["PUT k not_found"], "a wrong answer")
 
@@ -187,8 +178,7 @@ def test_unreachable_host_is_told_before_anything_starts(place):
                           "host 10.0.0.1 cannot be reached: ssh: no route to host"),
                          ("cd /; shift 5; exec sh -c \"$(echo \"$1\" | sed 's,^cd [^ ]*,cd /nowhere,')\"",
                           "host 10.0.0.1: ")):
-        with open(os.path.join(directory, "ssh"), "w", encoding="ascii") as file:
-            file.write(f"#!/bin/sh\n{script}\n")
+        write(os.path.join(directory, "ssh"), f"#!/bin/sh\n{script}\n")
         os.chmod(os.path.join(directory, "ssh"), 0o755)
         done = recipes.run("cluster::start", path, PATH=directory + ":" + os.environ["PATH"])
         done.refused(EXIT_FAILED, said, "nothing was started")
@@ -199,13 +189,10 @@ def test_cluster_runs_on_several_machines(place):
     """Start, calls, a machine cut off, one slowed down, one unplugged; collect and stop."""
     if os.geteuid() != 0:
         raise Skip("machines of their own are network namespaces, which need root")
-    if reason := network.why_not():
-        raise Skip(reason)
+    need_network()
     # A process namespace as well: whatever happens in it, nothing of it outlives it.
-    done = subprocess.run(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "--",
-                           sys.executable, WORLD, place.directory], check=False,
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=WORLD_LIMIT_S)
+    done = execute(["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "--", sys.executable, WORLD,
+                    place.directory], joined=True, timeout=WORLD_LIMIT_S)
     for line in done.stdout.splitlines()[-30:]:
         say(line)
-    require(done.returncode == EXIT_OK, f"it ended with {local.describe_status(done.returncode)}")
+    require(done.status == EXIT_OK, f"it ended with {local.describe_status(done.status)}")

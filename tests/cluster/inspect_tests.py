@@ -8,14 +8,14 @@ import json
 import os
 import random
 import shutil
-import subprocess
 
-from directory_tests import come_back, flags_of, run_node
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, say, test
+from nodes import come_back, flags_of, run_node, wait_end
 from lab import cluster as local
-from lab.checks import SANITIZER_ENV, figure, followers, kill, replicas, require, wait_level, wait_until
-from lab.load import Load
+from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.load import judged_load
 from lab.orders import order_checkpoint
+from lab.processes import execute
 
 CALLS = 300
 FLIPS = 20
@@ -35,18 +35,13 @@ def inspect(directory, status=EXIT_OK):
 def with_victims(place):
     """(cluster, a server and a manager that are dead), under load that is judged."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             victims = [followers(cluster, "s0")[0], followers(cluster, "m")[0]]
             kill(cluster, *victims)
             yield cluster, victims
-            for name in victims:
-                if not cluster.is_running(name):
-                    cluster.restart(name)
-            cluster.wait_healthy()
+            come_back(cluster, *(name for name in victims if not cluster.is_running(name)))
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         wait_level(cluster, "s0")
         wait_level(cluster, "m")
 
@@ -64,8 +59,7 @@ def test_inspect_tells_what_status_told(place):
             EXIT_IDENTITY, cluster.data_path(leader), "in use", str(cluster.pid(leader)))
         round_now = next(group["leader_round"] for group in status["groups"]
                          if group["group"] == "s0")
-        for name in cluster.names:
-            kill(cluster, name)
+        kill(cluster, *cluster.names)
         for name in cluster.names:
             before = tree_of(cluster.data_path(name))
             found = inspect(cluster.data_path(name))
@@ -131,8 +125,7 @@ def test_truncated_files_are_told_by_start_and_inspect(place):
     with with_victims(place) as (cluster, victims):
         for name in victims:
             for cut, path in cut_files(cluster, place, name, "data.mdb"):
-                done = run_node(cluster, name, flags_of(cluster, name))
-                done.refused(EXIT_STORAGE, cluster.data_path(name), "data.mdb")
+                run_node(cluster, name).refused(EXIT_STORAGE, cluster.data_path(name), "data.mdb")
                 shutil.copyfile(place.path("whole"), path)
             for cut, _ in cut_files(cluster, place, name, os.path.join("state", "data.mdb")):
                 cluster.restart(name)
@@ -227,10 +220,8 @@ def test_directory_without_write_permission_is_told(place):
                     (cluster.topology.program(name), flags_of(cluster, name), EXIT_STORAGE),
                     ("madkv-inspect", [directory], EXIT_OK)):
                 command = [local.program_path(program), *flags]
-                done = subprocess.run((as_nobody if os.geteuid() == 0 else []) + command, check=False,
-                                      stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                                      timeout=30, env={**os.environ, **SANITIZER_ENV})
-                require(done.returncode == status, f"{program}: {done.returncode}: {done.stderr!r}")
+                done = execute((as_nobody if os.geteuid() == 0 else []) + command, timeout=30)
+                done.ended_with(status)
                 require(status == EXIT_OK or (done.stderr.count("\n") == 1
                                               and directory in done.stderr
                                               and "ermission denied" in done.stderr),
@@ -290,7 +281,7 @@ def test_checkpoint_with_any_bytes_is_written_with_escapes(place):
 def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
     """A bit of a value flips in the log of a follower; it takes the slot from the others."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             require(cluster.client().call("PUT marker before-it-was-damaged") ==
                     ["PUT marker not_found"], "a wrong answer")
@@ -307,19 +298,15 @@ def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
             require(len(found["damage"]) == 1 and found["damage"][0]["slot"] is not None,
                     f"it found {found['damage']}")
             slot = found["damage"][0]["slot"]
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
             wait_level(cluster, "s0")
             load.wait(CALLS)
             kill(cluster, victim)
             found = inspect(directory)
             require(found["log_learned"] > 0, f"slot {slot} was not learned: {found}")
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
             require(cluster.client().call("GET marker") == ["GET marker before-it-was-damaged"],
                     "the value is gone")
-        load.read_back()
-        load.judge()
         wait_level(cluster, "s0")
         say(f"slot {slot} was damaged, found, and taken from the others")
 
@@ -328,22 +315,18 @@ def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
 def test_file_cut_short_under_a_running_process_ends_it_with_one_line(place):
     """A page that LMDB has mapped is gone; the replica comes back on an empty directory."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             victim = followers(cluster, "s0")[0]
             directory = cluster.data_path(victim)
             already_said = len(cluster.log(victim).splitlines())
             os.truncate(os.path.join(directory, "data.mdb"), 8192)
-            wait_until("ended", lambda: not cluster.is_running(victim))
-            status, said = cluster.exit_status(victim), cluster.log(victim).splitlines()[already_said:]
-            cluster.kill(victim)
-            require(status == EXIT_STORAGE, f"{victim} ended with {status} and said {said}")
+            wait_end(cluster, victim, EXIT_STORAGE)
+            said = cluster.log(victim).splitlines()[already_said:]
             require(len(said) == 1 and directory in said[0] and "cannot be read" in said[0],
                     f"{victim} said {said}")
-            run_node(cluster, victim, flags_of(cluster, victim)).refused(EXIT_STORAGE, directory, "damaged")
+            run_node(cluster, victim).refused(EXIT_STORAGE, directory, "damaged")
             shutil.rmtree(directory)
             come_back(cluster, victim)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         wait_level(cluster, "s0")

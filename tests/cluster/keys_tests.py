@@ -11,14 +11,16 @@ import shutil
 import unittest.mock
 
 import releases
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, run, test
-from lab import cluster as local, zmtp
-from lab.checks import figure, require, wait_until
-from lab.load import Load
+from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, in_own_network, require_ends_well,
+                     run, test)
 from library_tests import python
+from nodes import lose_disk
 from resp import Speaker, madkv_redis
+from lab import cluster as local, zmtp
+from lab.checks import end, figure, require, wait_until
+from lab.load import judged_load
+from lab.processes import read, running, write
 
-EXIT_UNHEALTHY = 5
 PYTHON = """
 import sys, madkv
 with madkv.Client(sys.argv[1], key_file=sys.argv[2]) as writer, madkv.Client(sys.argv[1], key_file=sys.argv[3]) as reader:
@@ -32,12 +34,6 @@ with madkv.Client(sys.argv[1], key_file=sys.argv[2]) as writer, madkv.Client(sys
 """
 
 
-def done_well(ended):
-    """Requires exit status 0; returns what it printed."""
-    require(ended.status == EXIT_OK, f"{' '.join(ended.command)}: {ended.stdout}{ended.stderr}")
-    return ended.stdout
-
-
 def keys(*words):
     """madkv-admin keys."""
     return run("madkv-admin", ["keys", *words])
@@ -46,9 +42,9 @@ def keys(*words):
 def make_keys(place, name="keys"):
     """A directory with the clients admin, writer and reader."""
     directory = place.path(name)
-    done_well(keys("new", directory))
-    done_well(keys("add", directory, "writer", "write"))
-    done_well(keys("add", directory, "reader", "read"))
+    keys("new", directory).succeeded()
+    keys("add", directory, "writer", "write").succeeded()
+    keys("add", directory, "reader", "read").succeeded()
     return directory
 
 
@@ -77,16 +73,9 @@ def until_it_says(words, command):
     return wait_until(f"said: {words}", lambda: words in (ended := command()).stderr and ended)
 
 
-def read(path):
-    """The text of a file."""
-    with open(path, encoding="utf-8") as file:
-        return file.read()
-
-
 def put(path, text, mode=0o600):
     """Replaces a file as a whole."""
-    with open(path + ".new", "w", encoding="utf-8") as file:
-        file.write(text)
+    write(path + ".new", text)
     os.chmod(path + ".new", mode)
     os.rename(path + ".new", path)
 
@@ -119,12 +108,12 @@ def test_keys_are_made_private_and_never_overwritten(place):
     keys("new", directory, "--finish").refused(EXIT_USAGE, "--finish")
     keys("status").refused(EXIT_USAGE, "--manager_addrs")
     before = read(f"{directory}/reader.key")
-    done_well(keys("add", directory, "reader", "write"))
+    keys("add", directory, "reader", "write").succeeded()
     require(read(f"{directory}/reader.key") == before and re.search(r"reader +write", read(f"{directory}/clients")),
             "a new right changed the key, or not the list")
     listed = read(f"{directory}/clients")
     os.remove(f"{directory}/admin.key")
-    done_well(keys("add", directory, "admin", "admin"))
+    keys("add", directory, "admin", "admin").succeeded()
     require(read(f"{directory}/clients") != listed, "a lost key is still listed")
 
 
@@ -158,28 +147,28 @@ def test_bad_key_files_are_named_with_the_remedy(place):
 def require_rights(place, cluster, directory):
     """Each program does what its key allows, and says in one line what it does not."""
     admin, writer, reader = (f"{directory}/{name}.key" for name in ("admin", "writer", "reader"))
-    done_well(call(cluster, writer, "put", "k", "v"))
-    require(done_well(call(cluster, reader, "get", "k")) == "v\n", "a wrong value")
+    call(cluster, writer, "put", "k", "v").succeeded()
+    require(call(cluster, reader, "get", "k").succeeded() == "v\n", "a wrong value")
     call(cluster, reader, "put", "k", "w").refused(EXIT_FAILED, reader, "may only read")
     wait_until("healthy", lambda: call(cluster, reader, "--once", program="madkv-monitor").status == EXIT_OK)
     call(cluster, writer, "backup", place.path("denied"), program="madkv-admin").refused(EXIT_FAILED, "right admin")
     require("right admin" in call(cluster, writer, "checkpoint", program="madkv-admin").stderr, "not refused")
-    done_well(call(cluster, admin, "checkpoint", program="madkv-admin"))   # without --allow_admin
-    done_well(call(cluster, admin, "backup", place.path("backup"), program="madkv-admin"))
-    told = done_well(call(cluster, writer, "--workload", "a", "--clients", "3", "--records", "20", "--ops", "50",
-                          "--json", program="madkv-bench"))
+    call(cluster, admin, "checkpoint", program="madkv-admin").succeeded()   # without --allow_admin
+    call(cluster, admin, "backup", place.path("backup"), program="madkv-admin").succeeded()
+    told = call(cluster, writer, "--workload", "a", "--clients", "3", "--records", "20", "--ops", "50",
+                "--json", program="madkv-bench").succeeded()
     require(json.loads(told.splitlines()[-1])["errors"] == 0, told)
     with as_client(writer):   # an example that knows nothing of keys, and commands over both partitions
         for other in "abcd":
-            done_well(call(cluster, writer, "put", "purse", "1"))
-            done_well(run("example-transfer", [cluster.manager_addrs, "purse", other, "1"]))
+            call(cluster, writer, "put", "purse", "1").succeeded()
+            run("example-transfer", [cluster.manager_addrs, "purse", other, "1"]).succeeded()
 
 
 def require_strangers_are_told(place, cluster, directory):
     """Without a key, with another cluster's, and with one that the nodes do not list."""
     other = make_keys(place, "other")
     shutil.copytree(directory, place.path("copy"))
-    done_well(keys("add", place.path("copy"), "late", "write"))
+    keys("add", place.path("copy"), "late", "write").succeeded()
     for key_file, said in (("", "requires a key"), (f"{other}/writer.key", "another cluster's key"),
                            (place.path("copy/late.key"), "does not list the key")):
         call(cluster, key_file, "put", "k", "x").refused(EXIT_FAILED, key_file, said)
@@ -240,7 +229,7 @@ def test_redis_clients_have_the_right_of_madkv_redis(place):
     with keyed_cluster(place, directory, managers=1, rf=1) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--key_file",
                         f"{directory}/reader.key") as port, Speaker(port) as speaker:
-        done_well(call(cluster, f"{directory}/writer.key", "put", "k", "v"))
+        call(cluster, f"{directory}/writer.key", "put", "k", "v").succeeded()
         require(str(speaker.call("SET", "k", "w")).startswith("NOPERM "), "the write was not refused")
         require(speaker.call("GET", "k") == b"v", "a wrong value")
 
@@ -251,14 +240,11 @@ def test_node_says_once_that_it_is_open_to_the_network(place):
     """Only without keys, and only beyond loopback."""
     directory = make_keys(place)
     for host, flags, count in (("0.0.0.0", [], 1), (local.HOST, [], 0), ("0.0.0.0", ["--keys", directory], 0)):
-        with open(place.path("log"), "wb") as log:
-            node = local.start_with_parent(
-                [local.program_path("madkv-server"), "--manager_addrs", "none", "--backer_path", "none",
-                 "--api_listen", f"{host}:3777", *flags], stderr=log)
-        wait_until("listening", lambda: "listening on" in read(place.path("log")))
-        node.terminate()
-        require(node.wait() == EXIT_OK and read(place.path("log")).count("open to the network") == count,
-                read(place.path("log")))
+        with open(place.path("log"), "wb") as log, \
+                running([*local.alone_command(f"{host}:3777"), *flags], stderr=log) as node:
+            wait_until("listening", lambda: "listening on" in read(place.path("log")))
+            require_ends_well(node)
+        require(read(place.path("log")).count("open to the network") == count, read(place.path("log")))
 
 
 @test
@@ -274,12 +260,12 @@ def test_new_list_of_keys_is_followed_and_a_bad_one_is_not(place):
         require(client.call("PUT k w") == ["PUT k found"], "the old list is not in force")
         require(cluster.log("s0.0").count("stays in force") == 1, cluster.log("s0.0"))
         put(f"{directory}/clients", listed, 0o644)
-        done_well(keys("add", directory, "writer", "read"))
+        keys("add", directory, "writer", "read").succeeded()
         wait_until("a reader", lambda: "may only read" in client.call("PUT k w")[0])
         require(client.call("GET k") == ["GET k w"], "a wrong answer")
         with local.Client(cluster.manager_addrs, ["--key_file", f"{directory}/writer.key", "watch", "k"]) as watcher:
             wait_until("watching", lambda: watcher.received_bytes(0))
-            done_well(keys("remove", directory, "writer"))
+            keys("remove", directory, "writer").succeeded()
             wait_until("ended", lambda: watcher.process.poll() == EXIT_FAILED)
         wait_until("closed", lambda: figure(cluster, "s0.0", "clients.closed_as_revoked") > 0)
         answer = client.call("GET k")[0]
@@ -290,7 +276,7 @@ def restart_each(cluster, names, flags):
     """Node by node, each once the one before listens."""
     for name in names:
         starts = cluster.log(name).count("listening on")
-        require(cluster.terminate(name) == EXIT_OK, f"{name} did not end well")
+        end(cluster, name)
         cluster.restart(name, flags)
         wait_until(f"{name} listens", lambda name=name, starts=starts:
                    cluster.check() or cluster.log(name).count("listening on") > starts)
@@ -300,11 +286,10 @@ def restart_each(cluster, names, flags):
 @contextlib.contextmanager
 def load_goes_on(place, cluster, name):
     """Calls are answered before and after, none fails, and their history is linearizable."""
-    with Load(cluster, place.path(f"{name}.history"), clients=2, prefix=name) as load:
+    with judged_load(place, cluster, f"{name}.history", clients=2, prefix=name) as load:
         load.wait(20)
         yield load
         load.wait_each(20)
-    load.judge()
 
 
 @test
@@ -323,7 +308,7 @@ def test_running_cluster_gets_rotates_and_loses_keys(place):
                 restart_each(cluster, cluster.names, required)
                 call(cluster, "", "get", "k").refused(EXIT_FAILED, "requires a key")
                 shutil.copy(f"{directory}/writer.key", place.path("old.key"))
-                done_well(keys("rotate", directory))
+                keys("rotate", directory).succeeded()
                 until_it_says("m.0 does not speak the new key", lambda: keys(*finish)).refused(EXIT_FAILED)
                 restart_each(cluster, cluster.names, required)
                 load.wait_each(20)   # its clients are connected again, with the key files from before
@@ -348,8 +333,6 @@ def test_chain_with_keys_loses_a_disk_and_returns(place):
     with unittest.mock.patch.dict(os.environ, CREDENTIALS_DIRECTORY=credentials), \
             place.cluster(managers=1, protocol=local.CHAIN, env={"MADKV_KEYS": directory}) as cluster, \
             load_goes_on(place, cluster, "reborn"):
-        cluster.kill("s0.1")
-        shutil.rmtree(cluster.data_path("s0.1"))
-        cluster.restart("s0.1")
+        lose_disk(cluster, "s0.1")
         cluster.wait_healthy()
         require({node["keys"] for node in nodes_of(cluster)} == {"required"}, "a node has no keys")

@@ -1,16 +1,16 @@
 """The library in other people's programs, through its module for Python: threads, forks, wrong addresses."""
 
 import os
-import subprocess
 import sys
 import textwrap
 
 from address_tests import Names
-from client_tests import nobody, service
-from harness import END_TIMEOUT_S, EXIT_OK, in_own_network, run, test
+from harness import END_TIMEOUT_S, in_own_network, nobody, run, service, test
+from nodes import come_back
 from lab import cluster as local
 from lab.checks import require
 from lab.guests import library_directory
+from lab.processes import execute, write
 
 LIMIT_S = 2 * END_TIMEOUT_S
 LOCAL_PORTS = "/proc/sys/net/ipv4/ip_local_port_range"
@@ -24,11 +24,9 @@ def library_environment():
 
 def python(program, *words, **environment):
     """Runs a program in Python, which has to end well; returns what it printed and what it said on stderr."""
-    done = subprocess.run([sys.executable, "-c", textwrap.dedent(program), *words], stdin=subprocess.DEVNULL,
-                          check=False, capture_output=True, text=True, timeout=LIMIT_S,
-                          env={**library_environment(), **environment})
-    require(done.returncode == EXIT_OK, f"it ended with {local.describe_status(done.returncode)}: {done.stderr}")
-    return done.stdout, done.stderr
+    done = execute([sys.executable, "-c", textwrap.dedent(program), *words], timeout=LIMIT_S,
+                   env={**library_environment(), **environment})
+    return done.succeeded(), done.stderr
 
 
 @test
@@ -54,14 +52,12 @@ def test_threads_share_a_client(place):
                 print(*(type(call.exception()).__name__ for call in stuck))
             """, cluster.manager_addrs, owners["s0"], owners["s1"])
         require(said == "True 1 False\nValueError ValueError Error Error\n", f"it said {said!r}")
-        cluster.restart("s1.0")
-        cluster.wait_healthy()
+        come_back(cluster, "s1.0")
 
 
 @test
-def test_scan_comes_page_by_page(place):
+def test_scan_comes_page_by_page(_place):
     """The first pairs are there before the last ones are asked for; each comes once, while other threads call."""
-    del place
     address = nobody()
     with service(address):
         said, _ = python("""
@@ -122,16 +118,8 @@ def test_child_of_a_program_with_threads_finds_the_service(place):
                 return os.waitpid(child, 0)[1] == 0
             print(ends_well(named, 50), all(ends_well(store, 1) for _ in range(20)), flush=True)
             os._exit(0)
-            """, address, later(place), **names.env)
+            """, address, write(place.path("names.later"), f"machine0 {local.HOST}\n"), **names.env)
     require(said == "timeout: nothing was read or changed\nTrue True\n", f"it said {said!r}")
-
-
-def later(place):
-    """A file of names that finds machine0."""
-    path = place.path("names.later")
-    with open(path, "w", encoding="ascii") as file:
-        file.write(f"machine0 {local.HOST}\n")
-    return path
 
 
 @test
@@ -158,15 +146,12 @@ def test_program_is_told_that_an_address_leads_nowhere(place):
 
 @test
 @in_own_network
-def test_program_is_told_that_no_local_ports_are_left(place):
+def test_program_is_told_that_no_local_ports_are_left(_place):
     """Not that the service is down."""
-    del place
     address = nobody()
     with service(address):
-        done = run("madkv-client", ["--server_addrs", address, "put", "k", "v"])
-        require(done.status == EXIT_OK, f"the service does not answer: {done.stderr}")
-        with open(LOCAL_PORTS, "w", encoding="ascii") as file:
-            file.write("50000 50000")
+        run("madkv-client", ["--server_addrs", address, "put", "k", "v"]).succeeded()
+        write(LOCAL_PORTS, "50000 50000")
         _, said = python("""
             import sys, madkv
             first = madkv.Client(server_addrs=sys.argv[1], notice=None)

@@ -2,7 +2,7 @@
 
 from harness import say, test
 from lab.checks import require, wait_level
-from lab.load import Load
+from lab.load import Load, judged_load
 
 CALLS = 4000
 
@@ -42,6 +42,5 @@ def test_history_is_linearizable_at_rf_5(place):
 def test_history_is_linearizable_with_reads_through_the_log(place):
     """--reads log: every read is a command of its own."""
     with place.cluster(managers=1, rf=3, server_args=["--reads", "log"]) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS // 2)
-        load.judge()

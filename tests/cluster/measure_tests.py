@@ -1,8 +1,6 @@
 """The measuring tools: that they measure what they say. Never how fast anything is."""
 
 import contextlib
-import importlib.machinery
-import importlib.util
 import io
 import os
 import shutil
@@ -10,12 +8,11 @@ import signal
 import subprocess
 import sys
 
-from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run, run_tool, running_tool, test, tool_module
 from lab import cluster as local, measured, profiling
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
+from lab.processes import children
 
-MEASURE = os.path.join(local.ROOT, "tools", "measure")
 LIMIT_S = 300.0
 
 FLUSH = """
@@ -40,12 +37,6 @@ os.kill(os.getpid(), 9)
 """
 
 
-def measure(*words):
-    """A started tool, its stderr joined to its stdout."""
-    return subprocess.Popen([sys.executable, MEASURE, *words], stdin=subprocess.DEVNULL,
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-
-
 def library():
     """What counts flushes."""
     path = measured.flush_library()
@@ -68,9 +59,8 @@ def test_flushes_are_counted_exactly(place):
 
 
 @test
-def test_a_measured_run_asks_the_disk_for_every_commit(place):
+def test_a_measured_run_asks_the_disk_for_every_commit(_place):
     """A flush a commit (two where something is promised); none for reads."""
-    del place
     library()
     with measured.Measured(rf=3, env=SANITIZER_ENV) as cluster:
         writes = cluster.bench("w", 4, 1)
@@ -82,9 +72,8 @@ def test_a_measured_run_asks_the_disk_for_every_commit(place):
 
 
 @test
-def test_measured_transfers_span_partitions_and_keep_the_sum(place):
+def test_measured_transfers_span_partitions_and_keep_the_sum(_place):
     """Many clients on few accounts; each transfer is a command over both partitions."""
-    del place
     with local.Cluster(1, 2, 1, env=SANITIZER_ENV) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs, "--workload", "w", "--no_load", "--json", "--transfers", "2"]
         done = run("madkv-bench", [*flags, "--records", "10", "--clients", "8", "--ops", "100"], timeout_s=LIMIT_S)
@@ -98,23 +87,16 @@ def test_measured_transfers_span_partitions_and_keep_the_sum(place):
 @test
 def test_limits_are_measured_and_leave_nothing(place):
     """Every one of them, and the directory is as it was."""
-    done = subprocess.run([local.program_path("madkv-limits"), place.directory], check=False,
-                          stdout=subprocess.PIPE, text=True, timeout=LIMIT_S)
-    require(done.returncode == EXIT_OK, f"it ended with {done.returncode}")
-    lines = done.stdout.splitlines()
-    require(len(lines) == len(measured.LIMITS) and all(int(line.split()[-2]) > 0 for line in lines),
-            done.stdout)
+    lines = run("madkv-limits", [place.directory], LIMIT_S).succeeded().splitlines()
+    require(len(lines) == len(measured.LIMITS) and all(int(line.split()[-2]) > 0 for line in lines), f"{lines}")
     require(os.listdir(place.directory) == [], f"left {os.listdir(place.directory)}")
 
 
 @test
-def test_protocols_are_compared_in_every_cell(place):
+def test_protocols_are_compared_in_every_cell(_place):
     """A figure in each, and whoever sends least for a write sends far less than the busiest."""
-    del place
     library()
-    with measure("protocols", "1", "1") as process:
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == EXIT_OK, f"it ended with {process.returncode}: {output}")
+    output = run_tool("measure", "protocols", "1", "1", joined=True).succeeded()
     rows = [[cell.strip() for cell in line.strip("| ").split("|")] for line in output.splitlines()
             if line.startswith(("| multipaxos", "| chain", "| raft"))]
     require(len(rows) == 3 * 6 + 3 and all(len(row) == 5 for row in rows[:-3]), output)
@@ -126,30 +108,24 @@ def test_protocols_are_compared_in_every_cell(place):
 
 
 @test
-def test_regress_compares_a_build_with_itself(place):
+def test_regress_compares_a_build_with_itself(_place):
     """A line for each point, and a ratio."""
-    del place
     library()
     build = os.environ["MADKV_BUILD"]
-    with measure("regress", build, build, "1", "1") as process:
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == EXIT_OK, f"it ended with {process.returncode}: {output}")
+    output = run_tool("measure", "regress", build, build, "1", "1", joined=True).succeeded()
     points = [line.split() for line in output.splitlines()[2:]]
     require(len(points) == 9 and all(float(words[4]) > 0 for words in points), output)
 
 
 @test
-def test_measuring_leaves_nothing_behind(place):
+def test_measuring_leaves_nothing_behind(_place):
     """Interrupted in the middle."""
-    del place
-    with measure("quick") as process:
+    with running_tool("measure", "quick") as process:
         wait_until("measuring", lambda: children(process.pid, "madkv-bench"))
-        running = children(process.pid, "madkv-server")
+        servers = children(process.pid, "madkv-server")
         process.send_signal(signal.SIGINT)
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == 128 + signal.SIGINT, f"ended with {process.returncode}: {output}")
-    require(running and not any(os.path.exists(f"/proc/{pid}") for pid in running),
-            f"servers {running} run on")
+        output_of(process, 128 + signal.SIGINT)
+    require(servers and not any(os.path.exists(f"/proc/{pid}") for pid in servers), f"servers {servers} run on")
 
 
 def files_of(pid):
@@ -163,20 +139,18 @@ def files_of(pid):
 
 
 @test
-def test_limits_interrupted_leave_nothing(place):
+def test_limits_interrupted_leave_nothing(_place):
     """Whoever asked for them removes the directory, as the program itself is killed."""
-    del place
     found = []
 
     def measuring():
         for pid in children(process.pid, "madkv-limits"):
             found.extend(path for path in files_of(pid) if "/madkv-limits-" in path)
         return found
-    with measure("quick") as process:
+    with running_tool("measure", "quick") as process:
         wait_until("measuring", measuring)
         process.send_signal(signal.SIGINT)
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == 128 + signal.SIGINT, f"ended with {process.returncode}: {output}")
+        output_of(process, 128 + signal.SIGINT)
     require(not os.path.exists(os.path.dirname(found[0])), f"{found[0]} is still there")
 
 
@@ -191,40 +165,31 @@ def loads_of(process):
 
 
 @test
-def test_profile_ends_when_its_load_does(place):
+def test_profile_ends_when_its_load_does(_place):
     """In one line."""
-    del place
     if not shutil.which("perf"):
         raise Skip("perf is not installed")
-    with measure("profile", "c", "1", "1") as process:
+    with running_tool("measure", "profile", "c", "1", "1") as process:
         wait_until("under load", lambda: loads_of(process))
         os.kill(loads_of(process)[0], signal.SIGKILL)
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == EXIT_FAILED and output.count("\n") == 1 and "madkv-bench" in output,
-            f"ended with {process.returncode}: {output}")
+        output = output_of(process, EXIT_FAILED)
+    require(output.count("\n") == 1 and "madkv-bench" in output, output)
 
 
 @test
-def test_measure_refuses_wrong_parameters(place):
+def test_measure_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
-    del place
     for words, named in (((), "''"), (("fast",), "'fast'"), (("quick", "x"), "too many: 'x'"),
                          (("table", "0"), "seconds is '0'"),
                          (("protocols", "x"), "seconds is 'x'"), (("protocols", "1", "2", "3"), "too many: '3'"), (("regress", "rel"), "build B is missing"),
                          (("profile", "g"), "wload is 'g'"), (("profile", "a", "10", "2"), "rf is '2'")):
-        with measure(*words) as process:
-            output, _ = process.communicate(timeout=LIMIT_S)
-        require(process.returncode == EXIT_USAGE and named in output and output.count("\n") == 1,
-                f"{words}: {process.returncode} {output!r}")
-    with measure("regress", "no-such-thing", "rel") as process:
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == 1 and output.count("\n") == 1 and "no-such-thing" in output, output)
+        run_tool("measure", *words).refused(EXIT_USAGE, named)
+    run_tool("measure", "regress", "no-such-thing", "rel").refused(EXIT_FAILED, "no-such-thing")
 
 
 @test
-def test_stacks_are_folded_caller_first(place):
+def test_stacks_are_folded_caller_first(_place):
     """By thread; the same stack is one line with a count."""
-    del place
     script = ("api 123 \n\t    ffff81 inner+0x3 ([kernel.kallsyms])\n\t    5581 outer (/x/madkv-server)\n\n"
               "ZMQbg/IO/0 7/8 \n\t    7f01 [unknown] (/lib/libzmq.so.5)\n\n") * 2
     folded = profiling.fold(script)
@@ -238,12 +203,8 @@ def test_another_store_is_measured_like_this_one(_place):
         local.program_path("craft")
     except local.ClusterError as error:
         raise Skip(f"no library for it: {error}") from None
-    folder = os.path.join(local.ROOT, "tools", "rivals")
-    path = os.path.join(folder, "run")
-    sys.path.append(folder)   # as when it is run, for its modules
-    loader = importlib.machinery.SourceFileLoader("rivals", path)
-    rivals = importlib.util.module_from_spec(importlib.util.spec_from_loader("rivals", loader))
-    loader.exec_module(rivals)
+    sys.path.append(os.path.join(local.ROOT, "tools", "rivals"))   # as when it is run, for its modules
+    rivals = tool_module("rivals/run")
     rivals.CLIENTS = (1, 100)
     with contextlib.redirect_stdout(io.StringIO()) as said:
         rivals.rivals(1, 1, ["craft"])

@@ -4,17 +4,17 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from harness import END_TIMEOUT_S, EXIT_OK, say, test
-from lab import cluster as local
-from lab.checks import Place, require, wait_until
+from harness import END_TIMEOUT_S, HERE, nobody, require_ends_well, say, test
 from monitor_tests import scrape
 from service_tests import unit
+from lab import cluster as local
+from lab.checks import Place, require, wait_until
+from lab.processes import execute, read, running, write
 
 DASHBOARD = os.path.join(local.ROOT, "tools", "monitor", "grafana", "madkv.json")
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
@@ -28,9 +28,8 @@ def metrics(place: Place) -> Iterator[str]:
     """Metrics of a cluster that has answered a call of each kind. The command of the unit serves them, inside
     the unit's sandbox."""
     name = "madkv-monitor.service"
-    path, address = place.path(name), f"{local.HOST}:{local.free_ports(1)[0]}"
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(unit(name))
+    path, address = place.path(name), nobody()
+    write(path, unit(name))
     with place.cluster() as cluster:
         client = cluster.client()
         for call in ("PUT k v", "SWAP k w", "GET k", "DELETE k", "SCAN a z"):
@@ -40,16 +39,12 @@ def metrics(place: Place) -> Iterator[str]:
         start = re.search(r"^ExecStart=\S+ (.*)$", unit(name), re.M)
         require(start is not None, f"{name} starts nothing")
         words = [re.sub(r"^\$\{(\w+)\}$", lambda found: variables[found[1]], word) for word in start[1].split()]
-        sandbox = [sys.executable, os.path.join(os.path.dirname(os.path.abspath(__file__)), "sandbox.py"), path]
+        sandbox = [sys.executable, os.path.join(HERE, "sandbox.py"), path]
         if (os.environ.get("MADKV_BUILD") or "rel") != "rel":
             sandbox = []  # sanitizers ask the kernel for more
-        with local.start_with_parent([*sandbox, local.program_path("madkv-monitor"), *words],
-                                     stdin=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as monitor:
-            try:
-                yield wait_until("a scrape that tells of calls", lambda: scrape(address))
-            finally:
-                monitor.terminate()
-            require(monitor.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM ended the monitor with {monitor.returncode}")
+        with running([*sandbox, local.program_path("madkv-monitor"), *words]) as monitor:
+            yield wait_until("a scrape that tells of calls", lambda: scrape(address))
+            require_ends_well(monitor)
 
 
 def labels_served(text: str) -> dict[str, set[str]]:
@@ -95,18 +90,14 @@ def check_grammar(place: Place, queries: list[str]) -> None:
         for variable, value in VARIABLES.items():
             query = query.replace(variable, value)
         rules.append({"record": f"query_{number}", "expr": query})
-    with open(place.path("rules.yml"), "w", encoding="utf-8") as file:
-        json.dump({"groups": [{"name": "dashboard", "rules": rules}]}, file)  # YAML, too
-    done = subprocess.run(["promtool", "check", "rules", file.name], check=False, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=END_TIMEOUT_S)
-    require(done.returncode == 0, done.stdout)
+    text = json.dumps({"groups": [{"name": "dashboard", "rules": rules}]})  # YAML, too
+    execute(["promtool", "check", "rules", write(place.path("rules.yml"), text)], timeout=END_TIMEOUT_S).succeeded()
 
 
 @test
 def test_dashboard_asks_for_metrics_that_are_served(place: Place) -> None:
     """By each query of each panel, in the form that Grafana loads."""
-    with open(DASHBOARD, encoding="utf-8") as file:
-        dashboard = json.load(file)
+    dashboard = json.loads(read(DASHBOARD))
     panels = dashboard["panels"]
     require(dashboard["uid"] and dashboard["title"] and dashboard["schemaVersion"] > 0, "it has no name or version")
     variables = {variable["name"]: variable for variable in dashboard["templating"]["list"]}

@@ -1,10 +1,9 @@
 """Watches and mirrors of the module for Python, and through it those of the library."""
 
-from client_tests import nobody, service
-from harness import test
+from harness import nobody, service, test
+from library_tests import python
 from lab import cluster as local
 from lab.checks import require
-from library_tests import python
 
 
 def run_alone(program):
@@ -15,9 +14,8 @@ def run_alone(program):
 
 
 @test
-def test_python_watch_tells_each_change_once_from_any_place(place):
+def test_python_watch_tells_each_change_once_from_any_place(_place):
     """A watch that goes on behind any event, also amid a command, tells exactly the rest."""
-    del place
     said = run_alone("""
         def until_current(watch):
             told = []
@@ -53,9 +51,8 @@ def test_python_watch_tells_each_change_once_from_any_place(place):
 
 
 @test
-def test_python_watch_works_in_event_loops_threads_and_forks(place):
+def test_python_watch_works_in_event_loops_threads_and_forks(_place):
     """Closing ends the iteration, from another thread and from a signal's handler. A child gets a mirror of its own."""
-    del place
     said = run_alone("""
         import concurrent.futures, os, select, signal
         watch = kv.watch("k")
@@ -101,9 +98,8 @@ def test_python_watch_works_in_event_loops_threads_and_forks(place):
 
 
 @test
-def test_python_watch_gets_a_command_that_no_answer_can_hold(place):
+def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
     """One command gives five pairs of a MiB another life: its events still say that they belong together."""
-    del place
     said = run_alone("""
         check = madkv.Check()
         for key in "abcde":

@@ -5,13 +5,11 @@ import subprocess
 import sys
 
 import releases
-from directory_tests import flags_of
-from handover_tests import end
 from harness import EXIT_IDENTITY, EXIT_OK, run, test
-from lab import cluster as local
-from lab.checks import Place, figure, followers, require, wait_level, wait_until
+from nodes import flags_of, upgrade
 from resp import Said, Speaker, madkv_redis
-from rolling_tests import upgrade
+from lab import cluster as local
+from lab.checks import Place, end, figure, followers, require, wait_level, wait_until
 
 ONE, OTHER = "apple", "pear"   # where there are two partitions, each has one of them
 SOON_S = 5.0                   # for a call that waits for nothing, on a busy machine
@@ -125,10 +123,9 @@ def leave_directories(place: Place, replicas: int) -> None:
         require((said := adder.add(ONE, OTHER)) == "1 1\n", f"a check said {said!r}")
         for group in ("s0", "s1"):
             wait_level(cluster, group)
-        servers = [name for name in cluster.names if name[0] == "s"]
-        for name in servers:
+        for name in cluster.servers:
             end(cluster, name)
-        for name in servers:
+        for name in cluster.servers:
             run("madkv-server", flags_of(cluster, name), build=released).refused(
                 EXIT_IDENTITY, cluster.data_path(name), "nothing in it was changed")
             cluster.restart(name)

@@ -3,16 +3,16 @@ and goes on where it was killed. The released programs are built from the reposi
 """
 
 import os
-import shutil
 
 import releases
 from bytes_tests import once
-from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume
+from checkpoint_tests import SMALL, STEADY, require_same_state, volume, wait_cut
 from harness import say, test
+from nodes import upgrade, wipe
+from rolling_tests import upgrade_all
 from lab import cluster as local
 from lab.checks import figure, followers, kill, replicas, require, wait_until
-from lab.load import Load
-from rolling_tests import upgrade, upgrade_all
+from lab.load import judged_load
 
 CALLS = 600
 LIMIT_S = 120.0   # for a snapshot, on a slow machine
@@ -41,7 +41,7 @@ def upgrade_after_a_kill(place, protocol):
     """Everything dies at once in the middle of much work, three times: the released version goes on, then this one."""
     released = releases.programs()
     with place.cluster(managers=1, server_args=SMALL, protocol=protocol, build=released) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.3) as load:
+        with judged_load(place, cluster, fresh=0.3) as load:
             with volume(cluster, records=RECORDS, more=STEADY):
                 wait_until("the log cut", lambda: figure(cluster, "s0.0", "acceptor.cut_slot") > 0, LIMIT_S)
                 for build in (released, os.environ["MADKV_BUILD"], os.environ["MADKV_BUILD"]):
@@ -51,8 +51,6 @@ def upgrade_after_a_kill(place, protocol):
                         cluster.restart(name, build=build)
                     cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, CALLS)
         require_same_state(cluster)
 
@@ -69,14 +67,6 @@ def test_released_chain_that_is_killed_under_load_goes_on_as_this_version(place)
     upgrade_after_a_kill(place, local.CHAIN)
 
 
-def wait_cut(cluster, away):
-    """Until the others have cut what a replica that is dead would need."""
-    others = [name for name in cluster.topology.group("s0") if name != away]
-    beyond = max(each(figures(cluster, others), "acceptor.chosen_slot").values())
-    wait_until("the log cut",
-               lambda: min(each(figures(cluster, others), "acceptor.cut_slot").values()) > beyond, LIMIT_S)
-
-
 def wait_back(cluster, away):
     """Until it has installed a snapshot."""
     wait_until("back by a snapshot", lambda: figure(cluster, away, "applier.takeovers") > 0, LIMIT_S)
@@ -86,24 +76,22 @@ def wait_back(cluster, away):
 def test_snapshots_pass_between_versions(place):
     """From two released replicas to one of this version; then from two of this version to a released one."""
     with place.cluster(managers=1, server_args=SMALL, build=releases.programs()) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster, records=RECORDS, more=STEADY):
                 killed_ns = kill(cluster, "s0.2")
-                wait_cut(cluster, "s0.2")
+                wait_cut(cluster, ("s0.0", "s0.1"), LIMIT_S)
                 upgrade(cluster, "s0.2")
                 wait_back(cluster, "s0.2")
                 cluster.wait_healthy()
                 kill(cluster, "s0.1")
                 upgrade(cluster, "s0.0")
-                wait_cut(cluster, "s0.1")
+                wait_cut(cluster, ("s0.0", "s0.2"), LIMIT_S)
                 cluster.restart("s0.1")
                 wait_back(cluster, "s0.1")
                 cluster.wait_healthy()
                 upgrade(cluster, "s0.1")
             cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, CALLS)
         held = require_same_state(cluster)
         say(f"the state has {held / 1e6:.0f} MB")
@@ -134,8 +122,7 @@ def test_released_replica_takes_no_part_in_a_new_cluster(place):
         wait_features(cluster)
         once(flags, "incr", "visits")
         victim = followers(cluster, "s0")[0]
-        kill(cluster, victim)
-        shutil.rmtree(cluster.data_path(victim))
+        wipe(cluster, victim)
         cluster.restart(victim, build=released)
         for number in range(2, 300):
             require(once(flags, "incr", "visits") == b"%d\n" % number, "another sum")

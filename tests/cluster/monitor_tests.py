@@ -8,21 +8,20 @@ import json
 import os
 import re
 import shutil
-import socket
 import subprocess
 import sys
 import urllib.request
 
-from harness import EXIT_OK, Skip, run, say, test
+from harness import EXIT_OK, EXIT_UNHEALTHY, Skip, nobody, require_ends_well, run, say, test
 from lab import cluster as local
 from lab.checks import require, wait_until
-from lab.load import Load
+from lab.load import Load, judged_load
+from lab.processes import execute, running
 
 sys.path.insert(0, os.path.join(local.ROOT, "tests", "unit", "monitor"))
 import exposition  # pylint: disable=wrong-import-position
 import schema  # pylint: disable=wrong-import-position
 
-UNHEALTHY = 5
 SCREEN_LIMIT_S = 30
 
 
@@ -37,10 +36,7 @@ class Terminal:
 
     def run(self, *words):
         """A command of tmux; what it says."""
-        done = subprocess.run([*self.tmux, *words], stdin=subprocess.DEVNULL, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=20,
-                              env=dict(os.environ, LC_ALL="C.UTF-8", TERM="xterm"))
-        return done.stdout.decode(errors="replace")
+        return execute([*self.tmux, *words], joined=True, timeout=20, env={"LC_ALL": "C.UTF-8", "TERM": "xterm"}).stdout
 
     def screen(self):
         """The text on it."""
@@ -85,7 +81,7 @@ def test_monitor_shows_a_leader_die_and_its_group_recover(place):
     would be the end, and that all is well again."""
     with place.cluster(partitions=2) as cluster:
         victim = cluster.leader("s0")
-        with Load(cluster, place.path("history")) as load, monitor(place, cluster) as terminal:
+        with judged_load(place, cluster) as load, monitor(place, cluster) as terminal:
             terminal.wait_for(r"HEALTHY: every group has a leader")
             terminal.wait_for(rf"s0 +{re.escape(victim)} +3/3 +1 more +[1-9]")
             terminal.wait_for(r"OP/S .*max [1-9]")
@@ -103,7 +99,6 @@ def test_monitor_shows_a_leader_die_and_its_group_recover(place):
             terminal.wait_for(r"s0 +s0\.\d +3/3 +1 more")
             terminal.wait_for(r"nothing is wrong: every replica is up")
             load.wait(200)
-        load.judge()
 
 
 @test
@@ -130,18 +125,17 @@ def test_monitor_follows_a_cluster_that_is_founded_anew(place):
     """On the same addresses, with empty disks, while somebody watches for weeks."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
         command = local.monitor_command(cluster.manager_addrs, "--stat", "--interval_ms", "200")
-        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as watcher:
-            try:
-                require(any(" healthy" in watcher.stdout.readline() for _ in range(100)), "never healthy")
-                cluster.kill_all()
-                for name in cluster.names:
-                    shutil.rmtree(cluster.data_path(name))
-                    cluster.restart(name)
-                cluster.wait_healthy()
-                said = [watcher.stdout.readline() for _ in range(100)]
-                require(" healthy" in said[-1], f"after 100 pictures it still says {said[-1]!r}")
-            finally:
-                watcher.terminate()
+        with running(command, stdout=subprocess.PIPE, text=True) as watcher:
+            require(any(" healthy" in watcher.stdout.readline() for _ in range(100)), "never healthy")
+            cluster.kill_all()
+            for name in cluster.names:
+                shutil.rmtree(cluster.data_path(name))
+                cluster.restart(name)
+            cluster.wait_healthy()
+            said = [watcher.stdout.readline() for _ in range(100)]
+            require(" healthy" in said[-1], f"after 100 pictures it still says {said[-1]!r}")
+            watcher.terminate()
+            watcher.wait()
 
 
 def act(terminal, node, number):
@@ -205,10 +199,10 @@ def test_json_follows_its_schema_whatever_is_down(place):
         for name in ("m.0", "m.1", "s0.0", "s0.1"):
             cluster.kill(name)
         status, value = picture()
-        require(status == UNHEALTHY and value["groups"][0]["majority_lost"], "healthy")
+        require(status == EXIT_UNHEALTHY and value["groups"][0]["majority_lost"], "healthy")
         known = run("madkv-monitor", local.monitor_command(cluster.manager_addrs, "--once", "--server_addrs",
                                                            cluster.topology.server_addrs, "--log_dir", "LOGS")[1:])
-        require(known.status == UNHEALTHY and re.search(r"^s0\.2 +up", known.stdout, re.M) and
+        require(known.status == EXIT_UNHEALTHY and re.search(r"^s0\.2 +up", known.stdout, re.M) and
                 "\ns0.1 does not answer\n  start it; if it runs, read its log\n  its log: LOGS/s0.1.log\n" in known.stdout,
                 f"without managers it says {known.stdout}")
 
@@ -217,31 +211,19 @@ def test_json_follows_its_schema_whatever_is_down(place):
 def test_metrics_are_what_prometheus_reads(place):
     """A scrape while calls are made: by the grammar, and by promtool where it is installed."""
     with place.cluster() as cluster:
-        with socket.socket() as holder:  # its port, which the monitor gets from us
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            holder.bind(("127.0.0.1", 0))
-            address = f"127.0.0.1:{holder.getsockname()[1]}"
-            command = local.monitor_command(cluster.manager_addrs, "--prometheus", address,
-                                            "--interval_ms", "200")
-            with Load(cluster, place.path("history")) as load, \
-                    subprocess.Popen(command, stderr=subprocess.DEVNULL) as watcher:
-                try:
-                    load.wait(200)
-                    body = wait_until("a scrape that tells of calls", lambda: scrape(address))
-                finally:
-                    watcher.terminate()
-                require(watcher.wait(20) == EXIT_OK, "SIGTERM ended it badly")
+        address = nobody()
+        command = local.monitor_command(cluster.manager_addrs, "--prometheus", address, "--interval_ms", "200")
+        with Load(cluster, place.path("history")) as load, running(command) as watcher:
+            load.wait(200)
+            body = wait_until("a scrape that tells of calls", lambda: scrape(address))
+            require_ends_well(watcher, 20)
         require(exposition.problem(body) is None, f"{exposition.problem(body)}")
         if not shutil.which("promtool"):
             say("promtool is not installed: judged by the grammar only")
             return
-        done = subprocess.run(["promtool", "check", "metrics"], input=body.encode(), check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        require(done.returncode == 0, done.stdout.decode())
-        done = subprocess.run(["promtool", "check", "rules", os.path.join(
-            local.ROOT, "tools", "monitor", "prometheus", "alerts.yml")], check=False,
-            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        require(done.returncode == 0, done.stdout.decode())
+        execute(["promtool", "check", "metrics"], stdin=body).succeeded()
+        alerts = os.path.join(local.ROOT, "tools", "monitor", "prometheus", "alerts.yml")
+        execute(["promtool", "check", "rules", alerts]).succeeded()
 
 
 def scrape(address):

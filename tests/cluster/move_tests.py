@@ -5,10 +5,10 @@ import subprocess
 from backup_tests import dump
 from disk_tests import LARGE_DISK, on_small_disks
 from harness import EXIT_OK, run, test
-from lab import cluster as local, partitioning
-from lab.checks import Place, figure, kill, require, wait_until
 from partition_tests import fill
 from refusal_tests import mounted
+from lab import cluster as local, partitioning
+from lab.checks import Place, figure, kill, require, wait_until
 
 VALUE_BYTES = 10000
 PAIRS = 1000

@@ -3,9 +3,10 @@
 import time
 
 from harness import say, test
+from nodes import come_back, restart
 from lab import cluster as local
 from lab.checks import followers, hold, kill, replicas, require, wait_level
-from lab.load import Load
+from lab.load import judged_load
 
 CALLS = 1000
 SILENCE_S = 10.0
@@ -22,7 +23,7 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
     lease is over (it steps down then, at the latest), a read; before, only with what was there. A chain
     would go on."""
     with place.cluster(protocol=local.MULTIPAXOS) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             writer, early_reader, reader = (cluster.client() for _ in range(3))
             require(writer.call("PUT marker before") == ["PUT marker not_found"], "a wrong answer")
@@ -46,15 +47,13 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
             require_no_answer(reader, "a GET")
             require(cluster.is_running(leader), "the leader ended")
             restarted_ns = time.monotonic_ns()
-            for victim in victims:
-                cluster.restart(victim)
+            restart(cluster, *victims)
             answer = writer.receive()
             require(answer == ["PUT marker found"], f"the PUT was answered {answer}")
             answer = reader.receive()
             require(answer in (["GET marker before"], ["GET marker after"]), f"answered {answer}")
             require(reader.call("GET marker") == ["GET marker after"], "the PUT got lost")
             load.wait(CALLS)
-        load.judge()
         load.require_after(restarted_ns)
         early = [call for call in load.calls()
                  if call.return_ns > stopped_ns and call.return_ns < restarted_ns]
@@ -66,7 +65,7 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
 def test_kill_of_everything_under_load_loses_no_answered_write(place):
     """Managers and servers die at once; all come back on their directories."""
     with place.cluster(partitions=2) as cluster:
-        with Load(cluster, place.path("history"), keys=6, fresh=0.3) as load:
+        with judged_load(place, cluster, keys=6, fresh=0.3) as load:
             load.wait(2 * CALLS)
             cluster.leader("s0"), cluster.leader("s1"), cluster.leader("m")
             cluster.kill_all()
@@ -76,8 +75,6 @@ def test_kill_of_everything_under_load_loses_no_answered_write(place):
                 cluster.restart(name)
             cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns)
         say(f"{load.answered} calls; back for every client within "
             f"{load.longest_gap_s(killed_ns):.2f} s")
@@ -87,20 +84,14 @@ def test_kill_of_everything_under_load_loses_no_answered_write(place):
 def test_servers_restart_without_any_manager(place):
     """Once founded, a partition needs no manager to come back, nor a client that knows the map."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history"), fresh=0.2) as load:
+        with judged_load(place, cluster, fresh=0.2) as load:
             load.wait(CALLS)
-            servers = [name for name in cluster.names if name[0] == "s"]
-            managers = [name for name in cluster.names if name[0] == "m"]
+            servers, managers = cluster.servers, cluster.topology.group("m")
             kill(cluster, *managers)
             killed_ns = kill(cluster, *servers)
-            for name in servers:
-                cluster.restart(name)
+            restart(cluster, *servers)
             load.wait(CALLS)
-            for name in managers:
-                cluster.restart(name)
-            cluster.wait_healthy()
-        load.read_back()
-        load.judge()
+            come_back(cluster, *managers)
         load.require_after(killed_ns)
 
 
@@ -108,15 +99,11 @@ def test_servers_restart_without_any_manager(place):
 def test_everything_can_be_killed_thrice_at_rf_1(place):
     """The smallest cluster, whose only disk holds everything."""
     with place.cluster(managers=1, rf=1) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.3) as load:
+        with judged_load(place, cluster, fresh=0.3) as load:
             began_ns = time.monotonic_ns()
             for _ in range(3):
                 load.wait(400)
                 cluster.kill_all()
-                for name in cluster.names:
-                    cluster.restart(name)
-                cluster.wait_healthy()
+                come_back(cluster, *cluster.names)
             load.wait(400)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns)

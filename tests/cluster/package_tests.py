@@ -10,14 +10,14 @@ import signal
 import subprocess
 import sys
 
-from harness import END_TIMEOUT_S, EXIT_OK, Skip, test
+from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip, test
+from resp import Speaker
 from lab import cluster as local
 from lab.checks import require, wait_until
-from resp import Speaker
+from lab.processes import execute, read, running, write
 
 PACKAGES_TIMEOUT_S = 1800.0  # the whole tree is compiled, and others may be busy
 EXAMPLES = os.path.join(local.ROOT, "client", "examples")
-UNHEALTHY = 5  # of madkv-monitor
 
 
 class Installed:
@@ -25,8 +25,7 @@ class Installed:
 
     def __init__(self, place):
         self.top = place.path("installed")
-        build = os.path.join(local.ROOT, ".build", os.environ.get("MADKV_BUILD") or "rel")
-        self.run("meson", "install", "-C", build, "--no-rebuild", "--quiet", "--destdir", self.top)
+        self.run("meson", "install", "-C", local.build_directory(), "--no-rebuild", "--quiet", "--destdir", self.top)
         self.libraries = os.path.dirname(self.find("libmadkv.so"))
         self.prefix = os.path.dirname(os.path.dirname(self.find("madkv.h")))
 
@@ -44,10 +43,7 @@ class Installed:
     @staticmethod
     def run(*command, timeout_s=2 * END_TIMEOUT_S, status=EXIT_OK, **environment):
         """Runs a command that has to end well, or with that status; returns what it printed."""
-        done = subprocess.run(command, env={**os.environ, **environment}, stdin=subprocess.DEVNULL, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=timeout_s)
-        require(done.returncode == status, f"{shlex.join(command)} ended with {done.returncode}: {done.stdout}")
-        return done.stdout
+        return execute(command, joined=True, env=environment, timeout=timeout_s).ended_with(status)
 
     def python(self):
         """What Python needs in its environment to find the module and the library."""
@@ -69,8 +65,8 @@ def test_shared_library_shows_its_own_names_only(place):
     library = Installed(place).find("libmadkv.so")
     names = {line.split()[2].split("@")[0] for line in
              Installed.run("nm", "-D", "--defined-only", library).splitlines() if line.split()[1] != "A"}
-    with open(os.path.join(local.ROOT, "client", "madkv.h"), encoding="utf-8") as header:
-        declared = set(re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header.read(), re.M))
+    header = read(os.path.join(local.ROOT, "client", "madkv.h"))
+    declared = set(re.findall(r"^[a-z].*?\b(madkv_\w+)\(", header, re.M))
     require(names == declared, f"shown, or declared in madkv.h, but not both: {sorted(names ^ declared)}")
     section = Installed.run("readelf", "-d", library)
     require("[libmadkv.so.0]" in section, "the soname is not libmadkv.so.0")
@@ -144,9 +140,8 @@ def build_examples(place, *names):
 def together(commands, environment, status=EXIT_OK):
     """Runs them at the same time; returns the lines that they print."""
     lines = []
-    with contextlib.ExitStack() as running:
-        programs = [running.enter_context(subprocess.Popen(command, env=os.environ | environment,
-                                                           stdout=subprocess.PIPE, text=True))
+    with contextlib.ExitStack() as stack:
+        programs = [stack.enter_context(running(command, environment, stdout=subprocess.PIPE, stderr=None, text=True))
                     for command in commands]
         for program in programs:
             lines += program.communicate()[0].splitlines()
@@ -163,8 +158,8 @@ def test_counter_counts_each_addition_once(place):
         sums = [int(line) for line in together([command] * 4, environment)]
         require(sorted(sums) == list(range(40, 4001, 40)), f"{len(sums)} sums, up to {max(sums)}")
         cluster.client().call("PUT visits many")
-        said = subprocess.run(command, env=os.environ | environment, capture_output=True, text=True, check=False)
-        require(said.returncode == 1 and "no whole number" in said.stderr, f"it said {said.stderr!r}")
+        said = execute(command, env=environment)
+        require(said.status == 1 and "no whole number" in said.stderr, f"it said {said.stderr!r}")
 
 
 @test
@@ -173,16 +168,13 @@ def test_lock_lets_one_command_run_at_a_time(place):
     (lock,), environment = build_examples(place, "lock")
     count, fences = place.path("count"), place.path("fences")
     for path, text in ((count, "0"), (fences, "")):
-        with open(path, "w", encoding="ascii") as file:
-            file.write(text)
+        write(path, text)
     add = f'n=$(cat {count}); echo $MADKV_FENCE >>{fences}; sync {fences}; echo $((n + 1)) >{count}; exit 7'
     with place.cluster(1, 2, 1) as cluster:
         together([[lock, cluster.manager_addrs, "nightly", "sh", "-c", add]] * 8, environment, status=7)
         require(cluster.client().call("GET nightly") == ["GET nightly null"], "the lock is still there")
-    with open(count, encoding="ascii") as file:
-        require(file.read() == "8\n", "two commands ran at the same time")
-    with open(fences, encoding="ascii") as file:
-        numbers = [int(line) for line in file]
+    require(read(count) == "8\n", "two commands ran at the same time")
+    numbers = [int(line) for line in read(fences).splitlines()]
     require(numbers == sorted(set(numbers)) and len(numbers) == 8, f"the numbers do not rise: {numbers}")
 
 
@@ -192,17 +184,16 @@ def test_queue_gives_each_task_to_one(place):
     (queue,), environment = build_examples(place, "queue")
     with place.cluster(1, 2, 1) as cluster:
         def call(*words):
-            return subprocess.run([queue, cluster.manager_addrs, "mail", *words], env=os.environ | environment,
-                                  capture_output=True, text=True, check=False)
+            return execute([queue, cluster.manager_addrs, "mail", *words], env=environment)
         tasks = [f"task {number}" for number in range(12)]
         for task in tasks:
-            require(call("push", task).returncode == 0, "push failed")
+            call("push", task).succeeded()
         first = [call("pop").stdout.strip() for _ in range(3)]
         require(first == tasks[:3], f"it gave {first}")
         pop = 'while "$0" "$1" mail pop; do :; done'
         rest = together([["sh", "-c", pop, queue, cluster.manager_addrs]] * 3, environment)
         require(sorted(rest) == sorted(tasks[3:]), f"they got {rest}")
-        require(call("pop").returncode == 8, "the queue is not empty")
+        require(call("pop").status == 8, "the queue is not empty")
 
 
 @test
@@ -214,8 +205,7 @@ def test_links_in_installed_texts_lead_somewhere(place):
     while pages:
         page = pages.pop()
         looked_at.add(page)
-        with open(page, encoding="utf-8") as file:
-            links = re.findall(r"\]\((?!https?:)([^)#]+)[^)]*\)", file.read())
+        links = re.findall(r"\]\((?!https?:)([^)#]+)[^)]*\)", read(page))
         for link in links:
             found = os.path.normpath(os.path.join(os.path.dirname(page), link))
             require(os.path.exists(found), f"{page}: {link} is not installed")
@@ -237,8 +227,7 @@ def test_every_installed_program_is_described(place):
         require(re.fullmatch(rf"{name} \d+\.\d+\.\d+\+\S+\n", version) and installed.run(path, "-V") == version,
                 f"the version of {name} is {version!r}")
         flags = re.findall(r"^  (?:-\w, )?--([\w-]+)", said, re.M)
-        with open(installed.find(name + ".1"), encoding="utf-8") as page:
-            text = page.read().replace("\\-", "-")
+        text = read(installed.find(name + ".1")).replace("\\-", "-")
         require(all(f"--{flag}\\fR" in text for flag in flags), f"the page of {name} lacks a flag")
         completions = f"""
 . {installed.find(name + ".bash")}
@@ -248,8 +237,7 @@ printf '%s\n' "${{COMPREPLY[@]}}"
 """
         offered = installed.run("bash", "-euc", completions).split()
         require(offered == [f"--{flag}" for flag in flags], f"{name}: bash offers {offered}, expected {flags}")
-        with open(installed.find("_" + name), encoding="utf-8") as functions:
-            text = functions.read()
+        text = read(installed.find("_" + name))
         require(all(f"'--{flag}[" in text for flag in flags), f"{name}: zsh lacks one")
 
 
@@ -279,18 +267,17 @@ def run_a_cluster(place, programs, root=""):
                 f"its log has no times: {line}")
         require("just" not in said, f"there is no just: {said!r}")
         Installed.run(programs["madkv-cluster"], "crash", "m.0", **home)
-        state = Installed.run(programs["madkv-cluster"], "status", status=UNHEALTHY, **home)
+        state = Installed.run(programs["madkv-cluster"], "status", status=EXIT_UNHEALTHY, **home)
         for told in ("m.0 is not running: `madkv-cluster up` starts it again; its log: ", "logs/m.0.log",
                      "\ns1.0   up "):
             require(told in state, f"without its manager the cluster's state lacks {told!r}: {state}")
         Installed.run(programs["madkv-cluster"], "crash", "s1.0", **home)
         data = root + place.path("state/madkv/cluster/data/s1.0")
         os.rename(data, data + ".away")
-        with open(data, "x", encoding="ascii"):
-            pass
+        write(data, "")
         Installed.run(programs["madkv-cluster"], "up", status=1, **home)
         wait_until("served by the others", lambda: re.search(r"^m\.0 +up .*^s0\.0 +up ", Installed.run(
-            programs["madkv-cluster"], "status", status=UNHEALTHY, **home), re.M | re.S))
+            programs["madkv-cluster"], "status", status=EXIT_UNHEALTHY, **home), re.M | re.S))
         os.remove(data)
         os.rename(data + ".away", data)
         said = Installed.run(programs["madkv-cluster"], "up", **home)
@@ -321,8 +308,7 @@ def needed_by(packages):
             names = [re.split(r"[\s(:]", name.strip())[0] for name in choice.split("|") if name.strip()]
             if not names or found.union(own).intersection(names):
                 continue
-            shown = subprocess.run([*query, *names], check=False, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL,
-                                   text=True).stdout
+            shown = execute([*query, *names]).stdout
             rows = [line.split("\t") for line in shown.splitlines() if " installed\t" in line]
             require(rows or not must, f"none of {names} is installed, though a package depends on it")
             found.update(row[0].split()[0] for row in rows[:1])
@@ -391,8 +377,7 @@ def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     wanted = [path for path in packages if os.path.basename(path).split("_")[0] in ("madkv", "libmadkv0")]
     root = bare_root(place, wanted)
     for unit in glob.glob(os.path.join(root, "usr/lib/systemd/system/madkv-*")):
-        with open(unit, encoding="utf-8") as file:
-            page = re.search(r"^Documentation=file:(\S+)$", file.read(), re.M)
+        page = re.search(r"^Documentation=file:(\S+)$", read(unit), re.M)
         require(page and os.path.isfile(root + page[1]), f"{unit} names a page that is not there")
     programs = programs_in(place, root)
     said = Installed.run(programs["madkv-server"], "--version")
@@ -415,8 +400,7 @@ class Host:
         for folder in ("var/lib/dpkg/info", "var/lib/dpkg/updates", "var/lib/dpkg/triggers", "run/systemd/system"):
             os.makedirs(os.path.join(self.root, folder), exist_ok=True)
         for name, text in (("var/lib/dpkg/status", ""), ("told", ""), ("usr/bin/systemctl", SYSTEMCTL)):
-            with open(os.path.join(self.root, name), "w", encoding="utf-8") as file:
-                file.write(text)
+            write(os.path.join(self.root, name), text)
         os.chmod(os.path.join(self.root, "usr/bin/systemctl"), 0o755)
 
     def enable(self, target, unit, name):
@@ -530,12 +514,8 @@ except KeyboardInterrupt:
 """
     said = installed.run(sys.executable, "-c", program, "at once", **installed.python())
     require(said.endswith("\n0 in flight\n"), f"it said {said!r}")
-    with subprocess.Popen([sys.executable, "-c", program], env={**os.environ, **installed.python()},
-                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True) as process:
-        try:
-            require("waiting for partition 0" in process.stdout.readline(), "it did not say that it waits")
-            process.send_signal(signal.SIGINT)
-            said, _ = process.communicate(timeout=END_TIMEOUT_S)
-        finally:
-            process.kill()
+    with running([sys.executable, "-c", program], env=installed.python(), stdout=subprocess.PIPE, text=True) as process:
+        require("waiting for partition 0" in process.stdout.readline(), "it did not say that it waits")
+        process.send_signal(signal.SIGINT)
+        said, _ = process.communicate(timeout=END_TIMEOUT_S)
     require(said == "0 in flight\n", f"it said {said!r}")

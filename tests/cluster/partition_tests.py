@@ -11,15 +11,17 @@ from collections.abc import Callable, Iterator
 from typing import Any
 
 import releases
-from backup_tests import admin, dump
+from backup_tests import admin, dump, restored
 from disk_tests import on_small_disks
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Ended, changed, run, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed, run, say, test
 from keys_tests import keyed_cluster, make_keys
+from nodes import come_back
+from resp import Speaker, madkv_redis
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
-from lab.load import Load
-from resp import Speaker, madkv_redis
+from lab.load import Load, judged_load
+from lab.processes import Ended, running
 
 CALLS = 100
 PAIRS = 300
@@ -31,9 +33,7 @@ PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
 def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
     """Puts so many pairs; returns the dump."""
     pairs = "".join(f"PUT pair{number} {number:0{size}}\n" for number in range(count))
-    done = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"], stdin=pairs + "STOP\n",
-               timeout_s=120)
-    require(done.status == EXIT_OK, f"load: {done.stderr}")
+    run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"], 120, pairs + "STOP\n").succeeded()
     return str(dump(cluster.manager_addrs))
 
 
@@ -114,7 +114,7 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
     """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
-        with Load(cluster, place.path("history"), clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
+        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
             for count, victims in ((2, ["s1"]), (4, ["s0", "m"]), (1, ["s0"])):
                 partitioning.start(cluster, partitioning.order(cluster, count, "--without_tags", "--rate_mb", "1"))
                 wait_copying(cluster, f"s{count - 1}")
@@ -125,8 +125,6 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                 partitioning.stop_emptied(cluster, count)
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
                 load.wait(CALLS)
-        load.read_back()
-        load.judge()
 
 
 @test
@@ -136,13 +134,12 @@ def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place
         with place.cluster(1, 2, 3, protocol=protocol) as cluster:
             before = fill(cluster)
             old_flags = cluster.topology.flags("s1.0", place.path(f"old-{protocol}"))
-            with Load(cluster, place.path(f"history.{protocol}"), clients=2, keys=20, prefix="z") as load:
+            with judged_load(place, cluster, f"history.{protocol}", clients=2, keys=20, prefix="z") as load:
                 for count in (1, 3):
                     partitioning.change(cluster, count, "--without_tags")
                     load.wait(CALLS)
                     if count == 1:
                         shutil.copytree(cluster.data_path("s1.0"), place.path(f"old-{protocol}"))
-            load.judge()
             require(sorted(shares(cluster)) == [1365, 1365, 1366], f"three partitions own {shares(cluster)}")
             require(dump(cluster.manager_addrs).startswith(before.removesuffix("STOP\n")), "pairs have changed")
             run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
@@ -230,13 +227,6 @@ def test_partitions_change_in_a_cluster_with_keys(place: Place) -> None:
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
-def restored(place: Place, backup: str) -> str:
-    """The dump of a new cluster with that backup."""
-    with place.cluster(1, 1, 1) as other:
-        admin(other.manager_addrs, "restore", backup)
-        return str(dump(other.manager_addrs))
-
-
 @test
 def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Place) -> None:
     """The target holds copies, and after the move the source holds pairs that it has given away."""
@@ -253,9 +243,7 @@ def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Pla
         shutil.copytree(cluster.data_path("s0.0"), place.path("stale"))
         admin(cluster.manager_addrs, "salvage", "--into", place.path("saved"),
               *map(cluster.data_path, ["s0.0", "s1.0"]))
-        for name in ("s0.0", "s1.0"):
-            cluster.restart(name)
-        cluster.wait_healthy()
+        come_back(cluster, "s0.0", "s1.0")
         partitioning.run(cluster, 1)
         require(shares(cluster) == [4096], "the move was not taken back")
         partitioning.run(cluster, 2, "--without_tags")  # its server has run all the time
@@ -279,21 +267,17 @@ def test_partitions_that_start_late_hold_up_neither_backups_nor_the_others(place
     """The last one has its slots while the one before it is not started. A monitor runs all the time."""
     events = pathlib.Path(place.path("events"))
     with place.cluster(1, 1, 1) as cluster, events.open("wb") as file, \
-            local.start_with_parent(local.monitor_command(cluster.manager_addrs, "--events", "--interval_ms", "100"),
-                                    stdout=file) as monitor:
-        try:
-            before = fill(cluster)
-            wait_until("monitored", lambda: b"s0.0" in events.read_bytes())
-            new = partitioning.order(cluster, 3, "--without_tags")
-            partitioning.start(cluster, {"s2.0": new["s2.0"]})
-            wait_until("moved", lambda: figure(cluster, "s2.0", "kv.slots") > 0)
-            admin(cluster.manager_addrs, "backup", place.path("backup"))
-            require(dump(cluster.manager_addrs) == before == operate(cluster, "dump").stdout, "pairs are missing")
-            partitioning.start(cluster, {"s1.0": new["s1.0"]})
-            partitioning.run(cluster, 3)
-            wait_until("shown by the monitor", lambda: b"s2.0" in events.read_bytes())
-        finally:
-            monitor.kill()
+            running(local.monitor_command(cluster.manager_addrs, "--events", "--interval_ms", "100"), stdout=file):
+        before = fill(cluster)
+        wait_until("monitored", lambda: b"s0.0" in events.read_bytes())
+        new = partitioning.order(cluster, 3, "--without_tags")
+        partitioning.start(cluster, {"s2.0": new["s2.0"]})
+        wait_until("moved", lambda: figure(cluster, "s2.0", "kv.slots") > 0)
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+        require(dump(cluster.manager_addrs) == before == operate(cluster, "dump").stdout, "pairs are missing")
+        partitioning.start(cluster, {"s1.0": new["s1.0"]})
+        partitioning.run(cluster, 3)
+        wait_until("shown by the monitor", lambda: b"s2.0" in events.read_bytes())
     require(restored(place, place.path("backup")) == before, "the backup differs")
 
 
@@ -324,9 +308,7 @@ def test_partitions_keep_keys_with_one_tag_together(place: Place) -> None:
         admin(cluster.manager_addrs, "restore", place.path("backup"))
         cluster.kill_all()
         run("madkv-manager", cluster.topology.flags("m.0", cluster.data_path("m.0"))).refused(EXIT_TOPOLOGY, "key_tags")
-        for name in cluster.names:
-            cluster.restart(name)
-        cluster.wait_healthy()
+        come_back(cluster, *cluster.names)
         partitioning.change(cluster, 3)
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
         require(len(partitions_of(cluster, tagged)) == 1, "the keys have parted")

@@ -2,37 +2,25 @@
 
 import contextlib
 import os
-import signal
 import subprocess
 import time
 
-from harness import EXIT_OK, run, say, test
-from lab import cluster as local
-from lab.checks import SANITIZER_ENV, hold, require
-from lab.load import Load
+from harness import nobody, require_ends_well, run, say, test
+from nodes import restart
 from resp import Speaker, madkv_redis
+from lab import cluster as local
+from lab.checks import end, hold, require
+from lab.load import judged_load
+from lab.processes import children, cpu_s, program_of, running
 
 IDLE_S = 5.0
 IDLE_SHARE_MAX = 0.02
 END_LIMIT_S = 5.0
 
 
-def cpu_seconds(pid):
-    """User and system time of a process, all threads."""
-    with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-        fields = file.read().rpartition(")")[2].split()
-    return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
-
-
 def own_programs():
     """Process ids of the project's programs that this process started, by a name for each."""
-    found = {}
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        with contextlib.suppress(OSError), open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-            name, _, rest = file.read().partition("(")[2].rpartition(")")
-            if name.startswith("madkv-") and int(rest.split()[1]) == os.getpid():
-                found[f"{name} {pid}"] = int(pid)
-    return found
+    return {f"{name} {pid}": pid for pid in children(os.getpid()) if (name := program_of(pid)).startswith("madkv-")}
 
 
 @test
@@ -46,17 +34,16 @@ def test_idle_programs_use_under_2_percent_of_a_core_each(place):
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, Speaker(port) as speaker:
         require(speaker.call("SET", "k", "v") == "OK", "SET went wrong")
         cluster.client().call("GET k")
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(500)
-        load.judge()
         hold(1.0)
         programs = own_programs()
         require(len(programs) == len(cluster.names) + 2, f"there are {sorted(programs)}")
-        before = {name: cpu_seconds(pid) for name, pid in programs.items()}
+        before = {name: cpu_s(pid) for name, pid in programs.items()}
         began = time.monotonic()
         hold(IDLE_S)
         took_s = time.monotonic() - began
-        used = {name: (cpu_seconds(pid) - before[name]) / took_s for name, pid in programs.items()}
+        used = {name: (cpu_s(pid) - before[name]) / took_s for name, pid in programs.items()}
         cluster.wait_healthy()
         say("of a core: " + ", ".join(f"{name} {100 * share:.1f} %"
                                       for name, share in used.items()))
@@ -69,17 +56,14 @@ def test_sigterm_ends_every_program_under_load(place):
     """With status 0, in time, without a process left in any of their groups."""
     with place.cluster() as cluster:
         pids = {name: cluster.pid(name) for name in cluster.names}
-        with Load(cluster, place.path("history"), clients=4) as load:
+        with judged_load(place, cluster, clients=4) as load:
             load.wait(500)
             began = time.monotonic()
             for name in cluster.names:
-                status = cluster.terminate(name)
-                require(status == EXIT_OK, f"SIGTERM ended {name} with status {status}")
+                end(cluster, name)
             took_s = time.monotonic() - began
-            for name in cluster.names:
-                cluster.restart(name)
+            restart(cluster, *cluster.names)
             load.wait(200)
-        load.judge()
         say(f"{len(pids)} nodes, one after the other, in {took_s:.2f} s")
         require(took_s < END_LIMIT_S, f"ending took {took_s:.1f} s")
         for name, pid in pids.items():
@@ -93,18 +77,10 @@ def test_sigterm_ends_a_server_that_waits_for_its_managers(place):
     """And a manager that waits for the others."""
     topology = local.Topology(3, 1, 3)
     for name in ("s0.0", "m.0"):
-        command = ["setpriv", "--pdeathsig", "KILL", "--",
-                   local.program_path(topology.program(name)),
-                   *topology.flags(name, place.path(name))]
-        with subprocess.Popen(command, stderr=subprocess.PIPE,
-                              env={**os.environ, **SANITIZER_ENV}) as process:
-            try:
-                require(process.stderr.readline(), f"{name} said nothing and ended")
-                process.send_signal(signal.SIGTERM)
-                status = process.wait(END_LIMIT_S)
-                require(status == EXIT_OK, f"SIGTERM ended a waiting {name} with {status}")
-            finally:
-                process.kill()
+        command = [local.program_path(topology.program(name)), *topology.flags(name, place.path(name))]
+        with running(command, stderr=subprocess.PIPE) as process:
+            require(process.stderr.readline(), f"{name} said nothing and ended")
+            require_ends_well(process, END_LIMIT_S)
 
 
 def written_files(pid):
@@ -140,7 +116,7 @@ def test_no_file_appears_outside_backer_path(place):
         require(not written_files(client.process.pid) - {cluster.log_path("client.0")},
                 "the client writes to files")
         for name in cluster.names:
-            require(cluster.terminate(name) == EXIT_OK, f"{name} did not end well")
+            end(cluster, name)
         found = sorted(os.listdir(cluster.directory))
         require(found == ["data", "logs"], f"the working directory holds {found}")
         found = sorted(os.listdir(os.path.join(cluster.directory, "data")))
@@ -152,22 +128,11 @@ def test_no_file_appears_outside_backer_path(place):
 @test
 def test_memory_only_service_writes_no_file(place):
     """--backer_path none."""
-    port = local.free_ports(1)[0]
-    command = ["setpriv", "--pdeathsig", "KILL", "--", local.program_path("madkv-server"),
-               "--manager_addrs", "none", "--api_listen", f"{local.HOST}:{port}",
-               "--backer_path", "none"]
-    empty = place.path("empty")
+    address, empty = nobody(), place.path("empty")
     os.mkdir(empty)
-    with subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL, cwd=empty,
-                          env={**os.environ, **SANITIZER_ENV}) as process:
-        try:
-            flags = ["--server_addrs", f"{local.HOST}:{port}"]
-            done = run("madkv-client", flags, stdin="PUT k v\n")
-            require(done.stdout == "PUT k not_found\n", f"answered {done.stdout!r}")
-            require(not written_files(process.pid), f"it writes to {written_files(process.pid)}")
-            process.send_signal(signal.SIGTERM)
-            require(process.wait(END_LIMIT_S) == EXIT_OK, "it did not end well")
-            require(not os.listdir(empty), f"it left {os.listdir(empty)}")
-        finally:
-            process.kill()
+    with running(local.alone_command(address), cwd=empty) as process:
+        done = run("madkv-client", ["--server_addrs", address], stdin="PUT k v\n")
+        require(done.stdout == "PUT k not_found\n", f"answered {done.stdout!r}")
+        require(not written_files(process.pid), f"it writes to {written_files(process.pid)}")
+        require_ends_well(process, END_LIMIT_S)
+        require(not os.listdir(empty), f"it left {os.listdir(empty)}")

@@ -9,21 +9,14 @@ import shutil
 import time
 
 from chain_tests import chain_of, wait_chain
-from client_tests import nobody, service
-from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, run, say, test
+from harness import EXIT_IDENTITY, EXIT_STORAGE, nobody, run, say, service, test
 from inspect_tests import inspect
+from nodes import come_back, die_at, restart, run_node, wipe
 from lab import cluster as local
 from lab.checks import WAIT_TIMEOUT_S, figure, followers, kill, replicas, require, wait_level, wait_until
-from lab.load import Load
+from lab.load import Load, judged_load
 
 CALLS = 1000
-
-
-def wipe(cluster, name):
-    """Kills a node and takes everything in its directory away."""
-    killed_ns = kill(cluster, name)
-    shutil.rmtree(cluster.data_path(name))
-    return killed_ns
 
 
 def damage_hard_state(cluster, name):
@@ -64,16 +57,24 @@ def require_vote(cluster, load, group, name):
     killed_ns = kill(cluster, *victims)
     load.wait(CALLS)
     cluster.leader(group, other_than=victims[0])
-    for victim in victims:
-        cluster.restart(victim)
-    cluster.wait_healthy()
+    come_back(cluster, *victims)
     return killed_ns
+
+
+def require_manager_vote(cluster, name):
+    """Kills another one of the three managers, and a new client is served all the same."""
+    other = next(other for other in cluster.topology.group("m") if other != name)
+    kill(cluster, other)
+    cluster.leader("m", other_than=other)
+    with cluster.client() as joined:
+        require(joined.call("PUT joined yes") == ["PUT joined not_found"], "wrong answer")
+    come_back(cluster, other)
 
 
 def lose_and_return(place, group, pick, rf=3):
     """A victim of `group` loses its disk under load, comes back, and then others die."""
     with place.cluster(managers=3, rf=rf) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.1) as load:
+        with judged_load(place, cluster, fresh=0.1) as load:
             load.wait(CALLS)
             victim = pick(cluster)
             wiped_ns = wipe(cluster, victim)
@@ -86,16 +87,8 @@ def lose_and_return(place, group, pick, rf=3):
             if group == "s0":
                 require_vote(cluster, load, group, victim)
             else:
-                others = [name for name in ("m.0", "m.1", "m.2") if name != victim]
-                kill(cluster, others[0])
-                cluster.leader("m", other_than=others[0])
-                with cluster.client() as joined:
-                    require(joined.call("PUT joined yes") == ["PUT joined not_found"], "wrong answer")
-                cluster.restart(others[0])
-                cluster.wait_healthy()
+                require_manager_vote(cluster, victim)
             load.wait(200)
-        load.read_back()
-        load.judge()
         load.require_after(wiped_ns)
         wait_level(cluster, group)
 
@@ -134,7 +127,7 @@ def test_wiped_leading_manager_comes_back_and_its_vote_counts(place):
 def test_replica_wiped_again_and_again_comes_back(place):
     """Three disks in a row, the last two killed as soon as they say that they are reborn."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(200)
             victim = followers(cluster, "s0")[0]
             first_ns = wipe(cluster, victim)
@@ -146,7 +139,6 @@ def test_replica_wiped_again_and_again_comes_back(place):
             wait_vote(cluster, victim)
             require(figure(cluster, victim, "acceptor.generation") == 4, "that is not its fourth disk")
             require_vote(cluster, load, "s0", victim)
-        load.judge()
         load.require_after(first_ns)
 
 
@@ -158,12 +150,13 @@ STEPS = ("identity.before:1", "start.after:1", "identity.after:1", "identity.bef
 MANAGER_STEPS = [step for step in STEPS[:9] if step != "identity.before:2"]
 
 
-def die_at(cluster, name, step):
-    """Starts a node so that it dies there."""
-    cluster.restart(name, env={"MADKV_CRASH_AT": step})
-    wait_until(f"{name} dead at {step}", lambda: not cluster.is_running(name))
-    require(cluster.exit_status(name) == -9, f"{name} ended with {cluster.exit_status(name)}")
-    cluster.kill(name)   # it is dead; that was meant
+def die_at_each(cluster, name, steps):
+    """A dead node starts again and dies at each step. Half of the deaths find it half reborn, the others on an empty
+    directory."""
+    for number, step in enumerate(steps):
+        if number % 2 == 0 or "identity" in step:
+            shutil.rmtree(cluster.data_path(name), ignore_errors=True)
+        die_at(cluster, name, step)
 
 
 @test
@@ -174,10 +167,7 @@ def test_replica_that_dies_at_any_step_of_its_rebirth_comes_back(place):
             load.wait(200)
             victim = followers(cluster, "s0")[0]
             killed_ns = kill(cluster, victim)
-            for number, step in enumerate(STEPS):
-                if number % 2 == 0 or "identity" in step:
-                    shutil.rmtree(cluster.data_path(victim))
-                die_at(cluster, victim, step)
+            die_at_each(cluster, victim, STEPS)
             load.wait(CALLS)
             cluster.restart(victim)
             wait_until("voting", lambda: figure(cluster, victim, "acceptor.admitted") == 1)
@@ -193,25 +183,16 @@ def test_manager_that_dies_at_any_step_of_its_rebirth_comes_back(place):
     with place.cluster() as cluster:
         victim = followers(cluster, "m")[0]
         kill(cluster, victim)
-        for number, step in enumerate(MANAGER_STEPS):
-            if number % 2 == 0 or "identity" in step:
-                shutil.rmtree(cluster.data_path(victim))
-            die_at(cluster, victim, step)
+        die_at_each(cluster, victim, MANAGER_STEPS)
         cluster.restart(victim)
         wait_until("voting", lambda: figure(cluster, victim, "acceptor.admitted") == 1)
-        other = next(name for name in ("m.0", "m.1", "m.2") if name != victim)
-        kill(cluster, other)
-        cluster.leader("m", other_than=other)
-        with cluster.client() as joined:
-            require(joined.call("PUT joined yes") == ["PUT joined not_found"], "wrong answer")
-        cluster.restart(other)
-        cluster.wait_healthy()
+        require_manager_vote(cluster, victim)
 
 
 def lose_promises(place, name_of, group):
     """The hard state of a replica is damaged while it is down."""
     with place.cluster() as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             load.wait(CALLS)
             victim = name_of(cluster)
             killed_ns = kill(cluster, victim)
@@ -223,7 +204,6 @@ def lose_promises(place, name_of, group):
             load.wait(CALLS)
             if group == "s0":
                 require_vote(cluster, load, group, victim)
-        load.judge()
         load.require_after(killed_ns)
         wait_level(cluster, group)
 
@@ -261,8 +241,7 @@ def wiped_majority(place, group):
         kill(cluster, *victims)
         for victim in victims:
             shutil.move(cluster.data_path(victim), place.path(victim))
-        for victim in victims:
-            cluster.restart(victim)
+        restart(cluster, *victims)
         for victim in victims:
             other = victims[1 - victims.index(victim)]
             wait_until("told whom it waits for",
@@ -297,12 +276,10 @@ def test_replica_that_is_up_is_not_reborn_elsewhere(place):
     """A second process, on a directory of its own: the first one goes on, and comes back."""
     with place.cluster(managers=1) as cluster:
         victim = followers(cluster, "s0")[0]
-        flags = cluster.topology.flags(victim, place.path("second"))
-        run("madkv-server", flags).refused(EXIT_IDENTITY, "is running already",
-                                           cluster.topology.address(victim))
+        run_node(cluster, victim, place.path("second")).refused(EXIT_IDENTITY, "is running already",
+                                                                cluster.topology.address(victim))
         kill(cluster, victim)
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
 
 
 @test
@@ -318,15 +295,13 @@ def test_directory_that_was_replaced_is_refused(place):
             kill(cluster, victim)
             shutil.move(cluster.data_path(victim), place.path("new"))
             shutil.move(place.path("aside"), cluster.data_path(victim))
-            done = run(cluster.topology.program(victim),
-                       cluster.topology.flags(victim, cluster.data_path(victim)))
+            done = run_node(cluster, victim)
             require(done.status == EXIT_IDENTITY and "out of date" in done.stderr,
                     f"ended with {done.status}: {done.stderr!r}")
             require(group == "m" or "madkv-admin salvage" in done.stderr, f"no way on is named: {done.stderr!r}")
             shutil.rmtree(cluster.data_path(victim))
             shutil.move(place.path("new"), cluster.data_path(victim))
-            cluster.restart(victim)
-            cluster.wait_healthy()
+            come_back(cluster, victim)
 
 
 @test
@@ -335,15 +310,12 @@ def test_replica_alone_is_reborn_only_if_told_so(place):
     with place.cluster(managers=1, rf=1) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
-        flags = cluster.topology.flags("s0.0", cluster.data_path("s0.0"))
         kill(cluster, "s0.0")
         damage_hard_state(cluster, "s0.0")
-        run("madkv-server", flags).refused(EXIT_STORAGE, cluster.data_path("s0.0"), "damaged",
-                                           "--accept_data_loss")
+        run_node(cluster, "s0.0").refused(EXIT_STORAGE, cluster.data_path("s0.0"), "damaged", "--accept_data_loss")
         shutil.move(cluster.data_path("s0.0"), place.path("aside"))
         for _ in range(2):
-            run("madkv-server", flags).refused(EXIT_IDENTITY, cluster.data_path("s0.0"),
-                                               "--accept_data_loss")
+            run_node(cluster, "s0.0").refused(EXIT_IDENTITY, cluster.data_path("s0.0"), "--accept_data_loss")
         cluster.restart("s0.0", args=["--accept-data-loss"])
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k null"], "not empty")
         kill(cluster, "s0.0")
@@ -377,8 +349,7 @@ def test_service_of_one_with_an_older_log_is_not_begun(place):
     def ask(lines, accept=()):
         with service(address, directory, args=["--checkpoint_mb", "1", *accept]):
             done = run("madkv-client", ["--server_addrs", address], stdin="".join(f"{line}\n" for line in lines))
-        require(done.status == EXIT_OK, f"it ended with {done.status}: {done.stderr}")
-        return done.stdout.splitlines()
+        return done.succeeded().splitlines()
     ask(["PUT k old", "STOP"])
     os.mkdir(kept)
     for path in log:
@@ -401,16 +372,14 @@ def stand_alone(cluster, load, victim):
     killed_ns = kill(cluster, *others)
     wait_chain(cluster, [victim])
     load.wait(CALLS)
-    for name in others:
-        cluster.restart(name)
-    cluster.wait_healthy()
+    come_back(cluster, *others)
     return killed_ns
 
 
 def lose_in_chain(place, at, lose, generation=2):
     """The member at that place loses its disk under load, comes back, and then the others die."""
     with place.cluster(protocol=local.CHAIN) as cluster:
-        with Load(cluster, place.path("history"), fresh=0.1) as load:
+        with judged_load(place, cluster, fresh=0.1) as load:
             load.wait(CALLS)
             members = chain_of(cluster)
             victim = members.pop(at)
@@ -426,8 +395,6 @@ def lose_in_chain(place, at, lose, generation=2):
                     f"{victim} is not on disk {generation}")
             alone_ns = stand_alone(cluster, load, victim)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(alone_ns)
         wait_level(cluster, "s0")
 
@@ -462,10 +429,7 @@ def test_member_of_a_chain_that_dies_at_any_step_of_its_rebirth_comes_back(place
             members = chain_of(cluster)
             victim = members.pop()
             kill(cluster, victim)
-            for number, step in enumerate(STEPS):
-                if number % 2 == 0 or "identity" in step:
-                    shutil.rmtree(cluster.data_path(victim), ignore_errors=True)
-                die_at(cluster, victim, step)
+            die_at_each(cluster, victim, STEPS)
             load.wait(CALLS)
             cluster.restart(victim)
             wait_chain(cluster, [*members, victim])
@@ -503,10 +467,8 @@ def test_chain_of_one_begins_anew_only_if_told_so(place):
     with place.cluster(managers=1, rf=1, protocol=local.CHAIN) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
-        flags = cluster.topology.flags("s0.0", cluster.data_path("s0.0"))
         wipe(cluster, "s0.0")
-        run("madkv-server", flags).refused(EXIT_IDENTITY, cluster.data_path("s0.0"),
-                                           "--accept_data_loss")
+        run_node(cluster, "s0.0").refused(EXIT_IDENTITY, cluster.data_path("s0.0"), "--accept_data_loss")
         cluster.restart("s0.0", args=["--accept-data-loss"])
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k null"], "not empty")
         cluster.wait_healthy()

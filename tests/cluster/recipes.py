@@ -13,9 +13,10 @@ import subprocess
 import time
 import uuid
 
-from harness import END_TIMEOUT_S, Ended
+from harness import END_TIMEOUT_S
 from lab import cluster as local
 from lab.checks import require, wait_until
+from lab.processes import execute, living, read
 
 MARK = "MADKV_TEST_MARK"
 EXAMPLE = "; for example: just "
@@ -36,12 +37,7 @@ def environment(mark, **more):
 
 def run(recipe, *words, timeout_s=END_TIMEOUT_S, stdin="", **env):
     """Runs a recipe to its end."""
-    command = [just(), recipe, *words]
-    done = subprocess.run(command, cwd=local.ROOT, input=stdin.encode(), timeout=timeout_s,
-                          stdout=subprocess.PIPE, stderr=subprocess.PIPE, check=False,
-                          env={**os.environ, **env})
-    return Ended(command, done.returncode, done.stdout.decode(errors="replace"),
-                 done.stderr.decode(errors="replace"))
+    return execute([just(), recipe, *words], cwd=local.ROOT, stdin=stdin, timeout=timeout_s, env=env)
 
 
 class Recipes:
@@ -84,8 +80,7 @@ class Recipes:
 
     def said(self, process):
         """What a component said so far; it still has to run."""
-        with open(process.log, encoding="utf-8", errors="replace") as file:
-            text = file.read()
+        text = read(process.log)
         require(process.poll() is None,
                 f"{' '.join(process.args[1:])} ended with {process.returncode}: {text}")
         return text
@@ -118,16 +113,7 @@ def marked(mark):
 
 def group_of(group):
     """Process ids of a process group's members that have not ended."""
-    found = []
-    for name in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            with open(f"/proc/{name}/stat", encoding="utf-8", errors="replace") as file:
-                state, _, pgrp = file.read().rpartition(")")[2].split()[:3]
-        except OSError:
-            continue
-        if int(pgrp) == group and state not in "ZX":
-            found.append(int(name))
-    return found
+    return [pid for pid, fields in living().items() if int(fields[2]) == group]
 
 
 class Pipe:

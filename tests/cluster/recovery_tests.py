@@ -1,13 +1,9 @@
 """tools/recovery and tools/failover measure what they say (how fast is not a test's business); tools/torment's parameters."""
 
 import json
-import os
-import subprocess
 
-from harness import Skip, test
-from lab import cluster as local, network
+from harness import EXIT_USAGE, need_network, run_tool, test
 from lab.checks import require
-
 
 RECORDS = 2000
 
@@ -15,50 +11,34 @@ RECORDS = 2000
 @test
 def test_torment_refuses_what_it_cannot_take(place):
     """In one line, with an example; a plan is the same for the same seed."""
-    tool = os.path.join(local.ROOT, "tools", "torment")
     for given in (["many"], ["10", "4"], ["10", "3", "3"], ["--seed"], ["kill-loop", "0"]):
-        done = subprocess.run([tool, *given], check=False, capture_output=True, text=True, timeout=60,
-                              cwd=place.directory)
-        require(done.returncode == 2 and done.stderr.count("\n") == 1 and "for example" in done.stderr,
-                f"{given}: {done.returncode}, {done.stderr!r}")
-    plans = {subprocess.run([tool, "60", "5", "--seed", "7", "--plan"], check=True, text=True,
-                            stdout=subprocess.PIPE, timeout=60).stdout for _ in range(2)}
+        run_tool("torment", *given, cwd=place.directory).refused(EXIT_USAGE, "for example")
+    plans = {run_tool("torment", "60", "5", "--seed", "7", "--plan").succeeded() for _ in range(2)}
     require(len(plans) == 1 and len(plans.pop().splitlines()) > 10, "the plan of a seed is not one")
 
 
 @test
 def test_recovery_measures_every_number(place):
     """On few records; and it refuses what it cannot take."""
-    tool = os.path.join(local.ROOT, "tools", "recovery")
-    done = subprocess.run([tool, str(RECORDS), "--seconds", "2", "--rounds", "1"], check=False, capture_output=True,
-                          text=True, timeout=300, cwd=place.directory)
-    require(done.returncode == 0, f"it ended with {done.returncode}: {done.stderr}")
-    found = json.loads(done.stdout.splitlines()[-1])[0]
+    done = run_tool("recovery", str(RECORDS), "--seconds", "2", "--rounds", "1", cwd=place.directory)
+    found = json.loads(done.succeeded().splitlines()[-1])[0]
     for name in ("follower_listens_ms", "follower_level_ms", "all_answer_ms",
                  "catch_up_log_mb_per_s", "disk_bytes_per_live_byte"):
         require(found[name] > 0, f"{name} is {found[name]}")
     require(found["follower_listens_ms"] <= found["follower_level_ms"], f"{found}")
     for given in (["0"], ["many"], ["10", "20"], ["10", "--seconds", "no"], ["10", "--rounds"]):
-        done = subprocess.run([tool, *given], check=False, capture_output=True, text=True, timeout=60)
-        require(done.returncode == 2 and done.stderr.count("\n") == 1,
-                f"{given}: {done.returncode}, {done.stderr!r}")
+        run_tool("recovery", *given).refused(EXIT_USAGE)
 
 
 @test
 def test_failover_measures_how_long_clients_wait(place):
     """Each life replaces a leader that is cut off, and gives one wait. The tool refuses bad parameters."""
-    tool = os.path.join(local.ROOT, "tools", "failover")
     for given, named in (("0", "lives is '0'"), ("1 fall", "case is 'fall'"), ("1 cut paxos", "protocol is 'paxos'"),
                          ("1 cut raft 4", "rf is '4'"), ("1 cut raft 3 4", "too many: '4'")):
-        done = subprocess.run([tool, *given.split()], check=False, capture_output=True, text=True, timeout=60)
-        require(done.returncode == 2 and done.stderr.count("\n") == 1 and named in done.stderr,
-                f"{given}: {done.returncode}, {done.stderr!r}")
-    if reason := network.why_not():
-        raise Skip(reason)
-    done = subprocess.run([tool, "2", "cut", "multipaxos", "3"], check=False, capture_output=True, text=True,
-                          timeout=300, cwd=place.directory)
-    require(done.returncode == 0, f"it ended with {done.returncode}: {done.stderr}")
-    found = json.loads(done.stdout.splitlines()[-1])["results"][0]["cases"]["cut"]
+        run_tool("failover", *given.split()).refused(EXIT_USAGE, named)
+    need_network()
+    done = run_tool("failover", "2", "cut", "multipaxos", "3", cwd=place.directory)
+    found = json.loads(done.succeeded().splitlines()[-1])["results"][0]["cases"]["cut"]
     require(found["changes"] >= 2 and len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 0, f"{found}")
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
 
@@ -66,9 +46,5 @@ def test_failover_measures_how_long_clients_wait(place):
 @test
 def test_watchers_refuses_what_it_cannot_take(place):
     """In one line that names the parameter."""
-    tool = os.path.join(local.ROOT, "tools", "watchers")
     for given, named in (("0", "seconds is '0'"), ("1 often", "runs is 'often'"), ("1 1 1", "too many: '1'")):
-        done = subprocess.run([tool, *given.split()], check=False, capture_output=True, text=True, timeout=60,
-                              cwd=place.directory)
-        require(done.returncode == 2 and done.stderr.count("\n") == 1 and named in done.stderr,
-                f"{given}: {done.returncode}, {done.stderr!r}")
+        run_tool("watchers", *given.split(), cwd=place.directory).refused(EXIT_USAGE, named)

@@ -1,13 +1,13 @@
 """Databases 1 to 15 of madkv-redis, beside each other on several partitions."""
 
 import shutil
-import subprocess
 
-from harness import EXIT_OK, Skip, run, test
-from lab import cluster as local
-from lab.checks import Place, require, wait_until
+from harness import Skip, run, test
 from redis_tests import alone, python_with_redis
 from resp import Said, Speaker, madkv_redis
+from lab import cluster as local
+from lab.checks import Place, require, wait_until
+from lab.processes import execute
 
 SCRIPT = """
 import sys, redis
@@ -34,12 +34,10 @@ def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
         call = speaker.call
         keys = [f"k{i}" for i in range(300)]
         call("SET", "k", "zero")
-        said = subprocess.run([python_with_redis(), "-c", SCRIPT, str(port)], check=False, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+        said = execute([python_with_redis(), "-c", SCRIPT, str(port)], joined=True)
         require(said.stdout == "[True, True, 1, ['k']] 7 1\n", said.stdout)
-        cli = subprocess.run(["redis-cli", "-p", str(port), "-n", "7", "INCR", "k"], check=False,
-                             stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True)
-        require(cli.returncode == EXIT_OK and cli.stdout.strip() == "8", cli.stdout)
+        cli = execute(["redis-cli", "-p", str(port), "-n", "7", "INCR", "k"]).succeeded()
+        require(cli.strip() == "8", cli)
         require((found(cluster, "k"), found(cluster, r"\xff\xffdb07:k")) == ("zero", "8"), "madkv-client finds others")
         call("SELECT", 7)
         call("MSET", *(word for key in keys for word in (key, key)))

@@ -5,14 +5,12 @@ import os
 import shutil
 import subprocess
 
-from harness import EXIT_OK, test
-from lab import cluster as local
-from lab.checks import Place, kill, require
+from harness import EXIT_OK, HERE, test
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import Speaker, madkv_redis
-
-HERE = os.path.dirname(os.path.abspath(__file__))
+from lab.checks import Place, kill, require
+from lab.processes import JOINED, running
 
 
 def contend_while_leaders_die(place: Place, command: list[str]) -> None:
@@ -23,8 +21,7 @@ def contend_while_leaders_die(place: Place, command: list[str]) -> None:
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as one, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as other, \
-            local.start_with_parent([*command, str(one), str(other)], stdin=subprocess.PIPE, text=True,
-                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as program:
+            running([*command, str(one), str(other)], stdin=subprocess.PIPE, **JOINED) as program:
         def require_rounds(when: str) -> None:
             if program.poll() is None:
                 print(file=program.stdin, flush=True)

@@ -1,13 +1,14 @@
 """Histories of Redis clients through madkv-redis, and clients from npm's registry."""
 
 import shutil
-import subprocess
 
 from harness import EXIT_OK, Skip, test
+from nodes import come_back
+from resp import Speaker, madkv_redis
 from lab import cluster as local
 from lab.checks import kill, require
-from lab.load import Load
-from resp import Speaker, madkv_redis
+from lab.load import judged_load
+from lab.processes import JOINED, execute, running, write
 
 CALLS = 600
 NPM_LIMIT_S = 120.0
@@ -111,20 +112,17 @@ def judge_calls(place, kind):
     """Of clients of that kind."""
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port:
-        with Load(Door(port, kind), place.path("history"), fresh=0.1) as load:
+        with judged_load(place, Door(port, kind), fresh=0.1) as load:
             load.wait(CALLS)
             dead = cluster.leader("s0")
             killed_ns = kill(cluster, dead)
             load.wait(CALLS)
-            cluster.restart(dead)
-            cluster.wait_healthy()
+            come_back(cluster, dead)
             stopped = cluster.leader("s1")
             cluster.pause(stopped)
             load.wait(CALLS)
             cluster.resume(stopped)
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, CALLS)
 
 
@@ -132,10 +130,9 @@ def install_node_clients(place, *more):
     """ioredis and node-redis, as npm has them today, for scripts below the test's directory; and other packages."""
     if shutil.which("node") is None or shutil.which("npm") is None:
         raise Skip("there is no node or no npm")
-    installed = subprocess.run(["npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix",
-                                place.directory, "ioredis@5", "redis@5", *more], check=False, stdin=subprocess.DEVNULL,
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=NPM_LIMIT_S)
-    if installed.returncode != EXIT_OK:
+    installed = execute(["npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix", place.directory,
+                         "ioredis@5", "redis@5", *more], joined=True, timeout=NPM_LIMIT_S)
+    if installed.status != EXIT_OK:
         raise Skip(f"npm cannot install them: {installed.stdout.strip()[-200:]}")
 
 
@@ -143,12 +140,10 @@ def install_node_clients(place, *more):
 def test_redis_clients_for_node_work_while_a_leader_dies(place):
     """Each addition counts once."""
     install_node_clients(place)
-    with open(place.path("calls.js"), "w", encoding="ascii") as file:
-        file.write(NODE)
+    write(place.path("calls.js"), NODE)
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
-            local.start_with_parent(["node", place.path("calls.js"), str(port)], stdin=subprocess.DEVNULL,
-                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as calls:
+            running(["node", place.path("calls.js"), str(port)], **JOINED) as calls:
         said = calls.stdout.readline()
         for group in ("s0", "s1"):
             kill(cluster, cluster.leader(group))

@@ -10,15 +10,13 @@ import socket
 import subprocess
 
 import releases
-from client_tests import nobody, service
-from harness import EXIT_OK, EXIT_USAGE, run, test
-from lab import cluster as local
-from lab.checks import Place, kill, require, wait_until
+from harness import EXIT_OK, EXIT_USAGE, HERE, nobody, run, service, test
 from redis_history_tests import install_node_clients
 from redis_tests import alone, python_with_redis
 from resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis
+from lab.checks import Place, kill, require, wait_until
+from lab.processes import JOINED, read, running
 
-HERE = os.path.dirname(os.path.abspath(__file__))
 ALL_EVENTS = ("--notify_keyspace_events", "KEA")
 SETS = "__keyevent@0__:set"
 DROP_ALL = (b"invalidate", None)
@@ -90,8 +88,7 @@ def play(port: int, version: int) -> list:
 
 def log_of(place: Place, port: int) -> str:
     """What that madkv-redis has logged."""
-    with open(place.path(f"madkv-redis.{port}"), encoding="ascii") as log:
-        return log.read()
+    return read(place.path(f"madkv-redis.{port}"))
 
 
 def expect(speaker: Speaker, *messages) -> None:
@@ -327,8 +324,7 @@ def follow_while_leaders_die(place: Place, command: list[str]) -> None:
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60", *ALL_EVENTS) as port, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as other, \
             Speaker(other) as writer, \
-            local.start_with_parent([*command, str(port), *keys], stdin=subprocess.PIPE, text=True,
-                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as program:
+            running([*command, str(port), *keys], stdin=subprocess.PIPE, **JOINED) as program:
         def require_line(line: str) -> None:
             if (said := program.stdout.readline()) != line:
                 require(False, f"the program said {said}{program.communicate()[0]}")

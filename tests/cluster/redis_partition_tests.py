@@ -7,15 +7,15 @@ import shutil
 import subprocess
 import time
 
-from harness import EXIT_OK, in_own_network, say, test
-from lab import cluster as local, network
-from lab.checks import hold, require, wait_until
-from lab.load import END_LIMIT_S, Call, check_history, history_line, parse
+from harness import EXIT_OK, HERE, in_own_network, say, test
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import madkv_redis
+from lab import cluster as local, network
+from lab.checks import hold, require, wait_until
+from lab.load import END_LIMIT_S, Call, check_history, history_line, parse
 
-RECORDER = os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_recorder")
+RECORDER = os.path.join(HERE, "redis_recorder")
 NEAR, FAR = "near", "far"   # a host on the majority's side, and one on the other
 CALLS = 10000               # answered on the majority's side
 CALLS_BETWEEN = 200

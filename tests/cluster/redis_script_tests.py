@@ -1,5 +1,6 @@
 """Lua scripts of Redis clients: beside a real Redis, at their limits, and with the programs that people use."""
 
+import contextlib
 import glob
 import os
 import random
@@ -9,13 +10,13 @@ import signal
 import subprocess
 import time
 
-from client_tests import nobody, service
-from harness import EXIT_OK, test
-from lab import cluster as local
-from lab.checks import SANITIZER_ENV, kill, require, wait_until
+from harness import EXIT_OK, HERE, nobody, service, test, wait_gone
 from redis_history_tests import install_node_clients
 from redis_tests import KEYS, alone, any_call, both, compare, python_with_redis
 from resp import Said, Speaker, madkv_redis, real_redis, started
+from lab import cluster as local
+from lab.checks import SANITIZER_ENV, kill, require, wait_until
+from lab.processes import JOINED, children, cpu_s, execute, running, stat, wait_listening
 
 # One a line, with the keys a and b and the arguments x and 5. What is random, or grows by itself, is not here.
 SCRIPTS = r"""
@@ -372,20 +373,6 @@ def process_of(speaker):
     return int(re.search(rb"process_id:(\d+)", speaker.call("INFO", "server"))[1])
 
 
-def children_of(parent):
-    """Their process ids."""
-    found = []
-    for path in glob.glob("/proc/[0-9]*/stat"):
-        try:
-            with open(path, encoding="utf-8", errors="replace") as file:
-                fields = file.read().rpartition(")")[2].split()
-        except OSError:
-            continue
-        if int(fields[1]) == parent and fields[0] != "Z":
-            found.append(int(path.split("/")[2]))
-    return found
-
-
 @test
 def test_redis_script_process_holds_nothing_and_ends_with_its_parent(place):
     """Beside many connections, and where standard input is closed."""
@@ -396,49 +383,32 @@ def test_redis_script_process_holds_nothing_and_ends_with_its_parent(place):
             started(command, port, stderr=log, env={**os.environ, **SANITIZER_ENV}), Speaker(port) as speaker:
         crowd = [Speaker(port) for _ in range(100)]
         require(speaker.call("EVAL", "return redis.call('incr', KEYS[1])", 1, "n") == 1, "the script failed")
-        children = children_of(process_of(speaker))
-        require(len(children) == 1, f"there are {len(children)} processes for scripts")
-        files = [os.readlink(path) for path in glob.glob(f"/proc/{children[0]}/fd/*")]
+        found = children(process_of(speaker))
+        require(len(found) == 1, f"there are {len(found)} processes for scripts")
+        files = [os.readlink(path) for path in glob.glob(f"/proc/{found[0]}/fd/*")]
         require(len(files) == 1 and files[0].startswith("socket:"), f"it holds {files}")
         for one in crowd:
             one.__exit__()
-    wait_until("gone", lambda: not os.path.exists(f"/proc/{children[0]}"))
+    wait_gone(found)
 
 
 @test
 def test_redis_script_process_ends_when_its_parent_is_killed(place):
     """Also in the middle of a script."""
     with alone(place) as port, Speaker(port) as speaker:
-        script = [local.program_path("madkv-redis"), "--server_addrs", nobody(), "--listen"]
-        other_port = local.free_ports(1)[0]
-        other = local.start_with_parent([*script, f"{local.HOST}:{other_port}"], stderr=subprocess.DEVNULL)
-        wait_until("answered", lambda: other.poll() is None and answers(other_port))
-        with Speaker(other_port) as busy:
+        address = nobody()
+        command = [local.program_path("madkv-redis"), "--server_addrs", nobody(), "--listen", address]
+        with running(command) as other, contextlib.ExitStack() as stack:
+            wait_listening(other, address, "the second madkv-redis does not serve")
+            busy = stack.enter_context(Speaker(int(address.rpartition(":")[2])))
+            require(busy.call("PING") == "PONG", "no answer")
             busy.send("EVAL", LONG, 0)
-            wait_until("begun", lambda: children_of(other.pid))
-            child = children_of(other.pid)[0]
+            wait_until("begun", lambda: children(other.pid))
+            child = children(other.pid)[0]
             other.kill()
             other.wait()
-        wait_until("gone", lambda: not is_running(child))
+        wait_until("gone", lambda: not stat(child))
         require(speaker.call("EVAL", "return 1", 0) == 1, "another madkv-redis lost its own")
-
-
-def answers(port):
-    """Whether somebody listens there."""
-    try:
-        with Speaker(port) as speaker:
-            return speaker.call("PING") == "PONG"
-    except OSError:
-        return False
-
-
-def is_running(pid):
-    """A process that nobody has asked about is still there, but runs no more."""
-    try:
-        with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-            return file.read().rpartition(")")[2].split()[0] != "Z"
-    except OSError:
-        return False
 
 
 @test
@@ -448,38 +418,31 @@ def test_redis_client_gets_an_error_when_the_script_process_is_killed(place):
         require(speaker.call("EVAL", "return 1", 0) == 1, "the first script failed")
         parent = process_of(speaker)
         for state in ("idle", "busy"):
-            child = children_of(parent)[0]
+            child = children(parent)[0]
             if state == "busy":
                 speaker.send("EVAL", LONG, 0)
-                wait_until("begun", lambda pid=child: cpu_of(pid) > 5)
+                wait_until("begun", lambda pid=child: cpu_s(pid) > 0.05)
             os.kill(child, signal.SIGKILL)
             if state == "busy":
                 answer = speaker.read()
                 require("process that ran the script ended; nothing was changed" in str(answer), f"answered {answer!r}")
-            wait_until("gone", lambda pid=child: not is_running(pid))
+            wait_until("gone", lambda pid=child: not stat(pid))
             require(speaker.call("EVAL", "return 'new'", 0) == b"new", f"none after one that was {state}")
-
-
-def cpu_of(pid):
-    """Clock ticks that it has computed."""
-    with open(f"/proc/{pid}/stat", encoding="utf-8", errors="replace") as file:
-        return int(file.read().rpartition(")")[2].split()[11])
 
 
 @test
 def test_redis_scripts_count_right_while_a_leader_and_their_process_die(place):
     """redis-py's registered scripts and its locks, also those of others, and a counter that several threads add to."""
-    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_scripts.py")
+    script = os.path.join(HERE, "redis_scripts.py")
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
             Speaker(port) as speaker, \
-            local.start_with_parent([python_with_redis(), script, str(port)], stdin=subprocess.DEVNULL, text=True,
-                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as calls:
+            running([python_with_redis(), script, str(port)], **JOINED) as calls:
         said = [calls.stdout.readline()]
         parent = process_of(speaker)
         for group in ("s0", "s1"):
             kill(cluster, cluster.leader(group))
-            for child in children_of(parent):
+            for child in children(parent):
                 os.kill(child, signal.SIGKILL)
             said.append(calls.stdout.readline())
         said += calls.stdout.readlines()
@@ -491,11 +454,10 @@ def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place)
     """Locks and rate limiters."""
     install_node_clients(place, "redlock@4", "rate-limiter-flexible@11", "rate-limit-redis@6", "express-rate-limit@8",
                          "redis-semaphore@5")
-    script = shutil.copy(os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_programs.js"), place.directory)
+    script = shutil.copy(os.path.join(HERE, "redis_programs.js"), place.directory)
     with real_redis(place) as other, place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port:
-        said = [subprocess.run(["node", script, str(number)], check=False, stdin=subprocess.DEVNULL, text=True,
-                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT).stdout for number in (other, port)]
+        said = [execute(["node", script, str(number)], joined=True).stdout for number in (other, port)]
     require(said[0] == said[1] and said[0].count("\n") == 6, f"on a real Redis:\n{said[0]}\nhere:\n{said[1]}")
 
 
@@ -503,12 +465,11 @@ def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place)
 def test_redis_caches_for_node_are_cleared_while_a_leader_dies(place):
     """Each one as a whole, and no other."""
     install_node_clients(place, "keyv@5", "@keyv/redis@5", "unstorage@1")
-    script = shutil.copy(os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_caches.mjs"), place.directory)
+    script = shutil.copy(os.path.join(HERE, "redis_caches.mjs"), place.directory)
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
             Speaker(port) as speaker, \
-            local.start_with_parent(["node", script, str(port)], stdin=subprocess.PIPE, text=True,
-                                    stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as caches:
+            running(["node", script, str(port)], stdin=subprocess.PIPE, **JOINED) as caches:
         said = caches.stdout.readline()
         kill(cluster, cluster.leader("s0"))
         caches.stdin.close()

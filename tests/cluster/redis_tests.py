@@ -9,11 +9,11 @@ import subprocess
 import sys
 import threading
 
-from client_tests import nobody, service
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, Skip, run, test
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, HERE, Skip, nobody, run, service, test
+from resp import Said, Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import kill, require, wait_until
-from resp import Said, Speaker, madkv_redis, real_redis, started
+from lab.processes import JOINED, execute, running, write
 
 KEYS = ("a", "b", "c", "d")
 LIVES = ("TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME")
@@ -226,8 +226,7 @@ def test_redis_commands_by_chance_answer_as_a_real_redis_does(place):
 def python_with_redis():
     """An interpreter that has Debian's client library: often not the one that PATH finds first."""
     for python in (sys.executable, "/usr/bin/python3"):
-        if subprocess.run([python, "-c", "import redis"], check=False, stdin=subprocess.DEVNULL,
-                          stderr=subprocess.DEVNULL).returncode == EXIT_OK:
+        if execute([python, "-c", "import redis"]).status == EXIT_OK:
             return python
     raise Skip("python3-redis is missing: run tools/deps test")
 
@@ -235,20 +234,15 @@ def python_with_redis():
 @test
 def test_redis_clients_lose_nothing_when_a_leader_dies(place):
     """10,000 calls of redis-py, among them additions to one counter, while a partition's leader is killed."""
-    script = os.path.join(os.path.dirname(os.path.abspath(__file__)), "redis_calls.py")
+    script = os.path.join(HERE, "redis_calls.py")
     python = python_with_redis()
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
-            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port:
-        calls = local.start_with_parent([python, script, str(port)], stdin=subprocess.DEVNULL, text=True,
-                                        stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        try:
-            said = [calls.stdout.readline(), calls.stdout.readline()]
-            kill(cluster, cluster.leader("s0"))
-            said += calls.stdout.readlines()
-            require(calls.wait() == EXIT_OK and "all there after 10000 calls" in said[-1], "".join(said))
-        finally:
-            calls.kill()
-            calls.wait()
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \
+            running([python, script, str(port)], **JOINED) as calls:
+        said = [calls.stdout.readline(), calls.stdout.readline()]
+        kill(cluster, cluster.leader("s0"))
+        said += calls.stdout.readlines()
+        require(calls.wait() == EXIT_OK and "all there after 10000 calls" in said[-1], "".join(said))
 
 
 @test
@@ -258,14 +252,11 @@ def test_redis_tools_of_the_distribution_work(place):
         raise Skip("redis-tools is missing: run tools/deps test")
     with alone(place) as port:
         for depth in ("1", "16"):
-            done = subprocess.run(["redis-benchmark", "-p", str(port), "-t", "ping,set,get,incr,mset", "-n", "2000",
-                                   "-r", "1000", "-P", depth, "--csv"], check=False, stdin=subprocess.DEVNULL,
-                                  stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-            require(done.returncode == EXIT_OK and done.stdout.count("\n") >= 6 and "rror" not in done.stdout,
-                    done.stdout)
-        done = subprocess.run(["redis-cli", "-3", "-p", str(port)], check=False, text=True,
-                              input="SET fruit apple\nGET fruit\nCOMMAND DOCS get\n",
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+            said = execute(["redis-benchmark", "-p", str(port), "-t", "ping,set,get,incr,mset", "-n", "2000",
+                            "-r", "1000", "-P", depth, "--csv"], joined=True).succeeded()
+            require(said.count("\n") >= 6 and "rror" not in said, said)
+        done = execute(["redis-cli", "-3", "-p", str(port)], stdin="SET fruit apple\nGET fruit\nCOMMAND DOCS get\n",
+                       joined=True)
         require(done.stdout.startswith("OK\napple\nget "), done.stdout)
 
 
@@ -285,10 +276,8 @@ def test_redis_monitors_find_what_they_read(place):
                     and clients[1]["addr"].endswith(f":{other.link.getsockname()[1]}"), f"clients: {clients}")
             require(call("CLIENT", "LIST", "ID", clients[1]["id"]).count(b"\n") == 1, "CLIENT LIST ID shows others")
         require(b"db0:keys=2,expires=0" in call("INFO", "keyspace"), "INFO counts wrongly")
-        with subprocess.Popen(["redis-cli", "-p", str(port), "-i", "0.01", "--stat"], stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, text=True) as stat:
-            lines = [stat.stdout.readline() for _ in range(3)]
-            stat.kill()
+        with running(["redis-cli", "-p", str(port), "-i", "0.01", "--stat"], stdout=subprocess.PIPE, text=True) as cli:
+            lines = [cli.stdout.readline() for _ in range(3)]
         require(lines[2].split()[0] == "2" and lines[2].split()[2] == "2", f"--stat shows {lines}")
         for words in (["notify-keyspace-events", "Em"], ["maxmemory", "1gb"], ["requirepass", "x"],
                       ["save", "", "maxmemory", 1]):
@@ -438,8 +427,7 @@ def test_redis_client_is_not_read_from_while_a_command_waits(place):
 def test_redis_password_comes_before_everything(place):
     """From a file or the environment, never from a flag."""
     path = place.path("password")
-    with open(path, "w", encoding="ascii") as file:
-        file.write("open sesame\n")
+    write(path, "open sesame\n")
     for flags, environment in ((["--password_file", path, "--no_flush"], {}),
                                ([], {"MADKV_REDIS_PASSWORD": "open sesame"})):
         with alone(place, *flags, **environment) as port, Speaker(port) as speaker:

@@ -8,9 +8,10 @@ import os
 import socket
 import subprocess
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, changed, run, say, test
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, changed, nobody, run, say, test
 from lab import cluster as local
 from lab.checks import require
+from lab.processes import execute, write
 
 MANAGER = "madkv-manager"
 SERVER = "madkv-server"
@@ -30,15 +31,12 @@ def server_flags(place):
 
 def alone_flags(place):
     """Flags of a whole service in one process."""
-    port = local.free_ports(1)[0]
-    return ["--manager_addrs", "none", "--api_listen", f"{local.HOST}:{port}",
-            "--backer_path", place.path("alone")]
+    return local.alone_command(nobody(), place.path("alone"))[1:]
 
 
 @test
-def test_help_and_version_go_to_stdout(place):
+def test_help_and_version_go_to_stdout(_place):
     """And --help lists every exit status."""
-    del place
     for name, statuses in ((MANAGER, "0123467"), (SERVER, "0123467"), (CLIENT, "012")):
         done = run(name, ["--help"])
         require(done.status == EXIT_OK and done.stderr == "", f"{name} --help: {done.stderr}")
@@ -129,10 +127,9 @@ def test_chains_are_refused_what_they_cannot_do_without(place):
 
 
 @test
-def test_hyphens_are_taken_for_underscores(place):
+def test_hyphens_are_taken_for_underscores(_place):
     """--replica-id x is refused for its x, not for its name."""
     run(MANAGER, ["--replica-id", "x"]).refused(EXIT_USAGE, "'x'")
-    del place
 
 
 @test
@@ -179,8 +176,7 @@ def test_address_of_another_machine_is_told(place):
 @test
 def test_unwritable_directory_is_told(place):
     """A file in its place, a place where nobody can make one."""
-    with open(place.path("file"), "w", encoding="ascii"):
-        pass
+    write(place.path("file"), "")
     for path in (place.path("file"), place.path("file/below"), "/proc/madkv"):
         run(SERVER, changed(alone_flags(place), backer_path=path)).refused(EXIT_STORAGE, path)
         run(MANAGER, changed(manager_flags(place), backer_path=path)).refused(EXIT_STORAGE, path)
@@ -192,10 +188,9 @@ def mounted(path, options):
     os.mkdir(path)
     if os.geteuid() != 0:
         raise Skip("mounting a small disk needs root")
-    done = subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", path], check=False,
-                          stderr=subprocess.PIPE)
-    if done.returncode != 0:
-        raise Skip(f"mount: {done.stderr.decode(errors='replace').strip()}")
+    done = execute(["mount", "-t", "tmpfs", "-o", options, "tmpfs", path])
+    if done.status != 0:
+        raise Skip(f"mount: {done.stderr.strip()}")
     try:
         yield
     finally:

@@ -14,9 +14,10 @@ import shutil
 import subprocess
 import tarfile
 
-from harness import Skip
+from harness import Skip, nobody
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Failure, judged, require
+from lab.processes import read, running, write
 
 FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
@@ -29,8 +30,8 @@ MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: ("client/libmadkv.so.0.1.0", "client/re
 # -- its programs
 
 def programs(release=FORMAT_3):
-    """The build of a release's programs, as tools/lab/cluster.py names builds. The first caller builds them, which takes
-    some twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
+    """The build of a release's programs, as lab.cluster names builds. The first caller builds them, which takes some
+    twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
     directory = os.path.join(local.ROOT, ".build", release)
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "a", encoding="ascii") as lock:
@@ -50,8 +51,7 @@ def python(build):
 def _is_complete(release, directory):
     """Whether all programs were built that tests use by now."""
     try:
-        with open(os.path.join(directory, "complete"), encoding="ascii") as file:
-            return file.read().split() == [*PROGRAMS, *MORE_PROGRAMS[release]]
+        return read(os.path.join(directory, "complete")).split() == [*PROGRAMS, *MORE_PROGRAMS[release]]
     except FileNotFoundError:
         return False
 
@@ -70,8 +70,7 @@ def _build(release, directory):
     failure = Failure(f"the programs of {release} cannot be built")
     _run(["meson", "setup", "-Doptimization=1", directory, source], failure)
     _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
-    with open(os.path.join(directory, "complete"), "w", encoding="ascii") as file:
-        file.write("\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
+    write(os.path.join(directory, "complete"), "\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
 
 
 def _run(command, problem):
@@ -135,14 +134,7 @@ class Directories:
 @contextlib.contextmanager
 def service_alone(directory, build=None):
     """A server without managers on a free port, killed in the end. Gives a client of it."""
-    address = f"{local.HOST}:{local.free_ports(1)[0]}"
-    server = local.start_with_parent(
-        [local.program_path("madkv-server", build), "--manager_addrs", "none", "--backer_path", directory,
-         "--api_listen", address], stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-        env={**os.environ, **SANITIZER_ENV})
-    try:
-        with local.Client(address, build=build, flag="--server_addrs") as client:
-            yield client
-    finally:
-        server.kill()
-        server.wait()
+    address = nobody()
+    with running(local.alone_command(address, directory, build)), \
+            local.Client(address, build=build, flag="--server_addrs") as client:
+        yield client

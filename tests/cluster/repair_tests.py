@@ -13,9 +13,10 @@ from chain_tests import chain_of
 from checkpoint_tests import each, figures, require_same_state, volume
 from harness import EXIT_STORAGE, say, test
 from inspect_tests import flip_value, inspect
+from nodes import come_back, wait_end
 from lab import cluster as local
 from lab.checks import figure, followers, kill, require, wait_level, wait_until
-from lab.load import Load
+from lab.load import judged_load
 from lab.orders import order_checkpoint
 
 SMALL = ["--checkpoint_mb", "1", "--log_tail_mb", "1"]
@@ -28,13 +29,17 @@ def state_file(cluster, name):
     return os.path.join(cluster.data_path(name), "state", "data.mdb")
 
 
+def write_past(cluster, names, slot):
+    """Writes until that figure of each replica is beyond all that is applied by now."""
+    had = max(each(figures(cluster, names), "applier.applied_slot").values())
+    with volume(cluster):
+        wait_until(f"{slot} beyond {had}", lambda: min(each(figures(cluster, names), slot).values()) > had, LIMIT_S)
+
+
 def bury(cluster, client, names):
     """Writes the value, and goes on until it is in a checkpoint of each and in no log."""
     require(client.call(f"PUT {KEY} {VALUE}") == [f"PUT {KEY} not_found"], "a wrong answer")
-    had = max(each(figures(cluster, names), "applier.applied_slot").values())
-    with volume(cluster):
-        wait_until("in no log", lambda: min(each(figures(cluster, names), "acceptor.cut_slot").values()) >
-                   had, LIMIT_S)
+    write_past(cluster, names, "acceptor.cut_slot")
 
 
 def damage(cluster, name):
@@ -61,7 +66,7 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
     names = [f"s0.{replica}" for replica in range(protocol_rf)]
     with place.cluster(managers=1, rf=protocol_rf, server_args=SMALL, protocol=protocol) as cluster:
         client = cluster.client()
-        with Load(cluster, place.path("history"), clients=4, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             bury(cluster, client, names)
             victim = pick(cluster)
             damaged_ns = kill(cluster, victim)
@@ -73,7 +78,7 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
                     "a wrong answer")
             wait_repaired(cluster, victim, 1)
             cluster.wait_healthy()
-            bury_again(cluster, names)
+            write_past(cluster, names, "applier.saved_slot")   # all of it is in a checkpoint
             victim = pick(cluster)
             lives = cluster.log(victim).count("is set aside") + 1
             pid = cluster.pid(victim)
@@ -85,8 +90,6 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
             require(cluster.is_running(victim) and cluster.pid(victim) == pid, f"{victim} has ended")
             cluster.wait_healthy()
             load.wait(200)
-        load.read_back()
-        load.judge()
         load.require_after(damaged_ns, 100)
         require_same_state(cluster)
         require(client.call(f"GET {KEY}") == [f"GET {KEY} other"], "a wrong answer")
@@ -94,16 +97,7 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
         say(f"{victim} found the damage, and took its state from the others ({taken} snapshot)")
         kill(cluster, victim)
         require(inspect(cluster.data_path(victim))["damage_count"] == 0, "something is damaged still")
-        cluster.restart(victim)
-        cluster.wait_healthy()
-
-
-def bury_again(cluster, names):
-    """Until each replica has everything of now in a checkpoint."""
-    had = max(each(figures(cluster, names), "applier.applied_slot").values())
-    with volume(cluster):
-        wait_until("in a checkpoint", lambda: min(each(figures(cluster, names), "applier.saved_slot")
-                                                  .values()) > had, LIMIT_S)
+        come_back(cluster, victim)
 
 
 @test
@@ -147,8 +141,7 @@ def test_manager_with_a_damaged_state_is_repaired_from_the_others(place):
         require(flip_value(state_file(cluster, victim), cluster.topology.address("s0.0").encode()) > 0,
                 "the map is not in the checkpoint")
         require(inspect(cluster.data_path(victim), EXIT_STORAGE)["damage_count"] > 0, "no damage")
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
         wait_level(cluster, "m")
         require("is set aside" in cluster.log(victim), "it did not say what it found")
         require(figure(cluster, victim, "map.servers_registered") == 1, "the map is not whole")
@@ -164,14 +157,11 @@ def test_damaged_state_of_a_replica_alone_ends_it_with_one_line(place):
         kill(cluster, "s0.0")
         shutil.copytree(cluster.data_path("s0.0"), kept)
         damage(cluster, "s0.0")
-        already_said = len(cluster.log("s0.0").splitlines())
         cluster.restart("s0.0")
         client.send(f"GET {KEY}")
-        wait_until("ended", lambda: not cluster.is_running("s0.0"))
-        status, said = cluster.exit_status("s0.0"), cluster.log("s0.0").splitlines()[already_said:]
-        cluster.kill("s0.0")
-        require(status == EXIT_STORAGE and "alone in its group" in said[-1] and "the checksum of a record" in said[-1],
-                f"it ended with {status} and said {said[-1]}")
+        wait_end(cluster, "s0.0", EXIT_STORAGE)
+        said = cluster.log("s0.0").splitlines()[-1]
+        require("alone in its group" in said and "the checksum of a record" in said, f"it said {said}")
         require(not os.path.exists(os.path.join(cluster.data_path("s0.0"), "state.damaged")), "moved")
         shutil.rmtree(cluster.data_path("s0.0"))
         shutil.move(kept, cluster.data_path("s0.0"))
@@ -216,8 +206,7 @@ def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
         state = state_file(cluster, victim)
         os.truncate(state, os.path.getsize(state) // 2 // PAGE * PAGE)
         require(inspect(cluster.data_path(victim), EXIT_STORAGE)["damage_count"] > 0, "no damage")
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
         wait_level(cluster, "s0")
         order_checkpoint(cluster, victim)
         wait_until("whole", lambda: "its state is whole again" in cluster.log(victim), LIMIT_S)
@@ -238,8 +227,7 @@ def test_replica_whose_log_is_cut_short_begins_anew(place):
             free_many_pages(cluster, client, name)
         kill(cluster, victim)
         cut_behind_roots(os.path.join(cluster.data_path(victim), "data.mdb"))
-        cluster.restart(victim)
-        cluster.wait_healthy()
+        come_back(cluster, victim)
         require("starts over as disk 2" in cluster.log(victim), f"{victim} said {cluster.log(victim)}")
         require(figure(cluster, victim, "acceptor.generation") == 2, "it is the disk that it was")
 

@@ -4,15 +4,16 @@ import contextlib
 import os
 import shlex
 import shutil
-import subprocess
 from collections.abc import Iterator
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
-from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, run, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, require_ends_well, run, say, test
+from nodes import come_back, wait_end
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
-from lab.load import Load
+from lab.load import judged_load
+from lab.processes import execute, running
 
 CALLS = 300
 REPLACED = ("s0.0", "s0.1", "s0.2", "m.1", "m.2")
@@ -47,7 +48,7 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
     with network.Network([*local.Topology(3, 1, 3).names, *machines.values()]) as net, \
             place.cluster(network=net, protocol=protocol) as cluster:
         first = cluster.manager_addrs
-        with Load(cluster, place.path(f"history.{protocol}")) as load:
+        with judged_load(place, cluster, f"history.{protocol}") as load:
             load.wait(CALLS)
             for name, machine in machines.items():
                 kill(cluster, name)
@@ -62,10 +63,7 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
             late = local.Client(first)
             require(late.call("PUT late 1") == ["PUT late not_found"], "a new client found no cluster")
             late.close()
-            cluster.restart(victim)
-            cluster.restart("m.1")
-            cluster.wait_healthy()
-        load.judge()
+            come_back(cluster, victim, "m.1")
         say(f"{protocol}: longest time a client went without an answer: {load.longest_gap_s(0):.2f} s")
 
 
@@ -107,9 +105,7 @@ def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
 
 def links_to(address: str) -> int:
     """How many connections lead there."""
-    found = subprocess.run(["ss", "-Htn", "state", "established", "dst", address], capture_output=True, text=True,
-                           check=True)
-    return len(found.stdout.splitlines())
+    return len(execute(["ss", "-Htn", "state", "established", "dst", address]).succeeded().splitlines())
 
 
 @contextlib.contextmanager
@@ -117,16 +113,11 @@ def successor(cluster: local.Cluster, name: str) -> Iterator[str]:
     """Takes the place of a node that sleeps; yields its address for peers."""
     ports, flags = order(cluster, cluster.manager_addrs, name)
     path = f"{cluster.data_path(name)}.successor"
-    with open(f"{path}.log", "wb") as log, \
-            local.start_with_parent([local.program_path(cluster.topology.program(name)), *flags[:-1], path,
-                                     "--allow_admin"], stdin=subprocess.DEVNULL, stderr=log) as process:
-        try:
-            admin(cluster.manager_addrs, "replace", name, listed(local.HOST, ports), "--wait")
-            yield f"{local.HOST}:{ports[1]}"
-            process.terminate()
-            require(process.wait(END_TIMEOUT_S) == EXIT_OK, "the successor ended badly")
-        finally:
-            process.kill()
+    command = [local.program_path(cluster.topology.program(name)), *flags[:-1], path, "--allow_admin"]
+    with open(f"{path}.log", "wb") as log, running(command, stderr=log) as process:
+        admin(cluster.manager_addrs, "replace", name, listed(local.HOST, ports), "--wait")
+        yield f"{local.HOST}:{ports[1]}"
+        require_ends_well(process)
 
 
 def make_leader(cluster: local.Cluster, name: str) -> None:
@@ -150,10 +141,8 @@ def wake_too_late(place: Place, protocol: str) -> None:
             require(links_to(address) > 0, "no link leads to the new address")
             make_leader(cluster, asleep)
             cluster.resume(asleep)
-            wait_until("ended", lambda: cluster.exit_status(asleep) is not None)
-            require(cluster.exit_status(asleep) == EXIT_IDENTITY and "out of date" in cluster.log(asleep),
-                    cluster.log(asleep))
-            cluster.kill(asleep)  # so that its end is no crash
+            wait_end(cluster, asleep, EXIT_IDENTITY)
+            require("out of date" in cluster.log(asleep), cluster.log(asleep))
             require(client.call("GET k") == ["GET k 1"], "the value is gone")
             make_leader(cluster, asleep)
 
@@ -180,5 +169,4 @@ def test_replace_refuses_what_would_do_harm(place: Place) -> None:
         kill(cluster, "s0.1")
         taken = f"{cluster.topology.address('s0.0')},{free.split(',')[1]}"
         run("madkv-admin", [*given, "s0.1", taken]).refused(EXIT_FAILED, "another node of the cluster")
-        cluster.restart("s0.1")
-        cluster.wait_healthy()
+        come_back(cluster, "s0.1")

@@ -12,19 +12,16 @@ import subprocess
 import sys
 import tarfile
 
-from fuzz_tests import children
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run_tool, test, tool, wait_gone
 from lab import cluster as local
 from lab.checks import require, wait_until
+from lab.processes import JOINED, children, execute, read, running, write
 
 sys.path.insert(0, os.path.join(local.ROOT, "tools", "report"))
 import document  # pylint: disable=wrong-import-position
 import runner   # pylint: disable=wrong-import-position
 import spec     # pylint: disable=wrong-import-position
 
-REPORT = os.path.join(local.ROOT, "tools", "report", "report")
-sys.path.insert(0, os.path.dirname(REPORT))
-import runner  # pylint: disable=wrong-import-position
 from spec import Spec  # pylint: disable=wrong-import-position
 LIMIT_S = 300.0
 TYPES = {"a": "UPDATE READ", "b": "UPDATE READ", "c": "READ", "d": "INSERT READ", "e": "INSERT SCAN",
@@ -43,12 +40,11 @@ Benchmarking results:  YCSB-{wload}  {nclis} clients
 """
 
 
-def write(place, name, text):
+def put_log(place, name, text):
     """A log."""
     path = os.path.join(place.path("logs"), name)
     os.makedirs(os.path.dirname(path), exist_ok=True)
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(text)
+    write(path, text)
 
 
 def bench_text(nclis, wload, rf):
@@ -65,30 +61,25 @@ def can(place):
     """All logs of project 3."""
     for rf in (1, 3, 5):
         for wload in TYPES:
-            write(place, f"bench/bench-10-{wload}-{rf}.log", bench_text(10, wload, rf))
+            put_log(place, f"bench/bench-10-{wload}-{rf}.log", bench_text(10, wload, rf))
         for nclis in (1, 5, 20, 30):
-            write(place, f"bench/bench-{nclis}-a-{rf}.log", bench_text(nclis, "a", rf))
+            put_log(place, f"bench/bench-{nclis}-a-{rf}.log", bench_text(nclis, "a", rf))
         for crashing in ("no", "yes"):
-            write(place, f"fuzz/fuzz-{rf}-{crashing}.log",
+            put_log(place, f"fuzz/fuzz-{rf}-{crashing}.log",
                   "25000 of 25000 calls answered\n\033[1mFuzz testing result:\033[0m PASSED\n")
     for number in range(1, 5):
-        write(place, f"tests/test{number}.log", "As promised. Everything stopped and removed.\n")
+        put_log(place, f"tests/test{number}.log", "As promised. Everything stopped and removed.\n")
 
 
 def command(place, *words, project="p3"):
     """The command line of a report."""
-    return [sys.executable, REPORT, project, *words, "--logs", place.path("logs"), "--output",
-            place.path("report")]
+    return tool("report/report", project, *words, "--logs", place.path("logs"), "--output", place.path("report"))
 
 
 def report(place, *words, status=EXIT_OK, project="p3", **env):
     """(what was said, the report's text) of a report that ended with that status."""
-    done = subprocess.run(command(place, *words, project=project), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, timeout=LIMIT_S, check=False,
-                          env={**os.environ, **env})
-    require(done.returncode == status, f"it ended with {done.returncode}: {done.stdout}")
-    with open(place.path(f"report/proj{project[1:]}.md"), encoding="utf-8") as file:
-        return done.stdout, file.read()
+    done = execute(command(place, *words, project=project), joined=True, timeout=LIMIT_S, env=env)
+    return done.ended_with(status), read(place.path(f"report/proj{project[1:]}.md"))
 
 
 @test
@@ -126,8 +117,8 @@ def test_report_reads_logs_of_the_course_s_own_tools(place):
     text = in_columns(bench_text(10, "b", 3))
     require("READ    ops  25000  avg   2700.00  min     90  " in text, text)
     for wload in TYPES:
-        write(place, f"bench/bench-10-{wload}-3.log", in_columns(bench_text(10, wload, 3)))
-    write(place, "fuzz/fuzz-5-no.log", "\033[1m\033[33mFuzz testing result:\033[39m\033[22m \033[32mPASSED\033[39m\n"
+        put_log(place, f"bench/bench-10-{wload}-3.log", in_columns(bench_text(10, wload, 3)))
+    put_log(place, "fuzz/fuzz-5-no.log", "\033[1m\033[33mFuzz testing result:\033[39m\033[22m \033[32mPASSED\033[39m\n"
           "  Remaining checks queued:  7  reasonable\n")
     _, text = report(place, "--no-plots")
     rows = re.compile(r"^\| (?:\d+|[a-f]) \|.*", re.M)
@@ -168,7 +159,7 @@ def test_report_says_of_figures_what_they_show(place):
     require("- rf 3: the most operations a second at f (10,024), the fewest at a (1,671); the longest mean latency, "
             "in ms, at c (3.00), the shortest at a (2.85).\n" in text, text)
     require("- rf 5 makes 0.20 to 0.20 times as many operations a second as rf 1.\n" in text, text)
-    write(place, "bench/bench-10-b-3.log", bench_text(10, "b", 3).replace("3341", "99341"))
+    put_log(place, "bench/bench-10-b-3.log", bench_text(10, "b", 3).replace("3341", "99341"))
     _, text = report(place, "--no-plots")
     require("- rf 3: the most operations a second at b (99,341)" in text, text)
     for file in os.listdir(place.path("logs/bench")):
@@ -216,13 +207,10 @@ def test_archive_for_handing_in_holds_no_data(place):
     for name in [*kept, *dropped]:
         path = os.path.join(place.path("tree"), name)
         os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "w", encoding="ascii"):
-            pass
+        write(path, "")
     with tarfile.open(os.path.join(local.ROOT, "tests/cluster/directories/d6bf024/alone.tar.xz")) as archive:
         archive.extractall(place.path("tree/backer.s0.0"))      # what a server wrote
-    done = subprocess.run(["sh", "-c", command], cwd=place.path("tree"), check=False, stdin=subprocess.DEVNULL,
-                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    require(done.returncode == EXIT_OK, done.stdout)
+    execute(["sh", "-c", command], cwd=place.path("tree")).succeeded()
     with tarfile.open(place.path("madkv.tar.gz")) as archive:
         files = [member.name for member in archive if member.isfile()]
     require(sorted(files) == sorted(kept), f"packed {files}")
@@ -233,12 +221,12 @@ def test_report_names_what_is_missing(place):
     """With the recipe that makes it, and why a log that is there is none."""
     can(place)
     os.remove(place.path("logs/fuzz/fuzz-5-no.log"))
-    write(place, "bench/bench-10-a-3.log", bench_text(10, "a", 3).partition("[Run]")[0])
-    write(place, "bench/bench-10-c-3.log", bench_text(10, "c", 3) + "    PARTIAL: the phase ended early\n")
-    write(place, "bench/bench-30-a-5.log", bench_text(30, "a", 5).replace("5000 calls", "200 calls"))
-    write(place, "bench/bench-10-b-1.log", bench_text(10, "b", 1).replace("  us\n", "\n"))
-    write(place, "fuzz/fuzz-3-no.log", "Fuzz testing\n")
-    write(place, "fuzz/fuzz-3-yes.log", "Fuzz testing result: UNFAIR\n")
+    put_log(place, "bench/bench-10-a-3.log", bench_text(10, "a", 3).partition("[Run]")[0])
+    put_log(place, "bench/bench-10-c-3.log", bench_text(10, "c", 3) + "    PARTIAL: the phase ended early\n")
+    put_log(place, "bench/bench-30-a-5.log", bench_text(30, "a", 5).replace("5000 calls", "200 calls"))
+    put_log(place, "bench/bench-10-b-1.log", bench_text(10, "b", 1).replace("  us\n", "\n"))
+    put_log(place, "fuzz/fuzz-3-no.log", "Fuzz testing\n")
+    put_log(place, "fuzz/fuzz-3-yes.log", "Fuzz testing result: UNFAIR\n")
     said, text = report(place, "--no-plots", status=EXIT_FAILED)
     for recipe, why in (("just p3::fuzz 5 no MANAGERS", "there is no log"),
                         ("just p3::fuzz 3 no MANAGERS", "it does not go to the end"),
@@ -282,8 +270,8 @@ def test_report_draws_what_there_is(place):
     """A series without runs is left out, a place without one is a gap."""
     if not shutil.which("gnuplot"):
         raise Skip("gnuplot is not installed (tools/deps report)")
-    write(place, "bench/bench-10-c-3.log", bench_text(10, "c", 3))
-    write(place, "bench/bench-30-a-5.log", bench_text(30, "a", 5))
+    put_log(place, "bench/bench-10-c-3.log", bench_text(10, "c", 3))
+    put_log(place, "bench/bench-30-a-5.log", bench_text(30, "a", 5))
     _, text = report(place, status=EXIT_FAILED)
     require(len(re.findall(r"!\[", text)) == 2, text)
 
@@ -294,8 +282,8 @@ def test_report_says_in_one_line_that_there_is_no_gnuplot(place):
     can(place)
     bare = place.path("bin")
     os.mkdir(bare)
-    for tool in ("df", "setpriv"):
-        os.symlink(shutil.which(tool), os.path.join(bare, tool))
+    for name in ("df", "setpriv"):
+        os.symlink(shutil.which(name), os.path.join(bare, name))
     said, text = report(place, PATH=bare)
     require(said.count("gnuplot") == 1 and "tools/deps report" in said, said)
     require("No picture was drawn" in text and "| b | " in text, text)
@@ -309,7 +297,7 @@ def can_all(place, project):
         if run.kind == "bench":
             nclis, wload, *count = run.words
             text = bench_text(int(nclis), wload, int(count[0]) if count else 1)
-        write(place, run.log_name, text)
+        put_log(place, run.log_name, text)
     return len(runs)
 
 
@@ -338,9 +326,8 @@ def test_reports_of_the_other_projects(place):
 
 
 @test
-def test_crashes_of_servers_without_replicas_are_in_turn(place):
+def test_crashes_of_servers_without_replicas_are_in_turn(_place):
     """One of three, and the next one after it; what was written is there afterwards."""
-    del place
     run = next(run for run in Spec("p2").runs if run.words == ("3", "yes"))
     with runner.partitioned(run) as (address, cluster), local.Client(address) as client:
         pids = {name: cluster.pid(name) for name in cluster.servers}
@@ -353,16 +340,11 @@ def test_crashes_of_servers_without_replicas_are_in_turn(place):
 
 
 @test
-def test_report_refuses_wrong_parameters(place):
+def test_report_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
-    del place
     for words, named in ((["p9"], "'p9'"), (["p3", "some"], "'some'"), (["p3", "--fast"], "--fast"),
                          ([], "project")):
-        done = subprocess.run([sys.executable, REPORT, *words], stdin=subprocess.DEVNULL, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, timeout=LIMIT_S)
-        said = done.stdout.decode()
-        require(done.returncode == EXIT_USAGE and said.count("\n") == 1 and named in said,
-                f"{words}: {done.returncode} {said!r}")
+        run_tool("report/report", *words).refused(EXIT_USAGE, named)
 
 
 @test
@@ -385,7 +367,7 @@ def test_report_offers_the_runs_on_a_terminal(place):
 
 
 @test
-def test_report_makes_runs_for_real(place):
+def test_report_makes_runs_for_real(_place):
     """A benchmark of each project, on a service of its own; flushes are counted where there is a disk."""
     group = {"kind": "bench", "calls": 60, "seconds": 1}
     for project, service, words in (("p1", "single", {"nclis": ["2"], "wload": ["c"]}),
@@ -402,7 +384,6 @@ def test_report_makes_runs_for_real(place):
         outside = result["outside"]
         if project != "p1" and runner.measured.flush_library():
             require(outside["commits"] > 0 and outside["flushes"] >= 0.95 * outside["commits"], f"{result}")
-    del place
 
 
 @test
@@ -418,10 +399,7 @@ def test_crashes_of_a_fuzzed_service_are_mended(place):
 @test
 def test_report_all_stops_and_leaves_nothing_behind(place):
     """Interrupted in the middle of a run; what is said names the run and the time that is left."""
-    started = subprocess.Popen(command(place, "all"), stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, text=True, env={
-                                   **os.environ, "MADKV_TEST_MARK": place.directory})
-    with started as process:
+    with running(command(place, "all"), env={"MADKV_TEST_MARK": place.directory}, **JOINED) as process:
         line = next(line for line in process.stdout if line.startswith("run 1 of 35"))
         require("min left: just p3::testcase 1" in line, line)
         demo = wait_until("at the demonstration", lambda: children(process.pid, "python3") or [
@@ -429,6 +407,5 @@ def test_report_all_stops_and_leaves_nothing_behind(place):
         wait_until("at its servers", lambda: children(demo[0], "madkv-server"))
         servers = children(demo[0], "madkv-server")
         process.send_signal(signal.SIGINT)
-        output, _ = process.communicate(timeout=LIMIT_S)
-    require(process.returncode == 128 + signal.SIGINT, f"ended with {process.returncode}: {output}")
-    wait_until("all gone", lambda: not any(os.path.exists(f"/proc/{pid}") for pid in servers))
+        output_of(process, 128 + signal.SIGINT)
+    wait_gone(servers)

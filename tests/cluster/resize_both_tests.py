@@ -4,9 +4,9 @@ import replace_tests
 import resize_tests
 from backup_tests import dump
 from harness import test
+from partition_tests import fill, shares
 from lab import partitioning
 from lab.checks import Place, kill, require
-from partition_tests import fill, shares
 
 
 @test

@@ -9,22 +9,21 @@ from typing import Any
 import releases
 from backup_tests import admin, dump
 from checkpoint_tests import SMALL, volume
-from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed,
-                     in_own_network, run, say, test)
+from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_TOPOLOGY, EXIT_USAGE, changed, in_own_network, run,
+                     say, test)
+from nodes import come_back, lose_disk, upgrade, wipe
+from partition_tests import fill, guests, kill_leader, operate, torment
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_until
-from lab.load import Load
-from partition_tests import fill, guests, kill_leader, operate, torment
-from rolling_tests import upgrade
+from lab.load import Load, judged_load
 
 CALLS = 100
 
 
 def steps(cluster: local.Cluster, count: int, *words: str) -> list[dict[str, Any]]:
     """The lines of a `madkv-admin replicas` that ends well."""
-    done = operate(cluster, "replicas", str(count), "--json", *words)
-    require(done.status == EXIT_OK, f"replicas {count} ended with {done.status}: {done.stdout}{done.stderr}")
-    return [json.loads(line) for line in done.stdout.splitlines()]
+    said = operate(cluster, "replicas", str(count), "--json", *words).succeeded()
+    return [json.loads(line) for line in said.splitlines()]
 
 
 def order(cluster: local.Cluster, count: int) -> dict[str, tuple[list[int], list[str]]]:
@@ -51,7 +50,7 @@ def start(cluster: local.Cluster, new: dict[str, tuple[list[int], list[str]]]) -
 def finish(cluster: local.Cluster, count: int) -> None:
     """Waits for the change, and kills the servers that are not needed the moment the command allows it."""
     require(steps(cluster, count)[-1]["step"] == "done", "the command did not end with `done`")
-    surplus = [name for name in cluster.names if name[0] == "s" and int(name.split(".")[1]) >= count]
+    surplus = [name for name in cluster.servers if int(name.split(".")[1]) >= count]
     kill(cluster, *(name for name in surplus if cluster.is_running(name)))
     for name in surplus:
         cluster.remove(name)
@@ -79,9 +78,7 @@ def require_survives(cluster: local.Cluster, load: Load, *victims: str) -> None:
     wait_until(f"able to lose {len(victims)}", lambda: group_of(cluster)["can_lose"] >= len(victims))
     kill(cluster, *victims)
     load.wait_each(10)
-    for name in victims:
-        cluster.restart(name)
-    cluster.wait_healthy()
+    come_back(cluster, *victims)
 
 
 @test
@@ -90,7 +87,7 @@ def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> 
     """Amid faults no client stops, and a counter, a lock, a queue, transfers and a mirror keep their invariants."""
     with network.Network(local.Topology(1, 1, 5).names) as net, \
             place.cluster(1, 1, 1, network=net, protocol=local.MULTIPAXOS) as cluster:
-        with Load(cluster, place.path("history"), clients=3, fresh=0.1) as load, guests(cluster, place):
+        with judged_load(place, cluster, clients=3, fresh=0.1) as load, guests(cluster, place):
             load.wait(CALLS)
             for count, victims in ((3, ["s0.0"]), (5, ["s0.0", "s0.1"]), (3, ["s0.0"])):
                 start(cluster, order(cluster, count))
@@ -99,8 +96,6 @@ def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> 
                 load.wait(CALLS)
                 require(group_of(cluster)["voter_count"] == count, f"{group_of(cluster)['voter_count']} vote")
                 require_survives(cluster, load, *victims)
-        load.read_back()
-        load.judge()
 
 
 @test
@@ -108,7 +103,7 @@ def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
     """After the order, once the new electorate is known, and once it is settled."""
     for protocol in (local.RAFT, local.CHAIN):
         with place.cluster(1, 1, 1, protocol=protocol) as cluster:
-            with Load(cluster, place.path(f"history.{protocol}"), clients=2, fresh=0.1) as load:
+            with judged_load(place, cluster, f"history.{protocol}", clients=2, fresh=0.1) as load:
                 for number, count in enumerate((3, 5, 3), 1):
                     start(cluster, order(cluster, count))
                     kill_leader(cluster, "s0")
@@ -119,15 +114,6 @@ def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
                     load.wait(CALLS)
                 cluster.wait_healthy()
                 require_survives(cluster, load, "s0.0")
-            load.read_back()
-            load.judge()
-
-
-def wipe(cluster: local.Cluster, name: str) -> None:
-    """The server is killed, and starts again on an empty directory."""
-    kill(cluster, name)
-    shutil.rmtree(cluster.data_path(name))
-    cluster.restart(name)
 
 
 @test
@@ -136,20 +122,18 @@ def test_replicas_change_while_disks_are_lost_and_new_ones_fetch_snapshots(place
     with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
         with volume(cluster):
             wait_until("cut", lambda: figure(cluster, "s0.1", "acceptor.cut_slot") > 0)
-        with Load(cluster, place.path("history"), clients=2, fresh=0.1) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.1) as load:
             new = order(cluster, 5)
-            wipe(cluster, "s0.1")
+            lose_disk(cluster, "s0.1")
             start(cluster, new)
             finish(cluster, 5)
             require("installed the snapshot" in cluster.log("s0.4"), "s0.4 fetched no snapshot")
-            wipe(cluster, "s0.3")
+            lose_disk(cluster, "s0.3")
             wait_until("voting again", lambda: figure(cluster, "s0.3", "acceptor.generation") == 2)
             require_survives(cluster, load, "s0.0", "s0.2")
             kill(cluster, "s0.4")
             resize(cluster, 3)
             require_survives(cluster, load, "s0.2")
-        load.read_back()
-        load.judge()
 
 
 @test
@@ -162,7 +146,7 @@ def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directo
         said = operate(cluster, "replicas", "1").stdout
         require("s1 has 1 replica and can lose 0; s1.1 to s1.8 can be stopped" in said, said)
         wait_until("told to stop", lambda: "this process can be stopped" in cluster.log("s0.2"))
-        for name in [name for name in cluster.names if name[0] == "s" and int(name[3]) >= 3]:
+        for name in [name for name in cluster.servers if int(name[3]) >= 3]:
             cluster.remove(name)
         with cluster.client() as client:
             require(client.call("PUT zz 1") == ["PUT zz not_found"], "the only replica took no write")
@@ -184,8 +168,7 @@ def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(plac
         fill(cluster)
         old_flags = cluster.topology.flags("s0.1", cluster.data_path("s0.1"))
         resize(cluster, 1)
-        kill(cluster, "s0.0")
-        shutil.rmtree(cluster.data_path("s0.0"))
+        wipe(cluster, "s0.0")
         flags = changed(old_flags, replica_id=0, backer_path=place.path("empty"),
                         api_listen=cluster.topology.address("s0.0"))
         run("madkv-server", flags).refused(EXIT_IDENTITY, "--accept_data_loss")
@@ -211,8 +194,7 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         operate(cluster, "replicas", "5", *seats[:3], f"{free[0]},{free[3]}").refused(EXIT_FAILED, "has that address")
         kill(cluster, "s0.2")
         operate(cluster, "replicas", "5", *seats).refused(EXIT_FAILED, "s0.2 at", "does not answer")
-        cluster.restart("s0.2")
-        cluster.wait_healthy()
+        come_back(cluster, "s0.2")
         require(group_of(cluster)["replica_count"] == 3, "a refused command has changed the cluster")
 
         new = order(cluster, 5)
@@ -223,7 +205,7 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         require((shown["voter_count"], shown["wished_count"], shown["can_lose"]) == (3, 5, 1), str(shown))
         require(admin(cluster.manager_addrs, "status")["healthy"], "a seat without a vote makes the cluster unhealthy")
         operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED)
-        command = [local.program_path("madkv-admin"), "--manager_addrs", cluster.manager_addrs, "replicas", "5"]
+        command = cluster.command("madkv-admin", "replicas", "5")
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watcher:
             require(watcher.stdout is not None and "s0 grows from 3 to 5" in watcher.stdout.readline(), "no progress")
             kill(cluster, "s0.2")
@@ -286,7 +268,7 @@ def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_
 def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: Place) -> None:
     """They die after the order, while the last new server is stopped."""
     with place.cluster(1, 1, 3, protocol=local.RAFT) as cluster:
-        with Load(cluster, place.path("history"), clients=2) as load:
+        with judged_load(place, cluster, clients=2) as load:
             load.wait_each(10)
             new = order(cluster, 5)
             start(cluster, {"s0.3": new["s0.3"]})
@@ -300,7 +282,6 @@ def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: P
             cluster.restart("m.0")
             finish(cluster, 5)
             load.wait(CALLS)
-        load.judge()
 
 
 @test
@@ -309,7 +290,7 @@ def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(plac
     and gets no vote on an empty one."""
     old = releases.programs(releases.FORMAT_4)
     with place.cluster(1, 1, 3, build=old, protocol=local.MULTIPAXOS) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.1) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.1) as load:
             load.wait(CALLS)
             cluster.build = None
             for name in cluster.names:
@@ -333,6 +314,4 @@ def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(plac
             upgrade(cluster, "s0.1")
             wait_until("voting", lambda: figure(cluster, "s0.1", "acceptor.admitted") == 1)
             load.wait_each(10)
-        load.read_back()
-        load.judge()
         say(f"longest time a released client went without an answer: {load.longest_gap_s(0):.2f} s")

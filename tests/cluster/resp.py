@@ -5,7 +5,7 @@ import shutil
 import socket
 import subprocess
 
-from harness import EXIT_OK, Skip
+from harness import Skip, require_ends_well
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, require, wait_until
 
@@ -81,8 +81,7 @@ def started(command, port, host=local.HOST, **options):
     try:
         wait_until(f"answered by {command[0]}", answers)
         yield process
-        process.terminate()
-        require(process.wait(STOP_LIMIT_S) == EXIT_OK, f"SIGTERM did not end {command[0]} well")
+        require_ends_well(process, STOP_LIMIT_S)
     finally:
         process.kill()
         process.wait()

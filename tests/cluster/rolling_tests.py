@@ -4,43 +4,34 @@ clients wait meanwhile is measured. The released programs are built from the rep
 
 import json
 import os
-import subprocess
 import sys
 import time
 
 import releases
-from handover_tests import end, report_pause
-from harness import EXIT_OK, run, test
-from lab import cluster as local
-from lab.checks import require, wait_level
-from lab.load import Load
+from handover_tests import report_pause
+from harness import run, test
+from nodes import upgrade
 from package_tests import CHECKED, CHECKS
+from lab import cluster as local
+from lab.checks import end, require, wait_level
+from lab.load import judged_load
+from lab.processes import execute
 
 CALLS = 600
 CALLS_BETWEEN = 100
-
-
-def upgrade(cluster, name):
-    """Ends a node of the released version in order, if it runs, and starts it again with this version's program."""
-    if cluster.is_running(name):
-        end(cluster, name)
-    cluster.restart(name, build=os.environ["MADKV_BUILD"])
 
 
 def require_bench(cluster, build):
     """madkv-bench of that build finishes its calls without an error."""
     done = run("madkv-bench", ["--manager_addrs", cluster.manager_addrs, "--workload", "a", "--clients", "4",
                                "--records", "100", "--ops", "1000", "--json"], build=build)
-    require(done.status == EXIT_OK, f"madkv-bench of {build} ended with {done.status}: {done.stderr}")
-    told = json.loads(done.stdout.splitlines()[-1])
+    told = json.loads(done.succeeded().splitlines()[-1])
     require(told["errors"] == 0 and told["missing"] == 0, f"madkv-bench of {build} said {told}")
 
 
 def require_library(cluster, build):
     """libmadkv.so.0 of that build and its module for Python serve a program."""
-    done = subprocess.run([sys.executable, "-c", CHECKS, cluster.manager_addrs], stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, text=True, check=False,
-                          env={**os.environ, **releases.python(build)})
+    done = execute([sys.executable, "-c", CHECKS, cluster.manager_addrs], joined=True, env=releases.python(build))
     require(done.stdout == CHECKED, f"the module of {build} said {done.stdout!r}")
 
 
@@ -53,8 +44,7 @@ def require_versions(cluster):
 
 def require_backup(cluster, build, path):
     """madkv-admin of that build makes one."""
-    done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "backup", path], build=build)
-    require(done.status == EXIT_OK, f"a backup by {build}: {done.stderr}")
+    run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "backup", path], build=build).succeeded()
 
 
 def require_programs(cluster, build, release):
@@ -76,7 +66,7 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
     released, new = releases.programs(release), os.environ["MADKV_BUILD"]
     partitions, clients = (1, 2) if is_small else (2, 8)
     with place.cluster(protocol=protocol, partitions=partitions, build=released) as cluster:
-        with Load(cluster, place.path("history"), clients=clients, keys=8, fresh=0.1) as load:
+        with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load:
             load.wait(CALLS)
             require_programs(cluster, new, release)
             began_ns = time.monotonic_ns()
@@ -92,8 +82,6 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
                 cluster.restart("s0.0", build=released)
                 cluster.wait_healthy()
             load.wait(CALLS)
-        load.read_back()
-        load.judge()
         load.require_after(began_ns)
         for group in cluster.topology.groups:
             wait_level(cluster, group)

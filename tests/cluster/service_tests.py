@@ -10,9 +10,11 @@ import subprocess
 import sys
 
 import recipes
-from harness import END_TIMEOUT_S, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, test
+from harness import (END_TIMEOUT_S, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, HERE, Skip, nobody,
+                     require_ends_well, test)
 from lab import cluster as local
-from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, check_logs, require, wait_until
+from lab.checks import WAIT_TIMEOUT_S, check_logs, require, wait_until
+from lab.processes import execute, read, running, write
 
 UNITS = {"madkv-manager@.service": "m.0", "madkv-server@.service": "s0.0"}
 GIVES_UP_ON = {EXIT_USAGE, EXIT_IDENTITY, EXIT_TOPOLOGY}
@@ -20,10 +22,7 @@ GIVES_UP_ON = {EXIT_USAGE, EXIT_IDENTITY, EXIT_TOPOLOGY}
 
 def unit(name):
     """Text of a unit as the build made it, its continued lines joined."""
-    build = os.environ.get("MADKV_BUILD") or "rel"
-    path = os.path.join(local.ROOT, ".build", build, "tools", "systemd", name)
-    with open(path, encoding="utf-8") as file:
-        return file.read().replace("\\\n", " ")
+    return read(os.path.join(local.build_directory(), "tools", "systemd", name)).replace("\\\n", " ")
 
 
 def command_of(name, variables, state):
@@ -40,16 +39,9 @@ def started(command, place, notify):
     """A process whose NOTIFY_SOCKET is `notify`; what it says goes to a log of its own."""
     os.makedirs(place.path("logs"), exist_ok=True)
     log = place.path(f"logs/{os.path.basename(command[0])}.log")
-    with open(log, "ab") as file:
-        process = subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", *command],
-                                   stdin=subprocess.DEVNULL, stdout=file, stderr=file,
-                                   env={**os.environ, **SANITIZER_ENV, "NOTIFY_SOCKET": notify})
-    process.log = log
-    try:
+    with open(log, "ab") as file, running(command, {"NOTIFY_SOCKET": notify}, stdout=file, stderr=file) as process:
+        process.log = log
         yield process
-    finally:
-        process.kill()
-        process.wait()
 
 
 def listener(name):
@@ -72,10 +64,8 @@ def check_lifetime(process, handle, address):
 
 def planned_variables(place, topology):
     """{node: variables}, as `cluster::plan` writes them for systemd."""
-    path = place.path("cluster.hosts")
-    with open(path, "w", encoding="utf-8") as file:
-        nodes = " ".join(f"{name}:{port}/{p2p}" for name, (port, p2p) in topology.ports.items())
-        file.write(f"{local.HOST} {nodes}\n")
+    nodes = " ".join(f"{name}:{port}/{p2p}" for name, (port, p2p) in topology.ports.items())
+    path = write(place.path("cluster.hosts"), f"{local.HOST} {nodes}\n")
     done = recipes.run("cluster::plan", path, "systemd")
     files = dict(re.findall(r"^cat >/etc/madkv/(\S+)\.env <<'END'\n(.*?)^END$", done.stdout,
                             re.M | re.S))
@@ -110,17 +100,13 @@ def test_server_is_process_1_of_a_container(place):
     if os.geteuid() != 0:
         raise Skip("a process list of its own needs root")
     container = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc", "--"]
-    command = [*container, local.program_path("madkv-server"), "--manager_addrs", "none", "--backer_path",
-               place.path("data"), "--api_listen"]
-    addresses = [f"{local.HOST}:{port}" for port in local.free_ports(2)]
+    first, second = ([*container, *local.alone_command(nobody(), place.path("data"))] for _ in range(2))
     notify = place.path("notify")
-    with listener(notify) as handle, started([*command, addresses[0]], place, notify) as process:
+    with listener(notify) as handle, started(first, place, notify) as process:
         require(handle.recv(100) == b"READY=1", "it does not serve")
-        other = subprocess.run([*command, addresses[1]], check=False, stdin=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                               timeout=END_TIMEOUT_S, env={**os.environ, **SANITIZER_ENV})
-        require(other.returncode == EXIT_IDENTITY and b"is in use by process" in other.stderr, f"{other}")
-        with open(f"/proc/{process.pid}/task/{process.pid}/children", encoding="ascii") as file:
-            os.kill(int(file.read()), signal.SIGTERM)
+        other = execute(second, timeout=END_TIMEOUT_S)
+        require(other.status == EXIT_IDENTITY and "is in use by process" in other.stderr, f"{other}")
+        os.kill(int(read(f"/proc/{process.pid}/task/{process.pid}/children")), signal.SIGTERM)
         require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM ended it with {process.returncode}")
 
 
@@ -130,9 +116,8 @@ def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
     if (os.environ.get("MADKV_BUILD") or "rel") != "rel":
         raise Skip("sanitizers ask the kernel for more")
     path = place.path("unit")
-    with open(path, "w", encoding="utf-8") as file:
-        file.write(unit("madkv-server@.service"))
-    sandbox = os.path.join(os.path.dirname(os.path.abspath(__file__)), "sandbox.py")
+    write(path, unit("madkv-server@.service"))
+    sandbox = os.path.join(HERE, "sandbox.py")
     with place.cluster(before=[sys.executable, sandbox, path]) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
@@ -140,45 +125,34 @@ def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k v"], "the write is gone")
 
 
-@contextlib.contextmanager
-def serve(place, address, closed="", streams=None):
+def serve(place, address, closed="", streams=subprocess.DEVNULL):
     """A service of one with a directory, started by a shell that closes some of its streams. It heeds SIGHUP also
     where the tests run under nohup."""
-    words = [local.program_path("madkv-server"), "--manager_addrs", "none", "--api_listen", address,
-             "--backer_path", place.path("data")]
-    with subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "--", "env", "--default-signal=HUP",
-                           "sh", "-c", f'exec "$@" {closed}', "sh", *words],
-                          stdin=streams or subprocess.DEVNULL, stdout=streams or subprocess.DEVNULL,
-                          stderr=streams or subprocess.DEVNULL, env={**os.environ, **SANITIZER_ENV}) as process:
-        try:
-            yield process
-        finally:
-            process.kill()
+    return running(["env", "--default-signal=HUP", "sh", "-c", f'exec "$@" {closed}', "sh",
+                    *local.alone_command(address, place.path("data"))], stdin=streams, stdout=streams, stderr=streams)
 
 
 @test
 def test_server_runs_without_standard_streams(place):
     """What it says goes nowhere then, and into none of its files."""
-    address = f"{local.HOST}:{local.free_ports(1)[0]}"
+    address = nobody()
     for closed in ("2>&-", ">&- 2>&-", "<&- >&- 2>&-"):
         with serve(place, address, closed) as process, local.Client(address, flag="--server_addrs") as client:
             require(client.call("PUT k v")[0].startswith("PUT k "), f"{closed}: it does not serve")
             with open(place.path("data/LOCK"), "rb") as file:
                 require(b"madkv" not in file.read(), f"{closed}: its lines are in LOCK")
-            process.terminate()
-            require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"{closed}: SIGTERM: {process.returncode}")
+            require_ends_well(process)
 
 
 @test
 def test_hangup_ends_a_server_at_a_terminal_alone(place):
     """Elsewhere it comes from those who rotate logs."""
-    address = f"{local.HOST}:{local.free_ports(1)[0]}"
+    address = nobody()
     with serve(place, address) as process, local.Client(address, flag="--server_addrs") as client:
         client.call("PUT k v")
         process.send_signal(signal.SIGHUP)
         require(client.call("GET k") == ["GET k v"], "it does not serve on")
-        process.terminate()
-        require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM: {process.returncode}")
+        require_ends_well(process)
     ours, terminal = os.openpty()
     with serve(place, address, streams=terminal) as process, local.Client(address, flag="--server_addrs") as client:
         require(client.call("GET k") == ["GET k v"], "it does not serve at a terminal")
@@ -194,25 +168,21 @@ def test_server_is_not_ready_before_its_managers(place):
     flags = local.Topology(1, 1, 1).flags("s0.0", place.path("s0.0"))
     with listener(place.path("notify")) as handle, started(
             [local.program_path("madkv-server"), *flags], place, place.path("notify")) as process:
-        wait_until("waiting", lambda: "waiting" in open(process.log, encoding="utf-8").read())
+        wait_until("waiting", lambda: "waiting" in read(process.log))
         handle.setblocking(False)
         with contextlib.suppress(BlockingIOError):
             require(False, f"it told {handle.recv(100)} before it serves")
-        process.send_signal(signal.SIGTERM)
-        require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM: {process.returncode}")
+        require_ends_well(process)
 
 
 @test
 def test_node_serves_though_nobody_hears_that_it_does(place):
     """A socket that is gone is said, once, and no reason to end."""
-    address = f"{local.HOST}:{local.free_ports(1)[0]}"
-    command = [local.program_path("madkv-server"), "--manager_addrs", "none", "--api_listen",
-               address, "--backer_path", "none"]
-    with started(command, place, place.path("gone")) as process:
+    address = nobody()
+    with started(local.alone_command(address), place, place.path("gone")) as process:
         with local.Client(address, flag="--server_addrs") as client:
             require(client.call("PUT k v") == ["PUT k not_found"], "it does not serve")
-        with open(process.log, encoding="utf-8") as log:
-            require(log.read().count("cannot be told READY=1") == 1, "it did not say so once")
+        require(read(process.log).count("cannot be told READY=1") == 1, "it did not say so once")
 
 
 @test
@@ -227,9 +197,6 @@ def test_units_are_well_formed_and_give_up_on_what_restarts_cannot_mend(place):
         text = re.sub(r"^ExecStart=\S+", "ExecStart=" + local.program_path(re.split("[@.]", name)[0]),
                       unit(name), flags=re.M)
         path = place.path(name.replace("@", "@" + node))
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(text)
-        done = subprocess.run(["systemd-analyze", "verify", path], check=False, timeout=END_TIMEOUT_S,
-                              stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                              stderr=subprocess.STDOUT, text=True)
-        require(done.returncode == 0 and path not in done.stdout, f"{name}: {done.stdout}")
+        write(path, text)
+        done = execute(["systemd-analyze", "verify", path], joined=True, timeout=END_TIMEOUT_S)
+        require(done.status == 0 and path not in done.stdout, f"{name}: {done.stdout}")

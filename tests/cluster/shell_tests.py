@@ -13,6 +13,7 @@ import termios
 import time
 
 from harness import EXIT_OK, run, test
+from nodes import come_back
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
 
@@ -27,8 +28,7 @@ class Shell:
         self.parent, child = pty.openpty()
         env = dict(os.environ, XDG_STATE_HOME=state, TERM=term, LC_ALL="C.UTF-8")
         self.process = subprocess.Popen(
-            ["setpriv", "--pdeathsig", "KILL", "--", local.program_path("madkv-client"),
-             "--manager_addrs", cluster.manager_addrs, *args],
+            local.with_parent(cluster.command("madkv-client", *args)),
             stdin=child, stdout=child, stderr=child, env=env, start_new_session=True,
             preexec_fn=lambda: __import__("fcntl").ioctl(0, __import__("termios").TIOCSCTTY, 0))
         os.close(child)
@@ -73,6 +73,16 @@ class Shell:
         status = self.process.wait(LIMIT_S)
         os.close(self.parent)
         return status
+
+
+@contextlib.contextmanager
+def at_prompt(place, cluster):
+    """A Shell whose prompt says that the cluster is well; `exit` has to end it well."""
+    shell = Shell(cluster, place.path("state"))
+    shell.prompt("ok")
+    yield shell
+    shell.type("exit\r")
+    require(shell.end() == EXIT_OK, "exit does not end it well")
 
 
 @test
@@ -141,23 +151,17 @@ def test_lines_on_a_terminal_are_answered_as_in_a_pipe(place):
 @test
 def test_shell_knows_that_a_chain_goes_on_without_a_majority(place):
     """One of three is left and answers; the prompt says who is missing, not that it stopped."""
-    with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
+    with place.cluster(managers=1, protocol=local.CHAIN) as cluster, at_prompt(place, cluster) as shell:
         cluster.kill("s0.0")
         cluster.kill("s0.1")
         shell.ask("put k v", "not_found")
         shell.prompt("2 down")
-        shell.ask("exit", "")
-        require(shell.end() == EXIT_OK, "exit does not end it well")
 
 
 @test
 def test_shell_gives_a_call_up_at_ctrl_c_and_goes_on(place):
     """A call on a service that stopped waits; Ctrl-C says what is known of it, and the next one works."""
-    with place.cluster(managers=1, partitions=1, rf=3) as cluster:
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
+    with place.cluster(managers=1, partitions=1, rf=3) as cluster, at_prompt(place, cluster) as shell:
         shell.ask("put k v", "not_found")
         for name in ("s0.0", "s0.1", "s0.2"):
             cluster.pause(name)
@@ -170,8 +174,6 @@ def test_shell_gives_a_call_up_at_ctrl_c_and_goes_on(place):
         for name in ("s0.0", "s0.1", "s0.2"):
             cluster.resume(name)
         shell.ask("get k", r"\r\n[vw]  \(")
-        shell.ask("exit", "")
-        require(shell.end() == EXIT_OK, "exit does not end it well")
 
 
 @test
@@ -181,13 +183,10 @@ def test_shell_says_that_a_scan_was_cut_short(place):
         with cluster.client() as writer:
             for key in range(20):
                 writer.call(f"PUT k{key} {'v' * 200000}")  # more than a terminal holds unread
-        shell = Shell(cluster, place.path("state"))
-        shell.prompt("ok")
-        shell.ask("scan k l", "  k0 v")
-        shell.type("\x03")
-        shell.wait_for(r"\d pairs?, then given up")
-        shell.ask("exit", "")
-        require(shell.end() == EXIT_OK, "exit does not end it well")
+        with at_prompt(place, cluster) as shell:
+            shell.ask("scan k l", "  k0 v")
+            shell.type("\x03")
+            shell.wait_for(r"\d pairs?, then given up")
 
 
 @test
@@ -229,9 +228,7 @@ def test_one_call_from_a_command_line(place):
         flags = ["--manager_addrs", cluster.manager_addrs]
 
         def one(*words, status=EXIT_OK):
-            done = run("madkv-client", [*flags, *words])
-            require(done.status == status, f"{words}: status {done.status}, {done.stderr}")
-            return done.stdout
+            return run("madkv-client", [*flags, *words]).ended_with(status)
 
         require(one("put", "k", "v1") == "not_found\n", "put")
         require(one("GET", "k") == "v1\n", "get")
@@ -268,8 +265,7 @@ def test_one_call_from_a_command_line(place):
         one("where", status=USAGE)
         cluster.kill(place["leader"])
         require(one("where", "h", status=ABSENT) == f"{place['partition']} null\n", "where without a leader")
-        cluster.restart(place["leader"])
-        cluster.wait_healthy()
+        come_back(cluster, place["leader"])
         for name in cluster.topology.group("s0") + cluster.topology.group("s1"):
             cluster.pause(name)
         one("--timeout", "1", "get", "k", status=FAILED)

@@ -6,11 +6,12 @@ With small checkpoints and a short tail of the log, so that little must be writt
 
 import time
 
-from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume
+from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume, wait_cut
 from harness import say, test
+from nodes import come_back, die_at
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
-from lab.load import Load
+from lab.load import judged_load
 from lab.orders import MOVE_LEADER, order, order_checkpoint
 
 AWAY = "s0.2"             # who is away
@@ -38,9 +39,7 @@ def write_much(cluster, more_bytes=AWAY_BYTES, limit_s=LIMIT_S):
         now = each(figures(cluster, OTHERS), "log.bytes_written")
         return min(now[name] - first[name] for name in OTHERS) > more_bytes
     wait_until("so much written", written, limit_s)
-    beyond = max(each(figures(cluster, OTHERS), "acceptor.chosen_slot").values())
-    wait_until("the log cut", lambda: min(each(figures(cluster, OTHERS), "acceptor.cut_slot").values()) > beyond,
-               limit_s)
+    wait_cut(cluster, OTHERS, limit_s)
 
 
 def wait_back(cluster):
@@ -55,7 +54,7 @@ def wait_back(cluster):
 def come_back_by_a_snapshot(place, protocol):
     """Down while several tails are written; the others' logs stay small; then it is back."""
     with place.cluster(managers=1, server_args=SMALL, protocol=protocol) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 killed_ns = write_while_away(cluster)
                 logs = each(figures(cluster, OTHERS), "log.file_bytes")
@@ -63,8 +62,6 @@ def come_back_by_a_snapshot(place, protocol):
                 cluster.restart(AWAY)
                 wait_back(cluster)
             load.wait(100)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, 100)
         held = require_same_state(cluster)
         sent = figures(cluster, OTHERS)
@@ -97,7 +94,7 @@ def test_replica_of_raft_comes_back_by_a_snapshot_under_load(place):
 def test_replica_that_was_down_for_many_checkpoints_comes_back(place):
     """With checkpoints and a tail as large as they are by default; then its vote is needed."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 killed_ns = kill(cluster, AWAY)
                 write_much(cluster, MUCH_BYTES, MUCH_LIMIT_S)
@@ -110,10 +107,7 @@ def test_replica_that_was_down_for_many_checkpoints_comes_back(place):
             other = OTHERS[0]
             kill(cluster, other)
             load.wait(100)   # chosen by the two that are left
-            cluster.restart(other)
-            cluster.wait_healthy()
-        load.read_back()
-        load.judge()
+            come_back(cluster, other)
         load.require_after(killed_ns, 100)
         held = require_same_state(cluster)
         say(f"a state of {held / 1e6:.0f} MB; level again {took_s:.1f} s after its start, under full load")
@@ -123,33 +117,24 @@ def die_amid_a_snapshot(place, protocol):
     """The receiver dies before and after a part is durable and around the install, one life after the
     other; the server in the middle of sending. Then it comes back all the same."""
     with place.cluster(managers=1, server_args=SMALL, protocol=protocol) as cluster:
-        with Load(cluster, place.path("history"), clients=2, fresh=0.3) as load:
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster, more=STEADY):
                 killed_ns = write_while_away(cluster)
                 for point in ("stage.before:1", "stage.after:2", "install.before:1"):
-                    cluster.restart(AWAY, env={"MADKV_CRASH_AT": point})
-                    wait_until(f"dead at {point}", lambda: not cluster.is_running(AWAY), LIMIT_S)
-                    require(cluster.exit_status(AWAY) == -9, f"{AWAY} ended otherwise at {point}")
-                    cluster.kill(AWAY)   # it is dead; that was meant
+                    die_at(cluster, AWAY, point, LIMIT_S)
                 cluster.restart(AWAY)
                 wait_until("a snapshot on its way",
                            lambda: "fetching a snapshot" in cluster.log(AWAY), LIMIT_S)
                 server = next((name for name in OTHERS
                                if "sending replica 2" in cluster.log(name)), OTHERS[1])
                 kill(cluster, server)
-                cluster.restart(server)
-                cluster.wait_healthy()
+                come_back(cluster, server)
                 wait_back(cluster)
                 kill(cluster, AWAY)
                 write_much(cluster)
-                cluster.restart(AWAY, env={"MADKV_CRASH_AT": "install.after:1"})
-                wait_until("dead after an install", lambda: not cluster.is_running(AWAY), LIMIT_S)
-                cluster.kill(AWAY)
-                cluster.restart(AWAY)
-                cluster.wait_healthy()
+                die_at(cluster, AWAY, "install.after:1", LIMIT_S)
+                come_back(cluster, AWAY)
             load.wait(100)
-        load.read_back()
-        load.judge()
         load.require_after(killed_ns, 100)
         require_same_state(cluster)
 

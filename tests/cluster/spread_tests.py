@@ -2,12 +2,12 @@
 
 import releases
 from harness import say, test
+from nodes import SERVERS, come_back
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require
-from lab.load import Load
+from lab.load import judged_load
 
 CALLS = 3000
-SERVERS = ("s0.0", "s0.1", "s0.2")
 SPREAD = ["--reads", "spread"]
 
 
@@ -21,7 +21,7 @@ def test_reads_are_answered_by_every_replica_while_leaders_are_killed(place: Pla
     """Under MultiPaxos and Raft."""
     for protocol in (local.MULTIPAXOS, local.RAFT):
         with place.cluster(managers=1, protocol=protocol, server_args=SPREAD) as cluster:
-            with Load(cluster, place.path(f"history.{protocol}")) as load:
+            with judged_load(place, cluster, f"history.{protocol}") as load:
                 load.wait(CALLS)
                 counts = answered_by_followers(cluster)
                 say(f"{protocol}: {counts}")
@@ -30,17 +30,15 @@ def test_reads_are_answered_by_every_replica_while_leaders_are_killed(place: Pla
                     victim = cluster.leader("s0")
                     kill(cluster, victim)
                     load.wait(CALLS // 10)
-                    cluster.restart(victim)
-                    cluster.wait_healthy()
+                    come_back(cluster, victim)
                     load.wait(CALLS // 10)
-            load.judge()
 
 
 @test
 def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
     """Servers get the flag one after the other. Whoever has it meanwhile, no answer is old."""
     with place.cluster(managers=1) as cluster:
-        with Load(cluster, place.path("history")) as load:
+        with judged_load(place, cluster) as load:
             for name in SERVERS:
                 load.wait(CALLS // 10)
                 kill(cluster, name)
@@ -50,7 +48,6 @@ def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
             counts = answered_by_followers(cluster)
             say(f"{counts}")
             require(sum(count > 0 for count in counts.values()) >= 2, "not all followers answer reads")
-        load.judge()
 
 
 @test

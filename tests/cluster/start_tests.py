@@ -5,14 +5,14 @@ import contextlib
 import hashlib
 import os
 import socket
-import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from client_tests import nobody, service
-from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, changed, run, test
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, nobody, run, service, test
+from nodes import come_back, flags_of, run_node
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
+from lab.processes import read, running
 
 FRUIT = ["GET fruit apple"]
 
@@ -59,11 +59,11 @@ def refuse_servers(place: Place, cluster: local.Cluster) -> None:
     empty, good = place.path("empty"), cluster.data_path("s0.0")
     with listening() as taken:
         for changes, status, words in server_cases(cluster, taken):
-            run("madkv-server", changed(cluster.topology.flags("s0.0", empty), **changes)).refused(status, words)
+            run_node(cluster, "s0.0", empty, **changes).refused(status, words)
         before = files_of(good)
         for changes in ({"api_listen": nobody()}, {"api_listen": taken}, {"p2p_listen": taken}, {"partition_id": 1},
                         {"protocol": local.RAFT}, {"peer_addrs": nobody() + "," + nobody()}):
-            done = run("madkv-server", changed(cluster.topology.flags("s0.0", good), **changes))
+            done = run_node(cluster, "s0.0", good, **changes)
             require(done.status in (EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY), f"{changes}: {done.stderr}")
             require(files_of(good) == before, f"{changes}: its files changed")
 
@@ -71,14 +71,13 @@ def refuse_servers(place: Place, cluster: local.Cluster) -> None:
 def refuse_managers(place: Place, cluster: local.Cluster) -> None:
     """On an empty directory, and on the good one of m.0, which is down."""
     empty, good = place.path("empty"), cluster.data_path("m.0")
-    done = run("madkv-manager", changed(cluster.topology.flags("m.0", empty), server_rf=1))
-    done.refused(EXIT_TOPOLOGY, "with other flags about the cluster")
+    run_node(cluster, "m.0", empty, server_rf=1).refused(EXIT_TOPOLOGY, "with other flags about the cluster")
     before = files_of(good)
     with listening() as taken:
         for changes, status in (({"man_listen": taken}, EXIT_ADDRESS), ({"p2p_listen": taken}, EXIT_ADDRESS),
                                 ({"server_rf": 1}, EXIT_TOPOLOGY), ({"protocol": local.CHAIN}, EXIT_TOPOLOGY),
                                 ({"peer_addrs": "none"}, EXIT_TOPOLOGY), ({"replica_id": 1}, EXIT_IDENTITY)):
-            done = run("madkv-manager", changed(cluster.topology.flags("m.0", good), **changes))
+            done = run_node(cluster, "m.0", good, **changes)
             require(done.status == status and done.stderr.count("\n") == 1, f"{changes}: {done.status}, {done.stderr}")
             require(files_of(good) == before, f"{changes}: its files changed")
 
@@ -86,21 +85,16 @@ def refuse_managers(place: Place, cluster: local.Cluster) -> None:
 def require_waits(place: Place, program: str, flags: list[str], words: str) -> None:
     """It takes no node's place, and says what it waits for."""
     path, command = place.path("waits.log"), [local.program_path(program), *flags]
-    with open(path, "wb") as log, \
-            local.start_with_parent(command, stdin=subprocess.DEVNULL, stderr=log) as process:
-        try:
-            with open(path, encoding="utf-8") as said:
-                wait_until(f"saying '{words}'", lambda: said.seek(0) == 0 and words in said.read())
-        finally:
-            process.kill()
+    with open(path, "wb") as log, running(command, stderr=log):
+        wait_until(f"saying '{words}'", lambda: words in read(path))
 
 
 def point_others_here(place: Place, cluster: local.Cluster) -> None:
     """Nodes of another cluster, with flags that were copied from this one, on another machine or other ports."""
     elsewhere = cluster.topology.address("s0.0").replace(local.HOST, "127.0.0.9")
-    flags = changed(cluster.topology.flags("s0.0", place.path("server")), api_listen=elsewhere, p2p_listen=nobody())
+    flags = flags_of(cluster, "s0.0", place.path("server"), api_listen=elsewhere, p2p_listen=nobody())
     require_waits(place, "madkv-server", flags, "returns once it is found at")
-    flags = changed(cluster.topology.flags("m.0", place.path("manager")), man_listen=nobody(), p2p_listen=nobody())
+    flags = flags_of(cluster, "m.0", place.path("manager"), man_listen=nobody(), p2p_listen=nobody())
     require_waits(place, "madkv-manager", flags, "returns once its peers find it")
 
 
@@ -108,7 +102,7 @@ def require_starts_when_told(place: Place, cluster: local.Cluster) -> None:
     """A replica that lost its disk, and whose listed address leads to it from elsewhere only."""
     kill(cluster, "s0.4")
     elsewhere = cluster.topology.address("s0.4").replace(local.HOST, "127.0.0.9")
-    flags = changed(cluster.topology.flags("s0.4", place.path("new")), api_listen=elsewhere)
+    flags = flags_of(cluster, "s0.4", place.path("new"), api_listen=elsewhere)
     require_waits(place, "madkv-server", [*flags, "--accept_data_loss"], f"listening on {elsewhere}")
 
 
@@ -116,8 +110,7 @@ def require_nobodys(directory: str) -> None:
     """It can become any node's."""
     address = nobody()
     with service(address, directory):
-        done = run("madkv-client", ["--server_addrs", address, "put", "k", "v"])
-        require(done.status == EXIT_OK, f"no service on it: {done.stderr}")
+        run("madkv-client", ["--server_addrs", address, "put", "k", "v"]).succeeded()
 
 
 @test
@@ -135,9 +128,7 @@ def test_refused_start_changes_nothing(place: Place) -> None:
         refuse_managers(place, cluster)
         require_nobodys(place.path("empty"))
         seen = len(cluster.log("s0.0"))
-        for name in ("m.0", "s0.0", "s0.4"):
-            cluster.restart(name)
-        cluster.wait_healthy()
+        come_back(cluster, "m.0", "s0.0", "s0.4")
         wait_level(cluster, "s0")
         require("crashed" not in cluster.log("s0.0")[seen:], "a refused start counts as a crash")
         require(cluster.client().call("GET fruit") == FRUIT, "the value is gone")

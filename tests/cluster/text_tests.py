@@ -19,9 +19,10 @@ import time
 
 import recipes
 from course_tests import TEXTS
-from harness import EXIT_OK, Skip, say, test
+from harness import EXIT_OK, need_network, say, test
 from lab import cluster as local, network
 from lab.checks import require
+from lab.processes import read
 
 BLOCK = re.compile(r"^```([^\n]*)\n(.*?)^```$", re.M | re.S)
 SAID = re.compile(r"^\$ (.*)\n((?:(?!\$ ).*\n)*)", re.M)
@@ -32,12 +33,6 @@ TOLD = 3000  # characters of what a page that failed said last
 PREPARE = """ip link set lo up
 for project in p1 p2 p3; do mkdir -p /tmp/madkv-$project; mount -t tmpfs tmpfs /tmp/madkv-$project; done
 """
-
-
-def read(page):
-    """Text of a README."""
-    with open(os.path.join(local.ROOT, page), encoding="utf-8") as file:
-        return file.read()
 
 
 def script(text):
@@ -78,10 +73,9 @@ def run_page(place, tree, commands):
 @test
 def test_commands_in_texts_do_what_the_texts_say(place):
     """Page by page."""
-    if reason := network.why_not():
-        raise Skip(reason)
+    need_network()
     tree = copy_tree(place)
-    pages = {page: script(read(page)) for page in TEXTS}
+    pages = {page: script(read(os.path.join(local.ROOT, page))) for page in TEXTS}
     require("just up" in pages["README.md"], "no commands are found in README.md")
     for page, commands in pages.items():
         if commands:

@@ -11,10 +11,10 @@ import shutil
 import subprocess
 
 import releases
-from directory_tests import flags_of, run_node
-from harness import EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_TOPOLOGY, changed, in_own_network, run, test
-from lab.checks import require, wait_level, wait_until
-from lab.load import Load
+from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run, test
+from nodes import come_back, die_at, flags_of, run_node
+from lab.checks import require, wait_level
+from lab.load import judged_load
 
 CALLS = 100
 MOUNT_BYTES = 256 << 20
@@ -39,14 +39,11 @@ def serve(place, name, release=releases.FORMAT_3, lives=2):
             made.require_pairs(cluster.client())
             if release != releases.FORMAT_3:
                 require_life(cluster)
-            with Load(cluster, place.path(f"history{life}"), clients=2, prefix=f"life{life}-", fresh=0.3) as load:
+            with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
-            load.read_back()
-            load.judge()
             logs = "".join(cluster.log(node) for node in cluster.names)   # of both lives
     for node in cluster.names:
-        done = run("madkv-inspect", [place.path(f"cluster/data/{node}")])
-        require(done.status == EXIT_OK, f"{name}: madkv-inspect says of {node}: {done.stdout}{done.stderr}")
+        run("madkv-inspect", [place.path(f"cluster/data/{node}")]).succeeded()
     return logs
 
 
@@ -156,8 +153,7 @@ def test_backup_of_a_released_version_is_restored(place):
     made = releases.Directories("backup", releases.FORMAT_4)
     made.unpack(place.directory)
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
-        done = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")])
-        require(done.status == EXIT_OK, f"restore: {done.stderr}")
+        run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")]).succeeded()
         made.require_pairs(cluster.client())
 
 
@@ -173,14 +169,6 @@ def files_of(directory):
     return found
 
 
-def die_converting(cluster, node, crash):
-    """Starts a node that ends at that place of its conversion."""
-    cluster.restart(node, env={"MADKV_CRASH_AT": crash})
-    wait_until(f"dead at {crash} ({node})", lambda: not cluster.is_running(node))
-    require(cluster.exit_status(node) == -9,
-            f"{node} ended with {cluster.exit_status(node)} at {crash}: {cluster.log(node)[-500:]}")
-
-
 def convert_with_deaths(place, name):
     """Each node dies at each place of its conversion, one life after the other; then all of them serve."""
     made = releases.Directories(name)
@@ -189,7 +177,7 @@ def convert_with_deaths(place, name):
     with made.cluster(place.path("cluster"), started=False) as cluster:
         for node in cluster.names:
             for crash in PLACES:
-                die_converting(cluster, node, crash)
+                die_at(cluster, node, crash)
                 same = files_of(cluster.data_path(node)) == files_of(place.path(f"before/data/{node}"))
                 require(same == (crash != "convert.after"),
                         f"{node}: after a death at {crash} the old files are {'unchanged' if same else 'changed'}")
@@ -224,7 +212,7 @@ def test_released_program_opens_a_directory_until_its_conversion_is_complete(pla
         made.unpack(place.path(crash))
         with made.cluster(place.path(crash), started=False) as cluster:
             for node in cluster.names:
-                die_converting(cluster, node, crash)
+                die_at(cluster, node, crash)
                 if crash == "convert.after":
                     run(cluster.topology.program(node), flags_of(cluster, node), build=released).refused(
                         EXIT_IDENTITY, cluster.data_path(node), "has format", "format 3 only")
@@ -272,12 +260,10 @@ def test_conversion_without_room_is_refused_until_there_is_some(place):
     with made.cluster(place.path("cluster"), started=False) as cluster:
         before = files_of(cluster.data_path("s0.0"))
         mount_small(place.path("cluster"), SPARE_BYTES)
-        run_node(cluster, "s0.0", flags_of(cluster, "s0.0")).refused(EXIT_STORAGE, "to convert it", "make room")
+        run_node(cluster, "s0.0").refused(EXIT_STORAGE, "to convert it", "make room")
         require(files_of(cluster.data_path("s0.0")) == before, "the old files changed")
         mount_small(place.path("cluster"), MOUNT_BYTES)
-        for node in cluster.names:
-            cluster.restart(node)
-        cluster.wait_healthy()
+        come_back(cluster, *cluster.names)
         made.require_pairs(cluster.client())
 
 
@@ -290,17 +276,15 @@ def test_refused_start_converts_nothing(place):
     with made.cluster(place.path("cluster"), started=False) as cluster:
         paths = {node: cluster.data_path(node) for node in ("m.0", "s0.0")}
         before = {node: files_of(path) for node, path in paths.items()}
-        run_node(cluster, "s0.1", flags_of(cluster, "s0.1", paths["s0.0"])).refused(EXIT_IDENTITY, "s0.0", "s0.1")
-        run_node(cluster, "m.1", flags_of(cluster, "m.1", paths["m.0"])).refused(EXIT_IDENTITY, "m.0", "m.1")
-        run_node(cluster, "s0.0", [*flags_of(cluster, "s0.0"), "--protocol", "chain"]).refused(EXIT_IDENTITY, "chain")
-        run_node(cluster, "m.0", changed(flags_of(cluster, "m.0"), server_rf=1)).refused(EXIT_TOPOLOGY, "--server_rf")
+        run_node(cluster, "s0.1", paths["s0.0"]).refused(EXIT_IDENTITY, "s0.0", "s0.1")
+        run_node(cluster, "m.1", paths["m.0"]).refused(EXIT_IDENTITY, "m.0", "m.1")
+        run_node(cluster, "s0.0", protocol="chain").refused(EXIT_IDENTITY, "chain")
+        run_node(cluster, "m.0", server_rf=1).refused(EXIT_TOPOLOGY, "--server_rf")
         for node, path in paths.items():
             with open(os.path.join(path, "LOCK"), "rb") as lock:
                 fcntl.flock(lock, fcntl.LOCK_EX)
-                run_node(cluster, node, flags_of(cluster, node)).refused(EXIT_IDENTITY, path, "in use")
+                run_node(cluster, node).refused(EXIT_IDENTITY, path, "in use")
             require(files_of(path) == before[node], f"{node}: its files changed")
             require("journal" not in os.listdir(path), f"{node}: a journal was made")
-        for node in cluster.names:
-            cluster.restart(node)
-        cluster.wait_healthy()
+        come_back(cluster, *cluster.names)
         made.require_pairs(cluster.client())

@@ -1,6 +1,5 @@
 """Watching keys with madkv-client and with the examples in C."""
 
-import contextlib
 import json
 import os
 import queue
@@ -9,11 +8,11 @@ import subprocess
 import threading
 
 import releases
-from client_tests import nobody, service
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags, test
+from shell_tests import Shell
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, Failure, figure, require, wait_until
-from shell_tests import Shell
+from lab.processes import read, write
 
 
 class Lines:
@@ -65,35 +64,20 @@ class Lines:
         self.process.wait()
 
 
-def watching(service_flags, *words):
+def watching(flags, *words):
     """madkv-client watch at work."""
-    return Lines([local.program_path("madkv-client"), *service_flags, "watch", *words])
+    return Lines([local.program_path("madkv-client"), *flags, "watch", *words])
 
 
-def calls(service_flags, text):
+def calls(flags, text):
     """Makes the calls of these lines."""
-    done = run("madkv-client", [*service_flags, "-w", "escaped"], stdin=text)
-    require(done.status == EXIT_OK, f"{done.stdout[-200:]} {done.stderr}")
-
-
-def example(name):
-    """The path of a built example."""
-    return os.path.join(os.path.dirname(local.program_path("madkv-client")), "example-" + name)
-
-
-@contextlib.contextmanager
-def alone(*args):
-    """A server without managers; gives the flags of its clients."""
-    address = nobody()
-    with service(address, args=args):
-        yield ["--server_addrs", address]
+    run("madkv-client", [*flags, "-w", "escaped"], stdin=text).succeeded()
 
 
 @test
-def test_watch_prints_pairs_then_changes_in_every_form(place):
+def test_watch_prints_pairs_then_changes_in_every_form(_place):
     """A key, a prefix and all keys; what is removed and what expires; bytes that a plain line cannot hold."""
-    del place
-    with alone() as flags:
+    with service_flags() as flags:
         calls(flags, "PUT fruit apple\nPUT fruits many\nPUT nut hazel\n")
         with watching(flags, "fruit") as one, watching(flags, "--prefix", "fruit", "-w", "json") as some, \
                 watching(flags, "--keys", "-w", "escaped") as every:
@@ -122,7 +106,7 @@ def test_watch_prints_pairs_then_changes_in_every_form(place):
 def test_watch_refuses_what_it_cannot_take(place):
     """One line each. A place file that is refused stays as it is."""
     kept, other = place.path("place"), place.path("other")
-    with alone() as flags:
+    with service_flags() as flags:
         def watch(*words):
             return run("madkv-client", [*flags, *words])
         watch("watch", "a", "b").refused(EXIT_USAGE, "given 'b'")
@@ -137,8 +121,7 @@ def test_watch_refuses_what_it_cannot_take(place):
             watch("watch", "a", "--place", kept).refused(EXIT_USAGE, "another process")
             first.end()
         watch("watch", "b", "--place", kept).refused(EXIT_USAGE, kept, "another key or prefix")
-        with open(kept, encoding="ascii") as file:
-            text = file.read().strip()
+        text = read(kept).strip()
         for bad in (text[:-2].encode(), b"my notes\n", text.encode() + b"\0"):
             with open(other, "wb") as file:
                 file.write(bad)
@@ -160,8 +143,7 @@ def test_watch_goes_on_at_its_place_across_runs_and_dead_leaders(place):
     keys = [f"k{number:04}" for number in range(2500)]
     with place.cluster(1, 2, 3) as cluster:
         flags, kept = ["--manager_addrs", cluster.manager_addrs], place.path("place")
-        loaded = run("madkv-client", [*flags, "load"], stdin="".join(f"PUT {key} 0\n" for key in keys) + "STOP\n")
-        require(loaded.status == EXIT_OK, loaded.stderr)
+        run("madkv-client", [*flags, "load"], stdin="".join(f"PUT {key} 0\n" for key in keys) + "STOP\n").succeeded()
         lines = []
         for limit in (1, 1100, 7):
             lines += run("madkv-client", [*flags, "watch", "--place", kept, "--limit", str(limit)]).stdout.splitlines()
@@ -245,21 +227,19 @@ def test_examples_wait_by_watching(place):
         managers, path = cluster.manager_addrs, place.path("site.conf")
         flags = ["--manager_addrs", managers]
         calls(flags, "PUT door somebody\n")
-        with Lines([example("lock"), managers, "door", "echo", "inside"]) as lock, \
-                Lines([example("queue"), managers, "mail", "wait"]) as worker:
+        with Lines([local.program_path("example-lock"), managers, "door", "echo", "inside"]) as lock, \
+                Lines([local.program_path("example-queue"), managers, "mail", "wait"]) as worker:
             wait_until("both watching", lambda: figure(cluster, "s0.0", "api.watches") >= 2)
             calls(flags, "DELETE door\n")
             lock.expect("inside", None)
-            subprocess.run([example("queue"), managers, "mail", "push", "hello"], check=True, timeout=WAIT_TIMEOUT_S)
+            run("example-queue", [managers, "mail", "push", "hello"], WAIT_TIMEOUT_S).succeeded()
             worker.expect("hello", None)
-        with open(path, "w", encoding="ascii") as file:
-            file.write("stale")
-        with Lines([example("config"), managers, "site", path]) as config:
+        write(path, "stale")
+        with Lines([local.program_path("example-config"), managers, "site", path]) as config:
             config.expect(f"removed {path}")
             calls(flags, "PUT site listen\\x2080\n")
             config.expect(f"wrote {path}")
-            with open(path, encoding="ascii") as file:
-                require(file.read() == "listen 80", "the file is not the value")
+            require(read(path) == "listen 80", "the file is not the value")
             calls(flags, "DELETE site\n")
             config.expect(f"removed {path}")
         require(not os.path.exists(path), "the file stays without its key")

@@ -1,23 +1,12 @@
 """tools/ycsb, with lines as the real YCSB's `basic` binding prints them."""
 
-import importlib.machinery
-import importlib.util
-import os
-import subprocess
-import sys
-
 from course_logs import TYPE_LINE
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, test
-from lab import cluster as local
+from harness import EXIT_FAILED, EXIT_USAGE, run_tool, test, tool_module
 from lab.checks import require
 
-YCSB = os.path.join(local.ROOT, "tools", "ycsb")
-LIMIT_S = 120.0
 PRINTABLE = bytes(range(0x21, 0x7f))
 
-_loader = importlib.machinery.SourceFileLoader("ycsb_tool", YCSB)
-ycsb = importlib.util.module_from_spec(importlib.util.spec_from_loader("ycsb_tool", _loader))
-_loader.exec_module(ycsb)
+ycsb = tool_module("ycsb")
 
 LOAD = b"""/usr/bin/java -cp ycsb/lib/core-0.17.0.jar site.ycsb.Client -load -db site.ycsb.BasicDB
 ***************** properties *****************
@@ -38,17 +27,9 @@ READ usertable user40 [ <all fields>]
 """
 
 
-def run(words, lines=b""):
-    """(exit status, stdout, stderr)."""
-    done = subprocess.run([sys.executable, YCSB, *words], input=lines, stdout=subprocess.PIPE,
-                          stderr=subprocess.PIPE, timeout=LIMIT_S, check=False)
-    return done.returncode, done.stdout.decode(), done.stderr.decode()
-
-
 @test
-def test_ycsb_lines_become_calls(place):
+def test_ycsb_lines_become_calls(_place):
     """Keys, values without blanks, ends of scans; what is no call is passed over."""
-    del place
     keys = ycsb.Keys()
     require(ycsb.call_of(b"SCAN t a 3 [ <all fields>]", keys) == ("SCAN", b"SCAN t_a zzzzzzzz"), "no key")
     calls = [call for line in (LOAD + RUN).splitlines() if (call := ycsb.call_of(line, keys))]
@@ -69,10 +50,10 @@ def test_ycsb_feeds_a_client(place):
     """Load, then run with the keys of the load; the figures stand in the known layout."""
     keys = ["--keys", place.path("keys")]
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
-        status, load, said = run([cluster.manager_addrs, *keys], LOAD)
-        require(status == EXIT_OK and "[Load]" in load and not said, f"{status} {load} {said}")
-        status, figures, said = run([cluster.manager_addrs, *keys], RUN)
-        require(status == EXIT_OK and "[Run]" in figures and not said, f"{status} {figures} {said}")
+        for lines, phase in ((LOAD, "[Load]"), (RUN, "[Run]")):
+            done = run_tool("ycsb", cluster.manager_addrs, *keys, stdin=lines)
+            figures = done.succeeded()
+            require(phase in figures and not done.stderr, f"{done}")
         counts = {found[1]: int(found[2]) for line in figures.splitlines()
                   if (found := TYPE_LINE.search(line))}
         require(counts == {"UPDATE": 1, "READ": 2, "SCAN": 2}, figures)
@@ -85,15 +66,14 @@ def test_ycsb_feeds_a_client(place):
 @test
 def test_ycsb_says_what_is_wrong(place):
     """In one line."""
-    status, _, said = run(["nowhere"])
-    require(status == EXIT_USAGE and said.count("\n") == 1 and "'nowhere'" in said, said)
-    status, text, _ = run(["--get"])
-    require(status == EXIT_OK and "github.com/brianfrankcooper/YCSB" in text, text)
+    run_tool("ycsb", "nowhere").refused(EXIT_USAGE, "'nowhere'")
+    text = run_tool("ycsb", "--get").succeeded()
+    require("github.com/brianfrankcooper/YCSB" in text, text)
     with place.cluster(managers=1, rf=1) as cluster:
         for line, why in ((b"INSERT usertable user1 x\n", "no value in brackets"), (b"READ\n", "no table"),
                           (b"SCAN usertable user1 many [ ]\n", "no count"),
                           (b"READ t " + b"k" * 600 + b" [ ]\n", "the client says ERROR")):
-            status, figures, said = run([cluster.manager_addrs], b"READ t k [ ]\n" + line)
-            require(status == EXIT_FAILED and said.count("\n") == 1 and "line 2" in said and why in said,
-                    f"{line[:40]}: {status} {said}")
+            done = run_tool("ycsb", cluster.manager_addrs, stdin=b"READ t k [ ]\n" + line)
+            figures, said = done.ended_with(EXIT_FAILED), done.stderr
+            require(said.count("\n") == 1 and "line 2" in said and why in said, f"{line[:40]}: {said}")
             require("READ  ops 1 " in figures and "PARTIAL" in figures, f"what was done is lost: {figures}")

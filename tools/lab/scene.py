@@ -215,8 +215,8 @@ def partition_of(cluster, client, key):
     Nobody else may write meanwhile.
     """
     before = chosen_slots(cluster)
-    for write in range(PROBE_WRITES):
-        client.call(f"PUT {key} probe{write}")
+    for number in range(PROBE_WRITES):
+        client.call(f"PUT {key} probe{number}")
     after = chosen_slots(cluster)
     client.call(f"DELETE {key}")
     grown = [group for group in after if after[group] - before[group] >= PROBE_WRITES]
