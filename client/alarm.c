@@ -6,7 +6,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "wire/buf.h"
 
 struct client_alarm {

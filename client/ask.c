@@ -225,7 +225,7 @@ static void begin_round(struct client_asker *self, struct client_status *results
 static void take_status(struct asked *asked, uint64_t tag, struct client_status *result)
 {
     struct wire_message message;
-    while (client_link_receive(asked->link, &message)) {
+    while (client_link_next(asked->link, &message)) {
         if (message.type == WIRE_MESSAGE_STATUS && message.status.tag == tag) {
             wire_writer_clear(&result->figures);
             wire_write_raw(&result->figures, buf_span(message.payload));
@@ -237,24 +237,16 @@ static void take_status(struct asked *asked, uint64_t tag, struct client_status 
     }
 }
 
-/* Takes what came and sends the question once the link is up. Afterwards nothing is left to be
- * received, so that the link may be slept on. */
+/* Takes what came, and sends the question once the link is up. */
 static void ask_status(struct asked *asked, uint64_t tag, struct client_status *result)
 {
-    bool readable = true;
-    while (readable) {
-        bool up;
-        take_status(asked, tag, result);
-        client_link_look(asked->link, &up, &readable);
-        if (asked->sent && !up && !readable)
-            asked->done = true; /* it went away */
-        if (asked->sent || asked->done || !up)
-            continue;
-        struct wire_message ask = {.type = WIRE_MESSAGE_STATUS_ASK};
-        ask.sender.role = WIRE_ROLE_CLIENT;
-        ask.status_ask.tag = tag;
+    const struct wire_message ask = {
+        .type = WIRE_MESSAGE_STATUS_ASK, .sender.role = WIRE_ROLE_CLIENT, .status_ask.tag = tag};
+    take_status(asked, tag, result);
+    if (asked->sent && !client_link_is_up(asked->link))
+        asked->done = true; /* it went away */
+    if (!asked->sent && !asked->done)
         asked->sent = client_link_send(asked->link, &ask);
-    }
 }
 
 static void wait_for_any(struct client_asker *self, wire_time until)
@@ -262,8 +254,7 @@ static void wait_for_any(struct client_asker *self, wire_time until)
     nfds_t waiting = 0;
     for (size_t i = 0; i < self->count; i++) {
         if (!self->asked[i].done)
-            self->polls[waiting++] = (struct pollfd){
-                .fd = client_link_descriptor(self->asked[i].link), .events = POLLIN};
+            self->polls[waiting++] = client_link_poll(self->asked[i].link);
     }
     wire_time left = until - client_clock();
     int ready = poll(self->polls, waiting, left <= 0 ? 0 : (int)(left / WIRE_MS) + 1);
@@ -340,7 +331,7 @@ static bool take_outcome(struct client_link *link, uint64_t tag, enum wire_admin
 {
     struct wire_message message;
     bool found = false;
-    while (!found && client_link_receive(link, &message)) {
+    while (!found && client_link_next(link, &message)) {
         found = message.type == WIRE_MESSAGE_ADMIN_DONE && message.admin_done.tag == tag &&
                 message.admin_done.outcome < WIRE_ADMIN_OUTCOME_COUNT;
         if (found)
@@ -365,15 +356,11 @@ enum wire_error client_give_order(const struct client_order *order, int64_t time
     bool sent = false, done = false;
     for (wire_time now = client_clock(); link != NULL && !done && now < until;
          now = client_clock()) {
-        bool up, readable;
         done = take_outcome(link, message.admin.tag, outcome);
-        client_link_look(link, &up, &readable);
-        if (!sent && up) {
-            sent = client_link_send(link, &message);
-        } else if (!done && !readable) {
-            struct pollfd news = {.fd = client_link_descriptor(link), .events = POLLIN};
-            poll(&news, 1, (int)((up ? until - now : CONNECT_LOOK) / WIRE_MS) + 1);
-        }
+        sent = sent || client_link_send(link, &message);
+        struct pollfd news = client_link_poll(link);
+        if (!done)
+            poll(&news, 1, (int)((client_link_is_up(link) ? until - now : CONNECT_LOOK) / WIRE_MS) + 1);
     }
     client_link_close(&link, 0);
     return done ? WIRE_OK : WIRE_FAILED;

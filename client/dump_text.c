@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "client/clock.h"
 #include "client/line.h"
-#include "client/link.h"
 #include "wire/error.h"
 #include "wire/say.h"
 

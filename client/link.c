@@ -1,11 +1,8 @@
 #include "client/link.h"
 
-#include <assert.h>
 #include <errno.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "client/alarm.h"
 #include "wire/connection.h"
@@ -21,10 +18,13 @@ enum { BACKLOG_BYTES = WIRE_SESSION_WINDOW * WIRE_COMMAND_BYTES_MAX };
 #define PAUSE_LAST (500 * WIRE_MS)
 
 struct client_link {
-    struct client_alarm *alarm;        /* rings when anything about the link has changed */
+    struct client_alarm *alarm;        /* its own set and clock; NULL: it is in the caller's set */
+    int set;                           /* the epoll set of its socket */
+    void *owner;                       /* what the set reports for it */
     struct wire_dial dial;             /* where it leads */
     struct wire_connection connection; /* closed: it pauses */
     const char *problem;     /* what the system refused in the last round of attempts; NULL: nothing */
+    bool is_starved;         /* the last attempt lacked a descriptor or memory */
     wire_time due;           /* of an attempt: its end, or its beginning; WIRE_NEVER: up */
     wire_time pause;         /* before the next one */
     bool has_news;           /* there may be a whole message in what was received */
@@ -34,17 +34,9 @@ struct client_link {
     uint64_t malformed;      /* dropped */
 };
 
-wire_time client_clock(void)
-{
-    struct timespec time;
-    int failed = clock_gettime(CLOCK_BOOTTIME, &time);
-    assert(!failed);
-    return (wire_time)time.tv_sec * WIRE_SECOND + time.tv_nsec / 1000;
-}
-
 /* --- the connection --------------------------------------------------------------------------- */
 
-static bool is_up(const struct client_link *self)
+bool client_link_is_up(const struct client_link *self)
 {
     return self->connection.zmtp.stage == ZMTP_OPEN && wire_connection_is_open(&self->connection);
 }
@@ -57,7 +49,6 @@ static void rest(struct client_link *self, wire_time now)
         self->due += self->pause;
         self->pause = self->pause * 2 < PAUSE_LAST ? self->pause * 2 : PAUSE_LAST;
     }
-    client_alarm_set(self->alarm, self->due);
 }
 
 /* Why connect refused. */
@@ -71,7 +62,7 @@ static const char *problem_of(int error, const struct wire_ends *ends)
 static void begin(struct client_link *self, wire_time now)
 {
     struct wire_ends ends;
-    self->has_news = self->has_ended = self->is_dry = false;
+    self->has_news = self->has_ended = self->is_dry = self->is_starved = false;
     if (self->dial.count == 0 || self->dial.turn % self->dial.count == 0)
         self->problem = NULL;
     if (!wire_dial_ends(&self->dial, &ends)) {
@@ -79,7 +70,8 @@ static void begin(struct client_link *self, wire_time now)
         rest(self, now);
         return;
     }
-    if (!wire_connection_open(&self->connection, client_alarm_descriptor(self->alarm), NULL, &ends)) {
+    if (!wire_connection_open(&self->connection, self->set, self->owner, &ends)) {
+        self->is_starved = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
         /* A host with several numbers may have IPv6 ones, and this machine no IPv6: that is no trouble. */
         if (self->dial.count == 1 || ends.to.ss_family != AF_INET6)
             self->problem = problem_of(errno, &ends);
@@ -88,7 +80,6 @@ static void begin(struct client_link *self, wire_time now)
     }
     wire_stream_watch(self->connection.stream.descriptor, PROBE_S, PROBES, PROBE_S * PROBES * 1000);
     self->due = now + wire_dial_patience(&self->dial);
-    client_alarm_set(self->alarm, self->due);
 }
 
 static void end(struct client_link *self, wire_time now)
@@ -121,23 +112,27 @@ void client_link_flush(struct client_link *self)
 
 /* --- lifetime --------------------------------------------------------------------------------- */
 
-struct client_link *client_link_open(const char *address)
+struct client_link *client_link_open_in(const char *address, const struct wire_keys *keys, int set, void *owner)
 {
-    return client_link_open_with(address, NULL);
-}
-
-struct client_link *client_link_open_with(const char *address, const struct wire_keys *keys)
-{
-    struct client_alarm *alarm = client_alarm_new();
-    if (alarm == NULL)
-        return NULL;
     struct client_link *self = wire_calloc(1, sizeof *self);
-    self->alarm = alarm;
+    self->set = set;
+    self->owner = owner;
     self->pause = PAUSE_FIRST;
     self->connection.stream.descriptor = -1;
     self->connection.keys = keys;
     wire_dial_begin(&self->dial, address, client_clock());
     begin(self, client_clock());
+    return self;
+}
+
+struct client_link *client_link_open(const char *address)
+{
+    struct client_alarm *alarm = client_alarm_new();
+    if (alarm == NULL)
+        return NULL;
+    struct client_link *self = client_link_open_in(address, NULL, client_alarm_descriptor(alarm), NULL);
+    self->alarm = alarm;
+    client_alarm_set(alarm, self->due);
     return self;
 }
 
@@ -157,7 +152,7 @@ void client_link_close(struct client_link **self_p, int linger_ms)
     *self_p = NULL;
     if (self == NULL)
         return;
-    if (is_up(self))
+    if (client_link_is_up(self))
         linger(self, linger_ms);
     wire_connection_close(&self->connection);
     client_alarm_destroy(&self->alarm);
@@ -165,9 +160,17 @@ void client_link_close(struct client_link **self_p, int linger_ms)
     free(self);
 }
 
-int client_link_descriptor(const struct client_link *self)
+struct pollfd client_link_poll(const struct client_link *self)
 {
-    return client_alarm_descriptor(self->alarm);
+    const struct wire_stream *stream = &self->connection.stream;
+    if (self->alarm != NULL)
+        return (struct pollfd){.fd = self->set, .events = POLLIN};
+    return (struct pollfd){.fd = stream->descriptor, .events = stream->wants_room ? POLLIN | POLLOUT : POLLIN};
+}
+
+wire_time client_link_deadline(const struct client_link *self)
+{
+    return self->due;
 }
 
 uint64_t client_link_malformed(const struct client_link *self)
@@ -178,6 +181,11 @@ uint64_t client_link_malformed(const struct client_link *self)
 const char *client_link_problem(const struct client_link *self)
 {
     return self->problem;
+}
+
+bool client_link_is_starved(const struct client_link *self)
+{
+    return self->is_starved;
 }
 
 enum zmtp_refusal client_link_refusal(const struct client_link *self)
@@ -201,14 +209,14 @@ static bool next(struct client_link *self, struct wire_message *message)
         self->malformed++;
         event = ZMTP_BAD;
     }
-    if (!is_up(self) && event == ZMTP_NOTHING)
+    if (!client_link_is_up(self) && event == ZMTP_NOTHING)
         client_link_flush(self); /* the next step of a handshake */
     self->has_ended |= event == ZMTP_BAD;
     self->has_news = event == ZMTP_MESSAGE;
     return self->has_news;
 }
 
-bool client_link_receive(struct client_link *self, struct wire_message *message)
+static bool receive(struct client_link *self, struct wire_message *message)
 {
     if (!wire_connection_is_open(&self->connection))
         return false;
@@ -218,17 +226,6 @@ bool client_link_receive(struct client_link *self, struct wire_message *message)
     return self->has_news && next(self, message);
 }
 
-/* The peer greets, and says nothing else unasked. */
-static void hear_greeting(struct client_link *self)
-{
-    struct wire_message early;
-    if (!next(self, &early))
-        return;
-    wire_message_clear(&early);
-    self->malformed++;
-    self->has_ended = true;
-}
-
 static void note_up(struct client_link *self)
 {
     self->due = WIRE_NEVER;
@@ -236,40 +233,36 @@ static void note_up(struct client_link *self)
     wire_dial_up(&self->dial);
 }
 
-static void look_at_connection(struct client_link *self)
+/* Takes note of a connection that came up or ended, and begins the next attempt when that is due. */
+static void look(struct client_link *self)
 {
+    bool is_open = wire_connection_is_open(&self->connection);
     client_link_flush(self);
-    if (!self->has_news)
-        fill(self);
     self->is_dry = false; /* from here on its descriptor tells */
-    if (!is_up(self) && self->has_news)
-        hear_greeting(self);
-    if (is_up(self) && self->due != WIRE_NEVER)
+    if (client_link_is_up(self) && self->due != WIRE_NEVER)
         note_up(self);
-}
-
-void client_link_look(struct client_link *self, bool *up, bool *readable)
-{
-    wire_time now = 0;
-    if (wire_connection_is_open(&self->connection))
-        look_at_connection(self);
-    bool is_over = wire_connection_is_open(&self->connection) && self->has_ended && !self->has_news;
-    if (is_over || self->due != WIRE_NEVER)
-        now = client_clock();
-    if (is_over || (now >= self->due && wire_connection_is_open(&self->connection)))
+    wire_time now = self->has_ended || self->due != WIRE_NEVER ? client_clock() : 0;
+    if (is_open && (self->has_ended || now >= self->due))
         end(self, now);
     if (now >= self->due)
         begin(self, now);
-    client_alarm_set(self->alarm, self->due); /* it may have rung for an earlier moment, and would go on */
-    *up = is_up(self);
-    *readable = self->has_news;
+    if (self->alarm != NULL) /* it may have rung for an earlier moment, and would go on */
+        client_alarm_set(self->alarm, self->due);
+}
+
+bool client_link_next(struct client_link *self, struct wire_message *message)
+{
+    if (receive(self, message))
+        return true;
+    look(self);
+    return false;
 }
 
 /* --- sending ---------------------------------------------------------------------------------- */
 
 bool client_link_write(struct client_link *self, const struct wire_message *message)
 {
-    if (!is_up(self) || self->has_ended || self->connection.stream.out.size > BACKLOG_BYTES)
+    if (!client_link_is_up(self) || self->has_ended || self->connection.stream.out.size > BACKLOG_BYTES)
         return false;
     wire_connection_send(&self->connection, message, &self->room);
     return true;

@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -30,9 +29,10 @@ enum peer_state {
 
 /* What a link leads to. */
 struct peer {
+    struct client_source source;         /* first: the epoll set reports it */
     struct client_endpoint endpoint;     /* as the core names it */
     char address[WIRE_ADDRESS_TEXT_MAX]; /* as it was when the link was opened */
-    struct client_link *link;            /* NULL: out of sockets when it was last needed; DOWN */
+    struct client_link *link;            /* NULL: there was no epoll set when it was last needed; DOWN */
     enum peer_state state;               /* see above */
     wire_time opened;                    /* when */
     bool is_quiet;                       /* nothing was there when it was last looked at: its descriptor tells of what
@@ -45,34 +45,45 @@ struct peer {
 struct client_net {
     struct client_core *core;        /* who decides */
     struct client_out out;           /* what it wants done */
-    struct peer *peers;              /* in no order */
+    struct peer **peers;             /* in no order; each owned */
     size_t peer_count;               /* how many */
     struct pollfd *polls;            /* a place for each peer and the watched descriptor */
     struct client_done *dones;       /* ended calls that nobody took yet, oldest first; owned */
     size_t done_count;               /* how many */
     size_t done_room;                /* room at dones */
-    struct client_alarm *alarm;      /* for an event loop of the caller; NULL until it asks */
+    int set;                         /* the epoll set of all sockets; -1: there is none yet */
+    void *owner;                     /* of a caller's set: see client_source */
+    struct client_alarm *alarm;      /* else the own set, with a clock; NULL until it is needed */
+    bool is_looped;                  /* an event loop of the caller waits on the alarm */
     bool more;                       /* the last round of work left some for another one */
     struct client_net_config config; /* notice and watch; the rest is not kept */
     enum client_trouble said;        /* what was said last; NONE: that all is well */
     wire_time said_at;               /* when */
     wire_time said_since;            /* since when, as it was said */
+    const char *shortage;            /* see client_net_shortage */
     char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* see client_net_refusal */
 };
 
 /* --- lifetime --------------------------------------------------------------------------------- */
 
-struct client_net *client_net_new(const struct client_net_config *config)
+struct client_net *client_net_new_in(const struct client_net_config *config, int set, void *owner)
 {
     struct client_net *self = wire_calloc(1, sizeof *self);
     self->config = *config;
-    struct client_core_config core = config->core;
-    ssize_t size = getrandom(&core.seed, sizeof core.seed, 0);
-    assert(size == sizeof core.seed);
-    self->core = client_core_new(&core);
     self->config.core = (struct client_core_config){0};
+    self->core = client_core_new(&config->core);
     self->polls = wire_alloc(sizeof *self->polls);
+    self->set = set;
+    self->owner = owner;
     return self;
+}
+
+struct client_net *client_net_new(const struct client_net_config *config)
+{
+    struct client_net_config seeded = *config;
+    ssize_t size = getrandom(&seeded.core.seed, sizeof seeded.core.seed, 0);
+    assert(size == sizeof seeded.core.seed);
+    return client_net_new_in(&seeded, -1, NULL);
 }
 
 static void drop_held(struct peer *peer)
@@ -99,11 +110,13 @@ void client_net_destroy(struct client_net **self_p)
     if (self == NULL)
         return;
     wire_time now = client_clock();
-    client_alarm_destroy(&self->alarm);
     client_core_close(self->core, now, &self->out);
     carry_out(self, now);
-    for (size_t i = 0; i < self->peer_count; i++)
-        peer_close(&self->peers[i], GOODBYE_MS);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        peer_close(self->peers[i], GOODBYE_MS);
+        free(self->peers[i]);
+    }
+    client_alarm_destroy(&self->alarm);
     for (size_t i = 0; i < self->done_count; i++)
         buf_unref(&self->dones[i].result);
     client_out_free(&self->out);
@@ -119,6 +132,11 @@ const struct client_core *client_net_core(const struct client_net *self)
     return self->core;
 }
 
+const char *client_net_shortage(const struct client_net *self)
+{
+    return self->shortage;
+}
+
 const char *client_net_refusal(const struct client_net *self)
 {
     return self->refusal;
@@ -126,28 +144,30 @@ const char *client_net_refusal(const struct client_net *self)
 
 /* --- peers ------------------------------------------------------------------------------------ */
 
-static void alarm_add(struct client_net *self, const struct peer *peer)
+/* Makes the own epoll set, unless there is a set. False: the process is out of descriptors. */
+static bool make_set(struct client_net *self)
 {
-    if (self->alarm != NULL && peer->link != NULL)
-        client_alarm_add(self->alarm, client_link_descriptor(peer->link));
+    if (self->set < 0 && (self->alarm = client_alarm_new()) != NULL)
+        self->set = client_alarm_descriptor(self->alarm);
+    return self->set >= 0;
 }
 
 static void peer_open(struct client_net *self, struct peer *peer, const char *address, wire_time now)
 {
     snprintf(peer->address, sizeof peer->address, "%s", address);
-    peer->link = client_link_open_with(address, self->config.keys);
+    peer->link = make_set(self) ? client_link_open_in(address, self->config.keys, self->set, peer) : NULL;
     peer->state = peer->link == NULL ? PEER_DOWN : PEER_OPENING;
     peer->opened = now;
-    alarm_add(self, peer);
 }
 
 static struct peer *peer_add(struct client_net *self, struct client_endpoint endpoint)
 {
     size_t count = ++self->peer_count;
-    self->peers = wire_realloc(self->peers, count * sizeof *self->peers);
+    self->peers = wire_realloc(self->peers, count * sizeof(struct peer *));
     self->polls = wire_realloc(self->polls, (count + 1) * sizeof *self->polls);
-    self->peers[count - 1] = (struct peer){.endpoint = endpoint};
-    return &self->peers[count - 1];
+    self->peers[count - 1] = wire_alloc(sizeof(struct peer));
+    *self->peers[count - 1] = (struct peer){.source.owner = self->owner, .endpoint = endpoint};
+    return self->peers[count - 1];
 }
 
 static void peer_refuse_held(struct client_net *self, struct peer *peer, wire_time now)
@@ -164,21 +184,18 @@ static struct peer *peer_find(struct client_net *self, struct client_endpoint en
     const char *address = client_core_address(self->core, endpoint);
     struct peer *peer = NULL;
     for (size_t i = 0; i < self->peer_count && peer == NULL; i++) {
-        struct peer *other = &self->peers[i];
+        struct peer *other = self->peers[i];
         if (other->endpoint.group == endpoint.group && other->endpoint.replica == endpoint.replica)
             peer = other;
     }
     if (address == NULL)
         return NULL;
-    if (peer == NULL) {
+    if (peer == NULL)
         peer = peer_add(self, endpoint);
+    if (peer->link == NULL) {
         peer_open(self, peer, address, now);
-    } else if (peer->link == NULL) {
-        peer_open(self, peer, address, now); /* perhaps there are sockets again */
     } else if (strcmp(peer->address, address) != 0) {
         peer_refuse_held(self, peer, now);
-        if (self->alarm != NULL)
-            client_alarm_remove(self->alarm, client_link_descriptor(peer->link));
         peer_close(peer, 0);
         client_core_lost(self->core, now, endpoint, &self->out);
         peer_open(self, peer, address, now);
@@ -232,7 +249,7 @@ static void judge_refusal(struct client_net *self, const struct peer *peer, wire
     uint32_t group = peer->endpoint.group;
     size_t refusing = 0;
     for (size_t i = 0; i < self->peer_count; i++)
-        refusing += self->peers[i].endpoint.group == group && refusal_of(&self->peers[i]) != ZMTP_NOT_REFUSED;
+        refusing += self->peers[i]->endpoint.group == group && refusal_of(self->peers[i]) != ZMTP_NOT_REFUSED;
     struct client_endpoint beyond = {group, (wire_replica)(2 * refusing - 1)};
     if (self->config.waits_for_key || client_core_address(self->core, beyond) != NULL)
         return;
@@ -240,24 +257,19 @@ static void judge_refusal(struct client_net *self, const struct peer *peer, wire
     client_core_shut_out(self->core, now, group, &self->out);
 }
 
-/* Takes note of what became of the link. True if there is something to receive, or may be. */
+/* Takes note of what became of a link that has nothing more to receive. True: another round is due. */
 static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
 {
-    bool up, readable;
-    client_link_look(peer->link, &up, &readable);
-    peer->is_quiet = !readable;
-    if (readable)
-        return true; /* an answer that came before the connection broke still counts */
+    bool up = client_link_is_up(peer->link);
     if (up && peer->state != PEER_UP) {
         peer->state = PEER_UP;
         peer_flush_held(self, peer, now);
     } else if (!up && peer->state == PEER_UP) {
-        struct client_endpoint endpoint = peer->endpoint;
         peer->state = PEER_DOWN;
-        /* What has not left yet is refused first, else it would count as lost. May move the peers. */
+        /* What has not left yet is refused first, else it would count as lost. */
         carry_out(self, now);
-        client_core_lost(self->core, now, endpoint, &self->out);
-        return true; /* as above */
+        client_core_lost(self->core, now, peer->endpoint, &self->out);
+        return true;
     } else if (!up && peer->state == PEER_OPENING &&
                (now - peer->opened >= OPENING_TIME || refusal_of(peer) != ZMTP_NOT_REFUSED)) {
         peer->state = PEER_DOWN;
@@ -265,18 +277,23 @@ static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
     }
     if (refusal_of(peer) != ZMTP_NOT_REFUSED)
         judge_refusal(self, peer, now);
+    if (client_link_is_starved(peer->link) && self->shortage == NULL)
+        self->shortage = client_link_problem(peer->link);
     return false;
 }
 
-static void peer_receive(struct client_net *self, struct peer *peer, wire_time now)
+/* True: there may be more. An answer that came before the connection broke still counts. */
+static bool peer_receive(struct client_net *self, struct peer *peer, wire_time now)
 {
     struct wire_message message;
     for (int i = 0; i < DRAIN_MESSAGES; i++) {
-        if (!client_link_receive(peer->link, &message))
-            return;
+        peer->is_quiet = !client_link_next(peer->link, &message);
+        if (peer->is_quiet)
+            return false;
         client_core_receive(self->core, now, peer->endpoint, &message, &self->out);
         wire_message_clear(&message);
     }
+    return true;
 }
 
 /* --- effects ---------------------------------------------------------------------------------- */
@@ -357,7 +374,7 @@ static void name_missing(const struct client_net *self, uint32_t group, char *te
     size_t used = 0;
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
-        const struct peer *peer = &self->peers[i];
+        const struct peer *peer = self->peers[i];
         if (peer->endpoint.group == group && peer->state == PEER_DOWN && used < size)
             used += (size_t)snprintf(text + used, size - used, "%s%s", used == 0 ? "; nothing answers at " : ",",
                                      peer->address);
@@ -372,7 +389,7 @@ static void name_problems(const struct client_net *self, uint32_t group, char *t
     size_t used = 0;
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
-        const struct peer *peer = &self->peers[i];
+        const struct peer *peer = self->peers[i];
         const char *problem = peer->link == NULL ? "no descriptors left" : client_link_problem(peer->link);
         if (peer->endpoint.group == group && peer->state == PEER_DOWN && problem != NULL && used < size)
             used += (size_t)snprintf(text + used, size - used, "; %s: %s", peer->address, problem);
@@ -384,8 +401,8 @@ static void name_refusal(const struct client_net *self, uint32_t group, char *te
 {
     char line[WIRE_KEYS_PROBLEM_BYTES];
     for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].endpoint.group == group && refusal_of(&self->peers[i]) != ZMTP_NOT_REFUSED) {
-            explain_refusal(self, &self->peers[i], line);
+        if (self->peers[i]->endpoint.group == group && refusal_of(self->peers[i]) != ZMTP_NOT_REFUSED) {
+            explain_refusal(self, self->peers[i], line);
             snprintf(text, size, "; %s", line);
             return;
         }
@@ -446,55 +463,53 @@ static bool rests(const struct peer *peer)
     return peer->link == NULL || (peer->state == PEER_UP && peer->is_quiet);
 }
 
-/* One question to the system for all links that are quiet. */
-static void find_awake(struct client_net *self)
-{
-    nfds_t count = 0;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].link != NULL && rests(&self->peers[i]))
-            self->polls[count++] =
-                (struct pollfd){.fd = client_link_descriptor(self->peers[i].link), .events = POLLIN};
-    }
-    bool is_known = count == 0 || poll(self->polls, count, 0) >= 0;
-    count = 0;
-    for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].link != NULL && rests(&self->peers[i]))
-            self->peers[i].is_quiet = is_known && self->polls[count++].revents == 0;
-    }
-}
-
 /* One round over everything that may have changed. True if something did and another round is due.
  */
 static bool work(struct client_net *self, wire_time now)
 {
     bool more = false;
     for (size_t i = 0; i < self->peer_count; i++) {
-        struct peer *peer = &self->peers[i];
-        if (rests(peer))
-            continue;
-        peer_receive(self, peer, now);
-        more |= peer_look(self, peer, now);
+        if (!rests(self->peers[i]))
+            more |= peer_receive(self, self->peers[i], now) || peer_look(self, self->peers[i], now);
     }
     if (client_core_deadline(self->core) <= now)
         client_core_wake(self->core, now, &self->out);
     carry_out(self, now);
     for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].link != NULL)
-            client_link_flush(self->peers[i].link);
+        if (self->peers[i]->link != NULL)
+            client_link_flush(self->peers[i]->link);
     }
     say_change(self, now);
     return more;
 }
 
-static wire_time earliest(const struct client_net *self, wire_time until)
+void client_net_rouse(struct client_source *source)
+{
+    ((struct peer *)source)->is_quiet = false;
+}
+
+void client_net_work(struct client_net *self)
+{
+    while (work(self, client_clock()))
+        continue;
+}
+
+static wire_time earlier(wire_time one, wire_time other)
+{
+    return one < other ? one : other;
+}
+
+wire_time client_net_deadline(const struct client_net *self)
 {
     wire_time deadline = client_core_deadline(self->core);
     for (size_t i = 0; i < self->peer_count; i++) {
-        const struct peer *peer = &self->peers[i];
-        if (peer->state == PEER_OPENING && peer->opened + OPENING_TIME < deadline)
-            deadline = peer->opened + OPENING_TIME;
+        const struct peer *peer = self->peers[i];
+        if (peer->link != NULL)
+            deadline = earlier(deadline, client_link_deadline(peer->link));
+        if (peer->state == PEER_OPENING)
+            deadline = earlier(deadline, peer->opened + OPENING_TIME);
     }
-    return deadline < until ? deadline : until;
+    return deadline;
 }
 
 /* Milliseconds from now to then, rounded up; -1: for ever. */
@@ -508,26 +523,30 @@ static int poll_time(wire_time now, wire_time then)
     return ms > INT32_MAX ? INT32_MAX : (int)ms;
 }
 
-/* Sleeps until something happens, and notes to which links. False: the watched descriptor hung up. */
-static bool sleep_until(struct client_net *self, wire_time now, wire_time then)
+static struct pollfd poll_of(const struct peer *peer)
+{
+    return peer->link == NULL ? (struct pollfd){.fd = -1} : client_link_poll(peer->link);
+}
+
+/* Sleeps until something happens, for at most so long, and notes to which links. False: the watched
+ * descriptor hung up. Peers without a socket are left out: poll takes no more entries than the
+ * process may have descriptors. */
+static bool sleep_for(struct client_net *self, int timeout_ms)
 {
     nfds_t count = 0;
     for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].link != NULL)
-            self->polls[count++] = (struct pollfd){
-                .fd = client_link_descriptor(self->peers[i].link), .events = POLLIN};
+        self->polls[count] = poll_of(self->peers[i]);
+        count += self->polls[count].fd >= 0;
     }
-    nfds_t watched = count;
-    if (self->config.watch)
-        self->polls[count++] = (struct pollfd){.fd = self->config.watched};
-    int ready = poll(self->polls, count, poll_time(now, then));
+    self->polls[count] = (struct pollfd){.fd = self->config.watched};
+    int ready = poll(self->polls, count + self->config.watch, timeout_ms);
     assert(ready >= 0 || errno == EINTR);
     count = 0;
     for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i].link != NULL)
-            self->peers[i].is_quiet = ready >= 0 && self->polls[count++].revents == 0;
+        if (poll_of(self->peers[i]).fd >= 0 && (self->polls[count++].revents != 0 || ready < 0))
+            self->peers[i]->is_quiet = false;
     }
-    return !(ready > 0 && self->config.watch && self->polls[watched].revents != 0);
+    return self->polls[count].revents == 0;
 }
 
 bool client_net_take(struct client_net *self, struct client_done *done)
@@ -543,7 +562,7 @@ bool client_net_take(struct client_net *self, struct client_done *done)
 enum client_net_event client_net_wait(struct client_net *self, wire_time until,
                                       struct client_done *done)
 {
-    find_awake(self);
+    sleep_for(self, 0); /* a result that is there goes before a hang-up */
     for (;;) {
         wire_time now = client_clock();
         self->more = work(self, now);
@@ -551,7 +570,7 @@ enum client_net_event client_net_wait(struct client_net *self, wire_time until,
             return CLIENT_NET_DONE;
         if (now >= until)
             return CLIENT_NET_LATE;
-        if (!self->more && !sleep_until(self, now, earliest(self, until)))
+        if (!self->more && !sleep_for(self, poll_time(now, earlier(until, client_net_deadline(self)))))
             return CLIENT_NET_HUNG;
     }
 }
@@ -560,18 +579,14 @@ enum client_net_event client_net_wait(struct client_net *self, wire_time until,
 
 int client_net_descriptor(struct client_net *self)
 {
-    if (self->alarm == NULL) {
-        self->alarm = client_alarm_new();
-        for (size_t i = 0; i < self->peer_count; i++)
-            alarm_add(self, &self->peers[i]);
-    }
-    return self->alarm == NULL ? -1 : client_alarm_descriptor(self->alarm);
+    self->is_looped = make_set(self);
+    return self->set;
 }
 
 void client_net_arm(struct client_net *self, bool at_once)
 {
-    if (self->alarm == NULL)
+    if (!self->is_looped)
         return;
     bool due = at_once || self->more || self->out.count > 0 || self->done_count > 0;
-    client_alarm_set(self->alarm, due ? 0 : earliest(self, WIRE_NEVER));
+    client_alarm_set(self->alarm, due ? 0 : client_net_deadline(self));
 }

@@ -1,5 +1,6 @@
 /* A client core over real connections: the shell that carries out what core.h wants done. One
- * thread at a time. Under it are links (link.h), one per endpoint, opened when first needed.
+ * thread at a time. Under it are links (link.h), one per endpoint, opened when first needed. Their
+ * sockets share one epoll set: its own, or that of a caller who drives many clients in one thread.
  *
  * A link that is being opened holds what is sent over it, for a moment; one that was lost or did
  * not come up takes nothing until it is up again, so that the core goes on to the next
@@ -7,11 +8,12 @@
 #ifndef MADKV_CLIENT_NET_H
 #define MADKV_CLIENT_NET_H
 
+#include "client/clock.h"
 #include "client/core_watch.h"
 #include "wire/keys.h"
 
 struct client_net_config {
-    struct client_core_config core; /* its seed is ignored: a random one is taken */
+    struct client_core_config core; /* client_net_new takes a random seed in place of this one */
     /* Called with a line for people, without its end, when trouble lasts, changes or is over. NULL:
      * nobody wants to know. */
     void (*notice)(void *argument, const char *line);
@@ -59,6 +61,26 @@ int client_net_descriptor(struct client_net *self);
 /* Sets that descriptor's clock, if there is one. at_once: the caller has work of its own. */
 void client_net_arm(struct client_net *self, bool at_once);
 
+/* --- in the caller's epoll set: in place of client_net_wait and the descriptor ------------------- */
+
+/* The set reports a pointer to this for each socket. */
+struct client_source {
+    void *owner; /* as it was given */
+};
+
+/* The set outlives it. */
+struct client_net *client_net_new_in(const struct client_net_config *config, int set, void *owner);
+/* The set has reported that socket: the next client_net_work reads it. */
+void client_net_rouse(struct client_source *source);
+/* Receives, sends, and does all else that is due; never waits. client_net_take gives the calls that ended. */
+void client_net_work(struct client_net *self);
+/* When client_net_work is due, even if the set reports nothing; WIRE_NEVER: it is not. */
+wire_time client_net_deadline(const struct client_net *self);
+
+/* --- how things stand -------------------------------------------------------------------------- */
+
+/* The system's words, if it has ever lacked a descriptor or memory for a socket; else NULL. */
+const char *client_net_shortage(const struct client_net *self);
 /* Why calls last failed with CLIENT_REASON_KEY: a line that names the file and the remedy. */
 const char *client_net_refusal(const struct client_net *self);
 

@@ -22,8 +22,8 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "client/clock.h"
 #include "client/line.h"
-#include "client/link.h"
 #include "client/show.h"
 #include "client/state.h"
 #include "client/watch.h"

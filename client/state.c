@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "client/ask.h"
-#include "client/link.h"
+#include "client/clock.h"
 #include "wire/address.h"
 #include "wire/figures.h"
 #include "wire/map.h"

@@ -44,7 +44,7 @@ static void close_line(struct outlet *self, struct line *line)
 {
     drop_held(line);
     if (line->link != NULL)
-        client_alarm_remove(self->alarm, client_link_descriptor(line->link));
+        client_alarm_remove(self->alarm, client_link_poll(line->link).fd);
     client_link_close(&line->link, 0);
 }
 
@@ -55,7 +55,7 @@ static void open_line(struct outlet *self, struct line *line, const char *addres
     line->awake = true;
     line->was_up = false;
     if (line->link != NULL)
-        client_alarm_add(self->alarm, client_link_descriptor(line->link));
+        client_alarm_add(self->alarm, client_link_poll(line->link).fd);
 }
 
 static struct line *find(struct outlet *self, struct client_endpoint to)
@@ -131,8 +131,8 @@ static void wake_lines(struct outlet *self)
     {
         if (line->awake && line->link != NULL)
             return;
-        int descriptor = line->link == NULL ? -1 : client_link_descriptor(line->link);
-        self->polls[count++] = (struct pollfd){.fd = descriptor, .events = POLLIN};
+        self->polls[count++] =
+            line->link == NULL ? (struct pollfd){.fd = -1} : client_link_poll(line->link);
     }
     if (count == 0 || poll(self->polls, count, 0) <= 0)
         return;
@@ -146,13 +146,9 @@ static void wake_lines(struct outlet *self)
 /* False: nothing has come, and its descriptor tells of what will. */
 static bool look(struct line *line, struct wire_message *message)
 {
-    bool up = false, readable = true;
-    while (readable) {
-        if (client_link_receive(line->link, message))
-            return true;
-        client_link_look(line->link, &up, &readable);
-    }
-    if (up && !line->was_up) {
+    if (client_link_next(line->link, message))
+        return true;
+    if (client_link_is_up(line->link) && !line->was_up) {
         send_held(line);
         return false; /* still awake */
     }

@@ -1,5 +1,7 @@
 #include "wire/connection.h"
 
+#include <assert.h>
+
 #include "wire/zmtp_keys.h"
 
 const struct wire_keys *wire_connection_keys(const struct wire_connection *self)
@@ -44,16 +46,13 @@ void wire_connection_close(struct wire_connection *self)
     }
     zmtp_keys_end(&self->zmtp);
     wire_stream_close(&self->stream);
-    wire_writer_free(&self->held);
 }
 
 void wire_connection_send(struct wire_connection *self, const struct wire_message *message,
                           struct wire_writer *room)
 {
-    if (self->zmtp.stage == ZMTP_OPEN)
-        zmtp_send(&self->zmtp, message, room, &self->stream.out);
-    else
-        zmtp_write_message(message, room, &self->held);
+    assert(self->zmtp.stage == ZMTP_OPEN);
+    zmtp_send(&self->zmtp, message, room, &self->stream.out);
 }
 
 enum zmtp_event wire_connection_next(struct wire_connection *self, struct wire_message *message)
@@ -62,9 +61,5 @@ enum zmtp_event wire_connection_next(struct wire_connection *self, struct wire_m
     struct span rest = wire_stream_rest(stream);
     enum zmtp_event event = zmtp_read(&self->zmtp, &rest, &stream->out, message);
     stream->in_read = stream->in.size - rest.size;
-    if (self->zmtp.stage == ZMTP_OPEN && self->held.size > 0) {
-        zmtp_send_written(&self->zmtp, wire_writer_span(&self->held), &stream->out);
-        wire_writer_free(&self->held);
-    }
     return event;
 }

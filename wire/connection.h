@@ -12,7 +12,6 @@
 struct wire_connection {
     struct wire_stream stream; /* flush and fill it */
     struct zmtp zmtp;          /* how far the peer is */
-    struct wire_writer held;   /* messages for a peer that is not ready for them yet */
     const struct wire_keys *keys; /* the owner's, which outlive it; NULL: wire_keys_default */
     size_t way;                /* of those keys; their count: plain. Closed and not 0: open it again at once */
     enum zmtp_refusal refusal; /* while it is closed: why the peer took none of the ways */
@@ -31,7 +30,7 @@ static inline bool wire_connection_is_open(const struct wire_connection *self)
     return wire_stream_is_open(&self->stream);
 }
 
-/* Appends a message to what is to be sent. `room` is scratch space. */
+/* Appends a message to what is to be sent, once the handshake is over. `room` is scratch space. */
 void wire_connection_send(struct wire_connection *self, const struct wire_message *message,
                           struct wire_writer *room);
 /* The next message among what was received; see zmtp_read. */

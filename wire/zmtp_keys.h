@@ -27,7 +27,7 @@ void zmtp_keys_end(struct zmtp *self);
 /* Appends a message for an open connection, plain or not. `room` is scratch space. */
 void zmtp_send(struct zmtp *self, const struct wire_message *message, struct wire_writer *room,
                struct wire_writer *out);
-/* Likewise, messages that zmtp_write_message wrote before the connection was open. */
+/* Likewise, frames as they are: the fuzzer seals frames that are no message. */
 void zmtp_send_written(struct zmtp *self, struct span frames, struct wire_writer *out);
 
 /* Of an open connection with keys at a door: the client's public key, and whether the client knows

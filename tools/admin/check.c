@@ -1,7 +1,7 @@
 /* madkv-admin check: reads all of a backup and compares every checksum, without a cluster. */
 #include <stdlib.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/admin/admin.h"
 #include "tools/admin/archive.h"
 #include "tools/admin/summary.h"

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "client/ask.h"
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/admin/admin.h"
 #include "wire/figures.h"
 #include "wire/json.h"

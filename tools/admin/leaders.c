@@ -115,15 +115,13 @@ static bool look(struct leaders *self, uint32_t partition, const struct wire_req
 {
     struct leader *leader = &self->leaders[partition];
     struct wire_message m;
-    bool up = false, readable = false, knows = true;
+    bool knows = true;
     if (leader->link == NULL)
         leader->link = client_link_open(
             self->map->servers[partition * self->map->server_rf + leader->replica].address);
     if (leader->link == NULL)
         return true; /* out of sockets: perhaps some are free later */
-    client_link_look(leader->link, &up, &readable);
-    while (readable && !leader->answered && knows && leader->link != NULL &&
-           client_link_receive(leader->link, &m)) {
+    while (!leader->answered && knows && leader->link != NULL && client_link_next(leader->link, &m)) {
         if (m.type == WIRE_MESSAGE_REPLY && m.reply.tag == request->tag)
             knows = take_reply(self, leader, &m.reply, number);
         wire_message_clear(&m);
@@ -131,7 +129,7 @@ static bool look(struct leaders *self, uint32_t partition, const struct wire_req
     wire_time now = client_clock();
     if (leader->answered || !knows || leader->link == NULL)
         return knows;
-    if (up && !leader->sent && now >= leader->not_before)
+    if (client_link_is_up(leader->link) && !leader->sent && now >= leader->not_before)
         send_call(self, partition, *request);
     else if (now - leader->since > ANSWER_TIME)
         turn_to(leader, (wire_replica)((leader->replica + 1) % self->map->server_rf), now);

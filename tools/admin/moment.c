@@ -186,8 +186,7 @@ static void wait_for_any(const struct taking *self)
     nfds_t open = 0;
     for (uint32_t i = 0; i < self->count; i++)
         if (self->streams[i].state < STREAM_DONE)
-            links[open++] = (struct pollfd){.fd = client_link_descriptor(self->streams[i].link),
-                                            .events = POLLIN};
+            links[open++] = client_link_poll(self->streams[i].link);
     poll(links, open, LOOK_MS);
 }
 

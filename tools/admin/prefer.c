@@ -4,7 +4,7 @@
 #include <strings.h>
 
 #include "client/ask.h"
-#include "client/link.h"
+#include "client/clock.h"
 #include "smr/quest.h"
 #include "tools/admin/seats.h"
 #include "wire/json.h"

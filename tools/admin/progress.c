@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/admin/replicas.h"
 #include "tools/admin/survey.h"
 #include "wire/json.h"

@@ -5,7 +5,6 @@
 #include <stdio.h>
 
 #include "client/ask.h"
-#include "client/link.h"
 #include "tools/admin/launch.h"
 #include "wire/json.h"
 #include "wire/say.h"

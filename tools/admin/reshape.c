@@ -7,7 +7,7 @@
 #include <strings.h>
 
 #include "client/ask.h"
-#include "client/link.h"
+#include "client/clock.h"
 #include "smr/quest.h"
 #include "tools/admin/launch.h"
 #include "wire/json.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/admin/progress.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/gather.h"

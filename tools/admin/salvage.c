@@ -6,7 +6,7 @@
 #include <time.h>
 
 #include "actors/random.h"
-#include "client/link.h"
+#include "client/clock.h"
 #include "server/kv_founding.h"
 #include "server/kv_machine.h"
 #include "server/kv_store.h"

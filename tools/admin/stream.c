@@ -175,13 +175,12 @@ static void ask_status(struct stream *self, wire_time now)
 void stream_work(struct stream *self, wire_time *next_at, uint64_t rate)
 {
     struct wire_message m;
-    bool up = false, readable = false;
-    client_link_look(self->link, &up, &readable);
-    while (readable && self->state < STREAM_DONE && client_link_receive(self->link, &m)) {
+    while (self->state < STREAM_DONE && client_link_next(self->link, &m)) {
         take(self, &m, next_at, rate);
         wire_message_clear(&m);
     }
     wire_time now = client_clock();
+    bool up = client_link_is_up(self->link);
     if (self->state >= STREAM_DONE)
         return;
     if (up && now >= self->look_at)

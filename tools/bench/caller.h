@@ -1,5 +1,5 @@
-/* Who makes the calls of one client of a run. There are two kinds: a client core over connections
- * of its own (client.h), and a program that is given calls on its stdin and answers on its stdout
+/* Who makes the calls of one client of a run. There are two kinds: a client of the library
+ * (client.h), and a program that is given calls on its stdin and answers on its stdout
  * (pipe.h). A worker drives many of them, of either kind, in one thread and one epoll set, and need
  * not know which.
  *
@@ -9,19 +9,15 @@
 #ifndef MADKV_TOOLS_BENCH_CALLER_H
 #define MADKV_TOOLS_BENCH_CALLER_H
 
-#include "client/core.h"
+#include "client/net.h"
 
 struct bench_caller;
-
-/* What an epoll set reports: the first member of whatever a caller adds to one. */
-struct bench_source {
-    struct bench_caller *caller; /* whose */
-};
 
 /* Called for every call that ended, at the time given. The result is taken away afterwards. */
 typedef void bench_done_fn(void *argument, const struct client_done *done, wire_time now);
 
-/* Makes a client of a kind; its connections or pipes join the epoll set. `done` is told of every call that ended,
+/* Makes a client of a kind; its connections or pipes join the epoll set, which reports for each a
+ * client_source whose owner is the caller. `done` is told of every call that ended,
  * with `argument` first. NULL: the system refuses; errno says why. */
 typedef struct bench_caller *bench_open_fn(const void *opener, int epoll, bench_done_fn *done,
                                            void *argument);
@@ -31,13 +27,13 @@ typedef struct bench_caller *bench_open_fn(const void *opener, int epoll, bench_
 struct bench_caller_class {
     uint64_t (*submit)(struct bench_caller *self, wire_time now, const struct client_call *call);
     void (*settle)(struct bench_caller *self, wire_time now);
-    void (*ready)(struct bench_source *source, uint32_t events, wire_time now);
+    void (*ready)(struct client_source *source, uint32_t events, wire_time now);
     void (*wake)(struct bench_caller *self, wire_time now);
     wire_time (*deadline)(const struct bench_caller *self);
     uint64_t (*retries)(const struct bench_caller *self);
     struct client_health (*health)(const struct bench_caller *self);
     const char *(*trouble)(const struct bench_caller *self);
-    void (*destroy)(struct bench_caller *self, wire_time now);
+    void (*destroy)(struct bench_caller *self);
 };
 
 /* The first member of every kind. */
@@ -59,9 +55,10 @@ static inline void bench_caller_settle(struct bench_caller *self, wire_time now)
 }
 
 /* The epoll set reports `source`, which is its caller's. */
-static inline void bench_caller_ready(struct bench_source *source, uint32_t events, wire_time now)
+static inline void bench_caller_ready(struct client_source *source, uint32_t events, wire_time now)
 {
-    source->caller->class->ready(source, events, now);
+    const struct bench_caller *self = source->owner;
+    self->class->ready(source, events, now);
 }
 
 /* The deadline has passed. */
@@ -96,15 +93,12 @@ static inline const char *bench_caller_trouble(const struct bench_caller *self)
 }
 
 /* Drops unfinished calls; waits for nobody but a program of its own, and for that one not long. */
-static inline void bench_caller_destroy(struct bench_caller **self_p, wire_time now)
+static inline void bench_caller_destroy(struct bench_caller **self_p)
 {
     struct bench_caller *self = *self_p;
     *self_p = NULL;
     if (self != NULL)
-        self->class->destroy(self, now);
+        self->class->destroy(self);
 }
-
-/* Microseconds since some moment, monotonic. */
-wire_time bench_clock(void);
 
 #endif

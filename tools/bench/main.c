@@ -1,7 +1,7 @@
 /* madkv-bench: YCSB's workloads straight at the service, and how fast it was.
  *
- * Calls go out as the client library sends them (the same core, one session and one connection to
- * each leader for every client), from few threads that drive many clients each; or, with --through,
+ * Calls go out through the code of the client library (one session and one connection to each
+ * leader for every client), from few threads that drive many clients each; or, with --through,
  * over the pipes of a client program for each. Everything for people that is no result is on
  * stderr. */
 #include <errno.h>

@@ -26,7 +26,7 @@ static const char *const WORDS[] = {[WIRE_KV_PUT] = "PUT",
 
 struct bench_pipe {
     struct bench_caller caller; /* first: what the worker sees */
-    struct bench_source source; /* what the epoll set reports */
+    struct client_source source; /* what the epoll set reports */
     bench_done_fn *done;        /* told of ended calls */
     void *argument;             /* its first argument */
     int epoll;                  /* the set */
@@ -219,9 +219,9 @@ static void take_bytes(struct bench_pipe *self, struct span bytes, wire_time now
         give_up(self, "a client program writes a line that is longer than any answer");
 }
 
-static void pipe_ready(struct bench_source *source, uint32_t events, wire_time now)
+static void pipe_ready(struct client_source *source, uint32_t events, wire_time now)
 {
-    struct bench_pipe *self = pipe_of(source->caller);
+    struct bench_pipe *self = pipe_of(source->owner);
     uint8_t bytes[IN_BYTES];
     if ((events & EPOLLOUT) != 0)
         flush(self);
@@ -297,10 +297,9 @@ static bool has_ended(pid_t process)
     return ended;
 }
 
-static void pipe_destroy(struct bench_caller *caller, wire_time now)
+static void pipe_destroy(struct bench_caller *caller)
 {
     struct bench_pipe *self = pipe_of(caller);
-    (void)now;
     close(self->to);
     close(self->from);
     if (self->under_way || !has_ended(self->process))
@@ -331,7 +330,7 @@ struct bench_caller *bench_pipe_open(const void *opener, int epoll, bench_done_f
 {
     struct bench_pipe *self = wire_calloc(1, sizeof *self);
     self->caller.class = &CLASS;
-    self->source.caller = &self->caller;
+    self->source.owner = &self->caller;
     self->done = done;
     self->argument = argument;
     self->epoll = epoll;

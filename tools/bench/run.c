@@ -88,7 +88,7 @@ static void crew_begin(struct crew *self, const struct bench_plan *plan)
     self->workers = wire_calloc(plan->threads, sizeof(struct bench_worker *));
     self->threads = wire_calloc(plan->threads, sizeof *self->threads);
     if (plan->load)
-        atomic_store(&self->shared.begin, bench_clock());
+        atomic_store(&self->shared.begin, client_clock());
 }
 
 static void crew_join(struct crew *self)
@@ -120,7 +120,10 @@ static uint64_t answered(const struct crew *self)
 /* Waits until then, or until all threads have finished, which is the result. */
 static bool wait_until(struct crew *self, wire_time until)
 {
-    struct timespec then = {.tv_sec = until / WIRE_SECOND, .tv_nsec = until % WIRE_SECOND * 1000};
+    struct timespec then; /* a condition cannot wait by client_clock */
+    clock_gettime(CLOCK_MONOTONIC, &then);
+    until += (wire_time)then.tv_sec * WIRE_SECOND + then.tv_nsec / 1000 - client_clock();
+    then = (struct timespec){.tv_sec = until / WIRE_SECOND, .tv_nsec = until % WIRE_SECOND * 1000};
     pthread_mutex_lock(&self->mutex);
     int error = 0;
     while (self->finished < self->thread_count && error == 0)
@@ -140,13 +143,13 @@ static void show_progress(const char *name, wire_time elapsed, uint64_t count, w
 /* Until all threads have finished, or there is a reason to tell them to. */
 static enum bench_end watch(struct crew *self, const char *progress)
 {
-    wire_time begin = bench_clock();
+    wire_time begin = client_clock();
     wire_time shown_at = begin, changed_at = begin;
     uint64_t shown = 0, before = 0;
     for (uint64_t round = 1;; round++) {
         if (wait_until(self, begin + (wire_time)round * LOOK_EVERY))
             return BENCH_DONE;
-        wire_time now = bench_clock();
+        wire_time now = client_clock();
         uint64_t count = answered(self);
         changed_at = count == before ? changed_at : now;
         before = count;

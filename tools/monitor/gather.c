@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "wire/seat.h"
 
 struct gather {

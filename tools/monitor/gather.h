@@ -14,7 +14,7 @@
 #define GATHER_MAP_MS 2000        /* the managers' leader has to give the map within it */
 #define GATHER_MAP_AGAIN_MS 10000 /* a map that they did not give is asked for that much later */
 #define GATHER_STATUS_MS 1000     /* a node that has not answered by then counts as down */
-#define GATHER_AT_ONCE 256        /* connections kept: two descriptors each, of usually 1024 */
+#define GATHER_AT_ONCE 256        /* connections kept: three descriptors each, of usually 1024 */
 
 /* Whom to ask. */
 struct gather_targets {

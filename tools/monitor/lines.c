@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/monitor/poller.h"
 #include "tools/monitor/render.h"
 #include "tools/monitor/watch.h"

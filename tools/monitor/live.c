@@ -5,7 +5,7 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "client/link.h"
+#include "client/clock.h"
 #include "tools/monitor/poller.h"
 #include "tools/monitor/screen.h"
 #include "tools/monitor/terminal.h"

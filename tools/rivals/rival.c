@@ -8,7 +8,7 @@
 
 struct rival {
     struct bench_caller caller;            /* first: what the worker sees */
-    struct bench_source source;            /* what the epoll set reports */
+    struct client_source source;           /* what the epoll set reports */
     const struct rival_protocol *protocol; /* what is spoken */
     void *state;                           /* its */
     struct wire_stream stream;             /* the connection */
@@ -92,9 +92,9 @@ static void take_event(struct rival *self, enum rival_event event, wire_time now
     }
 }
 
-static void rival_ready(struct bench_source *source, uint32_t events, wire_time now)
+static void rival_ready(struct client_source *source, uint32_t events, wire_time now)
 {
-    struct rival *self = rival_of(source->caller);
+    struct rival *self = rival_of(source->owner);
     struct wire_stream *stream = &self->stream;
     enum rival_event event = RIVAL_READY;
     if (!wire_stream_is_open(stream))
@@ -108,7 +108,7 @@ static void rival_ready(struct bench_source *source, uint32_t events, wire_time 
         if (event != RIVAL_NOTHING)
             take_event(self, event, now);
     }
-    rival_settle(source->caller, now);
+    rival_settle(source->owner, now);
 }
 
 static void rival_wake(struct bench_caller *caller, wire_time now)
@@ -133,10 +133,9 @@ static const char *rival_trouble(const struct bench_caller *caller)
     return ((const struct rival *)caller)->trouble;
 }
 
-static void rival_destroy(struct bench_caller *caller, wire_time now)
+static void rival_destroy(struct bench_caller *caller)
 {
     struct rival *self = rival_of(caller);
-    (void)now;
     wire_stream_close(&self->stream);
     if (self->protocol->end != NULL)
         self->protocol->end(self->state);
@@ -158,7 +157,7 @@ struct bench_caller *rival_open(const void *opener, int epoll, bench_done_fn *do
     const struct rival_target *target = opener;
     struct rival *self = wire_calloc(1, sizeof *self);
     self->caller.class = &CLASS;
-    self->source.caller = &self->caller;
+    self->source.owner = &self->caller;
     self->protocol = target->protocol;
     self->done = done;
     self->argument = argument;

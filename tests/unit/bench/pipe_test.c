@@ -84,19 +84,19 @@ static void call(int epoll, struct bench_caller *caller, enum wire_kv_op op, str
 {
     const struct client_call call = {.op = op, .key = span_text("k"), .value = value};
     int before = done_count;
-    uint64_t id = bench_caller_submit(caller, bench_clock(), &call);
-    bench_caller_settle(caller, bench_clock());
+    uint64_t id = bench_caller_submit(caller, client_clock(), &call);
+    bench_caller_settle(caller, client_clock());
     while (done_count == before && bench_caller_trouble(caller) == NULL) {
         struct epoll_event event;
         ck_assert_int_eq(epoll_wait(epoll, &event, 1, 60000), 1);
-        bench_caller_ready(event.data.ptr, event.events, bench_clock());
+        bench_caller_ready(event.data.ptr, event.events, client_clock());
     }
     ck_assert(done_count == before || last.call == id);
 }
 
 static void end(int epoll, struct bench_caller *caller)
 {
-    bench_caller_destroy(&caller, bench_clock());
+    bench_caller_destroy(&caller);
     ck_assert_ptr_null(caller);
     close(epoll);
 }
