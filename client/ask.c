@@ -10,13 +10,6 @@
 #include "client/link.h"
 #include "client/net.h"
 #include "wire/dial.h"
-#include "wire/say.h"
-
-static void say_notice(void *argument, const char *line)
-{
-    (void)argument;
-    wire_say("%s", line);
-}
 
 static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* empty: none */
 
@@ -56,7 +49,7 @@ static enum wire_error ask_managers(const char *const *addresses, size_t count, 
                                     const struct client_ask *question, int64_t timeout_ms,
                                     struct wire_writer *answer)
 {
-    struct client_net_config config = {.notice = aloud ? say_notice : NULL, .waits_for_key = timeout_ms < 0};
+    struct client_net_config config = {.notice = aloud ? client_say_notice : NULL, .waits_for_key = timeout_ms < 0};
     struct client_ask ask = *question;
     config.core.managers = addresses;
     config.core.manager_count = count;

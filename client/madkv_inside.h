@@ -4,17 +4,15 @@
 
 #include "client/madkv.h"
 #include "client/net.h"
-#include "wire/address.h"
+#include "client/service.h"
 
 enum { HANDLE_PROBLEM_BYTES = WIRE_KEYS_PROBLEM_BYTES + 128 }; /* longest text of a problem */
 
 struct madkv {
     struct client_net *net; /* does the work */
     unsigned forks;         /* what `forks` was when that was made */
-    bool managed;           /* the addresses below are the managers' */
-    struct wire_address addresses[WIRE_REPLICA_COUNT_MAX]; /* of the service */
-    size_t address_count;                                  /* likewise */
-    struct client_net_config config;                       /* likewise, but for the addresses */
+    struct client_service service;      /* where that connects */
+    struct client_net_config config;    /* of that, with these addresses */
     struct wire_keys *keys;             /* read for this handle, and in `config`; NULL: none were */
     wire_time timeout;                  /* of each call; 0: none */
     struct buf *result;                 /* what the last call handed out points into it */

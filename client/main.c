@@ -18,10 +18,11 @@
 #include "client/key.h"
 #include "client/line.h"
 #include "client/madkv.h"
+#include "client/net.h"
 #include "client/once.h"
+#include "client/service.h"
 #include "client/shell.h"
 #include "client/show.h"
-#include "wire/address.h"
 #include "wire/error.h"
 #include "wire/flags.h"
 #include "wire/say.h"
@@ -225,17 +226,7 @@ static const char *life_seconds = "0";
 static struct once_flags of_call = {.line = 1};
 
 static const struct wire_flag FLAGS[] = {
-    {.name = "manager_addrs",
-     .variable = "MADKV_MANAGER_ADDRS",
-     .choice = 1,
-     .argument = "ADDRESSES",
-     .help = "host:port of every manager, comma-separated, in the order of their replica ids",
-     .text = &manager_addrs},
-    {.name = "server_addrs",
-     .choice = 1,
-     .argument = "ADDRESSES",
-     .help = "instead: the servers of a service that has no managers",
-     .text = &server_addrs},
+    CLIENT_SERVICE_FLAGS(&manager_addrs, &server_addrs),
     CLIENT_KEY_FLAG,
     {.name = "timeout",
      .argument = "SECONDS",
@@ -300,22 +291,6 @@ static const struct wire_program PROGRAM = {
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
 };
 
-/* Exits with a line that says what is wrong with the list, if something is. */
-static void check_addresses(const char *flag, const char *list)
-{
-    struct wire_address addresses[WIRE_REPLICA_COUNT_MAX];
-    char bad_part[WIRE_ADDRESS_TEXT_MAX];
-    const char *problem;
-    size_t count;
-    if (list == NULL)
-        return;
-    if (wire_address_list_parse(list, addresses, WIRE_REPLICA_COUNT_MAX, &count, &problem,
-                                bad_part) != WIRE_OK)
-        wire_flags_fail(&PROGRAM, flag, bad_part, "%s", problem);
-    if (count == 0)
-        wire_flags_fail(&PROGRAM, flag, list, "at least one host:port");
-}
-
 /* Exits likewise if a flag of one call was given with another one; word: the call, or NULL. */
 static void check_call_flags(const char *word)
 {
@@ -343,6 +318,7 @@ static void check_call_flags(const char *word)
 /* Returns where the call begins in argv. */
 static int parse_flags(int argc, char **argv)
 {
+    struct client_service service; /* only checked here: the library takes the text */
     int first = wire_flags_parse(&PROGRAM, argc, argv);
     if (!show_form_parse(form_text, &of_call.form))
         wire_flags_fail(&PROGRAM, "write", form_text, "escaped, raw, plain or json");
@@ -350,22 +326,10 @@ static int parse_flags(int argc, char **argv)
         of_call.form = SHOW_SAFE;
     timeout = wire_flags_seconds(&PROGRAM, "timeout", timeout_seconds, 0);
     of_call.life_ms = (uint64_t)(wire_flags_seconds(&PROGRAM, "life", life_seconds, 0) + WIRE_MS - 1) / WIRE_MS;
-    if (manager_addrs == NULL && server_addrs == NULL)
-        wire_flags_fail(&PROGRAM, "manager_addrs", NULL, "the managers' addresses");
-    if (manager_addrs != NULL && server_addrs != NULL)
-        wire_flags_fail(&PROGRAM, "server_addrs", server_addrs,
-                        "only one of --manager_addrs and --server_addrs");
-    check_addresses("manager_addrs", manager_addrs);
-    check_addresses("server_addrs", server_addrs);
+    client_service_take(&service, &PROGRAM, manager_addrs, server_addrs, "host:port");
     check_call_flags(first < argc ? argv[first] : NULL);
     client_key_take(&PROGRAM);
     return first;
-}
-
-static void say_notice(void *argument, const char *line)
-{
-    (void)argument;
-    wire_say("%s", line);
 }
 
 /* One call, or those that stdin holds. */
@@ -408,7 +372,7 @@ int main(int argc, char **argv)
     struct madkv_options options = {.manager_addrs = manager_addrs,
                                     .server_addrs = server_addrs,
                                     .timeout_ms = (timeout + WIRE_MS - 1) / WIRE_MS,
-                                    .notice = say_notice,
+                                    .notice = client_say_notice,
                                     .watch = true,
                                     .watched = STDOUT_FILENO};
     return first == argc && is_shell() ? shell_run(&options) : run_calls(&options, argc - first, argv + first);

@@ -10,6 +10,7 @@
 #include "client/alarm.h"
 #include "client/key.h"
 #include "client/link.h"
+#include "wire/say.h"
 
 enum {
     DRAIN_MESSAGES = 64, /* taken from one link before the others have their turn */
@@ -353,6 +354,12 @@ struct client_core *client_net_watches(struct client_net *self)
 }
 
 /* --- notices ---------------------------------------------------------------------------------- */
+
+void client_say_notice(void *argument, const char *line)
+{
+    (void)argument;
+    wire_say("%s", line);
+}
 
 static void name_group(const struct client_net *self, uint32_t group, char *text, size_t size)
 {

@@ -24,6 +24,9 @@ struct client_net_config {
     bool waits_for_key;    /* calls wait, and do not fail, while a majority of a group refuses the key */
 };
 
+/* A `notice` that says the line on stderr. */
+void client_say_notice(void *argument, const char *line);
+
 struct client_net;
 
 struct client_net *client_net_new(const struct client_net_config *config);

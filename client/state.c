@@ -5,60 +5,51 @@
 
 #include "client/ask.h"
 #include "client/clock.h"
-#include "wire/address.h"
+#include "client/service.h"
 #include "wire/figures.h"
 #include "wire/map.h"
 
 #define MAP_AGAIN (10 * WIRE_SECOND) /* a map that nobody gave, or whose servers are down, is asked for again then */
 
 struct state {
-    struct wire_address managers[WIRE_REPLICA_COUNT_MAX]; /* as given */
-    size_t manager_count;                                 /* 0: a service without managers */
-    struct wire_address *nodes;                           /* managers, then servers; owned */
-    size_t node_count;                                    /* how many */
-    size_t server_rf;                                     /* of the servers; 0: not known */
-    wire_time map_deadline;                               /* do not ask for the map before */
-    struct client_asker *asker;                           /* of all nodes */
-    struct client_status *answers;                        /* of the last round, by node; owned */
+    struct client_service given;   /* the managers, or the servers of a service without them */
+    size_t manager_count;          /* 0: a service without managers */
+    struct wire_map map;           /* as the managers gave it; empty: they have not */
+    const char *nodes[WIRE_REPLICA_COUNT_MAX + WIRE_SERVER_COUNT_MAX]; /* those given, then those of the map */
+    size_t node_count;             /* how many */
+    size_t server_rf;              /* of the servers; 0: not known */
+    wire_time map_deadline;        /* do not ask for the map before */
+    struct client_asker *asker;    /* of all nodes */
+    struct client_status *answers; /* of the last round, by node; owned */
 };
 
-static void set_nodes(struct state *self, const struct wire_address *servers, size_t count)
+static void forget_nodes(struct state *self)
 {
-    const char *texts[WIRE_SERVER_COUNT_MAX + WIRE_REPLICA_COUNT_MAX];
-    size_t total = self->manager_count + count;
     for (size_t i = 0; i < self->node_count; i++)
         wire_writer_free(&self->answers[i].figures);
-    self->nodes = wire_realloc(self->nodes, total * sizeof *self->nodes);
-    self->answers = wire_realloc(self->answers, total * sizeof *self->answers);
-    memset(self->answers, 0, total * sizeof *self->answers);
-    for (size_t i = 0; i < total; i++) {
-        self->nodes[i] =
-            i < self->manager_count ? self->managers[i] : servers[i - self->manager_count];
-        texts[i] = self->nodes[i].text;
-    }
-    self->node_count = total;
+    free(self->answers);
     client_asker_free(&self->asker);
-    self->asker = client_asker_new(texts, total);
+    wire_map_free(&self->map);
+}
+
+static void list_nodes(struct state *self)
+{
+    size_t given = self->given.count;
+    self->node_count = given + self->map.server_count;
+    for (size_t i = 0; i < self->node_count; i++)
+        self->nodes[i] = i < given ? self->given.texts[i] : self->map.servers[i - given].address;
+    self->answers = wire_calloc(self->node_count, sizeof *self->answers);
+    self->asker = client_asker_new(self->nodes, self->node_count);
 }
 
 struct state *state_new(const char *manager_addrs, const char *server_addrs)
 {
     struct state *self = wire_calloc(1, sizeof *self);
-    struct wire_address given[WIRE_REPLICA_COUNT_MAX];
-    const char *problem;
-    char bad_part[WIRE_ADDRESS_TEXT_MAX];
-    size_t count = 0;
-    const char *list = manager_addrs != NULL ? manager_addrs : server_addrs;
-    wire_address_list_parse(list, given, WIRE_REPLICA_COUNT_MAX, &count, &problem, bad_part);
-    if (manager_addrs != NULL) {
-        memcpy(self->managers, given, sizeof given);
-        self->manager_count = count;
-        set_nodes(self, NULL, 0);
-    } else {
-        self->map_deadline = WIRE_NEVER;
-        self->server_rf = count;
-        set_nodes(self, given, count);
-    }
+    client_service_parse(&self->given, manager_addrs, server_addrs);
+    self->manager_count = self->given.core.manager_count;
+    self->server_rf = self->given.core.server_count;
+    self->map_deadline = self->manager_count == 0 ? WIRE_NEVER : 0;
+    list_nodes(self);
     return self;
 }
 
@@ -68,26 +59,11 @@ void state_free(struct state **state)
     *state = NULL;
     if (self == NULL)
         return;
-    for (size_t i = 0; i < self->node_count; i++)
-        wire_writer_free(&self->answers[i].figures);
-    client_asker_free(&self->asker);
-    free(self->answers);
-    free(self->nodes);
+    forget_nodes(self);
     free(self);
 }
 
 /* --- the map ---------------------------------------------------------------------------------- */
-
-static void take_map(struct state *self, const struct wire_map *map)
-{
-    size_t count = map->server_count;
-    struct wire_address *servers = wire_calloc(count == 0 ? 1 : count, sizeof *servers);
-    for (size_t i = 0; i < count; i++)
-        memcpy(servers[i].text, map->servers[i].address, sizeof servers[i].text);
-    self->server_rf = map->server_rf;
-    set_nodes(self, servers, count);
-    free(servers);
-}
 
 /* They are asked already: their connections stay, and who is down is not waited for anew. */
 static bool is_known(const struct state *self, const struct wire_map *map)
@@ -95,22 +71,24 @@ static bool is_known(const struct state *self, const struct wire_map *map)
     bool known = self->server_rf == map->server_rf &&
                  self->node_count == self->manager_count + map->server_count;
     for (size_t i = 0; i < map->server_count && known; i++)
-        known = strcmp(self->nodes[self->manager_count + i].text, map->servers[i].address) == 0;
+        known = strcmp(self->nodes[self->manager_count + i], map->servers[i].address) == 0;
     return known;
 }
 
 static void learn_map(struct state *self)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
     struct wire_map map = {0};
     enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
-    for (size_t i = 0; i < self->manager_count; i++)
-        addresses[i] = self->managers[i].text;
     self->map_deadline = client_clock() + MAP_AGAIN;
-    if (client_read_map(addresses, self->manager_count, false, STATE_MAP_MS, &verdict, &map) == WIRE_OK &&
-        verdict == WIRE_MAP_OK && !is_known(self, &map))
-        take_map(self, &map);
-    wire_map_free(&map);
+    if (client_read_map(self->given.texts, self->manager_count, false, STATE_MAP_MS, &verdict, &map) != WIRE_OK ||
+        verdict != WIRE_MAP_OK || is_known(self, &map)) {
+        wire_map_free(&map);
+        return;
+    }
+    forget_nodes(self);
+    self->map = map;
+    self->server_rf = map.server_rf;
+    list_nodes(self);
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */
@@ -177,9 +155,8 @@ static bool any_trouble(const struct state *self, char text[STATE_TEXT_BYTES])
     for (size_t first = self->manager_count; self->server_rf > 0 && first < self->node_count;
          first += self->server_rf) {
         char name[24];
-        size_t left = self->node_count - first;
         snprintf(name, sizeof name, "s%zu", (first - self->manager_count) / self->server_rf);
-        if (group_trouble(self, first, left < self->server_rf ? left : self->server_rf, name, text))
+        if (group_trouble(self, first, self->server_rf, name, text))
             return true;
     }
     return false;
@@ -222,16 +199,14 @@ void state_list(struct state *self, void (*say)(void *argument, const char *line
         self->map_deadline = 0; /* somebody wants to know now */
     ask_all(self);
     for (size_t i = 0; i < self->node_count; i++) {
-        char line[WIRE_ADDRESS_TEXT_MAX + 80], name[40];
+        char line[WIRE_ADDRESS_TEXT_MAX + 80], name[WIRE_NODE_TEXT_MAX];
         size_t server = i - self->manager_count;
         struct span role = role_of(self, i);
         if (i < self->manager_count)
-            snprintf(name, sizeof name, "m.%zu", i);
+            wire_node_text(WIRE_GROUP_MANAGERS, (wire_replica)i, name);
         else
-            snprintf(name, sizeof name, "s%zu.%zu",
-                     self->server_rf == 0 ? 0 : server / self->server_rf,
-                     self->server_rf == 0 ? server : server % self->server_rf);
-        snprintf(line, sizeof line, "%-6s %-22s %s %.*s", name, self->nodes[i].text,
+            wire_node_text((uint32_t)(server / self->server_rf), (wire_replica)(server % self->server_rf), name);
+        snprintf(line, sizeof line, "%-6s %-22s %s %.*s", name, self->nodes[i],
                  is_up(self, i) ? "up" : "DOWN", (int)(role.size < 16 ? role.size : 16),
                  (const char *)role.data);
         say(argument, line);

@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "client/ask.h"
-#include "wire/address.h"
+#include "client/service.h"
 #include "wire/figures.h"
 
 /* The replicas of the partition that owns the key. */
@@ -12,7 +12,7 @@ struct owners {
     uint64_t cluster;                              /* theirs; 0: not known */
     uint32_t partition;                            /* theirs */
     size_t count;                                  /* how many */
-    const char *addresses[WIRE_REPLICA_COUNT_MAX]; /* by replica */
+    const char **addresses; /* by replica; room for all that there may be */
 };
 
 /* The round of the ballot by which that replica leads; 0: it does not answer that it leads. */
@@ -104,17 +104,12 @@ const char *where_find(const struct madkv_options *service, struct span key,
 {
     const int64_t wait_ms = service->timeout_ms > 0 ? service->timeout_ms : WHERE_WAIT_MS;
     const bool managed = service->manager_addrs != NULL;
-    struct wire_address given[WIRE_REPLICA_COUNT_MAX];
-    struct owners owners = {0};
+    struct client_service given;
     struct wire_shape shape = {0};
-    char bad_part[WIRE_ADDRESS_TEXT_MAX];
-    const char *problem = NULL;
-    if (wire_address_list_parse(managed ? service->manager_addrs : service->server_addrs, given,
-                                WIRE_REPLICA_COUNT_MAX, &owners.count, &problem,
-                                bad_part) != WIRE_OK)
+    const char *problem = client_service_parse(&given, service->manager_addrs, service->server_addrs);
+    if (problem != NULL)
         return problem;
-    for (size_t i = 0; i < owners.count; i++)
-        owners.addresses[i] = given[i].text;
+    struct owners owners = {.count = given.count, .addresses = given.texts};
     problem = managed ? find_owners(key, wait_ms, &shape, &owners) : NULL;
     if (problem == NULL)
         problem = ask_owners(&owners, wait_ms, managed, place);

@@ -14,6 +14,7 @@
 #include "client/key.h"
 #include "client/redis/loop.h"
 #include "client/redis/script_serve.h"
+#include "client/service.h"
 #include "wire/address.h"
 #include "wire/flags.h"
 #include "wire/say.h"
@@ -32,17 +33,7 @@ static bool keeps_all;     /* --no_flush */
 static const char *events; /* --notify_keyspace_events */
 
 static const struct wire_flag FLAGS[] = {
-    {.name = "manager_addrs",
-     .variable = "MADKV_MANAGER_ADDRS",
-     .choice = 1,
-     .argument = "ADDRESSES",
-     .help = "host:port of every manager, comma-separated, in the order of their replica ids",
-     .text = &settings.manager_addrs},
-    {.name = "server_addrs",
-     .choice = 1,
-     .argument = "ADDRESSES",
-     .help = "instead: the servers of a service that has no managers",
-     .text = &settings.server_addrs},
+    CLIENT_SERVICE_FLAGS(&settings.manager_addrs, &settings.server_addrs),
     CLIENT_KEY_FLAG,
     {.name = "listen",
      .argument = "ADDRESSES",
@@ -87,28 +78,6 @@ static const struct wire_program PROGRAM = {
 };
 
 /* --- flags ------------------------------------------------------------------------------------ */
-
-static struct wire_address addresses[WIRE_REPLICA_COUNT_MAX];
-static const char *texts[WIRE_REPLICA_COUNT_MAX];
-
-static void take_store(struct client_core_config *core)
-{
-    bool managed = settings.manager_addrs != NULL;
-    if (!managed && settings.server_addrs == NULL)
-        wire_flags_fail(&PROGRAM, "manager_addrs", NULL, "the managers' addresses");
-    if (managed && settings.server_addrs != NULL)
-        wire_flags_fail(&PROGRAM, "server_addrs", settings.server_addrs,
-                        "only one of --manager_addrs and --server_addrs");
-    const char *flag = managed ? "manager_addrs" : "server_addrs";
-    const char *given = managed ? settings.manager_addrs : settings.server_addrs;
-    size_t count = wire_flags_addresses(&PROGRAM, flag, given, addresses, WIRE_REPLICA_COUNT_MAX);
-    for (size_t i = 0; i < count; i++)
-        texts[i] = addresses[i].text;
-    *core = (struct client_core_config){.managers = managed ? texts : NULL,
-                                        .manager_count = managed ? count : 0,
-                                        .servers = managed ? NULL : texts,
-                                        .server_count = managed ? 0 : count};
-}
 
 /* The first line of the file, or what the environment says. NULL: there is none. */
 static const char *take_password(void)
@@ -175,12 +144,6 @@ static void listen_at_all(struct loop_config *config, size_t count, char *text, 
 
 /* --- serving ---------------------------------------------------------------------------------- */
 
-static void say_notice(void *argument, const char *line)
-{
-    (void)argument;
-    wire_say("%s", line);
-}
-
 static void *serve(void *loop)
 {
     loop_run(loop);
@@ -189,14 +152,16 @@ static void *serve(void *loop)
 
 int main(int argc, char **argv)
 {
-    struct loop_config config = {.net.notice = say_notice};
+    struct loop_config config = {.net.notice = client_say_notice};
+    struct client_service store;
     enum wire_layout layout;
     char listening[2 * LOOP_LISTENERS_MAX * WIRE_ADDRESS_TEXT_MAX];
     pthread_t thread;
     if (script_serve_is_this(argc, argv))
         return script_serve(argv);
     wire_flags_parse(&PROGRAM, argc, argv);
-    take_store(&config.net.core);
+    client_service_take(&store, &PROGRAM, settings.manager_addrs, settings.server_addrs, "address");
+    config.net.core = store.core;
     client_key_take(&PROGRAM);
     size_t count =
         wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, LOOP_LISTENERS_MAX);

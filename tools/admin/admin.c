@@ -1,5 +1,6 @@
 #include "client/ask.h"
 #include "tools/admin/admin.h"
+#include "wire/json.h"
 #include "wire/say.h"
 
 void admin_print_line(struct wire_writer *line)
@@ -9,18 +10,24 @@ void admin_print_line(struct wire_writer *line)
     wire_writer_free(line);
 }
 
-void admin_list_managers(const struct admin *admin, const char *addresses[WIRE_REPLICA_COUNT_MAX])
+void admin_print_texts(const char *name, ...)
 {
-    for (size_t i = 0; i < admin->manager_count; i++)
-        addresses[i] = admin->managers[i].text;
+    struct wire_writer out = {0};
+    struct json json = {.out = &out};
+    va_list more;
+    va_start(more, name);
+    json_open(&json, '{');
+    for (; name != NULL; name = va_arg(more, const char *))
+        json_text_member(&json, name, va_arg(more, const char *));
+    json_close(&json, '}');
+    va_end(more);
+    admin_print_line(&out);
 }
 
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
     enum wire_map_verdict verdict = WIRE_MAP_OK;
-    admin_list_managers(admin, addresses);
-    enum wire_error error = client_read_shape(addresses, admin->manager_count, false,
+    enum wire_error error = client_read_shape(admin->managers.texts, admin->managers.count, false,
                                               ADMIN_MANAGERS_MS, &verdict, shape);
     if (error == WIRE_FAILED && client_ask_refusal() != NULL)
         wire_say("%s", client_ask_refusal());
@@ -35,13 +42,13 @@ bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
     return error == WIRE_OK && verdict == WIRE_MAP_OK;
 }
 
-bool admin_learn_map(const struct admin *admin, struct wire_map *map)
+const char *admin_order(const struct admin *admin, struct span order, const char *unknown,
+                        struct wire_writer *answer)
 {
-    struct wire_shape shape;
-    if (!admin_learn_shape(admin, &shape))
-        return false;
-    *map = shape.map;
-    shape.map = (struct wire_map){0};
-    wire_shape_free(&shape);
-    return true;
+    enum wire_error error = client_ask(admin->managers.texts, admin->managers.count, WIRE_CALL_PLAIN,
+                                       order, ADMIN_MANAGERS_MS, answer);
+    if (error != WIRE_FAILED)
+        return error == WIRE_OK ? NULL : unknown;
+    return client_ask_refusal() != NULL ? client_ask_refusal()
+                                        : "the managers did not answer; repeat the command";
 }

@@ -3,16 +3,14 @@
 #ifndef MADKV_TOOLS_ADMIN_ADMIN_H
 #define MADKV_TOOLS_ADMIN_ADMIN_H
 
-#include "wire/address.h"
-#include "wire/flags.h"
+#include "client/service.h"
 #include "wire/shape.h"
 
 /* What the flags of every command said. */
 struct admin {
-    const struct wire_program *program;                   /* for wire_flags_fail */
-    struct wire_address managers[WIRE_REPLICA_COUNT_MAX]; /* of --manager_addrs, by replica */
-    size_t manager_count; /* how many; 0 only of a command that is `offline` */
-    bool json;            /* print the outcome as a line of JSON */
+    const struct wire_program *program; /* for wire_flags_fail */
+    struct client_service managers;     /* of --manager_addrs; none only if the command is `offline` */
+    bool json;                          /* print the outcome as a line of JSON */
 };
 
 struct admin_command {
@@ -47,17 +45,19 @@ extern const struct admin_command admin_salvage;
 
 /* Prints a line of JSON, and frees it. */
 void admin_print_line(struct wire_writer *line);
+/* Prints an object of JSON on a line: names and texts in turn, up to a name that is NULL. A text
+ * that is NULL is null. */
+void admin_print_texts(const char *name, ...) __attribute__((sentinel));
 
 /* How long the managers may take to answer: a new leader of theirs is elected within it. */
 #define ADMIN_MANAGERS_MS 10000
 
-/* The addresses of --manager_addrs, as client/ask.h takes them. */
-void admin_list_managers(const struct admin *admin, const char *addresses[WIRE_REPLICA_COUNT_MAX]);
-
-/* The cluster map, as the managers have it. False: there is none, and a line said why.
- * wire_map_free it. */
-bool admin_learn_map(const struct admin *admin, struct wire_map *map);
-/* Likewise its whole shape; wire_shape_free it. */
+/* The cluster's shape, as the managers have it; wire_shape_free it. False: there is none, and a
+ * line said why. */
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape);
+/* Has the managers log an order. Returns NULL, and their answer is appended; or why there is none,
+ * which is `unknown` if they do not know the order. */
+const char *admin_order(const struct admin *admin, struct span order, const char *unknown,
+                        struct wire_writer *answer);
 
 #endif

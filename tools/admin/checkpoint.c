@@ -82,24 +82,25 @@ static void tell(struct json *json, const char *node, const char *problem, wire_
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    struct wire_map map = {0};
+    struct wire_shape shape = {0};
+    const struct wire_map *map = &shape.map;
     struct wire_writer out = {0};
     struct json json = {.out = &out};
     uint32_t failed = 0;
     (void)count;
     (void)arguments;
-    if (!admin_learn_map(admin, &map))
+    if (!admin_learn_shape(admin, &shape))
         return WIRE_EXIT_FAILED;
     json_open(&json, '[');
-    for (uint32_t i = 0; i < map.server_count; i++) {
+    for (uint32_t i = 0; i < map->server_count; i++) {
         char node[WIRE_NODE_TEXT_MAX];
         wire_slot slot = 0;
-        struct client_order order = {.address = map.servers[i].address,
-                                     .cluster = map.cluster,
-                                     .group = i / map.server_rf,
+        struct client_order order = {.address = map->servers[i].address,
+                                     .cluster = map->cluster,
+                                     .group = i / map->server_rf,
                                      .action = WIRE_ADMIN_CHECKPOINT};
-        wire_node_text(order.group, (wire_replica)(i % map.server_rf), node);
-        wire_say_fleeting("%s: checkpoint %u of %u", node, i + 1, map.server_count);
+        wire_node_text(order.group, (wire_replica)(i % map->server_rf), node);
+        wire_say_fleeting("%s: checkpoint %u of %u", node, i + 1, map->server_count);
         const char *problem = save(&order, &slot);
         failed += problem != NULL;
         if (problem != NULL)
@@ -112,7 +113,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (admin->json)
         admin_print_line(&out);
     wire_writer_free(&out);
-    wire_map_free(&map);
+    wire_shape_free(&shape);
     return failed == 0 ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }
 

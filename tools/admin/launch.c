@@ -117,8 +117,8 @@ static void add_servers(const struct cluster *cluster, struct wire_writer *out)
         add(out, " --key_tags on");
 }
 
-void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
-                    struct wire_writer *out)
+const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
+                           struct wire_writer *out)
 {
     if (seat->group == WIRE_GROUP_MANAGERS) {
         add(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica, seat->api);
@@ -135,4 +135,6 @@ void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
     if (wire_keys_default() != NULL)
         add(out, " --keys DIRECTORY-OF-KEYS");
     add(out, " --backer_path EMPTY-DIRECTORY");
+    wire_write_raw(out, span_of("", 1));
+    return (const char *)out->data;
 }

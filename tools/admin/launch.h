@@ -4,9 +4,9 @@
 
 #include "tools/admin/seats.h"
 
-/* Appends it, in one line, for a seat whose new addresses are set. Where nobody could tell an
- * address it has a word in capitals in its place. */
-void launch_command(const struct cluster *cluster, const struct wire_seat *seat,
-                    struct wire_writer *out);
+/* Writes it into an empty writer and returns its text: one line, for a seat whose new addresses are
+ * set. An address that no node could tell is a word in capitals. */
+const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
+                           struct wire_writer *out);
 
 #endif

@@ -161,10 +161,8 @@ int main(int argc, char **argv)
     if (count < command->argument_min || count > command->argument_max)
         wire_flags_fail(admin.program, NULL, count == 0 ? NULL : argv[argc - 1], "%s",
                         command->arguments[0] == '\0' ? "no argument" : command->arguments);
-    if (manager_addrs == NULL && !command->offline)
-        wire_flags_fail(admin.program, "manager_addrs", NULL, "the managers' addresses");
-    admin.manager_count = wire_flags_addresses(admin.program, "manager_addrs", manager_addrs,
-                                               admin.managers, WIRE_REPLICA_COUNT_MAX);
+    if (manager_addrs != NULL || !command->offline)
+        client_service_take(&admin.managers, admin.program, manager_addrs, NULL, "address");
     wire_say_as("madkv-admin", NULL);
     if (!command->offline)
         client_key_take(admin.program);

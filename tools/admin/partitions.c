@@ -109,12 +109,10 @@ static bool has_chosen_rule(const struct wire_shape *shape, const struct survey 
 
 static uint64_t count_old_clients(const struct admin *admin)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
     uint64_t count = 0;
-    admin_list_managers(admin, addresses);
-    client_status_many(addresses, admin->manager_count, ANSWER_MS, answers);
-    for (size_t i = 0; i < admin->manager_count; i++) {
+    client_status_many(admin->managers.texts, admin->managers.count, ANSWER_MS, answers);
+    for (size_t i = 0; i < admin->managers.count; i++) {
         count += replicas_figure(&answers[i], "map.old_calls_hour", 0);
         wire_writer_free(&answers[i].figures);
     }

@@ -7,14 +7,13 @@
 #include "client/clock.h"
 #include "smr/quest.h"
 #include "tools/admin/seats.h"
-#include "wire/json.h"
+#include "tools/monitor/picture.h"
 #include "wire/say.h"
 
 enum {
     ANSWER_MS = 6000, /* longer than a leader waits for its order to be chosen */
     AGAIN_MS = 50,    /* after an answer that may soon be another one */
     PROBLEM_BYTES = 200,
-    GROUP_BYTES = 16,
 };
 
 /* A leader asks all replicas what they know, and relies on the answer for so long, also if one of
@@ -22,23 +21,15 @@ enum {
 #define QUEST_TIME (3 * SMR_QUEST_PATIENCE)
 #define PATIENCE (10 * WIRE_SECOND) /* for earlier orders, and for the next leader */
 
-static void name_group(uint32_t group, char name[GROUP_BYTES])
-{
-    char node[WIRE_NODE_TEXT_MAX];
-    wire_node_text(group, 0, node);
-    snprintf(name, GROUP_BYTES, "%.*s", (int)strcspn(node, "."), node);
-}
-
 /* "s0" or "m", in any letter case; ends the program if there is no such group. */
 static uint32_t take_group(const struct admin *admin, const struct cluster *cluster,
                            const char *given)
 {
     uint32_t groups = wire_map_partition_count(&cluster->shape.map);
-    char name[GROUP_BYTES];
+    char name[WIRE_NODE_TEXT_MAX];
     for (uint32_t i = 0; i <= groups; i++) {
         uint32_t group = i == groups ? WIRE_GROUP_MANAGERS : i;
-        name_group(group, name);
-        if (strcasecmp(given, name) == 0)
+        if (strcasecmp(given, picture_group_name(group, name)) == 0)
             return group;
     }
     wire_flags_fail(admin->program, NULL, given, "a group of this cluster: m, or s0 to s%u",
@@ -105,28 +96,16 @@ static const char *order_patiently(const struct cluster *cluster, const struct w
     return problem;
 }
 
-static void tell(const char *group, const char *preferred, const char *problem)
-{
-    struct wire_writer out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, '{');
-    json_text_member(&json, "group", group);
-    json_text_member(&json, "preferred", preferred);
-    json_text_member(&json, "problem", problem);
-    json_close(&json, '}');
-    admin_print_line(&out);
-}
-
 static int run(const struct admin *admin, int count, char **arguments)
 {
     struct cluster cluster;
     struct wire_seat wish = {0};
-    char node[WIRE_NODE_TEXT_MAX], group[GROUP_BYTES];
+    char node[WIRE_NODE_TEXT_MAX], group[WIRE_NODE_TEXT_MAX];
     if (!cluster_learn(admin, &cluster))
         return WIRE_EXIT_FAILED;
     take_wish(admin, &cluster, count, arguments, &wish);
     bool any = wish.replica == WIRE_NO_REPLICA;
-    name_group(wish.group, group);
+    picture_group_name(wish.group, group);
     wire_node_text(wish.group, wish.replica, node);
     const char *problem = order_patiently(&cluster, &wish);
     if (problem != NULL)
@@ -136,7 +115,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     else if (!admin->json)
         printf("%s leads %s whenever it can\n", node, group);
     if (admin->json)
-        tell(group, any ? NULL : node, problem);
+        admin_print_texts("group", group, "preferred", any ? NULL : node, "problem", problem, NULL);
     cluster_free(&cluster);
     return problem == NULL ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }

@@ -11,7 +11,7 @@
 #include "wire/json.h"
 #include "wire/say.h"
 
-enum { LOOK_AGAIN_MS = 250, LINE_BYTES = 400, NAME_BYTES = 16, MEGA = 1000000 };
+enum { LOOK_AGAIN_MS = 250, LINE_BYTES = PROGRESS_LINE_BYTES, NAME_BYTES = 16, MEGA = 1000000 };
 
 /* Between two lines of the same step about one partition. */
 #define SAY_AGAIN (2 * WIRE_SECOND)
@@ -21,9 +21,7 @@ enum { LOOK_AGAIN_MS = 250, LINE_BYTES = 400, NAME_BYTES = 16, MEGA = 1000000 };
 /* What is known of a partition from earlier looks. */
 struct course {
     bool is_needed;   /* it was in use, and this command has not said yet that it can be stopped */
-    const char *step; /* of its last line; NULL: it had none */
-    char line[LINE_BYTES]; /* that line */
-    wire_time said_at;     /* when it was printed */
+    struct progress_line last; /* about it */
     uint64_t move;         /* id of the move whose target it was last; 0: none */
     wire_time begun_at;    /* when that move was first seen to have read something ... */
     uint64_t begun_bytes;  /* ... and how much; 0: it was not yet */
@@ -94,20 +92,25 @@ void progress_refuse(const struct admin *admin, const char *problem)
         progress_tell(admin, "refused", "%s", problem);
 }
 
-/* A line about a partition, unless it repeats the last one, or follows it too soon. */
+bool progress_is_news(struct progress_line *last, const char *step, const char *text, wire_time pause)
+{
+    wire_time now = client_clock();
+    if (last->step != NULL && strcmp(last->step, step) == 0 &&
+        (strcmp(last->text, text) == 0 || now < last->said_at + pause))
+        return false;
+    last->step = step;
+    last->said_at = now;
+    snprintf(last->text, sizeof last->text, "%s", text);
+    return true;
+}
+
 static void show(struct progress *self, uint32_t partition, const char *step, const char *text,
                  const struct pace *pace)
 {
-    struct course *course = &self->courses[partition];
     char name[NAME_BYTES];
-    if (course->step != NULL && strcmp(course->step, step) == 0 &&
-        (strcmp(course->line, text) == 0 || self->now < course->said_at + SAY_AGAIN))
-        return;
-    course->step = step;
-    course->said_at = self->now;
-    snprintf(course->line, sizeof course->line, "%s", text);
     snprintf(name, sizeof name, "s%" PRIu32, partition);
-    print(self->admin, step, name, text, pace);
+    if (progress_is_news(&self->courses[partition].last, step, text, SAY_AGAIN))
+        print(self->admin, step, name, text, pace);
 }
 
 /* --- moves ------------------------------------------------------------------------------------ */
@@ -202,7 +205,7 @@ static void show_partition(struct progress *self, uint32_t partition)
     wire_table_slots(&shape->goal, partition, &wanted);
     if (!wire_slots_cover(&owned, &wanted)) {
         show_absent(self, partition, partition);
-    } else if (self->courses[partition].step != NULL && wire_slots_equal(&owned, &wanted) &&
+    } else if (self->courses[partition].last.step != NULL && wire_slots_equal(&owned, &wanted) &&
                partition < shape->wished_partitions) {
         snprintf(text, sizeof text, "s%" PRIu32 " has its %" PRIu32 " hash slots", partition,
                  wire_slots_count(&owned));

@@ -4,9 +4,8 @@
 #include <poll.h>
 #include <stdio.h>
 
-#include "client/ask.h"
 #include "tools/admin/launch.h"
-#include "wire/json.h"
+#include "tools/admin/replicas.h"
 #include "wire/say.h"
 
 enum {
@@ -65,24 +64,16 @@ static const char *verdict_text(enum wire_seat_verdict verdict)
 static const char *order_move(const struct admin *admin, const struct wire_seat *seat)
 {
     const struct wire_seat_call call = {.op = WIRE_SEAT_MOVE, .seat = *seat};
-    const char *addresses[WIRE_REPLICA_COUNT_MAX], *problem = "the managers' answer makes no sense";
     struct wire_writer body = {0}, answer = {0};
     enum wire_seat_verdict verdict;
     struct wire_seats seats = {0};
-    admin_list_managers(admin, addresses);
     wire_seat_call_encode(&call, &body);
-    enum wire_error error = client_ask(addresses, admin->manager_count, WIRE_CALL_PLAIN,
-                                       wire_writer_span(&body), ADMIN_MANAGERS_MS, &answer);
-    if (error == WIRE_FAILED && client_ask_refusal() != NULL)
-        problem = client_ask_refusal();
-    else if (error == WIRE_FAILED)
-        problem = "the managers did not answer; repeat the command";
-    else if (error != WIRE_OK)
-        problem = "the managers do not know this order yet: all of them have to run this version, "
-                  "and to have been "
-                  "up together for a few seconds";
-    else if (wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats) == WIRE_OK)
-        problem = verdict_text(verdict);
+    const char *problem = admin_order(admin, wire_writer_span(&body),
+                    "the managers do not know this order yet: all of them have to run this "
+                    "version, and to have been up together for a few seconds", &answer);
+    if (problem == NULL)
+        problem = wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats) == WIRE_OK
+                      ? verdict_text(verdict) : "the managers' answer makes no sense";
     wire_seats_free(&seats);
     wire_writer_free(&body);
     wire_writer_free(&answer);
@@ -96,40 +87,17 @@ static bool votes(const struct wire_seat *seat, const char *node)
 {
     const char *address = seat->api;
     struct client_status status = {0};
-    struct wire_figure admitted, whole, applied = {0};
     client_status_many(&address, 1, ANSWER_MS, &status);
     bool is_up = is_there(&status, seat);
-    bool done =
-        is_up &&
-        wire_figure_find(wire_writer_span(&status.figures), "acceptor.admitted", &admitted) &&
-        admitted.number != 0 &&
-        (!wire_figure_find(wire_writer_span(&status.figures), "chain.whole", &whole) ||
-         whole.number != 0);
-    if (is_up)
-        wire_figure_find(wire_writer_span(&status.figures), "applier.applied_slot", &applied);
+    bool done = is_up && replicas_figure(&status, "acceptor.admitted", 0) != 0 &&
+                replicas_figure(&status, "chain.whole", 1) != 0;
     if (is_up)
         wire_say_fleeting("%s catches up: it has applied slot %llu", node,
-                          (unsigned long long)applied.number);
+                          (unsigned long long)replicas_figure(&status, "applier.applied_slot", 0));
     else
         wire_say_fleeting("%s: waiting for the new node to be started at %s", node, address);
     wire_writer_free(&status.figures);
     return done;
-}
-
-static void tell(const char *node, const char *problem, struct span command)
-{
-    struct wire_writer out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, '{');
-    json_text_member(&json, "node", node);
-    json_text_member(&json, "problem", problem);
-    json_name(&json, span_text("command"));
-    if (problem == NULL)
-        json_text(&json, command);
-    else
-        json_null(&json);
-    json_close(&json, '}');
-    admin_print_line(&out);
 }
 
 static const char *replace(const struct admin *admin, const struct cluster *cluster,
@@ -150,7 +118,7 @@ static int run(const struct admin *admin, int count, char **arguments)
 {
     struct cluster cluster;
     struct wire_seat seat = {0};
-    struct wire_writer command = {0};
+    struct wire_writer text = {0};
     char node[WIRE_NODE_TEXT_MAX];
     (void)count;
     if (!cluster_learn(admin, &cluster))
@@ -159,21 +127,20 @@ static int run(const struct admin *admin, int count, char **arguments)
     cluster_take_addresses(admin, arguments[1], true, &seat);
     wire_node_text(seat.group, seat.replica, node);
     const char *problem = replace(admin, &cluster, &seat);
-    if (problem == NULL)
-        launch_command(&cluster, &seat, &command);
+    const char *command = problem == NULL ? launch_command(&cluster, &seat, &text) : NULL;
     if (problem != NULL)
         wire_say("%s at %s is not replaced: %s", node, cluster_address(&cluster, &seat), problem);
     else if (!admin->json)
         printf(
             "%s is at %s from now on. Start it there, on an empty directory, or on its old one if "
-            "that is not out of date.\nAdd other flags that it had, such as --far_ms:\n%.*s\n",
-            node, seat.api, (int)command.size, (const char *)command.data);
+            "that is not out of date.\nAdd other flags that it had, such as --far_ms:\n%s\n",
+            node, seat.api, command);
     if (admin->json)
-        tell(node, problem, wire_writer_span(&command));
+        admin_print_texts("node", node, "problem", problem, "command", command, NULL);
     fflush(stdout);
     while (problem == NULL && waits && !votes(&seat, node))
         poll(NULL, 0, LOOK_AGAIN_MS);
-    wire_writer_free(&command);
+    wire_writer_free(&text);
     cluster_free(&cluster);
     return problem == NULL ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }

@@ -10,7 +10,6 @@
 #include "client/clock.h"
 #include "smr/quest.h"
 #include "tools/admin/launch.h"
-#include "wire/json.h"
 
 enum {
     ANSWER_MS = 1000, /* a node that is up answers STATUS within it */
@@ -68,10 +67,11 @@ static bool is_that(const struct cluster *cluster, const struct wire_seat *seat,
            found->replica == seat->replica;
 }
 
-bool reshape_is_up(const struct cluster *cluster, const struct wire_seat *seat, const char *address)
+/* Whether that server of the cluster answers at its address. */
+static bool is_up(const struct cluster *cluster, const struct wire_seat *seat)
 {
     struct wire_sender found;
-    return client_who_is(address, ANSWER_MS, &found) && is_that(cluster, seat, &found);
+    return client_who_is(seat->api, ANSWER_MS, &found) && is_that(cluster, seat, &found);
 }
 
 /* The managers know neither the founded seats' addresses for peers, nor other clusters. */
@@ -92,13 +92,11 @@ static bool is_free(const struct cluster *cluster, const struct wire_seat *seat,
 /* Managers without a directory found the cluster anew at each start. */
 static bool managers_remember(const struct admin *admin, char problem[RESHAPE_PROBLEM_BYTES])
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
     struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
     struct wire_figure figure;
     bool remember = true;
-    admin_list_managers(admin, addresses);
-    client_status_many(addresses, admin->manager_count, ANSWER_MS, answers);
-    for (size_t i = 0; i < admin->manager_count; i++) {
+    client_status_many(admin->managers.texts, admin->managers.count, ANSWER_MS, answers);
+    for (size_t i = 0; i < admin->managers.count; i++) {
         struct span figures = wire_writer_span(&answers[i].figures);
         remember = remember && (!wire_figure_find(figures, "applier.applied_slot", &figure) ||
                                 wire_figure_find(figures, "checkpoint.under_way", &figure));
@@ -138,25 +136,16 @@ static void explain(const struct wire_shape_answer *answer, const struct wire_sh
 static const char *call_managers(const struct admin *admin, const struct wire_shape_call *call,
                                  struct wire_shape_answer *answer, struct wire_shape *shape)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX], *problem = NULL;
+    static const char unknown[] = "a manager is down, or of a version that does not know this "
+                                  "order: all of them have to be up and run this version";
+    const char *problem = unknown;
     struct wire_writer body = {0}, bytes = {0};
-    admin_list_managers(admin, addresses);
     wire_shape_call_encode(call, &body);
-    enum wire_error error = WIRE_MALFORMED;
-    for (wire_time until = client_clock() + QUEST_TIME;
-         error == WIRE_MALFORMED && client_clock() < until;) {
-        error = client_ask(addresses, admin->manager_count, WIRE_CALL_PLAIN,
-                           wire_writer_span(&body), ADMIN_MANAGERS_MS, &bytes);
-        poll(NULL, 0, error == WIRE_MALFORMED ? AGAIN_MS : 0);
+    for (wire_time until = client_clock() + QUEST_TIME; problem == unknown && client_clock() < until;) {
+        problem = admin_order(admin, wire_writer_span(&body), unknown, &bytes);
+        poll(NULL, 0, problem == unknown ? AGAIN_MS : 0);
     }
-    if (error == WIRE_FAILED && client_ask_refusal() != NULL)
-        problem = client_ask_refusal();
-    else if (error == WIRE_FAILED)
-        problem = "the managers did not answer; repeat the command";
-    else if (error != WIRE_OK)
-        problem = "a manager is down, or of a version that does not know this order: all of them "
-                  "have to be up and run this version";
-    else if (wire_shape_answer_decode(wire_writer_span(&bytes), answer, shape) != WIRE_OK)
+    if (problem == NULL && wire_shape_answer_decode(wire_writer_span(&bytes), answer, shape) != WIRE_OK)
         problem = "the managers' answer makes no sense";
     wire_writer_free(&body);
     wire_writer_free(&bytes);
@@ -195,35 +184,24 @@ bool reshape_order(const struct admin *admin, struct cluster *cluster,
 
 /* --- afterwards ------------------------------------------------------------------------------- */
 
-static void tell_start(const struct wire_seat *seat, const char *command)
-{
-    char node[WIRE_NODE_TEXT_MAX];
-    struct wire_writer out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, '{');
-    json_text_member(&json, "node", wire_node_text(seat->group, seat->replica, node));
-    json_text_member(&json, "command", command);
-    json_close(&json, '}');
-    admin_print_line(&out);
-}
-
 void reshape_print_starts(const struct admin *admin, const struct cluster *cluster,
                           const struct wire_seats *seats)
 {
     const char *head = "Start these, each on an empty directory. Add other flags that the servers "
                        "have, such as --far_ms:\n";
     for (uint32_t i = 0; i < seats->count; i++) {
-        struct wire_writer command = {0};
-        if (reshape_is_up(cluster, &seats->seats[i], seats->seats[i].api))
+        const struct wire_seat *seat = &seats->seats[i];
+        char node[WIRE_NODE_TEXT_MAX];
+        struct wire_writer text = {0};
+        if (is_up(cluster, seat))
             continue;
-        launch_command(cluster, &seats->seats[i], &command);
-        wire_write_raw(&command, span_of("", 1));
+        const char *command = launch_command(cluster, seat, &text);
         if (admin->json)
-            tell_start(&seats->seats[i], (const char *)command.data);
+            admin_print_texts("node", wire_node_text(seat->group, seat->replica, node), "command", command, NULL);
         else
-            printf("%s  %s\n", head, (const char *)command.data);
+            printf("%s  %s\n", head, command);
         head = "";
-        wire_writer_free(&command);
+        wire_writer_free(&text);
     }
     fflush(stdout);
 }

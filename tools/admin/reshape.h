@@ -21,9 +21,6 @@ void reshape_take_seats(const struct admin *admin, int count, char **arguments, 
 bool reshape_order(const struct admin *admin, struct cluster *cluster,
                    const struct wire_shape_call *call, char problem[RESHAPE_PROBLEM_BYTES]);
 
-/* Whether that server of the cluster answers at that address. */
-bool reshape_is_up(const struct cluster *cluster, const struct wire_seat *seat,
-                   const char *address);
 /* After the order: prints the command that starts each of these seats, unless it is up. With --json
  * that is a line {"node", "command"} for each. */
 void reshape_print_starts(const struct admin *admin, const struct cluster *cluster,

@@ -7,6 +7,7 @@
 #include "tools/admin/replicas.h"
 #include "tools/admin/reshape.h"
 #include "tools/admin/resize_watch.h"
+#include "tools/admin/survey.h"
 #include "wire/say.h"
 
 static const char expected[] = "a number of replicas: 1, 3, 5, 7 or 9";
@@ -15,21 +16,11 @@ static bool no_wait;
 
 /* --- before it begins ------------------------------------------------------------------------- */
 
-static bool is_there(const struct wire_map *map, uint32_t place, const struct client_status *server)
-{
-    return replicas_is_complete(server) && server->sender.cluster == map->cluster &&
-           server->sender.group == place / map->server_rf &&
-           server->sender.replica == place % map->server_rf;
-}
-
 /* Why that server cannot take part, or NULL. One that is to go may be down. */
-static const char *unfit(const struct wire_map *map, uint32_t place,
-                         const struct client_status *server, uint8_t replicas)
+static const char *unfit(const struct client_status *server, bool is_to_go)
 {
-    if (!is_there(map, place, server))
-        return place % map->server_rf >= replicas
-                   ? NULL
-                   : "does not answer: the servers that stay have to be up when the change begins";
+    if (server == NULL || !replicas_is_complete(server))
+        return is_to_go ? NULL : "does not answer: the servers that stay have to be up when the change begins";
     if (replicas_figure(server, "checkpoint.under_way", UINT64_MAX) == UINT64_MAX)
         return "keeps its data in memory only, and would forget its votes";
     if (replicas_figure(server, "acceptor.voters", 0) == 0)
@@ -80,10 +71,8 @@ static const char *name_lone(const struct wire_shape *shape, uint32_t partition,
 static bool takes_back(const struct admin *admin, const struct wire_map *map, uint32_t partition,
                        uint8_t replicas)
 {
-    const char *managers[WIRE_REPLICA_COUNT_MAX];
     struct wire_plan plan;
-    admin_list_managers(admin, managers);
-    return client_read_plan(managers, admin->manager_count, map->cluster, partition,
+    return client_read_plan(admin->managers.texts, admin->managers.count, map->cluster, partition,
                             ADMIN_MANAGERS_MS, &plan) == WIRE_OK &&
            (plan.electorate.voters == replicas || plan.electorate.before == replicas);
 }
@@ -93,20 +82,23 @@ static bool are_fit(const struct admin *admin, const struct wire_shape *shape,
 {
     char node[WIRE_NODE_TEXT_MAX];
     const struct wire_map *map = &shape->map;
-    struct client_status *servers = replicas_ask(map);
+    struct survey survey;
     const char *fault = NULL;
+    survey_take(&survey, shape, 1);
     for (uint32_t i = 0; fault == NULL && i < map->server_count; i++) {
-        fault = unfit(map, i, &servers[i], call->replicas);
-        if (fault != NULL && takes_back(admin, map, i / map->server_rf, call->replicas))
+        uint32_t partition = i / map->server_rf;
+        wire_replica replica = (wire_replica)(i % map->server_rf);
+        const struct client_status *server = survey_replica(&survey, partition, replica);
+        fault = unfit(server, replica >= call->replicas);
+        if (fault != NULL && takes_back(admin, map, partition, call->replicas))
             fault = NULL;
         else if (fault == NULL && map->server_rf == 1)
-            fault = name_lone(shape, i, &servers[i], &call->seats);
+            fault = name_lone(shape, partition, server, &call->seats);
         if (fault != NULL)
             snprintf(problem, RESHAPE_PROBLEM_BYTES, "%s at %s %s",
-                     wire_node_text(i / map->server_rf, (wire_replica)(i % map->server_rf), node),
-                     map->servers[i].address, fault);
+                     wire_node_text(partition, replica, node), map->servers[i].address, fault);
     }
-    replicas_free(map, servers);
+    survey_free(&survey);
     return fault == NULL;
 }
 

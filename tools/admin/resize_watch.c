@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/clock.h"
 #include "tools/admin/progress.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/gather.h"
@@ -16,9 +15,8 @@ enum { LOOK_AGAIN_MS = 200, LINE_BYTES = 160 };
 
 /* What was printed of a group. */
 struct course {
-    char line[LINE_BYTES]; /* last */
-    wire_time said_at;     /* when */
-    bool is_done;          /* it was the last */
+    struct progress_line last; /* line */
+    bool is_done; /* no other follows */
 };
 
 struct resize {
@@ -47,10 +45,8 @@ static unsigned count_told(const struct picture_group *group, const struct wire_
  * plan, and nothing changes there. */
 static bool is_done(struct resize *self, const struct picture_group *group)
 {
-    const char *managers[WIRE_REPLICA_COUNT_MAX];
     struct wire_plan plan;
-    admin_list_managers(self->admin, managers);
-    enum wire_error error = client_read_plan(managers, self->admin->manager_count, self->cluster,
+    enum wire_error error = client_read_plan(self->admin->managers.texts, self->admin->managers.count, self->cluster,
                                              group->id, ADMIN_MANAGERS_MS, &plan);
     if (error != WIRE_OK)
         return error == WIRE_MALFORMED;
@@ -80,21 +76,20 @@ static bool look_at(struct resize *self, const struct picture_group *group)
     char line[LINE_BYTES], name[PICTURE_NAME_BYTES];
     if (course->is_done)
         return true;
-    course->is_done = is_done(self, group) && !change_is_under_way(group);
+    bool is_under_way = change_is_under_way(group);
+    course->is_done = is_done(self, group) && !is_under_way;
     if (course->is_done)
         word_done(self, group, line);
-    else if (change_is_under_way(group) && client_clock() - course->said_at >= SAY_AGAIN)
+    else if (is_under_way)
         change_text(group, line);
-    else if (!change_is_under_way(group) && group->majority_lost)
+    else if (group->majority_lost)
         snprintf(line, sizeof line, "%s waits for a majority of its voters",
                  picture_group_name(group->id, name));
     else
         return false;
-    if (strcmp(line, course->line) != 0 && !self->is_overruled) {
-        progress_tell(self->admin, course->is_done ? "changed" : "changing", "%s", line);
-        memcpy(course->line, line, sizeof line);
-        course->said_at = client_clock();
-    }
+    const char *step = course->is_done ? "changed" : "changing";
+    if (!self->is_overruled && progress_is_news(&course->last, step, line, is_under_way ? SAY_AGAIN : 0))
+        progress_tell(self->admin, step, "%s", line);
     return course->is_done;
 }
 
@@ -113,8 +108,8 @@ static bool look(struct resize *self, struct gather *gather)
 bool resize_watch(const struct admin *admin, const struct wire_shape *shape, uint8_t seats,
                   bool waits)
 {
-    const struct gather_targets targets = {.managers = admin->managers,
-                                           .manager_count = admin->manager_count};
+    const struct gather_targets targets = {.managers = admin->managers.addresses,
+                                           .manager_count = admin->managers.count};
     struct gather *gather = gather_new(&targets);
     struct resize *self = wire_calloc(1, sizeof *self);
     self->admin = admin;

@@ -29,8 +29,8 @@ static void learn_managers(const struct admin *admin, struct cluster *cluster)
 {
     const char *addresses[2 * WIRE_REPLICA_COUNT_MAX];
     struct client_status answers[2 * WIRE_REPLICA_COUNT_MAX] = {{0}};
-    size_t count = admin->manager_count;
-    admin_list_managers(admin, addresses);
+    size_t count = admin->managers.count;
+    memcpy(addresses, admin->managers.texts, sizeof admin->managers.texts);
     for (uint32_t i = 0; i < cluster->shape.seats.count; i++) {
         const struct wire_seat *seat = &cluster->shape.seats.seats[i];
         if (seat->group != WIRE_GROUP_MANAGERS)
@@ -45,21 +45,19 @@ static void learn_managers(const struct admin *admin, struct cluster *cluster)
     }
     /* One that is down stands in a list that names all of them, in their order. */
     for (wire_replica i = 0;
-         admin->manager_count == cluster->manager_count && i < cluster->manager_count; i++)
+         admin->managers.count == cluster->manager_count && i < cluster->manager_count; i++)
         if (cluster->managers[i][0] == '\0')
-            memcpy(cluster->managers[i], admin->managers[i].text, WIRE_ADDRESS_TEXT_MAX);
+            memcpy(cluster->managers[i], admin->managers.addresses[i].text, WIRE_ADDRESS_TEXT_MAX);
 }
 
 bool cluster_learn(const struct admin *admin, struct cluster *cluster)
 {
-    const char *addresses[WIRE_REPLICA_COUNT_MAX];
     *cluster = (struct cluster){0};
     if (!admin_learn_shape(admin, &cluster->shape))
         return false;
-    admin_list_managers(admin, addresses);
     if (cluster->shape.seats.count == 0) /* older managers tell them only so */
         cluster->shape.seats =
-            client_moved_seats(addresses, admin->manager_count, ADMIN_MANAGERS_MS);
+            client_moved_seats(admin->managers.texts, admin->managers.count, ADMIN_MANAGERS_MS);
     learn_managers(admin, cluster);
     return true;
 }

@@ -6,8 +6,8 @@
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = {.managers = admin->managers,
-                                           .manager_count = admin->manager_count};
+    const struct gather_targets targets = {.managers = admin->managers.addresses,
+                                           .manager_count = admin->managers.count};
     struct wire_writer out = {0};
     struct gather *gather = gather_new(&targets);
     struct picture *picture = gather_picture(gather);

@@ -3,7 +3,6 @@
 
 #include "client/ask.h"
 #include "tools/admin/seats.h"
-#include "wire/json.h"
 #include "wire/say.h"
 
 enum {
@@ -55,17 +54,6 @@ static const char *hand_over(const struct cluster *cluster, const struct wire_se
     return outcome == WIRE_ADMIN_DONE ? NULL : refusal(cluster, &from, outcome);
 }
 
-static void tell(const char *node, const char *problem)
-{
-    struct wire_writer out = {0};
-    struct json json = {.out = &out};
-    json_open(&json, '{');
-    json_text_member(&json, "leader", node);
-    json_text_member(&json, "problem", problem);
-    json_close(&json, '}');
-    admin_print_line(&out);
-}
-
 static int run(const struct admin *admin, int count, char **arguments)
 {
     struct cluster cluster;
@@ -82,7 +70,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     else if (!admin->json)
         printf("%s leads\n", node);
     if (admin->json)
-        tell(node, problem);
+        admin_print_texts("leader", node, "problem", problem, NULL);
     cluster_free(&cluster);
     return problem == NULL ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;
 }

@@ -15,9 +15,9 @@
 #include <unistd.h>
 
 #include "client/key.h"
+#include "client/service.h"
 #include "tools/bench/pipe.h"
 #include "tools/bench/run.h"
-#include "wire/address.h"
 #include "wire/error.h"
 #include "wire/flags.h"
 #include "wire/say.h"
@@ -174,12 +174,6 @@ static const struct wire_program PROGRAM = {
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
 };
 
-/* The service's addresses as the client core takes them. */
-struct service {
-    struct wire_address addresses[WIRE_REPLICA_COUNT_MAX]; /* parsed */
-    const char *texts[WIRE_REPLICA_COUNT_MAX];             /* into them */
-};
-
 /* The program that clients talk through. */
 struct through {
     char text[THROUGH_BYTES_MAX];       /* the command, a NUL behind each word */
@@ -213,30 +207,6 @@ static void check_arguments(void)
         wire_flags_fail(&PROGRAM, "transfers", "it and --through", "--manager_addrs or --server_addrs beside it");
     if (given.through == NULL && given.through_log != NULL)
         wire_flags_fail(&PROGRAM, "through_log", given.through_log, "--through beside it");
-}
-
-static void parse_service(struct service *service, struct client_core_config *config)
-{
-    bool managed = given.manager_addrs != NULL;
-    const char *list = managed ? given.manager_addrs : given.server_addrs;
-    const char *problem;
-    char bad_part[WIRE_ADDRESS_TEXT_MAX];
-    size_t count = 0;
-    const char *flag = managed ? "manager_addrs" : "server_addrs";
-    if (wire_address_list_parse(list, service->addresses, WIRE_REPLICA_COUNT_MAX, &count, &problem,
-                                bad_part) != WIRE_OK)
-        wire_flags_fail(&PROGRAM, flag, bad_part, "%s", problem);
-    if (count == 0)
-        wire_flags_fail(&PROGRAM, flag, list, "at least one address");
-    for (size_t i = 0; i < count; i++)
-        service->texts[i] = service->addresses[i].text;
-    if (managed) {
-        config->managers = service->texts;
-        config->manager_count = count;
-    } else {
-        config->servers = service->texts;
-        config->server_count = count;
-    }
 }
 
 /* Blanks part words; there is no quoting. */
@@ -407,7 +377,7 @@ static void fill_plan(struct bench_plan *plan)
 
 int main(int argc, char **argv)
 {
-    struct service service;
+    struct client_service service = {0};
     struct through through = {0};
     struct ycsb_workload workload;
     struct bench_plan plan = {.workload = &workload};
@@ -418,7 +388,8 @@ int main(int argc, char **argv)
     if (given.through != NULL)
         parse_through(&through, &plan);
     else
-        parse_service(&service, &plan.service);
+        client_service_take(&service, &PROGRAM, given.manager_addrs, given.server_addrs, "address");
+    plan.service = service.core;
     parse_workload(&workload);
     signal(SIGINT, on_signal);
     signal(SIGTERM, on_signal);
