@@ -46,8 +46,7 @@ static void open_pairs(struct list *self)
 {
     if (self->is_open)
         return;
-    json_name(&self->json, span_text("pairs"));
-    json_open(&self->json, '[');
+    json_open_member(&self->json, "pairs", '[');
     self->is_open = true;
 }
 

@@ -6,11 +6,7 @@
 #include "client/line.h"
 #include "wire/json.h"
 #include "wire/text.h"
-
-static void add(struct wire_writer *out, const char *text)
-{
-    wire_write_raw(out, span_text(text));
-}
+#include "wire/words.h"
 
 static struct span span_of_bytes(struct madkv_bytes bytes)
 {
@@ -22,15 +18,15 @@ static struct span span_of_bytes(struct madkv_bytes bytes)
 void show_line(const struct line_call *call, const struct call_answer *answer, enum show_form form,
                struct wire_writer *out)
 {
-    add(out, line_word(call->verb));
-    add(out, " ");
+    wire_write_text(out, line_word(call->verb));
+    wire_write_text(out, " ");
     show_field(call->key, form, out);
-    add(out, " ");
+    wire_write_text(out, " ");
     if (call_has_value(call, answer))
         show_field(span_of_bytes(answer->value), form, out);
     else
-        add(out, call_answer_word(call, answer));
-    add(out, "\n");
+        wire_write_text(out, call_answer_word(call, answer));
+    wire_write_text(out, "\n");
 }
 
 /* --- JSON ------------------------------------------------------------------------------------- */
@@ -47,7 +43,7 @@ static void add_bytes(struct json *json, const char *name, struct span bytes)
     for (size_t i = 0; i < bytes.size; i++) {
         char digits[3];
         snprintf(digits, sizeof digits, "%02x", bytes.data[i]);
-        add(&hex, digits);
+        wire_write_text(&hex, digits);
     }
     snprintf(full, sizeof full, "%s_hex", name);
     json_name(json, span_text(full));
@@ -57,32 +53,21 @@ static void add_bytes(struct json *json, const char *name, struct span bytes)
 
 static void add_found(struct json *json, const struct line_call *call, const struct call_answer *answer)
 {
-    if (call->verb == VERB_CAS || call->verb == VERB_CREATE) {
-        json_name(json, span_text(call->verb == VERB_CAS ? "swapped" : "created"));
-        json_bool(json, answer->is_set);
-    }
-    json_name(json, span_text("found"));
-    json_bool(json, answer->found);
-    if (call_has_value(call, answer)) {
+    if (call->verb == VERB_CAS || call->verb == VERB_CREATE)
+        json_bool_member(json, call->verb == VERB_CAS ? "swapped" : "created", answer->is_set);
+    json_bool_member(json, "found", answer->found);
+    if (call_has_value(call, answer))
         add_bytes(json, "value", span_of_bytes(answer->value));
-    } else if (call->verb == VERB_GET || call->verb == VERB_SWAP) {
-        json_name(json, span_text("value"));
-        json_null(json);
-    }
-    if (answer->version != 0) {
-        json_name(json, span_text("version"));
-        json_number(json, answer->version);
-    }
+    else if (call->verb == VERB_GET || call->verb == VERB_SWAP)
+        json_text_member(json, "value", NULL);
+    if (answer->version != 0)
+        json_number_member(json, "version", answer->version);
 }
 
 /* text: empty where there is none. */
 static void add_text(struct json *json, const char *name, const char *text)
 {
-    json_name(json, span_text(name));
-    if (text[0] == '\0')
-        json_null(json);
-    else
-        json_text(json, span_text(text));
+    json_text_member(json, name, text[0] == '\0' ? NULL : text);
 }
 
 static void add_place(struct json *json, const struct where_place *place)
@@ -95,22 +80,18 @@ static void add_place(struct json *json, const struct where_place *place)
 static void begin_json(struct json *json, const struct line_call *call)
 {
     json_open(json, '{');
-    json_name(json, span_text("call"));
-    json_text(json, span_text(line_word(call->verb)));
+    json_text_member(json, "call", line_word(call->verb));
     if (call->verb != VERB_SCAN)
         add_bytes(json, "key", call->key);
 }
 
 static void end_json(struct json *json, const struct call_answer *answer)
 {
-    json_name(json, span_text("outcome"));
-    json_text(json, span_text(answer->outcome == MADKV_OK        ? "ok"
-                              : answer->outcome == MADKV_UNKNOWN ? "unknown"
-                                                                 : "failed"));
-    if (answer->outcome != MADKV_OK) {
-        json_name(json, span_text("problem"));
-        json_text(json, span_text(answer->problem));
-    }
+    json_text_member(json, "outcome", answer->outcome == MADKV_OK        ? "ok"
+                                      : answer->outcome == MADKV_UNKNOWN ? "unknown"
+                                                                         : "failed");
+    if (answer->outcome != MADKV_OK)
+        json_text_member(json, "problem", answer->problem);
 }
 
 void show_json(const struct line_call *call, const struct call_answer *answer, struct wire_writer *out)
@@ -123,7 +104,7 @@ void show_json(const struct line_call *call, const struct call_answer *answer, s
     else if (answer->outcome == MADKV_OK)
         add_found(&json, call, answer);
     json_close(&json, '}');
-    add(out, "\n");
+    wire_write_text(out, "\n");
 }
 
 void show_json_scan(struct json *json, const struct line_call *call)
@@ -150,7 +131,7 @@ void show_json_scan_end(struct json *json, const struct call_answer *answer)
 {
     end_json(json, answer);
     json_close(json, '}');
-    add(json->out, "\n");
+    wire_write_text(json->out, "\n");
 }
 
 /* --- events ----------------------------------------------------------------------------------- */
@@ -172,10 +153,8 @@ static void add_json_event(const struct madkv_event *event, bool with_value, str
         add_bytes(&json, "key", span_of_bytes(event->key));
     if (with_value)
         add_bytes(&json, "value", span_of_bytes(event->value));
-    if (event->version != 0) {
-        json_name(&json, span_text("version"));
-        json_number(&json, event->version);
-    }
+    if (event->version != 0)
+        json_number_member(&json, "version", event->version);
     json_close(&json, '}');
 }
 
@@ -183,9 +162,9 @@ static void add_json_event(const struct madkv_event *event, bool with_value, str
 static void add_word(struct madkv_bytes bytes, enum show_form form, struct wire_writer *out)
 {
     bool is_quoted = form == SHOW_SAFE && !wire_kv_is_text(span_of_bytes(bytes));
-    add(out, is_quoted ? " '" : " ");
+    wire_write_text(out, is_quoted ? " '" : " ");
     show_field(span_of_bytes(bytes), form, out);
-    add(out, is_quoted ? "'" : "");
+    wire_write_text(out, is_quoted ? "'" : "");
 }
 
 void show_event(const struct madkv_event *event, bool with_value, enum show_form form, struct wire_writer *out)
@@ -193,13 +172,13 @@ void show_event(const struct madkv_event *event, bool with_value, enum show_form
     if (form == SHOW_JSON) {
         add_json_event(event, with_value, out);
     } else {
-        add(out, EVENTS[event->kind].word);
+        wire_write_text(out, EVENTS[event->kind].word);
         if (event->key.size > 0)
             add_word(event->key, form, out);
         if (with_value)
             add_word(event->value, form, out);
     }
-    add(out, "\n");
+    wire_write_text(out, "\n");
 }
 
 /* --- terminals -------------------------------------------------------------------------------- */
@@ -213,7 +192,7 @@ void show_safe(struct span bytes, struct wire_writer *out)
         } else {
             char escape[8];
             snprintf(escape, sizeof escape, "\\x%02x", bytes.data[at]);
-            add(out, escape);
+            wire_write_text(out, escape);
             size = 1;
         }
         at += size;

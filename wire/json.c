@@ -137,3 +137,36 @@ void json_text_member(struct json *self, const char *name, const char *text)
     else
         json_null(self);
 }
+
+void json_number_member(struct json *self, const char *name, uint64_t number)
+{
+    json_name(self, span_text(name));
+    json_number(self, number);
+}
+
+void json_known_member(struct json *self, const char *name, bool is_known, uint64_t number)
+{
+    if (is_known)
+        json_number_member(self, name, number);
+    else
+        json_text_member(self, name, NULL);
+}
+
+void json_hex_member(struct json *self, const char *name, bool is_known, uint64_t number)
+{
+    char hex[24];
+    snprintf(hex, sizeof hex, "%016" PRIx64, number);
+    json_text_member(self, name, is_known ? hex : NULL);
+}
+
+void json_bool_member(struct json *self, const char *name, bool value)
+{
+    json_name(self, span_text(name));
+    json_bool(self, value);
+}
+
+void json_open_member(struct json *self, const char *name, char bracket)
+{
+    json_name(self, span_text(name));
+    json_open(self, bracket);
+}

@@ -29,7 +29,16 @@ bool json_is_utf8(struct span bytes);
 void json_number(struct json *self, uint64_t number);
 void json_bool(struct json *self, bool value);
 void json_null(struct json *self);
-/* A member with that name and text; NULL: null. */
+
+/* Members with that name. A text that is NULL is null. */
 void json_text_member(struct json *self, const char *name, const char *text);
+void json_number_member(struct json *self, const char *name, uint64_t number);
+/* Null unless it is known. */
+void json_known_member(struct json *self, const char *name, bool is_known, uint64_t number);
+/* 64 random bits, as a text of 16 hex digits: readers keep numbers as doubles. Null unless it is known. */
+void json_hex_member(struct json *self, const char *name, bool is_known, uint64_t number);
+void json_bool_member(struct json *self, const char *name, bool value);
+/* An array or an object, which the caller fills and closes. */
+void json_open_member(struct json *self, const char *name, char bracket);
 
 #endif

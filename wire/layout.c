@@ -81,15 +81,9 @@ void wire_layout_json(enum wire_level level, const char *node, struct span text,
     char time[TIME_BYTES];
     write_time(time);
     json_open(&json, '{');
-    json_name(&json, span_text("time"));
-    json_text(&json, span_text(time));
-    json_name(&json, span_text("level"));
-    json_text(&json, span_text(levels[level].name));
-    json_name(&json, span_text("node"));
-    if (node[0] == '\0')
-        json_null(&json);
-    else
-        json_text(&json, span_text(node));
+    json_text_member(&json, "time", time);
+    json_text_member(&json, "level", levels[level].name);
+    json_text_member(&json, "node", node[0] == '\0' ? NULL : node);
     json_name(&json, span_text("message"));
     (json_is_utf8(text) ? json_utf8 : json_text)(&json, text);
     json_close(&json, '}');

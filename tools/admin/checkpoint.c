@@ -71,11 +71,7 @@ static void tell(struct json *json, const char *node, const char *problem, wire_
 {
     json_open(json, '{');
     json_text_member(json, "node", node);
-    json_name(json, span_text("slot"));
-    if (problem == NULL)
-        json_number(json, slot);
-    else
-        json_null(json);
+    json_known_member(json, "slot", problem == NULL, slot);
     json_text_member(json, "problem", problem);
     json_close(json, '}');
 }

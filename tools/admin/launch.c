@@ -1,27 +1,12 @@
 #include "tools/admin/launch.h"
 
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "client/ask.h"
 #include "wire/keys.h"
+#include "wire/words.h"
 
-enum {
-    ANSWER_MS = 1000, /* a peer that is up answers STATUS within it */
-    PART_BYTES = 2 * WIRE_ADDRESS_TEXT_MAX + 64,
-};
-
-static void add(struct wire_writer *out, const char *format, ...)
-    __attribute__((format(printf, 2, 3)));
-static void add(struct wire_writer *out, const char *format, ...)
-{
-    char part[PART_BYTES];
-    va_list arguments;
-    va_start(arguments, format);
-    vsnprintf(part, sizeof part, format, arguments);
-    va_end(arguments);
-    wire_write_raw(out, span_text(part));
-}
+enum { ANSWER_MS = 1000 /* a peer that is up answers STATUS within it */ };
 
 static bool lacks_any(const struct cluster *cluster, const struct wire_seat *seat,
                       char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX])
@@ -68,10 +53,10 @@ static void add_peers(const struct cluster *cluster, const struct wire_seat *sea
     char peers[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX] = {{0}};
     const char *comma = "";
     if (seat->p2p[0] != '\0')
-        add(out, " --p2p_listen %s", seat->p2p);
-    add(out, " --peer_addrs ");
+        wire_write_format(out, " --p2p_listen %s", seat->p2p);
+    wire_write_format(out, " --peer_addrs ");
     if (cluster_group_size(cluster, seat->group) == 1) {
-        add(out, "none");
+        wire_write_format(out, "none");
         return;
     }
     learn_peers(cluster, seat, peers);
@@ -81,22 +66,22 @@ static void add_peers(const struct cluster *cluster, const struct wire_seat *sea
             continue;
         wire_node_text(seat->group, r, node);
         if (peers[r][0] != '\0')
-            add(out, "%s%s", comma, peers[r]);
+            wire_write_format(out, "%s%s", comma, peers[r]);
         else
-            add(out, "%sP2P-ADDRESS-OF-%s", comma, node);
+            wire_write_format(out, "%sP2P-ADDRESS-OF-%s", comma, node);
         comma = ",";
     }
 }
 
 static void add_managers(const struct cluster *cluster, struct wire_writer *out)
 {
-    add(out, " --manager_addrs ");
+    wire_write_format(out, " --manager_addrs ");
     for (wire_replica r = 0; r < cluster->manager_count; r++) {
         const char *address = cluster->managers[r];
         if (address[0] != '\0')
-            add(out, "%s%s", r == 0 ? "" : ",", address);
+            wire_write_format(out, "%s%s", r == 0 ? "" : ",", address);
         else
-            add(out, "%sADDRESS-OF-m.%u", r == 0 ? "" : ",", r);
+            wire_write_format(out, "%sADDRESS-OF-m.%u", r == 0 ? "" : ",", r);
     }
 }
 
@@ -104,37 +89,37 @@ static void add_managers(const struct cluster *cluster, struct wire_writer *out)
 static void add_servers(const struct cluster *cluster, struct wire_writer *out)
 {
     const struct wire_shape *shape = &cluster->shape;
-    add(out, " --server_rf %u --server_addrs ", shape->founded_replicas);
+    wire_write_format(out, " --server_rf %u --server_addrs ", shape->founded_replicas);
     for (uint32_t i = 0; i < shape->founded_partitions * shape->founded_replicas; i++) {
         uint32_t partition = i / shape->founded_replicas;
         wire_replica replica = (wire_replica)(i % shape->founded_replicas);
         const struct wire_seat *moved = wire_seats_find(&shape->seats, partition, replica);
         bool is_moved = moved != NULL && moved->number > 0;
-        add(out, "%s%s", i == 0 ? "" : ",",
+        wire_write_format(out, "%s%s", i == 0 ? "" : ",",
             is_moved ? moved->founded : wire_shape_address(shape, partition, replica));
     }
     if (shape->founded_tags)
-        add(out, " --key_tags on");
+        wire_write_format(out, " --key_tags on");
 }
 
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
                            struct wire_writer *out)
 {
     if (seat->group == WIRE_GROUP_MANAGERS) {
-        add(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica, seat->api);
+        wire_write_format(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica, seat->api);
         add_peers(cluster, seat, out);
         add_servers(cluster, out);
     } else {
-        add(out, "madkv-server --partition_id %u --replica_id %u --api_listen %s",
+        wire_write_format(out, "madkv-server --partition_id %u --replica_id %u --api_listen %s",
             (unsigned)seat->group, seat->replica, seat->api);
         add_peers(cluster, seat, out);
         add_managers(cluster, out);
     }
     if (cluster->shape.map.protocol != WIRE_PROTOCOL_MULTIPAXOS)
-        add(out, " --protocol %s", wire_protocol_text(cluster->shape.map.protocol));
+        wire_write_format(out, " --protocol %s", wire_protocol_text(cluster->shape.map.protocol));
     if (wire_keys_default() != NULL)
-        add(out, " --keys DIRECTORY-OF-KEYS");
-    add(out, " --backer_path EMPTY-DIRECTORY");
+        wire_write_format(out, " --keys DIRECTORY-OF-KEYS");
+    wire_write_format(out, " --backer_path EMPTY-DIRECTORY");
     wire_write_raw(out, span_of("", 1));
     return (const char *)out->data;
 }

@@ -45,12 +45,6 @@ struct pace {
 
 /* --- lines ------------------------------------------------------------------------------------ */
 
-static void number_member(struct json *json, const char *name, uint64_t number)
-{
-    json_name(json, span_text(name));
-    json_number(json, number);
-}
-
 /* partition, pace: NULL if the line has none. */
 static void print(const struct admin *admin, const char *step, const char *partition,
                   const char *text, const struct pace *pace)
@@ -67,9 +61,9 @@ static void print(const struct admin *admin, const char *step, const char *parti
     json_text_member(&json, "partition", partition);
     json_text_member(&json, "text", text);
     if (pace != NULL) {
-        number_member(&json, "read_bytes", pace->read_bytes);
-        number_member(&json, "total_bytes", pace->total_bytes);
-        number_member(&json, "bytes_per_s", pace->bytes_per_s);
+        json_number_member(&json, "read_bytes", pace->read_bytes);
+        json_number_member(&json, "total_bytes", pace->total_bytes);
+        json_number_member(&json, "bytes_per_s", pace->bytes_per_s);
     }
     json_close(&json, '}');
     admin_print_line(&out);

@@ -6,28 +6,14 @@
 #include "wire/json.h"
 #include "wire/say.h"
 
-static void member(struct json *json, const char *name, uint64_t number)
-{
-    json_name(json, span_text(name));
-    json_number(json, number);
-}
-
-/* Random numbers are words here: readers keep numbers as doubles. */
-static void hex_member(struct json *json, const char *name, uint64_t number)
-{
-    char hex[24];
-    snprintf(hex, sizeof hex, "%016" PRIx64, number);
-    json_text_member(json, name, hex);
-}
-
 static void write_part(struct json *json, uint32_t partition, const struct archive_part *part)
 {
     json_open(json, '{');
-    member(json, "partition", partition);
-    member(json, "slot", part->slot);
-    member(json, "known_slot", part->known);
-    member(json, "pairs", part->totals.pairs);
-    member(json, "bytes", part->totals.bytes);
+    json_number_member(json, "partition", partition);
+    json_number_member(json, "slot", part->slot);
+    json_number_member(json, "known_slot", part->known);
+    json_number_member(json, "pairs", part->totals.pairs);
+    json_number_member(json, "bytes", part->totals.bytes);
     json_close(json, '}');
 }
 
@@ -37,12 +23,11 @@ static void print_json(const char *path, const struct archive *archive, wire_tim
     struct json json = {.out = &out};
     json_open(&json, '{');
     json_text_member(&json, "directory", path);
-    hex_member(&json, "cluster", archive->cluster);
-    hex_member(&json, "id", archive->id);
-    member(&json, "time", archive->time_s);
-    member(&json, "took_ms", (uint64_t)(took / WIRE_MS));
-    json_name(&json, span_text("partitions"));
-    json_open(&json, '[');
+    json_hex_member(&json, "cluster", true, archive->cluster);
+    json_hex_member(&json, "id", true, archive->id);
+    json_number_member(&json, "time", archive->time_s);
+    json_number_member(&json, "took_ms", (uint64_t)(took / WIRE_MS));
+    json_open_member(&json, "partitions", '[');
     for (uint32_t i = 0; i < archive->partition_count; i++)
         write_part(&json, i, &archive->parts[i]);
     json_close(&json, ']');

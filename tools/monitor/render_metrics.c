@@ -8,34 +8,20 @@
 
 #include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
-
-static void add(struct wire_writer *out, const char *text)
-{
-    wire_write_raw(out, span_text(text));
-}
+#include "wire/words.h"
 
 static void add_head(struct wire_writer *out, const char *name, const char *type, const char *help)
 {
-    add(out, "# HELP ");
-    add(out, name);
-    add(out, " ");
-    add(out, help);
-    add(out, "\n# TYPE ");
-    add(out, name);
-    add(out, " ");
-    add(out, type);
-    add(out, "\n");
+    wire_write_format(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
 }
 
 /* labels: without braces; empty: none. */
 static void add_sample(struct wire_writer *out, const char *name, const char *labels, double value)
 {
-    char line[320];
     bool any = labels[0] != '\0';
     bool whole = value < 1e15 && (double)(uint64_t)value == value; /* never negative */
-    snprintf(line, sizeof line, whole ? "%s%s%s%s %.0f\n" : "%s%s%s%s %.12g\n", name,
-             any ? "{" : "", labels, any ? "}" : "", value);
-    add(out, line);
+    wire_write_format(out, whole ? "%s%s%s%s %.0f\n" : "%s%s%s%s %.12g\n", name,
+                      any ? "{" : "", labels, any ? "}" : "", value);
 }
 
 /* group="s0",node="s0.1" */
@@ -50,72 +36,42 @@ static char *label_node(const struct picture_replica *replica, char text[64])
 /* --- groups -------------------------------------------------------------------------------------
  */
 
-static double group_has_leader(const struct picture_group *group)
-{
-    return group->has_leader;
-}
-
-static double group_can_lose(const struct picture_group *group)
-{
-    return group->can_lose;
-}
-
-static double group_stopped(const struct picture_group *group)
-{
-    return group->majority_lost;
-}
-
-static double group_up(const struct picture_group *group)
-{
-    return group->up_count;
-}
-
-static double group_replicas(const struct picture_group *group)
-{
-    return group->replica_count;
-}
-
-static double group_voters(const struct picture_group *group)
-{
-    return group->electorate.voters;
-}
-
-static double group_wish(const struct picture_group *group)
-{
-    return group->wish;
-}
-
-static double group_lag(const struct picture_group *group)
-{
-    return (double)group->lag.value;
-}
-
-static const struct group_metric {
-    const char *name; /* of the metric */
+struct group_metric {
+    const char *name; /* of the metric; NULL: the end of the list */
     const char *help; /* its meaning */
-    double (*value)(const struct picture_group *group);
-} group_metrics[] = {
-    {"madkv_group_has_leader", "1: the group has a leader.", group_has_leader},
-    {"madkv_group_can_lose_replicas", "Replicas that may still fail before the group stops.",
-     group_can_lose},
-    {"madkv_group_stopped", "1: too few replicas are up to go on.", group_stopped},
-    {"madkv_group_up_replicas", "Replicas that are up.", group_up},
-    {"madkv_group_replicas", "Replicas of the group.", group_replicas},
-    {"madkv_group_voters", "Of them, those that vote; the others join or leave.", group_voters},
-    {"madkv_group_wished_voters", "Voters that the group is to have.", group_wish},
-    {"madkv_group_lag_slots", "Slots that the last replica is behind what is chosen.", group_lag},
+    double value;     /* of one group */
 };
+
+static struct group_metric group_metric(const struct picture_group *group, size_t index)
+{
+    const struct group_metric metrics[] = {
+        {"madkv_group_has_leader", "1: the group has a leader.", group->has_leader},
+        {"madkv_group_can_lose_replicas", "Replicas that may still fail before the group stops.",
+         group->can_lose},
+        {"madkv_group_stopped", "1: too few replicas are up to go on.", group->majority_lost},
+        {"madkv_group_up_replicas", "Replicas that are up.", group->up_count},
+        {"madkv_group_replicas", "Replicas of the group.", group->replica_count},
+        {"madkv_group_voters", "Of them, those that vote; the others join or leave.",
+         group->electorate.voters},
+        {"madkv_group_wished_voters", "Voters that the group is to have.", group->wish},
+        {"madkv_group_lag_slots", "Slots that the last replica is behind what is chosen.",
+         (double)group->lag.value},
+        {NULL, NULL, 0},
+    };
+    return metrics[index];
+}
 
 static void add_groups(const struct picture *picture, struct wire_writer *out)
 {
-    for (size_t i = 0; i < sizeof group_metrics / sizeof group_metrics[0]; i++) {
-        const struct group_metric *metric = &group_metrics[i];
-        add_head(out, metric->name, "gauge", metric->help);
+    static const struct picture_group any;
+    struct group_metric metric;
+    for (size_t i = 0; (metric = group_metric(&any, i)).name != NULL; i++) {
+        add_head(out, metric.name, "gauge", metric.help);
         for (size_t g = 0; g < picture->group_count; g++) {
             char label[64], name[PICTURE_NAME_BYTES];
             snprintf(label, sizeof label, "group=\"%s\"",
                      picture_group_name(picture->groups[g].id, name));
-            add_sample(out, metric->name, label, metric->value(&picture->groups[g]));
+            add_sample(out, metric.name, label, group_metric(&picture->groups[g], i).value);
         }
     }
 }

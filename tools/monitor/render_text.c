@@ -3,12 +3,12 @@
 
 #include <assert.h>
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 #include "tools/monitor/words.h"
+#include "wire/words.h"
 
 enum {
     CELL_BYTES = 32, /* room for the text of any number */
@@ -47,25 +47,12 @@ struct page {
     bool begun;              /* the line at hand has a cell already */
 };
 
-static void add(struct page *page, const char *format, ...) __attribute__((format(printf, 2, 3)));
-
-static void add(struct page *page, const char *format, ...)
-{
-    char text[2 * RENDER_COLUMNS];
-    va_list arguments;
-    va_start(arguments, format);
-    int size = vsnprintf(text, sizeof text, format, arguments);
-    va_end(arguments);
-    assert(size >= 0 && (size_t)size < sizeof text);
-    wire_write_raw(page->out, span_of(text, (size_t)size));
-}
-
 static void add_mood(struct page *page, enum mood mood, const char *text)
 {
     static const char *const codes[] = {
         [GOOD] = "\033[32m", [BAD] = "\033[1;31m", [FAINT] = "\033[2m"};
     bool shown = page->colour && mood != PLAIN;
-    add(page, "%s%s%s", shown ? codes[mood] : "", text, shown ? "\033[0m" : "");
+    wire_write_format(page->out, "%s%s%s", shown ? codes[mood] : "", text, shown ? "\033[0m" : "");
 }
 
 /* --- cells --------------------------------------------------------------------------------- */
@@ -77,14 +64,14 @@ static void cell(struct page *page, enum mood mood, int width, const char *text)
     snprintf(padded, sizeof padded, "%*s", width, text);
     assert(strlen(padded) == (size_t)(width < 0 ? -width : width));
     if (page->begun)
-        add(page, " ");
+        wire_write_format(page->out, " ");
     add_mood(page, mood, padded);
     page->begun = true;
 }
 
 static void end_line(struct page *page)
 {
-    add(page, "\n");
+    wire_write_format(page->out, "\n");
     page->begun = false;
 }
 
@@ -226,7 +213,7 @@ static void add_verdict(struct page *page, const struct picture *picture)
     bool all_up = true;
     for (size_t g = 0; g < picture->group_count; g++)
         all_up = all_up && picture->groups[g].up_count == picture->groups[g].replica_count;
-    add(page, ": %s\n",
+    wire_write_format(page->out, ": %s\n",
         !picture->healthy ? picture->reason
         : all_up          ? "every group has a leader, every replica is up"
                           : "every group has a leader, every voter is up");
@@ -247,9 +234,9 @@ static void add_connections(struct page *page, const struct picture *picture)
         }
     unread.known = unread.value > 0;
     if (connected.known)
-        add(page, "; %" PRIu64 " clients' connections", connected.value);
+        wire_write_format(page->out, "; %" PRIu64 " clients' connections", connected.value);
     if (unread.known)
-        add(page, ", %s not read", words_bytes(text, unread));
+        wire_write_format(page->out, ", %s not read", words_bytes(text, unread));
 }
 
 static void add_size(struct page *page, const struct picture *picture)
@@ -262,17 +249,17 @@ static void add_size(struct page *page, const struct picture *picture)
         up += picture->groups[g].up_count;
     }
     if (picture->cluster != 0)
-        add(page, "cluster %016" PRIx64 ": ", picture->cluster);
+        wire_write_format(page->out, "cluster %016" PRIx64 ": ", picture->cluster);
     if (managers)
-        add(page, "%u manager%s, ", picture->groups[0].replica_count,
+        wire_write_format(page->out, "%u manager%s, ", picture->groups[0].replica_count,
             picture->groups[0].replica_count == 1 ? "" : "s");
     if (picture->servers_known || partitions > 0)
-        add(page, "%zu partition%s; ", partitions, partitions == 1 ? "" : "s");
+        wire_write_format(page->out, "%zu partition%s; ", partitions, partitions == 1 ? "" : "s");
     else
-        add(page, "servers not known; ");
-    add(page, "%u of %u replicas up", up, replicas);
+        wire_write_format(page->out, "servers not known; ");
+    wire_write_format(page->out, "%u of %u replicas up", up, replicas);
     add_connections(page, picture);
-    add(page, "\n");
+    wire_write_format(page->out, "\n");
 }
 
 /* Of each node that has conducted some since its start. */
@@ -285,7 +272,7 @@ static void add_deals(struct page *page, const struct picture *picture)
             char name[PICTURE_NAME_BYTES], words[4][WORDS_BYTES];
             if (count.value == 0)
                 continue;
-            add(page, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
+            wire_write_format(page->out, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
                 picture_node_name(replica->group, replica->id, name), words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
                 words_us(words[1], picture_figure(replica, "stage.deal_us_p50")),
                 words_us(words[2], picture_figure(replica, "stage.deal_us_p99")),
@@ -298,7 +285,7 @@ static void add_changes(struct page *page, const struct picture *picture)
     char text[CHANGE_TEXT_BYTES];
     for (size_t g = 0; g < picture->group_count; g++)
         if (change_is_under_way(&picture->groups[g]))
-            add(page, "%s\n", change_text(&picture->groups[g], text));
+            wire_write_format(page->out, "%s\n", change_text(&picture->groups[g], text));
 }
 
 /* Of each partition that is the target of a move. */
@@ -310,7 +297,7 @@ static void add_moves(struct page *page, const struct picture *picture)
             continue;
         uint64_t read = picture_figure(best, "move.read_bytes").value;
         uint64_t total = picture_figure(best, "move.total_bytes").value;
-        add(page, "s%" PRIu32 " takes %" PRIu64 " hash slots from s%" PRIu64 ": %" PRIu64 " %%\n", best->group,
+        wire_write_format(page->out, "s%" PRIu32 " takes %" PRIu64 " hash slots from s%" PRIu64 ": %" PRIu64 " %%\n", best->group,
             picture_figure(best, "move.slots").value, picture_figure(best, "move.partition").value,
             total == 0 ? 0 : read >= total ? 100 : 100 * read / total);
     }
@@ -321,19 +308,16 @@ static void add_troubles(struct page *page, const struct picture *picture, const
 {
     size_t count = picture->trouble_count;
     if (count > 0)
-        add(page, "\nWHAT TO DO\n");
+        wire_write_format(page->out, "\nWHAT TO DO\n");
     for (size_t i = 0; i < count && i < TROUBLES_SHOWN; i++) {
         const struct picture_trouble *trouble = &picture->troubles[i];
         char name[PICTURE_NAME_BYTES];
-        add(page, "%s\n  %s\n", trouble->text, trouble_remedy(trouble->kind));
-        if (!trouble->of_replica || log_dir == NULL)
-            continue;
-        add(page, "  its log: ");
-        wire_write_raw(page->out, span_text(log_dir));
-        add(page, "/%s.log\n", trouble_name(trouble, name));
+        wire_write_format(page->out, "%s\n  %s\n", trouble->text, trouble_remedy(trouble->kind));
+        if (trouble->of_replica && log_dir != NULL)
+            wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir, trouble_name(trouble, name));
     }
     if (count > TROUBLES_SHOWN)
-        add(page, "and %zu more: madkv-monitor --json lists them\n", count - TROUBLES_SHOWN);
+        wire_write_format(page->out, "and %zu more: madkv-monitor --json lists them\n", count - TROUBLES_SHOWN);
 }
 
 void render_text(const struct picture *picture, bool colour, const char *log_dir,
@@ -343,18 +327,18 @@ void render_text(const struct picture *picture, bool colour, const char *log_dir
     add_verdict(&page, picture);
     add_size(&page, picture);
     add_changes(&page, picture);
-    add(&page, "\n");
+    wire_write_format(out, "\n");
     add_group_heads(&page);
     for (size_t g = 0; g < picture->group_count; g++)
         add_group(&page, &picture->groups[g]);
-    add(&page, "\n");
+    wire_write_format(out, "\n");
     add_replica_heads(&page);
     for (size_t g = 0; g < picture->group_count; g++) {
         const struct picture_group *group = &picture->groups[g];
         for (wire_replica r = 0; r < group->replica_count; r++)
             add_replica(&page, group, &group->replicas[r]);
     }
-    add(&page, "* 99 of 100 commits to the log took at most that long\n");
+    wire_write_format(out, "* 99 of 100 commits to the log took at most that long\n");
     add_deals(&page, picture);
     add_moves(&page, picture);
     add_troubles(&page, picture, log_dir);

@@ -18,13 +18,11 @@ struct nats {
 static void nats_greet(void *state, struct wire_writer *out)
 {
     struct nats *self = state;
-    char text[SUBJECT_BYTES];
     snprintf(self->inbox, sizeof self->inbox, "_INBOX.%ld.%" PRIxPTR, (long)getpid(),
              (uintptr_t)self);
-    snprintf(text, sizeof text,
+    wire_write_format(out,
              "CONNECT {\"verbose\":false,\"pedantic\":false,\"name\":\"bench\"}\r\nSUB %s 1\r\n",
              self->inbox);
-    rival_say(out, text);
 }
 
 static void say_message(const struct nats *self, const char *subject, struct span payload,
@@ -32,13 +30,13 @@ static void say_message(const struct nats *self, const char *subject, struct spa
 {
     char size[32];
     snprintf(size, sizeof size, " %zu\r\n", payload.size);
-    rival_say(out, "PUB ");
-    rival_say(out, subject);
-    rival_say(out, " ");
-    rival_say(out, self->inbox);
-    rival_say(out, size);
+    wire_write_text(out, "PUB ");
+    wire_write_text(out, subject);
+    wire_write_text(out, " ");
+    wire_write_text(out, self->inbox);
+    wire_write_text(out, size);
     wire_write_raw(out, payload);
-    rival_say(out, "\r\n");
+    wire_write_text(out, "\r\n");
 }
 
 static void nats_ask(void *self, const struct client_call *call, struct wire_writer *out)
@@ -84,7 +82,7 @@ static enum rival_event nats_hear(void *state, struct span *in, struct wire_writ
         if (holds(line, "-ERR"))
             return RIVAL_REFUSED;
         if (span_equal(line, span_text("PING")))
-            rival_say(out, "PONG\r\n");
+            wire_write_text(out, "PONG\r\n");
         if (!self->ready) {
             self->ready = true;
             return RIVAL_READY;

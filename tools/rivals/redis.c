@@ -13,23 +13,23 @@ struct redis {
 static void redis_greet(void *self, struct wire_writer *out)
 {
     (void)self;
-    rival_say(out, "*1\r\n$4\r\nPING\r\n");
+    wire_write_text(out, "*1\r\n$4\r\nPING\r\n");
 }
 
 static void say_string(struct wire_writer *out, struct span text)
 {
     char size[32];
     snprintf(size, sizeof size, "$%zu\r\n", text.size);
-    rival_say(out, size);
+    wire_write_text(out, size);
     wire_write_raw(out, text);
-    rival_say(out, "\r\n");
+    wire_write_text(out, "\r\n");
 }
 
 static void redis_ask(void *self, const struct client_call *call, struct wire_writer *out)
 {
     (void)self;
     bool reads = call->op == WIRE_KV_GET;
-    rival_say(out, reads ? "*2\r\n" : "*3\r\n");
+    wire_write_text(out, reads ? "*2\r\n" : "*3\r\n");
     say_string(out, span_text(reads ? "GET" : "SET"));
     say_string(out, call->key);
     if (!reads)

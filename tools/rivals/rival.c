@@ -39,11 +39,6 @@ bool rival_take_line(struct span *in, struct span *line)
     return true;
 }
 
-void rival_say(struct wire_writer *out, const char *text)
-{
-    wire_write_raw(out, span_text(text));
-}
-
 static uint64_t rival_submit(struct bench_caller *caller, wire_time now,
                              const struct client_call *call)
 {

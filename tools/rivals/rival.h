@@ -10,6 +10,7 @@
 
 #include "tools/bench/caller.h"
 #include "wire/stream.h"
+#include "wire/words.h"
 
 enum rival_event {
     RIVAL_NOTHING, /* the input ends before the next event does: come again with more */
@@ -49,7 +50,5 @@ struct bench_caller *rival_open(const void *opener, int epoll, bench_done_fn *do
 
 /* Takes a line off the input, which ends with CR LF; false: it is not there yet. */
 bool rival_take_line(struct span *in, struct span *line);
-/* Appends text. */
-void rival_say(struct wire_writer *out, const char *text);
 
 #endif

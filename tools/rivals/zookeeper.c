@@ -32,7 +32,7 @@ static void say_bytes(struct wire_writer *out, struct span bytes)
 static void say_path(struct wire_writer *out, struct span key)
 {
     say_number(out, (int32_t)key.size + 1);
-    rival_say(out, "/");
+    wire_write_text(out, "/");
     wire_write_raw(out, key);
 }
 
