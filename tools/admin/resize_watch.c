@@ -58,22 +58,22 @@ static bool is_done(struct resize *self, const struct picture_group *group)
 static void word_done(const struct resize *self, const struct picture_group *group,
                       char line[LINE_BYTES])
 {
-    char name[PICTURE_NAME_BYTES], first[PICTURE_NAME_BYTES], last[PICTURE_NAME_BYTES];
+    char name[WIRE_NODE_TEXT_MAX], first[WIRE_NODE_TEXT_MAX], last[WIRE_NODE_TEXT_MAX];
     int used = snprintf(line, LINE_BYTES, "%s has %u replica%s and can lose %u",
                         picture_group_name(group->id, name), self->wish, self->wish == 1 ? "" : "s",
                         group->can_lose);
     if (self->seats > self->wish)
         snprintf(line + used, LINE_BYTES - (size_t)used, "; %s %s %s can be stopped",
-                 picture_node_name(group->id, self->wish, first),
+                 wire_node_text(group->id, self->wish, first),
                  self->seats - self->wish == 2 ? "and" : "to",
-                 picture_node_name(group->id, (wire_replica)(self->seats - 1), last));
+                 wire_node_text(group->id, (wire_replica)(self->seats - 1), last));
 }
 
 /* True: the group is done. */
 static bool look_at(struct resize *self, const struct picture_group *group)
 {
     struct course *course = &self->courses[group->id];
-    char line[LINE_BYTES], name[PICTURE_NAME_BYTES];
+    char line[LINE_BYTES], name[WIRE_NODE_TEXT_MAX];
     if (course->is_done)
         return true;
     bool is_under_way = change_is_under_way(group);

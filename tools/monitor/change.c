@@ -13,11 +13,11 @@ bool change_is_under_way(const struct picture_group *group)
 /* False: the seat holds nothing up. */
 static bool describe(const struct picture_replica *replica, char text[STATE_BYTES])
 {
-    char node[PICTURE_NAME_BYTES];
+    char node[WIRE_NODE_TEXT_MAX];
     bool fetches = picture_figure(replica, "acceptor.fetching_snapshot").value != 0;
     struct picture_number percent =
         picture_figure(replica, fetches ? "fetch.percent" : "acceptor.catch_up_percent");
-    picture_node_name(replica->group, replica->id, node);
+    wire_node_text(replica->group, replica->id, node);
     if (replica->state != PICTURE_UP)
         snprintf(text, STATE_BYTES, "%s is not up", node);
     else if (percent.known)
@@ -57,7 +57,7 @@ static bool add_laggards(const struct picture_group *group, char text[CHANGE_TEX
 
 char *change_text(const struct picture_group *group, char text[CHANGE_TEXT_BYTES])
 {
-    char name[PICTURE_NAME_BYTES];
+    char name[WIRE_NODE_TEXT_MAX];
     const struct wire_electorate *electorate = &group->electorate;
     bool has_begun = electorate->before != 0;
     unsigned from = has_begun ? electorate->before : electorate->voters;

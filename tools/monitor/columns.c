@@ -65,21 +65,11 @@ static struct picture_number figure(const struct table_cell *cell, const char *n
 static bool find_text(const struct picture_replica *replica, const char *name,
                       char text[TABLE_FIELD_BYTES])
 {
-    struct wire_figure found;
-    if (!wire_figure_find(wire_writer_span(&replica->figures), name, &found) || !found.is_text)
+    struct span found;
+    if (!picture_text(replica, name, &found))
         return false;
-    words_safe(text, TABLE_FIELD_BYTES, found.text);
+    words_safe(text, TABLE_FIELD_BYTES, found);
     return true;
-}
-
-const char *columns_protocol(const struct picture_replica *replica, char text[TABLE_FIELD_BYTES])
-{
-    if (!find_text(replica, "replica.protocol", text))
-        snprintf(text, TABLE_FIELD_BYTES, "%s",
-                 columns_chain_place(replica).known                       ? "chain"
-                 : picture_figure(replica, "proposer.leader_round").known ? "multipaxos"
-                                                                          : "-");
-    return text;
 }
 
 /* By its number, else by the word for it, which does not tell those in the middle apart. */
@@ -152,9 +142,7 @@ static void fill_rate(const struct table_cell *cell, struct table_field *field)
 
 static void fill_node(const struct table_cell *cell, struct table_field *field)
 {
-    char name[PICTURE_NAME_BYTES];
-    picture_node_name(cell->replica->group, cell->replica->id, name);
-    snprintf(field->text, sizeof field->text, "%s", name);
+    wire_node_text(cell->replica->group, cell->replica->id, field->text);
 }
 
 static void fill_state(const struct table_cell *cell, struct table_field *field)
@@ -167,18 +155,14 @@ static void fill_state(const struct table_cell *cell, struct table_field *field)
 
 static void fill_group(const struct table_cell *cell, struct table_field *field)
 {
-    char name[PICTURE_NAME_BYTES];
-    bool managers = cell->group->id == WIRE_GROUP_MANAGERS;
-    snprintf(field->text, sizeof field->text, "%s",
-             managers ? "managers" : picture_group_name(cell->group->id, name));
+    char name[WIRE_NODE_TEXT_MAX];
+    snprintf(field->text, sizeof field->text, "%s", picture_group_title(cell->group->id, name));
 }
 
 static void fill_leader(const struct table_cell *cell, struct table_field *field)
 {
-    char name[PICTURE_NAME_BYTES] = "none";
-    if (cell->group->has_leader)
-        picture_node_name(cell->group->id, cell->group->leader, name);
-    snprintf(field->text, sizeof field->text, "%s", name);
+    char name[WIRE_NODE_TEXT_MAX];
+    snprintf(field->text, sizeof field->text, "%s", picture_leader_name(cell->group, name));
     field->mood = cell->group->has_leader ? GRID_PLAIN : GRID_BAD;
     field->key = !cell->group->has_leader;
 }
@@ -260,7 +244,12 @@ static void fill_checkpoint(const struct table_cell *cell, struct table_field *f
 
 static void fill_protocol(const struct table_cell *cell, struct table_field *field)
 {
-    columns_protocol(picture_best(cell->group), field->text);
+    const struct picture_replica *best = picture_best(cell->group);
+    if (!find_text(best, "replica.protocol", field->text))
+        snprintf(field->text, sizeof field->text, "%s",
+                 columns_chain_place(best).known                       ? "chain"
+                 : picture_figure(best, "proposer.leader_round").known ? "multipaxos"
+                                                                       : "-");
 }
 
 static const struct table_column group_columns[] = {

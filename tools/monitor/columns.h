@@ -19,8 +19,6 @@ extern const struct columns columns_of_chain;
 /* "DOWN 12s", "catch-up 47%", "up": how a replica is, and how well that is. */
 enum grid_mood columns_state(const struct watch *watch, const struct picture_replica *replica,
                              char text[TABLE_FIELD_BYTES]);
-/* "multipaxos" or what the replica says it runs. */
-const char *columns_protocol(const struct picture_replica *replica, char text[TABLE_FIELD_BYTES]);
 /* The place in its chain, from 0 at the head; not known where there is no chain. */
 struct picture_number columns_chain_place(const struct picture_replica *replica);
 

@@ -58,14 +58,6 @@ void grid_mark(struct grid *self, int row, enum grid_mood mood)
     }
 }
 
-void grid_bar(struct grid *self, int row, int column, int width, double share)
-{
-    double full = share * width + 0.5;
-    for (int i = 0; i < width; i++)
-        set(self, row, column + i, i + 1 <= full ? GRID_GOOD : GRID_FAINT,
-            i + 1 <= full ? '#' : '.');
-}
-
 void grid_sparkline(struct grid *self, int row, int column, int width, const double *values,
                     int count)
 {

@@ -44,8 +44,6 @@ int grid_printf(struct grid *self, int row, int column, enum grid_mood mood, con
                 ...) __attribute__((format(printf, 5, 6)));
 /* Gives a whole row a mood, but leaves cells that are WARN or BAD as they are. */
 void grid_mark(struct grid *self, int row, enum grid_mood mood);
-/* The share (0 to 1) of `width` cells is full: "####..". */
-void grid_bar(struct grid *self, int row, int column, int width, double share);
 /* Values as a row of columns of different height, the largest as high as can be; the last `width`
  * of them, the newest at the right. */
 void grid_sparkline(struct grid *self, int row, int column, int width, const double *values,

@@ -42,20 +42,23 @@ const char *picture_up_text(const struct picture_replica *replica)
     return replica->votes ? "up" : "NO VOTE";
 }
 
-char *picture_group_name(uint32_t group, char text[PICTURE_NAME_BYTES])
+const char *picture_group_name(uint32_t group, char text[WIRE_NODE_TEXT_MAX])
 {
     if (group == WIRE_GROUP_MANAGERS)
-        snprintf(text, PICTURE_NAME_BYTES, "m");
+        snprintf(text, WIRE_NODE_TEXT_MAX, "m");
     else
-        snprintf(text, PICTURE_NAME_BYTES, "s%" PRIu32, group);
+        snprintf(text, WIRE_NODE_TEXT_MAX, "s%" PRIu32, group);
     return text;
 }
 
-char *picture_node_name(uint32_t group, wire_replica id, char text[PICTURE_NAME_BYTES])
+const char *picture_group_title(uint32_t group, char text[WIRE_NODE_TEXT_MAX])
 {
-    char name[PICTURE_NAME_BYTES];
-    snprintf(text, PICTURE_NAME_BYTES, "%.11s.%u", picture_group_name(group, name), id);
-    return text;
+    return group == WIRE_GROUP_MANAGERS ? "managers" : picture_group_name(group, text);
+}
+
+const char *picture_leader_name(const struct picture_group *group, char text[WIRE_NODE_TEXT_MAX])
+{
+    return group->has_leader ? wire_node_text(group->id, group->leader, text) : "none";
 }
 
 /* --- figures ------------------------------------------------------------------------------- */
@@ -71,6 +74,15 @@ static struct picture_number find_number(struct span figures, const char *name)
 struct picture_number picture_figure(const struct picture_replica *replica, const char *name)
 {
     return find_number(wire_writer_span(&replica->figures), name);
+}
+
+bool picture_text(const struct picture_replica *replica, const char *name, struct span *text)
+{
+    struct wire_figure figure;
+    if (!wire_figure_find(wire_writer_span(&replica->figures), name, &figure) || !figure.is_text)
+        return false;
+    *text = figure.text;
+    return true;
 }
 
 static struct picture_number higher(struct picture_number a, struct picture_number b)
@@ -336,6 +348,21 @@ static void add_servers(struct picture *self, const struct picture_plan *plan,
     }
 }
 
+const struct picture_group *picture_group(const struct picture *self, uint64_t group)
+{
+    for (size_t g = 0; g < self->group_count; g++) {
+        if (self->groups[g].id == group)
+            return &self->groups[g];
+    }
+    return NULL;
+}
+
+const struct picture_replica *picture_replica(const struct picture *self, uint32_t group, wire_replica id)
+{
+    const struct picture_group *found = picture_group(self, group);
+    return found != NULL && id < found->replica_count ? &found->replicas[id] : NULL;
+}
+
 const struct picture_replica *picture_best(const struct picture_group *group)
 {
     const struct picture_replica *best = &group->replicas[group->has_leader ? group->leader : 0];
@@ -370,6 +397,11 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     self->map_problem = plan->map_problem;
     add_servers(self, plan, servers, rf, said_replica_count(answers, plan->manager_count, "map.wished_replicas"));
     assert(self->group_count <= groups);
+    for (size_t g = 0; g < self->group_count; g++) {
+        self->partition_count += self->groups[g].id != WIRE_GROUP_MANAGERS;
+        self->replica_count += self->groups[g].replica_count;
+        self->up_count += self->groups[g].up_count;
+    }
     trouble_find(self);
     return self;
 }

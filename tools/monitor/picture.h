@@ -13,7 +13,6 @@
 #include "wire/figures.h"
 #include "wire/map.h"
 
-#define PICTURE_NAME_BYTES 16   /* of "s255.8" and "managers", with the NUL */
 #define PICTURE_SILENCE_MS 10000 /* a peer that is up speaks more often (actors/link.h) */
 #define PICTURE_REASON_BYTES 80 /* of a reason, with the NUL: fits a line */
 
@@ -97,7 +96,10 @@ struct picture {
     uint64_t cluster;                  /* 0: nobody knows */
     bool servers_known;                /* else the managers gave no map, and servers may be missing */
     const char *map_problem;           /* why they gave none; NULL: they did, or there are none */
-    size_t group_count;                /* how many */
+    size_t partition_count;            /* groups of servers */
+    unsigned replica_count;            /* seats in use, of all groups */
+    unsigned up_count;                 /* replicas that are UP, likewise */
+    size_t group_count;                /* with that of the managers */
     struct picture_group *groups;      /* the managers if there are any, then by partition; owned */
 };
 
@@ -115,15 +117,22 @@ struct picture_plan {
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers);
 void picture_free(struct picture **self);
 
+/* NULL: the picture has none of that number. */
+const struct picture_group *picture_group(const struct picture *self, uint64_t group);
+const struct picture_replica *picture_replica(const struct picture *self, uint32_t group, wire_replica id);
 /* The replica whose word counts for its group: its leader, else who has applied most. */
 const struct picture_replica *picture_best(const struct picture_group *group);
 /* The number of that name among a replica's figures. */
 struct picture_number picture_figure(const struct picture_replica *replica, const char *name);
+/* Likewise a text, as it was sent. False: there is none. */
+bool picture_text(const struct picture_replica *replica, const char *name, struct span *text);
 
-/* "m.0", "s3.1". Returns text. */
-char *picture_node_name(uint32_t group, wire_replica id, char text[PICTURE_NAME_BYTES]);
-/* "m", "s3". Returns text. */
-char *picture_group_name(uint32_t group, char text[PICTURE_NAME_BYTES]);
+/* Names beside those of wire_node_text; each may use `text` as room. For programs: "m", "s3". */
+const char *picture_group_name(uint32_t group, char text[WIRE_NODE_TEXT_MAX]);
+/* For people: "managers", "s3". */
+const char *picture_group_title(uint32_t group, char text[WIRE_NODE_TEXT_MAX]);
+/* "s3.1", or "none". */
+const char *picture_leader_name(const struct picture_group *group, char text[WIRE_NODE_TEXT_MAX]);
 
 /* Of a replica that is up: whether it votes and takes writes, and a short word for that. */
 bool picture_is_fit(const struct picture_replica *replica);

@@ -26,9 +26,9 @@ static void figures_member(struct json *json, const struct picture_replica *repl
 
 static void write_replica(struct json *json, const struct picture_group *group, const struct picture_replica *replica)
 {
-    char node[PICTURE_NAME_BYTES];
+    char node[WIRE_NODE_TEXT_MAX];
     json_open(json, '{');
-    json_text_member(json, "node", picture_node_name(replica->group, replica->id, node));
+    json_text_member(json, "node", wire_node_text(replica->group, replica->id, node));
     json_text_member(json, "addr", replica->address);
     json_bool_member(json, "up", replica->state == PICTURE_UP);
     json_text_member(json, "state", picture_state_text(replica->state));
@@ -44,7 +44,7 @@ static void write_replica(struct json *json, const struct picture_group *group, 
 
 static void write_group(struct json *json, const struct picture_group *group)
 {
-    char text[PICTURE_NAME_BYTES], change[CHANGE_TEXT_BYTES];
+    char text[WIRE_NODE_TEXT_MAX], change[CHANGE_TEXT_BYTES];
     json_open(json, '{');
     json_text_member(json, "group", picture_group_name(group->id, text));
     json_known_member(json, "leader", group->has_leader, group->leader);
@@ -68,7 +68,7 @@ static void write_group(struct json *json, const struct picture_group *group)
 
 static void write_trouble(struct json *json, const struct picture_trouble *trouble)
 {
-    char group[PICTURE_NAME_BYTES], node[PICTURE_NAME_BYTES];
+    char group[WIRE_NODE_TEXT_MAX], node[WIRE_NODE_TEXT_MAX];
     json_open(json, '{');
     json_text_member(json, "problem", trouble_word(trouble->kind));
     json_text_member(json, "group", picture_group_name(trouble->group, group));

@@ -31,11 +31,9 @@ static void leaders(const struct picture *picture, char *text, size_t room)
     size_t size = 0;
     text[0] = '\0';
     for (size_t g = 0; g < picture->group_count && size + 1 < room; g++) {
-        const struct picture_group *group = &picture->groups[g];
-        char name[PICTURE_NAME_BYTES] = "none";
-        if (group->has_leader)
-            picture_node_name(group->id, group->leader, name);
-        size += (size_t)snprintf(text + size, room - size, "%s%s", g == 0 ? "" : " ", name);
+        char name[WIRE_NODE_TEXT_MAX];
+        size += (size_t)snprintf(text + size, room - size, "%s%s", g == 0 ? "" : " ",
+                                 picture_leader_name(&picture->groups[g], name));
     }
 }
 
@@ -44,14 +42,11 @@ void render_stat(const struct watch *watch, struct wire_writer *out)
     const struct picture *picture = watch_picture(watch);
     struct buckets calls = {0};
     struct picture_number lag = {0};
-    unsigned up = 0, replicas = 0;
     char at[16], rate[WORDS_BYTES] = "-", p50[WORDS_BYTES], p99[WORDS_BYTES];
     char behind[WORDS_BYTES], who[14], ups[16], lose[8];
     struct watch_rate throughput = watch_throughput(watch, NULL);
     for (size_t g = 0; g < picture->group_count; g++) {
         const struct picture_group *group = &picture->groups[g];
-        up += group->up_count;
-        replicas += group->replica_count;
         if (group->id != WIRE_GROUP_MANAGERS)
             watch_calls(watch, group, &calls);
         if (group->lag.known && (!lag.known || group->lag.value > lag.value))
@@ -60,7 +55,7 @@ void render_stat(const struct watch *watch, struct wire_writer *out)
     if (throughput.known)
         words_rate(rate, throughput.value);
     leaders(picture, who, sizeof who);
-    snprintf(ups, sizeof ups, "%u/%u", up, replicas);
+    snprintf(ups, sizeof ups, "%u/%u", picture->up_count, picture->replica_count);
     int least = fewest(picture);
     snprintf(lose, sizeof lose, least < 0 ? "STOP" : "%d", least);
     wire_write_format(out, "%s %5s %6s %6s %5s %-6s %4s %-13s %s%s\n",

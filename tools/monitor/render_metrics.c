@@ -27,9 +27,9 @@ static void add_sample(struct wire_writer *out, const char *name, const char *la
 /* group="s0",node="s0.1" */
 static char *label_node(const struct picture_replica *replica, char text[64])
 {
-    char group[PICTURE_NAME_BYTES], node[PICTURE_NAME_BYTES];
+    char group[WIRE_NODE_TEXT_MAX], node[WIRE_NODE_TEXT_MAX];
     snprintf(text, 64, "group=\"%s\",node=\"%s\"", picture_group_name(replica->group, group),
-             picture_node_name(replica->group, replica->id, node));
+             wire_node_text(replica->group, replica->id, node));
     return text;
 }
 
@@ -68,7 +68,7 @@ static void add_groups(const struct picture *picture, struct wire_writer *out)
     for (size_t i = 0; (metric = group_metric(&any, i)).name != NULL; i++) {
         add_head(out, metric.name, "gauge", metric.help);
         for (size_t g = 0; g < picture->group_count; g++) {
-            char label[64], name[PICTURE_NAME_BYTES];
+            char label[64], name[WIRE_NODE_TEXT_MAX];
             snprintf(label, sizeof label, "group=\"%s\"",
                      picture_group_name(picture->groups[g].id, name));
             add_sample(out, metric.name, label, group_metric(&picture->groups[g], i).value);
@@ -303,7 +303,7 @@ static void add_troubles(const struct picture *picture, struct wire_writer *out)
     add_head(out, "madkv_problem", "gauge", "1: this is wrong, as madkv-monitor --once explains.");
     for (size_t i = 0; i < picture->trouble_count; i++) {
         const struct picture_trouble *trouble = &picture->troubles[i];
-        char labels[96], group[PICTURE_NAME_BYTES], name[PICTURE_NAME_BYTES];
+        char labels[96], group[WIRE_NODE_TEXT_MAX], name[WIRE_NODE_TEXT_MAX];
         snprintf(labels, sizeof labels, "group=\"%s\",node=\"%s\",problem=\"%s\"",
                  picture_group_name(trouble->group, group),
                  trouble->of_replica ? trouble_name(trouble, name) : "", trouble_word(trouble->kind));

@@ -75,30 +75,6 @@ static void end_line(struct page *page)
     page->begun = false;
 }
 
-static void count_cell(struct page *page, int width, struct picture_number number)
-{
-    char text[WORDS_BYTES];
-    cell(page, PLAIN, width, words_count(text, width, number));
-}
-
-static void bytes_cell(struct page *page, int width, struct picture_number bytes)
-{
-    char text[WORDS_BYTES];
-    cell(page, PLAIN, width, words_bytes(text, bytes));
-}
-
-static void duration_cell(struct page *page, int width, struct picture_number us)
-{
-    char text[WORDS_BYTES];
-    cell(page, PLAIN, width, words_us(text, us));
-}
-
-static void address_cell(struct page *page, int width, const char *address)
-{
-    char text[WORDS_BYTES];
-    cell(page, PLAIN, -width, words_address(text, width, address));
-}
-
 /* --- groups -------------------------------------------------------------------------------- */
 
 static void add_group_heads(struct page *page)
@@ -115,14 +91,6 @@ static void add_group_heads(struct page *page)
     end_line(page);
 }
 
-static void leader_cell(struct page *page, const struct picture_group *group)
-{
-    char name[PICTURE_NAME_BYTES] = "none";
-    if (group->has_leader)
-        picture_node_name(group->id, group->leader, name);
-    cell(page, group->has_leader ? PLAIN : BAD, -LEADER_WIDTH, name);
-}
-
 static void lose_cell(struct page *page, const struct picture_group *group)
 {
     char text[CELL_BYTES] = "stopped";
@@ -133,19 +101,18 @@ static void lose_cell(struct page *page, const struct picture_group *group)
 
 static void add_group(struct page *page, const struct picture_group *group)
 {
-    char name[PICTURE_NAME_BYTES];
-    bool managers = group->id == WIRE_GROUP_MANAGERS;
+    char name[WIRE_NODE_TEXT_MAX], text[WORDS_BYTES];
     struct picture_number ballot = {.known = group->leader_round != 0,
                                     .value = group->leader_round % WIRE_ELECTORATE_ROUNDS};
-    cell(page, PLAIN, -GROUP_WIDTH, managers ? "managers" : picture_group_name(group->id, name));
-    leader_cell(page, group);
-    count_cell(page, BALLOT_WIDTH, ballot);
-    count_cell(page, SLOT_WIDTH, group->chosen);
-    count_cell(page, SLOT_WIDTH, group->applied);
-    count_cell(page, LAG_WIDTH, group->lag);
+    cell(page, PLAIN, -GROUP_WIDTH, picture_group_title(group->id, name));
+    cell(page, group->has_leader ? PLAIN : BAD, -LEADER_WIDTH, picture_leader_name(group, name));
+    cell(page, PLAIN, BALLOT_WIDTH, words_count(text, BALLOT_WIDTH, ballot));
+    cell(page, PLAIN, SLOT_WIDTH, words_count(text, SLOT_WIDTH, group->chosen));
+    cell(page, PLAIN, SLOT_WIDTH, words_count(text, SLOT_WIDTH, group->applied));
+    cell(page, PLAIN, LAG_WIDTH, words_count(text, LAG_WIDTH, group->lag));
     lose_cell(page, group);
-    count_cell(page, COUNT_WIDTH, picture_figure(picture_best(group), "kv.records"));
-    bytes_cell(page, BYTES_WIDTH, picture_figure(picture_best(group), "kv.bytes"));
+    cell(page, PLAIN, COUNT_WIDTH, words_count(text, COUNT_WIDTH, picture_figure(picture_best(group), "kv.records")));
+    cell(page, PLAIN, BYTES_WIDTH, words_bytes(text, picture_figure(picture_best(group), "kv.bytes")));
     end_line(page);
 }
 
@@ -190,18 +157,18 @@ static void role_cell(struct page *page, const struct picture_group *group,
 static void add_replica(struct page *page, const struct picture_group *group,
                         const struct picture_replica *replica)
 {
-    char name[PICTURE_NAME_BYTES];
+    char name[WIRE_NODE_TEXT_MAX], text[WORDS_BYTES];
     struct picture_number commit = picture_figure(replica, "log.commit_us_p99");
     if (picture_figure(replica, "log.commit_us_count").value == 0)
         commit.known = false; /* nothing was committed: the figure says nothing */
-    cell(page, PLAIN, -NODE_WIDTH, picture_node_name(replica->group, replica->id, name));
+    cell(page, PLAIN, -NODE_WIDTH, wire_node_text(replica->group, replica->id, name));
     state_cell(page, replica);
     role_cell(page, group, replica);
-    address_cell(page, ADDRESS_WIDTH, replica->address);
-    count_cell(page, APPLIED_WIDTH, replica->applied);
-    count_cell(page, BEHIND_WIDTH, replica->lag);
-    duration_cell(page, COMMIT_WIDTH, commit);
-    bytes_cell(page, BYTES_WIDTH, picture_figure(replica, "process.rss_bytes"));
+    cell(page, PLAIN, -ADDRESS_WIDTH, words_address(text, ADDRESS_WIDTH, replica->address));
+    cell(page, PLAIN, APPLIED_WIDTH, words_count(text, APPLIED_WIDTH, replica->applied));
+    cell(page, PLAIN, BEHIND_WIDTH, words_count(text, BEHIND_WIDTH, replica->lag));
+    cell(page, PLAIN, COMMIT_WIDTH, words_us(text, commit));
+    cell(page, PLAIN, BYTES_WIDTH, words_bytes(text, picture_figure(replica, "process.rss_bytes")));
     end_line(page);
 }
 
@@ -210,9 +177,7 @@ static void add_replica(struct page *page, const struct picture_group *group,
 static void add_verdict(struct page *page, const struct picture *picture)
 {
     add_mood(page, picture->healthy ? GOOD : BAD, picture->healthy ? "HEALTHY" : "NOT HEALTHY");
-    bool all_up = true;
-    for (size_t g = 0; g < picture->group_count; g++)
-        all_up = all_up && picture->groups[g].up_count == picture->groups[g].replica_count;
+    bool all_up = picture->up_count == picture->replica_count;
     wire_write_format(page->out, ": %s\n",
         !picture->healthy ? picture->reason
         : all_up          ? "every group has a leader, every replica is up"
@@ -241,23 +206,17 @@ static void add_connections(struct page *page, const struct picture *picture)
 
 static void add_size(struct page *page, const struct picture *picture)
 {
-    unsigned replicas = 0, up = 0;
-    bool managers = picture->group_count > 0 && picture->groups[0].id == WIRE_GROUP_MANAGERS;
-    size_t partitions = picture->group_count - managers;
-    for (size_t g = 0; g < picture->group_count; g++) {
-        replicas += picture->groups[g].replica_count;
-        up += picture->groups[g].up_count;
-    }
+    size_t partitions = picture->partition_count;
     if (picture->cluster != 0)
         wire_write_format(page->out, "cluster %016" PRIx64 ": ", picture->cluster);
-    if (managers)
+    if (picture->group_count > partitions)
         wire_write_format(page->out, "%u manager%s, ", picture->groups[0].replica_count,
             picture->groups[0].replica_count == 1 ? "" : "s");
     if (picture->servers_known || partitions > 0)
         wire_write_format(page->out, "%zu partition%s; ", partitions, partitions == 1 ? "" : "s");
     else
         wire_write_format(page->out, "servers not known; ");
-    wire_write_format(page->out, "%u of %u replicas up", up, replicas);
+    wire_write_format(page->out, "%u of %u replicas up", picture->up_count, picture->replica_count);
     add_connections(page, picture);
     wire_write_format(page->out, "\n");
 }
@@ -269,11 +228,11 @@ static void add_deals(struct page *page, const struct picture *picture)
         for (wire_replica r = 0; r < picture->groups[g].replica_count; r++) {
             const struct picture_replica *replica = &picture->groups[g].replicas[r];
             struct picture_number count = picture_figure(replica, "stage.deal_us_count");
-            char name[PICTURE_NAME_BYTES], words[4][WORDS_BYTES];
+            char name[WIRE_NODE_TEXT_MAX], words[4][WORDS_BYTES];
             if (count.value == 0)
                 continue;
             wire_write_format(page->out, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
-                picture_node_name(replica->group, replica->id, name), words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
+                wire_node_text(replica->group, replica->id, name), words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
                 words_us(words[1], picture_figure(replica, "stage.deal_us_p50")),
                 words_us(words[2], picture_figure(replica, "stage.deal_us_p99")),
                 words_count(words[3], COUNT_WIDTH, picture_figure(replica, "deals.under_way")));
@@ -311,7 +270,7 @@ static void add_troubles(struct page *page, const struct picture *picture, const
         wire_write_format(page->out, "\nWHAT TO DO\n");
     for (size_t i = 0; i < count && i < TROUBLES_SHOWN; i++) {
         const struct picture_trouble *trouble = &picture->troubles[i];
-        char name[PICTURE_NAME_BYTES];
+        char name[WIRE_NODE_TEXT_MAX];
         wire_write_format(page->out, "%s\n  %s\n", trouble->text, trouble_remedy(trouble->kind));
         if (trouble->of_replica && log_dir != NULL)
             wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir, trouble_name(trouble, name));

@@ -39,15 +39,12 @@ const char *screen_act_text(enum screen_act act)
 const struct picture_replica *screen_addressee(const struct screen *self, const struct watch *watch)
 {
     const struct picture *picture = watch_picture(watch);
-    for (size_t g = 0; picture != NULL && g < picture->group_count; g++) {
-        const struct picture_group *group = &picture->groups[g];
-        if (group->id != self->subject.group || self->subject.id >= group->replica_count)
-            continue;
-        if (self->order != SCREEN_MOVE_LEADER)
-            return &group->replicas[self->subject.id];
-        return group->has_leader ? &group->replicas[group->leader] : NULL;
-    }
-    return NULL;
+    const struct picture_group *group = picture == NULL ? NULL : picture_group(picture, self->subject.group);
+    if (group == NULL || self->subject.id >= group->replica_count)
+        return NULL;
+    if (self->order != SCREEN_MOVE_LEADER)
+        return &group->replicas[self->subject.id];
+    return group->has_leader ? &group->replicas[group->leader] : NULL;
 }
 
 void screen_init(struct screen *self, uint64_t interval_ms, bool may_act)
@@ -146,30 +143,21 @@ static void move(struct screen *self, int by)
 /* True if it was one of these. */
 static bool press_movement(struct screen *self, int key)
 {
-    switch (key) {
-    case SCREEN_KEY_UP:
-    case 'k':
-        move(self, -1);
-        return true;
-    case SCREEN_KEY_DOWN:
-    case 'j':
-        move(self, 1);
-        return true;
-    case SCREEN_KEY_PAGE_UP:
-        move(self, -PAGE_LINES);
-        return true;
-    case SCREEN_KEY_PAGE_DOWN:
-        move(self, PAGE_LINES);
-        return true;
-    case SCREEN_KEY_HOME:
-        move(self, -INT32_MAX / 2);
-        return true;
-    case SCREEN_KEY_END:
-        move(self, INT32_MAX / 2);
-        return true;
-    default:
-        return false;
+    static const struct {
+        int key, lines;
+    } movements[] = {
+        {SCREEN_KEY_UP, -1},               {'k', -1},
+        {SCREEN_KEY_DOWN, 1},              {'j', 1},
+        {SCREEN_KEY_PAGE_UP, -PAGE_LINES}, {SCREEN_KEY_PAGE_DOWN, PAGE_LINES},
+        {SCREEN_KEY_HOME, -INT32_MAX / 2}, {SCREEN_KEY_END, INT32_MAX / 2},
+    };
+    for (size_t i = 0; i < sizeof movements / sizeof movements[0]; i++) {
+        if (movements[i].key == key) {
+            move(self, movements[i].lines);
+            return true;
+        }
     }
+    return false;
 }
 
 static void press_command(struct screen *self, int key)
@@ -223,8 +211,8 @@ static void choose_action(struct screen *self)
 
 static void confirm(struct screen *self)
 {
-    char name[PICTURE_NAME_BYTES];
-    picture_node_name(self->subject.group, self->subject.id, name);
+    char name[WIRE_NODE_TEXT_MAX];
+    wire_node_text(self->subject.group, self->subject.id, name);
     self->question = SCREEN_NO_QUESTION;
     if (strcmp(self->input, name) == 0)
         self->order = self->asked;
@@ -292,21 +280,15 @@ static void draw_verdict(const struct watch *watch, struct grid *grid)
 static void draw_summary(const struct screen *self, const struct watch *watch, struct grid *grid)
 {
     const struct picture *picture = watch_picture(watch);
-    unsigned replicas = 0, up = 0;
     char rate[WORDS_BYTES] = "-";
-    bool managers = picture->group_count > 0 && picture->groups[0].id == WIRE_GROUP_MANAGERS;
-    size_t partitions = picture->group_count - managers;
+    size_t partitions = picture->partition_count;
     struct watch_rate throughput = watch_throughput(watch, NULL);
-    for (size_t g = 0; g < picture->group_count; g++) {
-        replicas += picture->groups[g].replica_count;
-        up += picture->groups[g].up_count;
-    }
     if (throughput.known)
         words_rate(rate, throughput.value);
     grid_printf(grid, 1, 0, GRID_PLAIN,
                 "cluster %08" PRIx64 "  %u of %u replicas up, %zu partition%s  %s op/s  every %g s",
-                picture->cluster >> 32, up, replicas, partitions, partitions == 1 ? "" : "s", rate,
-                (double)self->interval_ms / 1000);
+                picture->cluster >> 32, picture->up_count, picture->replica_count, partitions,
+                partitions == 1 ? "" : "s", rate, (double)self->interval_ms / 1000);
 }
 
 static void draw_tabs(const struct screen *self, struct grid *grid)
@@ -333,9 +315,9 @@ static void draw_tabs(const struct screen *self, struct grid *grid)
 
 static void draw_last_row(const struct screen *self, struct grid *grid)
 {
-    char name[PICTURE_NAME_BYTES];
+    char name[WIRE_NODE_TEXT_MAX];
     int row = grid->rows - 1;
-    picture_node_name(self->subject.group, self->subject.id, name);
+    wire_node_text(self->subject.group, self->subject.id, name);
     if (self->question == SCREEN_FILTER)
         grid_printf(grid, row, 0, GRID_PLAIN, "only lines with: %s_", self->input);
     else if (self->question == SCREEN_ACTION)
@@ -399,17 +381,8 @@ static void draw_view(const struct view *view)
 {
     view->screen->selected = (struct screen_target){0};
     switch (view->screen->view) {
-    case SCREEN_REPLICAS:
-        draw_table(view, &columns_of_replicas);
-        break;
-    case SCREEN_STORAGE:
-        draw_table(view, &columns_of_storage);
-        break;
-    case SCREEN_CLIENTS:
-        draw_table(view, &columns_of_clients);
-        break;
-    case SCREEN_CHAIN:
-        draw_table(view, &columns_of_chain);
+    case SCREEN_OVERVIEW:
+        view_overview(view);
         break;
     case SCREEN_LATENCY:
         view_latency(view);
@@ -424,7 +397,7 @@ static void draw_view(const struct view *view)
         view_help(view);
         break;
     default:
-        view_overview(view);
+        draw_table(view, view->screen->view == SCREEN_CHAIN ? &columns_of_chain : columns_of(view->screen->view));
     }
 }
 

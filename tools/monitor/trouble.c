@@ -89,32 +89,24 @@ static bool group_gives_no_map(const struct subject *of, char text[PICTURE_REASO
            !of->group->majority_lost && say(text, "managers: %s", of->picture->map_problem);
 }
 
-static bool has_leader(const struct picture *picture, uint64_t partition)
-{
-    for (size_t g = 0; g < picture->group_count; g++)
-        if (picture->groups[g].id == partition)
-            return picture->groups[g].has_leader && !picture->groups[g].majority_lost;
-    return true; /* it was not asked */
-}
-
 /* For commands over several partitions that another one has to decide. */
 static bool group_keeps_keys(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     const struct picture_replica *best = picture_best(of->group);
     struct picture_number home = picture_figure(best, "deals.oldest_home");
     uint64_t keys = picture_figure(best, "deals.oldest_home_keys").value;
-    bool led = has_leader(of->picture, home.value);
-    struct wire_figure first;
+    const struct picture_group *other = picture_group(of->picture, home.value); /* NULL: not asked */
+    bool led = other == NULL || (other->has_leader && !other->majority_lost);
+    struct span first;
     char key[32];
     if (!home.known ||
         picture_figure(best, "deals.oldest_ms").value < (led ? WIRE_DEAL_STUCK_MS : KEPT_MS) ||
-        !wire_figure_find(wire_writer_span(&best->figures), "deals.oldest_key", &first) ||
-        !first.is_text)
+        !picture_text(best, "deals.oldest_key", &first))
         return false;
     return say(text, "%s: %" PRIu64 " %s for s%" PRIu64 "%s (%s'%s')", of->name, keys,
                keys == 1 ? "key waits" : "keys wait", home.value,
                led ? "" : ", which has no leader", keys == 1 ? "" : "first ",
-               words_safe(key, sizeof key, first.text));
+               words_safe(key, sizeof key, first));
 }
 
 /* --- replicas ----------------------------------------------------------------------------------
@@ -133,10 +125,10 @@ static bool replica_is_silent(const struct subject *of, char text[PICTURE_REASON
 
 static bool replica_is_stranger(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    char other[PICTURE_NAME_BYTES];
+    char other[WIRE_NODE_TEXT_MAX];
     if (of->replica->state != PICTURE_STRANGER)
         return false;
-    picture_node_name(of->replica->sender.group, of->replica->sender.replica, other);
+    wire_node_text(of->replica->sender.group, of->replica->sender.replica, other);
     return say(text, "%s: %s%s answers at its address", of->name,
                strcmp(of->name, other) == 0 ? "another cluster's " : "", other);
 }
@@ -166,16 +158,14 @@ static bool replica_waits_for_disk(const struct subject *of, char text[PICTURE_R
 /* In its own words, if it has any. */
 static bool replica_has_no_vote(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    struct wire_figure standing;
+    struct span standing;
     char words[PICTURE_REASON_BYTES / 2]; /* no byte that a terminal must not get */
     if (of->replica->state != PICTURE_UP || of->replica->votes || of->replica->is_full)
         return false;
-    if (!wire_figure_find(wire_writer_span(&of->replica->figures), "acceptor.standing",
-                          &standing) ||
-        !standing.is_text)
+    if (!picture_text(of->replica, "acceptor.standing", &standing))
         return say(text, "%s may not vote yet", of->name);
     return say(text, "%s may not vote yet: %s", of->name,
-               words_safe(words, sizeof words, standing.text));
+               words_safe(words, sizeof words, standing));
 }
 
 static bool replica_lost_state(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -200,14 +190,14 @@ static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE
 /* Though both are up. */
 static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    char other[PICTURE_NAME_BYTES], figure[WIRE_FIGURE_NAME_MAX];
+    char other[WIRE_NODE_TEXT_MAX], figure[WIRE_FIGURE_NAME_MAX];
     for (wire_replica peer = 0; peer < of->group->replica_count && peer < of->group->needed;
          peer++) {
         snprintf(figure, sizeof figure, "peer_%u.silent_ms", peer);
         if (of->group->replicas[peer].state == PICTURE_UP &&
             picture_figure(of->replica, figure).value >= PICTURE_SILENCE_MS)
             return say(text, "%s hears nothing from %s: see its log", of->name,
-                       picture_node_name(of->replica->group, peer, other));
+                       wire_node_text(of->replica->group, peer, other));
     }
     return false;
 }
@@ -236,9 +226,9 @@ const char *trouble_remedy(enum trouble_kind kind)
     return checks[kind].remedy;
 }
 
-char *trouble_name(const struct picture_trouble *trouble, char text[PICTURE_NAME_BYTES])
+const char *trouble_name(const struct picture_trouble *trouble, char text[WIRE_NODE_TEXT_MAX])
 {
-    return trouble->of_replica ? picture_node_name(trouble->group, trouble->replica, text)
+    return trouble->of_replica ? wire_node_text(trouble->group, trouble->replica, text)
                                : picture_group_name(trouble->group, text);
 }
 
@@ -257,14 +247,13 @@ static void check_group(struct picture *picture, enum trouble_kind kind,
         .kind = kind, .group = group->id, .of_replica = check->of_replica};
     wire_replica count = check->of_replica ? group->needed : 1;
     for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
-        char name[PICTURE_NAME_BYTES];
+        char name[WIRE_NODE_TEXT_MAX];
         trouble.replica = r;
-        trouble_name(&trouble, name);
         const struct subject of = {
             .picture = picture,
             .group = group,
             .replica = check->of_replica ? &group->replicas[r] : NULL,
-            .name = strcmp(name, "m") == 0 ? "managers" : name,
+            .name = check->of_replica ? trouble_name(&trouble, name) : picture_group_title(group->id, name),
         };
         if (check->find(&of, trouble.text))
             add(picture, &trouble);

@@ -71,6 +71,6 @@ const char *trouble_word(enum trouble_kind kind);
 /* What a person can do about it. */
 const char *trouble_remedy(enum trouble_kind kind);
 /* "s0.1", or "s0" if it is not of one replica. Returns text. */
-char *trouble_name(const struct picture_trouble *trouble, char text[PICTURE_NAME_BYTES]);
+const char *trouble_name(const struct picture_trouble *trouble, char text[WIRE_NODE_TEXT_MAX]);
 
 #endif

@@ -117,9 +117,9 @@ static void put_disks(struct page *page, const struct picture_group *group)
 {
     for (wire_replica r = 0; r < group->replica_count; r++) {
         struct buckets buckets = {0};
-        char name[PICTURE_NAME_BYTES], title[48];
+        char name[WIRE_NODE_TEXT_MAX], title[48];
         watch_latency(page->view->watch, &group->replicas[r], "log.commit_us", &buckets);
-        snprintf(title, sizeof title, "persist: disk of %s", picture_node_name(group->id, r, name));
+        snprintf(title, sizeof title, "persist: disk of %s", wire_node_text(group->id, r, name));
         put_latency(page, title, &buckets);
     }
 }
@@ -129,16 +129,14 @@ void view_latency(const struct view *view)
     const struct picture *picture = watch_picture(view->watch);
     struct table_wish *wish = &view->screen->wishes[SCREEN_LATENCY];
     struct page page = {.view = view, .row = view->top};
-    char name[PICTURE_NAME_BYTES] = "managers";
+    char name[WIRE_NODE_TEXT_MAX];
     if (picture->group_count == 0)
         return;
     if (wish->selected >= (int)picture->group_count)
         wish->selected = (int)picture->group_count - 1;
     const struct picture_group *group = &picture->groups[wish->selected];
-    if (group->id != WIRE_GROUP_MANAGERS)
-        picture_group_name(group->id, name);
     grid_printf(view->grid, page.row++, 0, GRID_PLAIN,
-                "%s (%d of %zu, up and down for the others): the last %d s", name,
+                "%s (%d of %zu, up and down for the others): the last %d s", picture_group_title(group->id, name),
                 wish->selected + 1, picture->group_count, (int)(WATCH_WINDOW / WIRE_SECOND));
     put_heading(&page, "CALLS");
     put_operations(&page, group);

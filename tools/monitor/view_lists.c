@@ -58,19 +58,6 @@ void view_events(const struct view *view)
 /* --- a node -------------------------------------------------------------------------------------
  */
 
-static const struct picture_replica *find_subject(const struct view *view,
-                                                  const struct picture_group **group)
-{
-    const struct picture *picture = watch_picture(view->watch);
-    const struct screen_target *subject = &view->screen->subject;
-    for (size_t g = 0; g < picture->group_count; g++) {
-        *group = &picture->groups[g];
-        if ((*group)->id == subject->group && subject->id < (*group)->replica_count)
-            return &(*group)->replicas[subject->id];
-    }
-    return NULL;
-}
-
 static void print_figure(const struct wire_figure *figure, char *line, size_t room)
 {
     char name[WIRE_FIGURE_NAME_MAX + 1], text[WIRE_FIGURE_TEXT_MAX + 1];
@@ -99,20 +86,21 @@ static void draw_figures(const struct view *view, const struct picture_replica *
 
 void view_node(const struct view *view)
 {
-    const struct picture_group *group;
-    const struct picture_replica *replica = find_subject(view, &group);
-    char state[TABLE_FIELD_BYTES], name[PICTURE_NAME_BYTES], means[96], address[64];
+    const struct picture *picture = watch_picture(view->watch);
+    const struct screen_target *subject = &view->screen->subject;
+    const struct picture_replica *replica = picture_replica(picture, subject->group, subject->id);
+    char state[TABLE_FIELD_BYTES], name[WIRE_NODE_TEXT_MAX], means[96], address[64];
     if (replica == NULL)
         return;
     view->screen->selected = (struct screen_target){true, replica->group, replica->id};
     enum grid_mood mood = columns_state(view->watch, replica, state);
     const char *role = picture_role_text(replica->role);
     int column = grid_printf(view->grid, view->top, 0, mood, "%s %s",
-                             picture_node_name(replica->group, replica->id, name), state);
+                             wire_node_text(replica->group, replica->id, name), state);
     words_safe(address, sizeof address, span_text(replica->address));
     grid_printf(view->grid, view->top, column + 2, GRID_PLAIN, "%s  at %s  pid %" PRIu64,
                 role == NULL ? "role unknown" : role, address, replica->pid.value);
-    view_consequence(group, means, sizeof means);
+    view_consequence(picture_group(picture, replica->group), means, sizeof means);
     grid_put(view->grid, view->top + 1, 0, GRID_PLAIN, means);
     draw_figures(view, replica, view->top + 3);
 }

@@ -18,9 +18,8 @@ char *view_clock(time_t at, char text[16])
 
 void view_consequence(const struct picture_group *group, char *text, size_t room)
 {
-    char name[PICTURE_NAME_BYTES] = "managers";
-    if (group->id != WIRE_GROUP_MANAGERS)
-        picture_group_name(group->id, name);
+    char room_of_name[WIRE_NODE_TEXT_MAX];
+    const char *name = picture_group_title(group->id, room_of_name);
     if (group->majority_lost)
         snprintf(text, room, "%s: STOPPED, too few are up", name);
     else if (group->can_lose == 0)
@@ -67,13 +66,13 @@ static int draw_trouble(const struct view *view, int row, int bottom)
     for (size_t g = 0; g < picture->group_count; g++) {
         const struct picture_group *group = &picture->groups[g];
         for (wire_replica r = 0; r < group->replica_count; r++) {
-            char name[PICTURE_NAME_BYTES], state[TABLE_FIELD_BYTES], means[96];
+            char name[WIRE_NODE_TEXT_MAX], state[TABLE_FIELD_BYTES], means[96];
             enum grid_mood mood = columns_state(view->watch, &group->replicas[r], state);
             if (mood == GRID_GOOD || row >= bottom)
                 continue;
             view_consequence(group, means, sizeof means);
             int column = grid_printf(view->grid, row, 0, mood, "%-6s %-13s ",
-                                     picture_node_name(group->id, r, name), state);
+                                     wire_node_text(group->id, r, name), state);
             grid_put(view->grid, row++, column, GRID_PLAIN, means);
         }
     }

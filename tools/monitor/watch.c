@@ -71,25 +71,13 @@ time_t watch_wall(const struct watch *self)
     return self->wall;
 }
 
-static const struct picture_replica *find_replica(const struct picture *picture, uint32_t group,
-                                                  wire_replica id)
-{
-    for (size_t g = 0; g < picture->group_count; g++) {
-        const struct picture_group *found = &picture->groups[g];
-        if (found->id == group && id < found->replica_count)
-            return &found->replicas[id];
-    }
-    return NULL;
-}
-
 /* The same process in an earlier picture; NULL: it was another one, or did not answer. */
 static const struct picture_replica *same_before(const struct moment *before,
                                                  const struct picture_replica *replica)
 {
     if (before == NULL || before->picture == NULL || replica->state != PICTURE_UP)
         return NULL;
-    const struct picture_replica *found =
-        find_replica(before->picture, replica->group, replica->id);
+    const struct picture_replica *found = picture_replica(before->picture, replica->group, replica->id);
     bool same = found != NULL && found->state == PICTURE_UP && found->pid.known &&
                 found->pid.value == replica->pid.value &&
                 found->sender.start == replica->sender.start;
@@ -185,19 +173,6 @@ static void add_history(struct watch *self)
 
 /* --- latencies -------------------------------------------------------------------------------- */
 
-static bool text_figure(const struct picture_replica *replica, struct span name, struct span *text)
-{
-    struct wire_reader in = wire_reader_of(wire_writer_span(&replica->figures));
-    struct wire_figure figure;
-    while (wire_figure_next(&in, &figure)) {
-        if (figure.is_text && span_equal(figure.name, name)) {
-            *text = figure.text;
-            return true;
-        }
-    }
-    return false;
-}
-
 /* The oldest picture of the window in which the same process answered. */
 static const struct picture_replica *window_begin(const struct watch *self,
                                                   const struct picture_replica *replica)
@@ -216,13 +191,12 @@ static const struct picture_replica *window_begin(const struct watch *self,
 
 /* name: of the buckets. */
 static void add_latency(const struct watch *self, const struct picture_replica *replica,
-                        struct span name, struct buckets *out)
+                        const char *name, struct buckets *out)
 {
     struct span now, then;
     const struct picture_replica *before = window_begin(self, replica);
-    if (before == NULL || !text_figure(replica, name, &now))
-        return;
-    if (buckets_add(out, now, 1) && text_figure(before, name, &then))
+    if (before != NULL && picture_text(replica, name, &now) && buckets_add(out, now, 1) &&
+        picture_text(before, name, &then))
         buckets_add(out, then, -1);
 }
 
@@ -231,7 +205,7 @@ void watch_latency(const struct watch *self, const struct picture_replica *repli
 {
     char full[WIRE_FIGURE_NAME_MAX + 1];
     snprintf(full, sizeof full, "%s_buckets", name);
-    add_latency(self, replica, span_text(full), out);
+    add_latency(self, replica, full, out);
 }
 
 void watch_calls(const struct watch *self, const struct picture_group *group, struct buckets *out)
@@ -241,8 +215,9 @@ void watch_calls(const struct watch *self, const struct picture_group *group, st
         struct wire_reader in = wire_reader_of(wire_writer_span(&replica->figures));
         struct wire_figure figure;
         while (wire_figure_next(&in, &figure)) {
+            char name[WIRE_FIGURE_NAME_MAX + 1];
             if (figure.is_text && is_of_calls(figure.name, "_us_buckets"))
-                add_latency(self, replica, figure.name, out);
+                add_latency(self, replica, words_safe(name, sizeof name, figure.name), out);
         }
     }
 }
@@ -303,13 +278,13 @@ static bool is_news(struct watch_node *node, struct span name)
 /* "<age_ms> <kind> <text>", from a node; anything else is left out. */
 static void take_event(struct watch *self, const struct watch_node *node, struct span words)
 {
-    char line[WATCH_EVENT_TEXT + 64], kind[WATCH_KIND_BYTES], name[PICTURE_NAME_BYTES];
+    char line[WATCH_EVENT_TEXT + 64], kind[WATCH_KIND_BYTES], name[WIRE_NODE_TEXT_MAX];
     uint64_t age_ms;
     int at = 0;
     words_safe(line, sizeof line, words);
     if (sscanf(line, "%" SCNu64 " %15[a-z] %n", &age_ms, kind, &at) != 2 || at == 0)
         return;
-    picture_node_name(node->group, node->id, name);
+    wire_node_text(node->group, node->id, name);
     struct watch_event *event = add_event(self, self->wall - (time_t)(age_ms / 1000), name, kind);
     words_safe(event->text, sizeof event->text, span_text(line + at));
 }
@@ -385,8 +360,8 @@ static bool is_anew(const struct watch_node *node, const struct picture_replica 
 static void note_change(struct watch *self, const struct watch_node *node,
                         const struct picture_replica *replica)
 {
-    char name[PICTURE_NAME_BYTES];
-    picture_node_name(node->group, node->id, name);
+    char name[WIRE_NODE_TEXT_MAX];
+    wire_node_text(node->group, node->id, name);
     bool was_up = node->state == PICTURE_UP, is_up = replica->state == PICTURE_UP;
     if (was_up && !is_up)
         snprintf(add_event(self, self->wall, name, "down")->text, WATCH_EVENT_TEXT,

@@ -26,7 +26,7 @@
 struct watch_event {
     uint64_t number;               /* counts up over all events, from 1 */
     time_t at;                     /* when, by the clock on the wall of whoever watches */
-    char node[PICTURE_NAME_BYTES]; /* of which node; "cluster": of none */
+    char node[WIRE_NODE_TEXT_MAX]; /* of which node; "cluster": of none */
     char kind[WATCH_KIND_BYTES];   /* one word: leader, suspicion, alarm, down, up, ... */
     char text[WATCH_EVENT_TEXT];   /* printable */
 };

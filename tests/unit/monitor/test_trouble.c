@@ -160,7 +160,7 @@ TEST_LOOP(test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT)
 {
     enum trouble_kind kind = (enum trouble_kind)_i;
     struct wire_writer out = {0};
-    char text[256], name[PICTURE_NAME_BYTES], group[PICTURE_NAME_BYTES];
+    char text[256], name[WIRE_NODE_TEXT_MAX], group[WIRE_NODE_TEXT_MAX];
     ck_assert_msg(causes[kind] != NULL, "%s: this test does not bring it about",
                   trouble_word(kind));
     causes[kind]();
