@@ -21,8 +21,8 @@ static const char slot_advice[] =
     "start the replica: it takes the slot from its peers if any of them has it, and votes on it "
     "only "
     "then; with no peer that has it, restore the directory from a copy";
-const char inspect_promise_advice[] = "start the replica as it is: it comes back as reborn, and votes once the "
-                                      "others of its group have told it what it may have promised";
+static const char promise_advice[] = "start the replica as it is: it comes back as reborn, and votes once the "
+                                     "others of its group have told it what it may have promised";
 static const char identity_advice[] =
     "restore the directory from a copy, or move it away and start the replica on a new one";
 
@@ -168,7 +168,7 @@ static void read_hard_state(struct inspect_report *report, const struct inspect_
     report->has_hard_state = wire_hard_state_decode(value, &report->hard_state) == WIRE_OK;
     if (!report->has_hard_state)
         note_meta(report, "hard state: the checksum does not fit; what was promised is not known",
-                  inspect_promise_advice);
+                  promise_advice);
 }
 
 /* --- the journal ------------------------------------------------------------------------------- */
@@ -217,7 +217,7 @@ static void take_commit(struct inspect_report *report, const struct wire_journal
 static void note_journal(struct inspect_report *report, const char *what)
 {
     report->has_hard_state = false;
-    inspect_note_file(report, "journal", what, inspect_promise_advice);
+    inspect_note_file(report, "journal", what, promise_advice);
 }
 
 static void take_commits(struct inspect_report *report, struct wire_journal journal)
@@ -244,7 +244,7 @@ static void read_journal(struct inspect_report *report, const struct inspect_tab
     if (!inspect_get(report, tables, "meta", "journal", &value))
         return;
     if (wire_mark_decode(value, &mark) != WIRE_OK) {
-        note_meta(report, "the record of which journal belongs to it is damaged", inspect_promise_advice);
+        note_meta(report, "the record of which journal belongs to it is damaged", promise_advice);
         return;
     }
     int directory = open(report->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);

@@ -88,8 +88,10 @@ struct inspect_report {
 enum wire_error inspect_look(struct inspect_report *report, char problem[INSPECT_TEXT_BYTES]);
 void inspect_report_free(struct inspect_report *report);
 
+/* --- tables.c --------------------------------------------------------------------------------- */
+
 /* What to do about a state that is lost or damaged. */
-extern const char inspect_state_advice[], inspect_promise_advice[];
+extern const char inspect_state_advice[];
 
 /* Adds a damage. */
 void inspect_note(struct inspect_report *report, const struct inspect_damage *damage);
@@ -104,6 +106,9 @@ struct inspect_tables {
     struct inspect_file *size; /* where its sizes go */
     struct wire_writer *value; /* what inspect_get found last: a copy */
 };
+
+/* What to do about damage to that file. */
+const char *inspect_advice_on(const struct inspect_report *report, const struct inspect_tables *tables);
 
 /* Calls visit for each pair of a table, in order; false: there is no such table. A table that
  * cannot be walked through is noted as damage. */

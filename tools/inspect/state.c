@@ -14,10 +14,6 @@
 
 enum { HASH_BYTES = 8 };
 
-const char inspect_state_advice[] = "start the replica: it takes its state from its log and the "
-                                    "others; alone in its group: restore the whole directory from "
-                                    "one copy";
-
 static const char foreign_advice[] = "give it back its own state; or move only `state` away and start the "
                                      "replica: it takes its state from its log and the others";
 
