@@ -3,7 +3,7 @@
  * (pipe.h). A worker drives many of them, of either kind, in one thread and one epoll set, and need
  * not know which.
  *
- * A call that is submitted has ended when `done` of the caller's configuration is told so; `done`
+ * A call that is submitted has ended when the caller's `done` is told so; `done`
  * may submit the next one. Nothing leaves before bench_caller_settle, or within `done` its return.
  */
 #ifndef MADKV_TOOLS_BENCH_CALLER_H
@@ -32,13 +32,15 @@ struct bench_caller_class {
     wire_time (*deadline)(const struct bench_caller *self);
     uint64_t (*retries)(const struct bench_caller *self);
     struct client_health (*health)(const struct bench_caller *self);
-    const char *(*trouble)(const struct bench_caller *self);
     void (*destroy)(struct bench_caller *self);
 };
 
 /* The first member of every kind. */
 struct bench_caller {
     const struct bench_caller_class *class; /* which kind it is */
+    bench_done_fn *done;                    /* told of every call that ended; may submit */
+    void *argument;                         /* its first argument */
+    const char *trouble;                    /* what keeps it from working that is no fault of the service, or NULL */
 };
 
 /* Starts a call; as client_core_submit. */
@@ -84,12 +86,6 @@ static inline struct client_health bench_caller_health(const struct bench_caller
 {
     return self->class->health == NULL ? (struct client_health){.trouble = CLIENT_TROUBLE_NONE}
                                        : self->class->health(self);
-}
-
-/* What keeps it from working that is no fault of the service, in words, or NULL. */
-static inline const char *bench_caller_trouble(const struct bench_caller *self)
-{
-    return self->class->trouble(self);
 }
 
 /* Drops unfinished calls; waits for nobody but a program of its own, and for that one not long. */

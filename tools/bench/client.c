@@ -7,8 +7,6 @@
 struct bench_client {
     struct bench_caller caller; /* first: what the worker sees */
     struct client_net *net;     /* does the work */
-    bench_done_fn *done;        /* told of ended calls; may submit */
-    void *argument;             /* its first argument */
 };
 
 static struct client_net *net_of(const struct bench_caller *caller)
@@ -23,13 +21,13 @@ static uint64_t submit(struct bench_caller *caller, wire_time now, const struct 
 }
 
 /* Reports the calls that have ended. False: there were none. */
-static bool report(const struct bench_client *self, wire_time now)
+static bool report(const struct bench_caller *self, wire_time now)
 {
     struct client_done done;
     bool any = false;
-    while (client_net_take(self->net, &done)) {
+    while (client_net_take(net_of(self), &done)) {
         if (done.reason == CLIENT_REASON_KEY)
-            wire_say_die(WIRE_EXIT_FAILED, "%s", client_net_refusal(self->net));
+            wire_say_die(WIRE_EXIT_FAILED, "%s", client_net_refusal(net_of(self)));
         self->done(self->argument, &done, now);
         buf_unref(&done.result);
         any = true;
@@ -42,7 +40,8 @@ static void settle(struct bench_caller *caller, wire_time now)
 {
     do
         client_net_work(net_of(caller));
-    while (report((struct bench_client *)caller, now));
+    while (report(caller, now));
+    caller->trouble = client_net_shortage(net_of(caller));
 }
 
 static void ready(struct client_source *source, uint32_t events, wire_time now)
@@ -67,11 +66,6 @@ static struct client_health health(const struct bench_caller *caller)
     return client_core_health(client_net_core(net_of(caller)));
 }
 
-static const char *trouble(const struct bench_caller *caller)
-{
-    return client_net_shortage(net_of(caller));
-}
-
 static void destroy(struct bench_caller *caller)
 {
     client_net_destroy(&((struct bench_client *)caller)->net);
@@ -88,10 +82,9 @@ struct bench_caller *bench_client_open(const struct client_core_config *service,
                                                     .deadline = deadline,
                                                     .retries = retries,
                                                     .health = health,
-                                                    .trouble = trouble,
                                                     .destroy = destroy};
     struct bench_client *self = wire_alloc(sizeof *self);
-    *self = (struct bench_client){.caller.class = &class, .done = done, .argument = argument};
+    self->caller = (struct bench_caller){.class = &class, .done = done, .argument = argument};
     self->net = client_net_new_in(&(struct client_net_config){.core = *service}, epoll, &self->caller);
     return &self->caller;
 }

@@ -27,8 +27,6 @@ static const char *const WORDS[] = {[WIRE_KV_PUT] = "PUT",
 struct bench_pipe {
     struct bench_caller caller; /* first: what the worker sees */
     struct client_source source; /* what the epoll set reports */
-    bench_done_fn *done;        /* told of ended calls */
-    void *argument;             /* its first argument */
     int epoll;                  /* the set */
     int to;                     /* our end of the pipe to its stdin */
     int from;                   /* our end of the pipe from its stdout; in the set */
@@ -42,7 +40,6 @@ struct bench_pipe {
     uint64_t call;              /* number of the call under way, or of the last one */
     bool under_way;             /* there is one */
     bool first;                 /* no line of its answer has come */
-    const char *trouble;        /* see bench_caller_trouble */
 };
 
 static struct bench_pipe *pipe_of(struct bench_caller *caller)
@@ -113,9 +110,9 @@ static void watch(struct bench_pipe *self, int descriptor, uint32_t events)
 /* Leaves the set: what the program still says is of no interest. */
 static void give_up(struct bench_pipe *self, const char *why)
 {
-    if (self->trouble != NULL)
+    if (self->caller.trouble != NULL)
         return;
-    self->trouble = why;
+    self->caller.trouble = why;
     epoll_ctl(self->epoll, EPOLL_CTL_DEL, self->from, NULL);
     if (self->wants_room)
         epoll_ctl(self->epoll, EPOLL_CTL_DEL, self->to, NULL);
@@ -124,7 +121,7 @@ static void give_up(struct bench_pipe *self, const char *why)
 static void flush(struct bench_pipe *self)
 {
     bool wants_room = false;
-    while (self->out_sent < self->out.size && !wants_room && self->trouble == NULL) {
+    while (self->out_sent < self->out.size && !wants_room && self->caller.trouble == NULL) {
         ssize_t sent =
             write(self->to, self->out.data + self->out_sent, self->out.size - self->out_sent);
         if (sent >= 0)
@@ -134,7 +131,7 @@ static void flush(struct bench_pipe *self)
         else if (errno != EINTR)
             give_up(self, "a client program ended");
     }
-    if (wants_room == self->wants_room || self->trouble != NULL)
+    if (wants_room == self->wants_room || self->caller.trouble != NULL)
         return;
     self->wants_room = wants_room;
     if (wants_room)
@@ -181,7 +178,7 @@ static void end_call(struct bench_pipe *self, enum bench_answer answer, wire_tim
     done.reason = answer == BENCH_ANSWER_FAILED ? CLIENT_REASON_REFUSED : CLIENT_REASON_NONE;
     done.found = answer == BENCH_ANSWER_FOUND;
     self->under_way = false;
-    self->done(self->argument, &done, now);
+    self->caller.done(self->caller.argument, &done, now);
 }
 
 static void take_line(struct bench_pipe *self, struct span line, wire_time now)
@@ -204,7 +201,7 @@ static void take_bytes(struct bench_pipe *self, struct span bytes, wire_time now
 {
     const uint8_t *end;
     while (bytes.size > 0 && (end = memchr(bytes.data, '\n', bytes.size)) != NULL &&
-           self->trouble == NULL) {
+           self->caller.trouble == NULL) {
         struct span line = span_of(bytes.data, (size_t)(end - bytes.data));
         bytes = span_of(end + 1, bytes.size - line.size - 1);
         if (self->in.size > 0) {
@@ -225,7 +222,7 @@ static void pipe_ready(struct client_source *source, uint32_t events, wire_time 
     uint8_t bytes[IN_BYTES];
     if ((events & EPOLLOUT) != 0)
         flush(self);
-    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0 || self->trouble != NULL)
+    if ((events & (EPOLLIN | EPOLLERR | EPOLLHUP)) == 0 || self->caller.trouble != NULL)
         return;
     ssize_t received = read(self->from, bytes, sizeof bytes);
     if (received > 0)
@@ -312,27 +309,17 @@ static void pipe_destroy(struct bench_caller *caller)
     free(self);
 }
 
-/* --- the rest of its class ------------------------------------------------------------------- */
-
-static const char *pipe_trouble(const struct bench_caller *caller)
-{
-    return ((const struct bench_pipe *)caller)->trouble;
-}
-
 static const struct bench_caller_class CLASS = {.submit = pipe_submit,
                                                 .settle = pipe_settle,
                                                 .ready = pipe_ready,
-                                                .trouble = pipe_trouble,
                                                 .destroy = pipe_destroy};
 
 struct bench_caller *bench_pipe_open(const void *opener, int epoll, bench_done_fn *done,
                                      void *argument)
 {
     struct bench_pipe *self = wire_calloc(1, sizeof *self);
-    self->caller.class = &CLASS;
+    self->caller = (struct bench_caller){.class = &CLASS, .done = done, .argument = argument};
     self->source.owner = &self->caller;
-    self->done = done;
-    self->argument = argument;
     self->epoll = epoll;
     if (!start_program(self, opener)) {
         free(self);

@@ -1,6 +1,5 @@
 #include "tools/bench/run.h"
 
-#include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <pthread.h>
@@ -26,15 +25,7 @@ struct crew {
     pthread_t *threads;            /* those that were started */
     size_t worker_count;           /* how many workers there are */
     size_t thread_count;           /* how many threads run, or have */
-    pthread_mutex_t mutex;         /* guards finished */
-    pthread_cond_t changed;        /* it has changed; on the monotonic clock */
-    size_t finished;               /* threads that are done */
-};
-
-/* What a thread is given. */
-struct assignment {
-    struct crew *crew;           /* its crew */
-    struct bench_worker *worker; /* its work */
+    size_t finished;               /* of them, those that are known to be done */
 };
 
 void bench_run_interrupt(void)
@@ -44,19 +35,6 @@ void bench_run_interrupt(void)
 
 /* --- threads --------------------------------------------------------------------------------- */
 
-static void *work(void *argument)
-{
-    struct assignment assignment = *(struct assignment *)argument;
-    struct crew *crew = assignment.crew;
-    free(argument);
-    bench_worker_run(assignment.worker);
-    pthread_mutex_lock(&crew->mutex);
-    crew->finished++;
-    pthread_cond_signal(&crew->changed);
-    pthread_mutex_unlock(&crew->mutex);
-    return NULL;
-}
-
 /* False: the system has no room; errno says of what. */
 static bool start_thread(struct crew *self)
 {
@@ -64,11 +42,8 @@ static bool start_thread(struct crew *self)
     if (worker == NULL)
         return false;
     self->workers[self->worker_count++] = worker;
-    struct assignment *assignment = wire_alloc(sizeof *assignment);
-    *assignment = (struct assignment){.crew = self, .worker = worker};
-    int failed = pthread_create(&self->threads[self->thread_count], NULL, work, assignment);
+    int failed = pthread_create(&self->threads[self->thread_count], NULL, bench_worker_run, worker);
     if (failed != 0) {
-        free(assignment);
         errno = failed;
         return false;
     }
@@ -78,13 +53,8 @@ static bool start_thread(struct crew *self)
 
 static void crew_begin(struct crew *self, const struct bench_plan *plan)
 {
-    pthread_condattr_t attributes;
     *self = (struct crew){.plan = plan};
-    pthread_condattr_init(&attributes);
-    pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC);
-    pthread_cond_init(&self->changed, &attributes);
-    pthread_condattr_destroy(&attributes);
-    pthread_mutex_init(&self->mutex, NULL);
+    sem_init(&self->shared.ended, 0, 0);
     self->workers = wire_calloc(plan->threads, sizeof(struct bench_worker *));
     self->threads = wire_calloc(plan->threads, sizeof *self->threads);
     if (plan->load)
@@ -101,8 +71,7 @@ static void crew_end(struct crew *self)
 {
     for (size_t i = 0; i < self->worker_count; i++)
         bench_worker_destroy(&self->workers[i]);
-    pthread_cond_destroy(&self->changed);
-    pthread_mutex_destroy(&self->mutex);
+    sem_destroy(&self->shared.ended);
     free(self->workers);
     free(self->threads);
 }
@@ -120,18 +89,17 @@ static uint64_t answered(const struct crew *self)
 /* Waits until then, or until all threads have finished, which is the result. */
 static bool wait_until(struct crew *self, wire_time until)
 {
-    struct timespec then; /* a condition cannot wait by client_clock */
+    struct timespec then; /* a semaphore cannot wait by client_clock */
     clock_gettime(CLOCK_MONOTONIC, &then);
     until += (wire_time)then.tv_sec * WIRE_SECOND + then.tv_nsec / 1000 - client_clock();
     then = (struct timespec){.tv_sec = until / WIRE_SECOND, .tv_nsec = until % WIRE_SECOND * 1000};
-    pthread_mutex_lock(&self->mutex);
-    int error = 0;
-    while (self->finished < self->thread_count && error == 0)
-        error = pthread_cond_timedwait(&self->changed, &self->mutex, &then);
-    assert(error == 0 || error == ETIMEDOUT);
-    bool all = self->finished == self->thread_count;
-    pthread_mutex_unlock(&self->mutex);
-    return all;
+    while (self->finished < self->thread_count) {
+        if (sem_clockwait(&self->shared.ended, CLOCK_MONOTONIC, &then) == 0)
+            self->finished++;
+        else if (errno != EINTR)
+            return false;
+    }
+    return true;
 }
 
 static void show_progress(const char *name, wire_time elapsed, uint64_t count, wire_time time)

@@ -12,6 +12,7 @@
 #ifndef MADKV_TOOLS_BENCH_WORKER_H
 #define MADKV_TOOLS_BENCH_WORKER_H
 
+#include <semaphore.h>
 #include <stdatomic.h>
 
 #include "tools/bench/caller.h"
@@ -40,12 +41,13 @@ struct bench_plan {
     uint64_t rate;        /* operations due a second, of all threads; 0: closed loop */
 };
 
-/* What the threads of a run tell each other. Zero-initialised is ready; of a load, begin is set. */
+/* What the threads of a run tell each other. Zero at first; of a load, begin is set. */
 struct bench_shared {
     _Atomic wire_time begin;    /* when counting begins; 0: not known yet */
     atomic_uint_fast64_t ready; /* clients that are through their first calls */
     atomic_uint_fast64_t taken; /* counted operations that were started, or would have been */
     atomic_bool stop;           /* end at once */
+    sem_t ended;                /* each thread posts it at its end */
     atomic_bool broken;         /* a client is of no more use */
 };
 
@@ -55,8 +57,8 @@ struct bench_worker;
  * processes; errno says why. */
 struct bench_worker *bench_worker_new(const struct bench_plan *plan, struct bench_shared *shared,
                                       uint64_t index);
-/* Works until everything is done or it is told to stop. The thread's whole work. */
-void bench_worker_run(struct bench_worker *self);
+/* Works until everything is done or it is told to stop. The thread's whole work; returns NULL. */
+void *bench_worker_run(void *worker);
 void bench_worker_destroy(struct bench_worker **self);
 
 /* Operations answered so far, counted or not; any thread. */

@@ -14,13 +14,10 @@ struct rival {
     struct wire_stream stream;             /* the connection */
     struct wire_writer held;               /* a call that was made before the store was ready */
     bool ready;                            /* it is */
-    bench_done_fn *done;                   /* told of ended calls */
-    void *argument;                        /* its first argument */
     enum wire_kv_op op;                    /* of the call under way */
     uint64_t call;                         /* its number, or that of the last one */
     bool under_way;                        /* there is one */
     wire_time nudge_at;                    /* if it is under way still */
-    const char *trouble;                   /* see bench_caller_trouble */
 };
 
 static struct rival *rival_of(struct bench_caller *caller)
@@ -53,8 +50,8 @@ static uint64_t rival_submit(struct bench_caller *caller, wire_time now,
 
 static void give_up(struct rival *self, const char *why)
 {
-    if (self->trouble == NULL)
-        self->trouble = why;
+    if (self->caller.trouble == NULL)
+        self->caller.trouble = why;
     wire_stream_close(&self->stream);
 }
 
@@ -71,7 +68,7 @@ static void end_call(struct rival *self, bool found, wire_time now)
     const struct client_done done = {
         .call = self->call, .op = self->op, .outcome = CLIENT_OK, .found = found};
     self->under_way = false;
-    self->done(self->argument, &done, now);
+    self->caller.done(self->caller.argument, &done, now);
 }
 
 static void take_event(struct rival *self, enum rival_event event, wire_time now)
@@ -123,11 +120,6 @@ static wire_time rival_deadline(const struct bench_caller *caller)
     return may && wire_stream_is_open(&self->stream) ? self->nudge_at : WIRE_NEVER;
 }
 
-static const char *rival_trouble(const struct bench_caller *caller)
-{
-    return ((const struct rival *)caller)->trouble;
-}
-
 static void rival_destroy(struct bench_caller *caller)
 {
     struct rival *self = rival_of(caller);
@@ -144,18 +136,15 @@ static const struct bench_caller_class CLASS = {.submit = rival_submit,
                                                 .ready = rival_ready,
                                                 .wake = rival_wake,
                                                 .deadline = rival_deadline,
-                                                .trouble = rival_trouble,
                                                 .destroy = rival_destroy};
 
 struct bench_caller *rival_open(const void *opener, int epoll, bench_done_fn *done, void *argument)
 {
     const struct rival_target *target = opener;
     struct rival *self = wire_calloc(1, sizeof *self);
-    self->caller.class = &CLASS;
+    self->caller = (struct bench_caller){.class = &CLASS, .done = done, .argument = argument};
     self->source.owner = &self->caller;
     self->protocol = target->protocol;
-    self->done = done;
-    self->argument = argument;
     const struct wire_ends ends = {.to = target->address, .to_size = target->address_size};
     if (!wire_stream_open(&self->stream, epoll, &self->source, &ends)) {
         free(self);

@@ -86,7 +86,7 @@ static void call(int epoll, struct bench_caller *caller, enum wire_kv_op op, str
     int before = done_count;
     uint64_t id = bench_caller_submit(caller, client_clock(), &call);
     bench_caller_settle(caller, client_clock());
-    while (done_count == before && bench_caller_trouble(caller) == NULL) {
+    while (done_count == before && caller->trouble == NULL) {
         struct epoll_event event;
         ck_assert_int_eq(epoll_wait(epoll, &event, 1, 60000), 1);
         bench_caller_ready(event.data.ptr, event.events, client_clock());
@@ -117,7 +117,7 @@ TEST(test_calls_go_through_a_program)
     call(epoll, caller, WIRE_KV_DELETE, span_text(""));
     ck_assert_int_eq(done_count, 3);
     ck_assert_int_eq(last.outcome, CLIENT_FAILED);
-    ck_assert_ptr_null(bench_caller_trouble(caller));
+    ck_assert_ptr_null(caller->trouble);
     end(epoll, caller);
 }
 
@@ -142,9 +142,9 @@ TEST(test_a_program_that_ends_is_trouble)
     for (size_t i = 0; i < sizeof scripts / sizeof scripts[0]; i++) {
         int epoll = epoll_create1(EPOLL_CLOEXEC);
         struct bench_caller *caller = begin(epoll, scripts[i]);
-        for (int j = 0; j < 3 && bench_caller_trouble(caller) == NULL; j++)
+        for (int j = 0; j < 3 && caller->trouble == NULL; j++)
             call(epoll, caller, WIRE_KV_GET, span_text(""));
-        ck_assert_msg(bench_caller_trouble(caller) != NULL, "%s", scripts[i]);
+        ck_assert_msg(caller->trouble != NULL, "%s", scripts[i]);
         end(epoll, caller);
     }
 }
