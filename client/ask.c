@@ -18,11 +18,16 @@ const char *client_ask_refusal(void)
     return refusal[0] == '\0' ? NULL : refusal;
 }
 
-static enum wire_error ask_once(const struct client_net_config *config,
-                                const struct client_ask *ask, struct wire_writer *answer)
+/* aloud: says on stderr that it has to wait. */
+static enum wire_error ask_managers(const char *const *addresses, size_t count, bool aloud, struct client_ask ask,
+                                    int64_t timeout_ms, struct wire_writer *answer)
 {
-    struct client_net *net = client_net_new(config);
-    uint64_t call = client_net_ask(net, ask);
+    const struct client_net_config config = {.core = {.managers = addresses, .manager_count = count},
+                                             .notice = aloud ? client_say_notice : NULL,
+                                             .waits_for_key = timeout_ms < 0};
+    struct client_net *net = client_net_new(&config);
+    ask.timeout = timeout_ms < 0 ? 0 : timeout_ms * WIRE_MS + 1; /* a time-out of 0 would be none */
+    uint64_t call = client_net_ask(net, &ask);
     assert(call != 0);
     struct client_done done;
     enum client_net_event event = client_net_wait(net, WIRE_NEVER, &done);
@@ -44,25 +49,11 @@ static enum wire_error ask_once(const struct client_net_config *config,
     return error;
 }
 
-/* aloud: says on stderr that it has to wait. */
-static enum wire_error ask_managers(const char *const *addresses, size_t count, bool aloud,
-                                    const struct client_ask *question, int64_t timeout_ms,
-                                    struct wire_writer *answer)
-{
-    struct client_net_config config = {.notice = aloud ? client_say_notice : NULL, .waits_for_key = timeout_ms < 0};
-    struct client_ask ask = *question;
-    config.core.managers = addresses;
-    config.core.manager_count = count;
-    /* A time-out of 0 would be none. */
-    ask.timeout = timeout_ms < 0 ? 0 : timeout_ms * WIRE_MS + 1;
-    return ask_once(&config, &ask, answer);
-}
-
 enum wire_error client_ask(const char *const *addresses, size_t count, enum wire_call_kind kind,
                            struct span body, int64_t timeout_ms, struct wire_writer *answer)
 {
     const struct client_ask ask = {.kind = kind, .body = body};
-    return ask_managers(addresses, count, true, &ask, timeout_ms, answer);
+    return ask_managers(addresses, count, true, ask, timeout_ms, answer);
 }
 
 /* GET: as clients of any version are shown the map. SHOW: with the protocol, whichever it is. */
@@ -72,7 +63,7 @@ static enum wire_error read_map(const char *const *addresses, size_t count, bool
     struct wire_writer body = {0}, answer = {0};
     wire_map_call_encode(&(struct wire_map_call){.op = op}, &body);
     const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    enum wire_error error = ask_managers(addresses, count, aloud, &ask, timeout_ms, &answer);
+    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
     if (error == WIRE_OK)
         error = wire_map_answer_decode(wire_writer_span(&answer), verdict, map);
     wire_writer_free(&body);
@@ -87,7 +78,7 @@ static enum wire_error read_shape(const char *const *addresses, size_t count, bo
     struct wire_shape_answer said;
     wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &body);
     const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    enum wire_error error = ask_managers(addresses, count, aloud, &ask, timeout_ms, &answer);
+    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
     if (error == WIRE_OK)
         error = wire_shape_answer_decode(wire_writer_span(&answer), &said, shape);
     if (error == WIRE_OK)
@@ -151,7 +142,7 @@ struct wire_seats client_moved_seats(const char *const *addresses, size_t count,
     struct wire_seats seats = {0};
     wire_seat_call_encode(&call, &body);
     const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
-    if (ask_managers(addresses, count, false, &ask, timeout_ms, &answer) == WIRE_OK)
+    if (ask_managers(addresses, count, false, ask, timeout_ms, &answer) == WIRE_OK)
         wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats);
     wire_writer_free(&body);
     wire_writer_free(&answer);

@@ -23,14 +23,9 @@ static void flush(struct list *self)
     wire_writer_clear(&self->out);
 }
 
-static bool fits_line(const struct list *self, struct madkv_bytes bytes)
-{
-    return self->form == SHOW_ESCAPED || wire_kv_is_text(span_of(bytes.data, bytes.size));
-}
-
 static void add_line(struct list *self, struct madkv_bytes key, struct madkv_bytes value)
 {
-    self->is_bare = !fits_line(self, key) || (!self->call->keys_only && !fits_line(self, value));
+    self->is_bare = !show_fits(key, self->form) || (!self->call->keys_only && !show_fits(value, self->form));
     if (self->is_bare)
         return;
     show_field(span_of(key.data, key.size), self->form, &self->out);

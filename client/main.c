@@ -27,6 +27,7 @@
 #include "wire/flags.h"
 #include "wire/say.h"
 #include "wire/text.h"
+#include "wire/words.h"
 
 enum {
     INPUT_BYTES = 64 * 1024,       /* read at a time */
@@ -48,40 +49,16 @@ struct program {
 
 /* --- writing ---------------------------------------------------------------------------------- */
 
-static void add(struct program *self, const char *text)
-{
-    wire_write_raw(&self->answer, span_text(text));
-}
-
-/* Somebody made stdout non-blocking: wait until it takes more. */
-static bool wait_for_room(void)
-{
-    struct pollfd room = {.fd = STDOUT_FILENO, .events = POLLOUT};
-    int ready = poll(&room, 1, -1);
-    return ready >= 0 || errno == EINTR;
-}
-
 static void flush(struct program *self)
 {
-    struct span left = wire_writer_span(&self->answer);
-    while (left.size > 0 && !self->ended) {
-        ssize_t written = write(STDOUT_FILENO, left.data, left.size);
-        if (written > 0)
-            left = span_of(left.data + written, left.size - (size_t)written);
-        else if (errno == EAGAIN || errno == EWOULDBLOCK)
-            self->ended = !wait_for_room();
-        else if (errno != EINTR)
-            self->ended = true;
-        self->any_error |= self->ended;
-    }
+    if (!self->ended && !wire_print(wire_writer_span(&self->answer)))
+        self->ended = self->any_error = true;
     wire_writer_clear(&self->answer);
 }
 
 static void add_error(struct program *self, const char *problem)
 {
-    add(self, "ERROR ");
-    add(self, problem);
-    add(self, "\n");
+    wire_write_format(&self->answer, "ERROR %s\n", problem);
     self->any_error = true;
 }
 
@@ -95,18 +72,12 @@ static void fail(struct program *self, const struct call_answer *answer)
         add_error(self, answer->problem);
 }
 
-/* Whether a line can hold it. */
-static bool fits_line(const struct program *self, struct madkv_bytes bytes)
-{
-    return self->form == SHOW_ESCAPED || wire_kv_is_text(span_of(bytes.data, bytes.size));
-}
-
 static void do_key_call(struct program *self, const struct line_call *call)
 {
     struct call_answer answer = call_make(self->kv, self->options, call, false);
     if (answer.outcome != MADKV_OK)
         fail(self, &answer);
-    else if (!call_has_value(call, &answer) || fits_line(self, answer.value))
+    else if (!call_has_value(call, &answer) || show_fits(answer.value, self->form))
         show_line(call, &answer, self->form, &self->answer);
     else if (call->verb == VERB_GET)
         add_error(self, "the value " SHOW_BARE);
@@ -118,16 +89,16 @@ static void do_key_call(struct program *self, const struct line_call *call)
 static bool add_pair(void *context, struct madkv_bytes key, struct madkv_bytes value)
 {
     struct program *self = context;
-    self->is_bare = !fits_line(self, key) || !fits_line(self, value);
+    self->is_bare = !show_fits(key, self->form) || !show_fits(value, self->form);
     if (self->is_bare) {
         add_error(self, "the next key or its value " SHOW_BARE);
         return false;
     }
-    add(self, "  ");
+    wire_write_text(&self->answer, "  ");
     show_field(span_of(key.data, key.size), self->form, &self->answer);
-    add(self, " ");
+    wire_write_text(&self->answer, " ");
     show_field(span_of(value.data, value.size), self->form, &self->answer);
-    add(self, "\n");
+    wire_write_text(&self->answer, "\n");
     if (self->answer.size >= OUTPUT_BYTES)
         flush(self);
     return !self->ended;
@@ -136,16 +107,16 @@ static bool add_pair(void *context, struct madkv_bytes key, struct madkv_bytes v
 static void do_scan(struct program *self, const struct line_call *call)
 {
     self->is_bare = false;
-    add(self, "SCAN ");
+    wire_write_text(&self->answer, "SCAN ");
     show_field(call->key, self->form, &self->answer);
-    add(self, " ");
+    wire_write_text(&self->answer, " ");
     show_field(call->value, self->form, &self->answer);
-    add(self, " BEGIN\n");
+    wire_write_text(&self->answer, " BEGIN\n");
     struct call_answer answer = call_scan(self->kv, call, add_pair, self);
     if (answer.outcome != MADKV_OK)
         fail(self, &answer);
     else if (!self->is_bare)
-        add(self, "SCAN END\n");
+        wire_write_text(&self->answer, "SCAN END\n");
 }
 
 static void do_line(struct program *self)
@@ -157,7 +128,7 @@ static void do_line(struct program *self)
     case LINE_WATCH: /* of the shell alone */
         break;
     case LINE_STOP:
-        add(self, "STOP\n");
+        wire_write_text(&self->answer, "STOP\n");
         break;
     case LINE_ERROR:
         show_problem(line.problem, wire_writer_span(&self->reader.bytes), problem);

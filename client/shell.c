@@ -29,6 +29,7 @@
 #include "client/watch.h"
 #include "wire/error.h"
 #include "wire/say.h"
+#include "wire/words.h"
 
 enum {
     HISTORY_LINES = 1000, /* kept between runs */
@@ -132,18 +133,11 @@ static bool add_pair(void *context, struct madkv_bytes key, struct madkv_bytes v
     return !interrupted;
 }
 
-static void add_count(struct shell *self)
-{
-    char text[48];
-    snprintf(text, sizeof text, "%zu pair%s%s", self->pairs, self->pairs == 1 ? "" : "s",
-             interrupted ? ", then given up" : "");
-    add(self, text);
-}
-
 static void add_answer(struct shell *self, const struct line_call *call, const struct call_answer *answer)
 {
     if (call->verb == VERB_SCAN)
-        add_count(self);
+        wire_write_format(&self->out, "%zu pair%s%s", self->pairs, self->pairs == 1 ? "" : "s",
+                          interrupted ? ", then given up" : "");
     else if (call_has_value(call, answer))
         add_shown(self, answer->value);
     else
@@ -211,7 +205,6 @@ static void make_call(struct shell *self, const struct line_call *call)
 {
     wire_time began = client_clock();
     struct call_answer answer = call_watched(self, call);
-    char text[48];
     if (answer.outcome == MADKV_OK || (answer.outcome == MADKV_HUNG_UP && call->verb == VERB_SCAN)) {
         add_answer(self, call, &answer);
     } else {
@@ -221,11 +214,8 @@ static void make_call(struct shell *self, const struct line_call *call)
                 ? call_is_read(call->verb) ? "given up" : "given up: it may or may not take effect"
                 : answer.problem);
     }
-    if (!self->untimed) {
-        snprintf(text, sizeof text, "  (%.1f ms)",
-                 (double)(client_clock() - began) / (double)WIRE_MS);
-        add(self, text);
-    }
+    if (!self->untimed)
+        wire_write_format(&self->out, "  (%.1f ms)", (double)(client_clock() - began) / (double)WIRE_MS);
     add(self, "\n");
     if (answer.outcome == MADKV_HUNG_UP) {
         madkv_close(&self->kv);

@@ -190,9 +190,7 @@ void show_safe(struct span bytes, struct wire_writer *out)
         if (size > 0) {
             wire_write_raw(out, span_of(bytes.data + at, size));
         } else {
-            char escape[8];
-            snprintf(escape, sizeof escape, "\\x%02x", bytes.data[at]);
-            wire_write_text(out, escape);
+            wire_write_format(out, "\\x%02x", bytes.data[at]);
             size = 1;
         }
         at += size;

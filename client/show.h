@@ -20,6 +20,12 @@ bool show_form_parse(const char *text, enum show_form *form);
 /* What to say of a field that has white space or NUL bytes, or none at all, where lines are PLAIN. */
 #define SHOW_BARE "has white space or NUL bytes, or none at all: --write escaped shows it"
 
+/* Whether a line of that form can hold the field; else SHOW_BARE says why not. */
+static inline bool show_fits(struct madkv_bytes bytes, enum show_form form)
+{
+    return form == SHOW_ESCAPED || wire_kv_is_text(span_of(bytes.data, bytes.size));
+}
+
 /* A key or a value; of all forms but JSON. */
 void show_field(struct span bytes, enum show_form form, struct wire_writer *out);
 /* The answer of a call on a key as the line protocol has it (CONTRACT, section 3), with its end of
