@@ -25,7 +25,8 @@ static void flush(struct list *self)
 
 static void add_line(struct list *self, struct madkv_bytes key, struct madkv_bytes value)
 {
-    self->is_bare = !show_fits(key, self->form) || (!self->call->keys_only && !show_fits(value, self->form));
+    self->is_bare =
+        !show_fits(key, self->form) || (!self->call->keys_only && !show_fits(value, self->form));
     if (self->is_bare)
         return;
     show_field(span_of(key.data, key.size), self->form, &self->out);

@@ -9,8 +9,8 @@
 enum { HANDLE_PROBLEM_BYTES = WIRE_KEYS_PROBLEM_BYTES + 128 }; /* longest text of a problem */
 
 struct madkv {
-    struct client_net *net; /* does the work */
-    unsigned forks;         /* what `forks` was when that was made */
+    struct client_net *net;             /* does the work */
+    unsigned forks;                     /* what `forks` was when that was made */
     struct client_service service;      /* where that connects */
     struct client_net_config config;    /* of that, with these addresses */
     struct wire_keys *keys;             /* read for this handle, and in `config`; NULL: none were */

@@ -12,9 +12,11 @@ const char *client_service_parse(struct client_service *self, const char *manage
     for (size_t i = 0; i < self->count; i++)
         self->texts[i] = self->addresses[i].text;
     if (managers != NULL)
-        self->core = (struct client_core_config){.managers = self->texts, .manager_count = self->count};
+        self->core =
+            (struct client_core_config){.managers = self->texts, .manager_count = self->count};
     else
-        self->core = (struct client_core_config){.servers = self->texts, .server_count = self->count};
+        self->core =
+            (struct client_core_config){.servers = self->texts, .server_count = self->count};
     return NULL;
 }
 
@@ -30,5 +32,6 @@ void client_service_take(struct client_service *self, const struct wire_program 
     if (problem != NULL)
         wire_flags_fail(program, flag, self->bad_part, "%s", problem);
     if (self->count == 0)
-        wire_flags_fail(program, flag, servers == NULL ? managers : servers, "at least one %s", noun);
+        wire_flags_fail(program, flag, servers == NULL ? managers : servers, "at least one %s",
+                        noun);
 }

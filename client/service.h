@@ -25,6 +25,16 @@ void client_service_take(struct client_service *self, const struct wire_program 
                          const char *managers, const char *servers, const char *noun);
 
 /* Those two, for a program's table of flags. */
-#define CLIENT_SERVICE_FLAGS(managers, servers) {.name = "manager_addrs", .variable = "MADKV_MANAGER_ADDRS", .choice = 1, .argument = "ADDRESSES", .help = "host:port of every manager, comma-separated, in the order of their replica ids", .text = (managers)}, {.name = "server_addrs", .choice = 1, .argument = "ADDRESSES", .help = "instead: the servers of a service that has no managers", .text = (servers)}
+#define CLIENT_SERVICE_FLAGS(managers, servers)                                                    \
+    {.name = "manager_addrs",                                                                      \
+     .variable = "MADKV_MANAGER_ADDRS",                                                            \
+     .choice = 1,                                                                                  \
+     .argument = "ADDRESSES",                                                                      \
+     .help = "host:port of every manager, comma-separated, in the order of their replica ids",     \
+     .text = (managers)},                                                                          \
+    {                                                                                              \
+        .name = "server_addrs", .choice = 1, .argument = "ADDRESSES",                              \
+        .help = "instead: the servers of a service that has no managers", .text = (servers)        \
+    }
 
 #endif

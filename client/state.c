@@ -12,15 +12,16 @@
 #define MAP_AGAIN (10 * WIRE_SECOND) /* a map that nobody gave, or whose servers are down, is asked for again then */
 
 struct state {
-    struct client_service given;   /* the managers, or the servers of a service without them */
-    size_t manager_count;          /* 0: a service without managers */
-    struct wire_map map;           /* as the managers gave it; empty: they have not */
-    const char *nodes[WIRE_REPLICA_COUNT_MAX + WIRE_SERVER_COUNT_MAX]; /* those given, then those of the map */
-    size_t node_count;             /* how many */
-    size_t server_rf;              /* of the servers; 0: not known */
-    wire_time map_deadline;        /* do not ask for the map before */
-    struct client_asker *asker;    /* of all nodes */
-    struct client_status *answers; /* of the last round, by node; owned */
+    struct client_service given; /* the managers, or the servers of a service without them */
+    size_t manager_count;        /* 0: a service without managers */
+    struct wire_map map;         /* as the managers gave it; empty: they have not */
+    const char *nodes[WIRE_REPLICA_COUNT_MAX +
+                      WIRE_SERVER_COUNT_MAX]; /* those given, then those of the map */
+    size_t node_count;                        /* how many */
+    size_t server_rf;                         /* of the servers; 0: not known */
+    wire_time map_deadline;                   /* do not ask for the map before */
+    struct client_asker *asker;               /* of all nodes */
+    struct client_status *answers;            /* of the last round, by node; owned */
 };
 
 static void forget_nodes(struct state *self)
@@ -80,7 +81,8 @@ static void learn_map(struct state *self)
     struct wire_map map = {0};
     enum wire_map_verdict verdict = WIRE_MAP_NOT_FOUNDED;
     self->map_deadline = client_clock() + MAP_AGAIN;
-    if (client_read_map(self->given.texts, self->manager_count, false, STATE_MAP_MS, &verdict, &map) != WIRE_OK ||
+    if (client_read_map(self->given.texts, self->manager_count, false, STATE_MAP_MS, &verdict,
+                        &map) != WIRE_OK ||
         verdict != WIRE_MAP_OK || is_known(self, &map)) {
         wire_map_free(&map);
         return;
@@ -205,7 +207,8 @@ void state_list(struct state *self, void (*say)(void *argument, const char *line
         if (i < self->manager_count)
             wire_node_text(WIRE_GROUP_MANAGERS, (wire_replica)i, name);
         else
-            wire_node_text((uint32_t)(server / self->server_rf), (wire_replica)(server % self->server_rf), name);
+            wire_node_text((uint32_t)(server / self->server_rf),
+                           (wire_replica)(server % self->server_rf), name);
         snprintf(line, sizeof line, "%-6s %-22s %s %.*s", name, self->nodes[i],
                  is_up(self, i) ? "up" : "DOWN", (int)(role.size < 16 ? role.size : 16),
                  (const char *)role.data);

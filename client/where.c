@@ -9,9 +9,9 @@
 
 /* The replicas of the partition that owns the key. */
 struct owners {
-    uint64_t cluster;                              /* theirs; 0: not known */
-    uint32_t partition;                            /* theirs */
-    size_t count;                                  /* how many */
+    uint64_t cluster;       /* theirs; 0: not known */
+    uint32_t partition;     /* theirs */
+    size_t count;           /* how many */
     const char **addresses; /* by replica; room for all that there may be */
 };
 
@@ -106,7 +106,8 @@ const char *where_find(const struct madkv_options *service, struct span key,
     const bool managed = service->manager_addrs != NULL;
     struct client_service given;
     struct wire_shape shape = {0};
-    const char *problem = client_service_parse(&given, service->manager_addrs, service->server_addrs);
+    const char *problem =
+        client_service_parse(&given, service->manager_addrs, service->server_addrs);
     if (problem != NULL)
         return problem;
     struct owners owners = {.count = given.count, .addresses = given.texts};

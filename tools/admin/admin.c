@@ -45,8 +45,8 @@ bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 const char *admin_order(const struct admin *admin, struct span order, const char *unknown,
                         struct wire_writer *answer)
 {
-    enum wire_error error = client_ask(admin->managers.texts, admin->managers.count, WIRE_CALL_PLAIN,
-                                       order, ADMIN_MANAGERS_MS, answer);
+    enum wire_error error = client_ask(admin->managers.texts, admin->managers.count,
+                                       WIRE_CALL_PLAIN, order, ADMIN_MANAGERS_MS, answer);
     if (error != WIRE_FAILED)
         return error == WIRE_OK ? NULL : unknown;
     return client_ask_refusal() != NULL ? client_ask_refusal()

@@ -9,8 +9,8 @@
 /* What the flags of every command said. */
 struct admin {
     const struct wire_program *program; /* for wire_flags_fail */
-    struct client_service managers;     /* of --manager_addrs; none only if the command is `offline` */
-    bool json;                          /* print the outcome as a line of JSON */
+    struct client_service managers; /* of --manager_addrs; none only if the command is `offline` */
+    bool json;                      /* print the outcome as a line of JSON */
 };
 
 struct admin_command {

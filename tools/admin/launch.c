@@ -96,7 +96,8 @@ static void add_servers(const struct cluster *cluster, struct wire_writer *out)
         const struct wire_seat *moved = wire_seats_find(&shape->seats, partition, replica);
         bool is_moved = moved != NULL && moved->number > 0;
         wire_write_format(out, "%s%s", i == 0 ? "" : ",",
-            is_moved ? moved->founded : wire_shape_address(shape, partition, replica));
+                          is_moved ? moved->founded
+                                   : wire_shape_address(shape, partition, replica));
     }
     if (shape->founded_tags)
         wire_write_format(out, " --key_tags on");
@@ -106,12 +107,13 @@ const char *launch_command(const struct cluster *cluster, const struct wire_seat
                            struct wire_writer *out)
 {
     if (seat->group == WIRE_GROUP_MANAGERS) {
-        wire_write_format(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica, seat->api);
+        wire_write_format(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica,
+                          seat->api);
         add_peers(cluster, seat, out);
         add_servers(cluster, out);
     } else {
         wire_write_format(out, "madkv-server --partition_id %u --replica_id %u --api_listen %s",
-            (unsigned)seat->group, seat->replica, seat->api);
+                          (unsigned)seat->group, seat->replica, seat->api);
         add_peers(cluster, seat, out);
         add_managers(cluster, out);
     }

@@ -121,7 +121,8 @@ static bool look(struct leaders *self, uint32_t partition, const struct wire_req
             self->map->servers[partition * self->map->server_rf + leader->replica].address);
     if (leader->link == NULL)
         return true; /* out of sockets: perhaps some are free later */
-    while (!leader->answered && knows && leader->link != NULL && client_link_next(leader->link, &m)) {
+    while (!leader->answered && knows && leader->link != NULL &&
+           client_link_next(leader->link, &m)) {
         if (m.type == WIRE_MESSAGE_REPLY && m.reply.tag == request->tag)
             knows = take_reply(self, leader, &m.reply, number);
         wire_message_clear(&m);

@@ -20,13 +20,13 @@ enum { LOOK_AGAIN_MS = 250, LINE_BYTES = PROGRESS_LINE_BYTES, NAME_BYTES = 16, M
 
 /* What is known of a partition from earlier looks. */
 struct course {
-    bool is_needed;   /* it was in use, and this command has not said yet that it can be stopped */
+    bool is_needed; /* it was in use, and this command has not said yet that it can be stopped */
     struct progress_line last; /* about it */
-    uint64_t move;         /* id of the move whose target it was last; 0: none */
-    wire_time begun_at;    /* when that move was first seen to have read something ... */
-    uint64_t begun_bytes;  /* ... and how much; 0: it was not yet */
-    uint64_t refusals;     /* once it is emptied: calls that its replicas have refused ... */
-    wire_time refused_at;  /* ... and when that number last changed; 0: it was not looked at */
+    uint64_t move;             /* id of the move whose target it was last; 0: none */
+    wire_time begun_at;        /* when that move was first seen to have read something ... */
+    uint64_t begun_bytes;      /* ... and how much; 0: it was not yet */
+    uint64_t refusals;         /* once it is emptied: calls that its replicas have refused ... */
+    wire_time refused_at;      /* ... and when that number last changed; 0: it was not looked at */
 };
 
 struct progress {
@@ -86,7 +86,8 @@ void progress_refuse(const struct admin *admin, const char *problem)
         progress_tell(admin, "refused", "%s", problem);
 }
 
-bool progress_is_news(struct progress_line *last, const char *step, const char *text, wire_time pause)
+bool progress_is_news(struct progress_line *last, const char *step, const char *text,
+                      wire_time pause)
 {
     wire_time now = client_clock();
     if (last->step != NULL && strcmp(last->step, step) == 0 &&

@@ -16,7 +16,8 @@ struct progress_line {
 
 /* Whether a line is to be printed; then it becomes the last one. It is not, if it is of the same
  * step as the last one and repeats that, or follows it sooner than `pause`. */
-bool progress_is_news(struct progress_line *last, const char *step, const char *text, wire_time pause);
+bool progress_is_news(struct progress_line *last, const char *step, const char *text,
+                      wire_time pause);
 
 /* One line about the whole cluster. */
 void progress_tell(const struct admin *admin, const char *step, const char *format, ...)

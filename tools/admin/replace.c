@@ -68,12 +68,15 @@ static const char *order_move(const struct admin *admin, const struct wire_seat 
     enum wire_seat_verdict verdict;
     struct wire_seats seats = {0};
     wire_seat_call_encode(&call, &body);
-    const char *problem = admin_order(admin, wire_writer_span(&body),
+    const char *problem =
+        admin_order(admin, wire_writer_span(&body),
                     "the managers do not know this order yet: all of them have to run this "
-                    "version, and to have been up together for a few seconds", &answer);
+                    "version, and to have been up together for a few seconds",
+                    &answer);
     if (problem == NULL)
         problem = wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats) == WIRE_OK
-                      ? verdict_text(verdict) : "the managers' answer makes no sense";
+                      ? verdict_text(verdict)
+                      : "the managers' answer makes no sense";
     wire_seats_free(&seats);
     wire_writer_free(&body);
     wire_writer_free(&answer);

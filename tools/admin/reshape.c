@@ -141,11 +141,13 @@ static const char *call_managers(const struct admin *admin, const struct wire_sh
     const char *problem = unknown;
     struct wire_writer body = {0}, bytes = {0};
     wire_shape_call_encode(call, &body);
-    for (wire_time until = client_clock() + QUEST_TIME; problem == unknown && client_clock() < until;) {
+    for (wire_time until = client_clock() + QUEST_TIME;
+         problem == unknown && client_clock() < until;) {
         problem = admin_order(admin, wire_writer_span(&body), unknown, &bytes);
         poll(NULL, 0, problem == unknown ? AGAIN_MS : 0);
     }
-    if (problem == NULL && wire_shape_answer_decode(wire_writer_span(&bytes), answer, shape) != WIRE_OK)
+    if (problem == NULL &&
+        wire_shape_answer_decode(wire_writer_span(&bytes), answer, shape) != WIRE_OK)
         problem = "the managers' answer makes no sense";
     wire_writer_free(&body);
     wire_writer_free(&bytes);
@@ -197,7 +199,8 @@ void reshape_print_starts(const struct admin *admin, const struct cluster *clust
             continue;
         const char *command = launch_command(cluster, seat, &text);
         if (admin->json)
-            admin_print_texts("node", wire_node_text(seat->group, seat->replica, node), "command", command, NULL);
+            admin_print_texts("node", wire_node_text(seat->group, seat->replica, node), "command",
+                              command, NULL);
         else
             printf("%s  %s\n", head, command);
         head = "";

@@ -20,7 +20,9 @@ static bool no_wait;
 static const char *unfit(const struct client_status *server, bool is_to_go)
 {
     if (server == NULL || !replicas_is_complete(server))
-        return is_to_go ? NULL : "does not answer: the servers that stay have to be up when the change begins";
+        return is_to_go
+                   ? NULL
+                   : "does not answer: the servers that stay have to be up when the change begins";
     if (replicas_figure(server, "checkpoint.under_way", UINT64_MAX) == UINT64_MAX)
         return "keeps its data in memory only, and would forget its votes";
     if (replicas_figure(server, "acceptor.voters", 0) == 0)

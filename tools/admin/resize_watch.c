@@ -16,7 +16,7 @@ enum { LOOK_AGAIN_MS = 200, LINE_BYTES = 160 };
 /* What was printed of a group. */
 struct course {
     struct progress_line last; /* line */
-    bool is_done; /* no other follows */
+    bool is_done;              /* no other follows */
 };
 
 struct resize {
@@ -46,8 +46,9 @@ static unsigned count_told(const struct picture_group *group, const struct wire_
 static bool is_done(struct resize *self, const struct picture_group *group)
 {
     struct wire_plan plan;
-    enum wire_error error = client_read_plan(self->admin->managers.texts, self->admin->managers.count, self->cluster,
-                                             group->id, ADMIN_MANAGERS_MS, &plan);
+    enum wire_error error =
+        client_read_plan(self->admin->managers.texts, self->admin->managers.count, self->cluster,
+                         group->id, ADMIN_MANAGERS_MS, &plan);
     if (error != WIRE_OK)
         return error == WIRE_MALFORMED;
     self->is_overruled = plan.wish != self->wish;
@@ -88,7 +89,8 @@ static bool look_at(struct resize *self, const struct picture_group *group)
     else
         return false;
     const char *step = course->is_done ? "changed" : "changing";
-    if (!self->is_overruled && progress_is_news(&course->last, step, line, is_under_way ? SAY_AGAIN : 0))
+    if (!self->is_overruled &&
+        progress_is_news(&course->last, step, line, is_under_way ? SAY_AGAIN : 0))
         progress_tell(self->admin, step, "%s", line);
     return course->is_done;
 }

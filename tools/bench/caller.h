@@ -40,7 +40,7 @@ struct bench_caller {
     const struct bench_caller_class *class; /* which kind it is */
     bench_done_fn *done;                    /* told of every call that ended; may submit */
     void *argument;                         /* its first argument */
-    const char *trouble;                    /* what keeps it from working that is no fault of the service, or NULL */
+    const char *trouble; /* what keeps it from working that is no fault of the service, or NULL */
 };
 
 /* Starts a call; as client_core_submit. */

@@ -21,12 +21,14 @@ void inspect_note(struct inspect_report *report, const struct inspect_damage *da
 }
 
 /* The next start sets a damaged state aside by itself; votes and log are well, and moved away they would be lost. */
-const char *inspect_advice_on(const struct inspect_report *report, const struct inspect_tables *tables)
+const char *inspect_advice_on(const struct inspect_report *report,
+                              const struct inspect_tables *tables)
 {
     return tables->size == &report->state ? inspect_state_advice : restore_advice;
 }
 
-void inspect_note_file(struct inspect_report *report, const char *file, const char *what, const char *advice)
+void inspect_note_file(struct inspect_report *report, const char *file, const char *what,
+                       const char *advice)
 {
     struct inspect_damage damage = {.file = file, .advice = advice};
     snprintf(damage.what, sizeof damage.what, "%s", what);
@@ -93,7 +95,8 @@ static void note_walk(const struct walk *self, const char *table, const char *st
     else
         snprintf(what, sizeof what, "table %s: it says it has %zu entries, found %" PRIu64, table,
                  self->size.ms_entries, self->count);
-    inspect_note_file(self->report, self->tables->file, what, inspect_advice_on(self->report, self->tables));
+    inspect_note_file(self->report, self->tables->file, what,
+                      inspect_advice_on(self->report, self->tables));
 }
 
 bool inspect_walk(struct inspect_report *report, const struct inspect_tables *tables,

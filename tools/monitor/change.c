@@ -3,7 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-enum { STATE_BYTES = 48, AND_MORE_BYTES = sizeof ", and 8 more" };
+enum { STATE_BYTES = 64, AND_MORE_BYTES = sizeof ", and 8 more" };
 
 bool change_is_under_way(const struct picture_group *group)
 {

@@ -357,7 +357,8 @@ const struct picture_group *picture_group(const struct picture *self, uint64_t g
     return NULL;
 }
 
-const struct picture_replica *picture_replica(const struct picture *self, uint32_t group, wire_replica id)
+const struct picture_replica *picture_replica(const struct picture *self, uint32_t group,
+                                              wire_replica id)
 {
     const struct picture_group *found = picture_group(self, group);
     return found != NULL && id < found->replica_count ? &found->replicas[id] : NULL;

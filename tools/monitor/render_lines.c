@@ -58,11 +58,11 @@ void render_stat(const struct watch *watch, struct wire_writer *out)
     snprintf(ups, sizeof ups, "%u/%u", picture->up_count, picture->replica_count);
     int least = fewest(picture);
     snprintf(lose, sizeof lose, least < 0 ? "STOP" : "%d", least);
-    wire_write_format(out, "%s %5s %6s %6s %5s %-6s %4s %-13s %s%s\n",
-                      view_clock(watch_wall(watch), at), rate,
-                      words_us(p50, buckets_percentile(&calls, 0.5)),
-                      words_us(p99, buckets_percentile(&calls, 0.99)), words_count(behind, 5, lag), ups,
-                      lose, who, picture->healthy ? "healthy" : "NOT HEALTHY: ", picture->reason);
+    wire_write_format(
+        out, "%s %5s %6s %6s %5s %-6s %4s %-13s %s%s\n", view_clock(watch_wall(watch), at), rate,
+        words_us(p50, buckets_percentile(&calls, 0.5)),
+        words_us(p99, buckets_percentile(&calls, 0.99)), words_count(behind, 5, lag), ups, lose,
+        who, picture->healthy ? "healthy" : "NOT HEALTHY: ", picture->reason);
 }
 
 void render_events(const struct watch *watch, uint64_t *shown, struct wire_writer *out)

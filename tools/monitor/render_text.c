@@ -111,8 +111,10 @@ static void add_group(struct page *page, const struct picture_group *group)
     cell(page, PLAIN, SLOT_WIDTH, words_count(text, SLOT_WIDTH, group->applied));
     cell(page, PLAIN, LAG_WIDTH, words_count(text, LAG_WIDTH, group->lag));
     lose_cell(page, group);
-    cell(page, PLAIN, COUNT_WIDTH, words_count(text, COUNT_WIDTH, picture_figure(picture_best(group), "kv.records")));
-    cell(page, PLAIN, BYTES_WIDTH, words_bytes(text, picture_figure(picture_best(group), "kv.bytes")));
+    cell(page, PLAIN, COUNT_WIDTH,
+         words_count(text, COUNT_WIDTH, picture_figure(picture_best(group), "kv.records")));
+    cell(page, PLAIN, BYTES_WIDTH,
+         words_bytes(text, picture_figure(picture_best(group), "kv.bytes")));
     end_line(page);
 }
 
@@ -179,9 +181,9 @@ static void add_verdict(struct page *page, const struct picture *picture)
     add_mood(page, picture->healthy ? GOOD : BAD, picture->healthy ? "HEALTHY" : "NOT HEALTHY");
     bool all_up = picture->up_count == picture->replica_count;
     wire_write_format(page->out, ": %s\n",
-        !picture->healthy ? picture->reason
-        : all_up          ? "every group has a leader, every replica is up"
-                          : "every group has a leader, every voter is up");
+                      !picture->healthy ? picture->reason
+                      : all_up          ? "every group has a leader, every replica is up"
+                                        : "every group has a leader, every voter is up");
 }
 
 /* Of all nodes together; a client is connected to several. Nothing of nodes that do not count them. */
@@ -211,7 +213,7 @@ static void add_size(struct page *page, const struct picture *picture)
         wire_write_format(page->out, "cluster %016" PRIx64 ": ", picture->cluster);
     if (picture->group_count > partitions)
         wire_write_format(page->out, "%u manager%s, ", picture->groups[0].replica_count,
-            picture->groups[0].replica_count == 1 ? "" : "s");
+                          picture->groups[0].replica_count == 1 ? "" : "s");
     if (picture->servers_known || partitions > 0)
         wire_write_format(page->out, "%zu partition%s; ", partitions, partitions == 1 ? "" : "s");
     else
@@ -231,8 +233,10 @@ static void add_deals(struct page *page, const struct picture *picture)
             char name[WIRE_NODE_TEXT_MAX], words[4][WORDS_BYTES];
             if (count.value == 0)
                 continue;
-            wire_write_format(page->out, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
-                wire_node_text(replica->group, replica->id, name), words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
+            wire_write_format(
+                page->out, "%s: %s command%s over partitions, p50 %s, p99 %s; %s under way\n",
+                wire_node_text(replica->group, replica->id, name),
+                words_count(words[0], COUNT_WIDTH, count), count.value == 1 ? "" : "s",
                 words_us(words[1], picture_figure(replica, "stage.deal_us_p50")),
                 words_us(words[2], picture_figure(replica, "stage.deal_us_p99")),
                 words_count(words[3], COUNT_WIDTH, picture_figure(replica, "deals.under_way")));
@@ -256,9 +260,14 @@ static void add_moves(struct page *page, const struct picture *picture)
             continue;
         uint64_t read = picture_figure(best, "move.read_bytes").value;
         uint64_t total = picture_figure(best, "move.total_bytes").value;
-        wire_write_format(page->out, "s%" PRIu32 " takes %" PRIu64 " hash slots from s%" PRIu64 ": %" PRIu64 " %%\n", best->group,
-            picture_figure(best, "move.slots").value, picture_figure(best, "move.partition").value,
-            total == 0 ? 0 : read >= total ? 100 : 100 * read / total);
+        wire_write_format(page->out,
+                          "s%" PRIu32 " takes %" PRIu64 " hash slots from s%" PRIu64 ": %" PRIu64
+                          " %%\n",
+                          best->group, picture_figure(best, "move.slots").value,
+                          picture_figure(best, "move.partition").value,
+                          total == 0      ? 0
+                          : read >= total ? 100
+                                          : 100 * read / total);
     }
 }
 
@@ -273,10 +282,12 @@ static void add_troubles(struct page *page, const struct picture *picture, const
         char name[WIRE_NODE_TEXT_MAX];
         wire_write_format(page->out, "%s\n  %s\n", trouble->text, trouble_remedy(trouble->kind));
         if (trouble->of_replica && log_dir != NULL)
-            wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir, trouble_name(trouble, name));
+            wire_write_format(page->out, "  its log: %s/%s.log\n", log_dir,
+                              trouble_name(trouble, name));
     }
     if (count > TROUBLES_SHOWN)
-        wire_write_format(page->out, "and %zu more: madkv-monitor --json lists them\n", count - TROUBLES_SHOWN);
+        wire_write_format(page->out, "and %zu more: madkv-monitor --json lists them\n",
+                          count - TROUBLES_SHOWN);
 }
 
 void render_text(const struct picture *picture, bool colour, const char *log_dir,

@@ -39,7 +39,8 @@ const char *screen_act_text(enum screen_act act)
 const struct picture_replica *screen_addressee(const struct screen *self, const struct watch *watch)
 {
     const struct picture *picture = watch_picture(watch);
-    const struct picture_group *group = picture == NULL ? NULL : picture_group(picture, self->subject.group);
+    const struct picture_group *group =
+        picture == NULL ? NULL : picture_group(picture, self->subject.group);
     if (group == NULL || self->subject.id >= group->replica_count)
         return NULL;
     if (self->order != SCREEN_MOVE_LEADER)
@@ -146,10 +147,14 @@ static bool press_movement(struct screen *self, int key)
     static const struct {
         int key, lines;
     } movements[] = {
-        {SCREEN_KEY_UP, -1},               {'k', -1},
-        {SCREEN_KEY_DOWN, 1},              {'j', 1},
-        {SCREEN_KEY_PAGE_UP, -PAGE_LINES}, {SCREEN_KEY_PAGE_DOWN, PAGE_LINES},
-        {SCREEN_KEY_HOME, -INT32_MAX / 2}, {SCREEN_KEY_END, INT32_MAX / 2},
+        {SCREEN_KEY_UP, -1},
+        {'k', -1},
+        {SCREEN_KEY_DOWN, 1},
+        {'j', 1},
+        {SCREEN_KEY_PAGE_UP, -PAGE_LINES},
+        {SCREEN_KEY_PAGE_DOWN, PAGE_LINES},
+        {SCREEN_KEY_HOME, -INT32_MAX / 2},
+        {SCREEN_KEY_END, INT32_MAX / 2},
     };
     for (size_t i = 0; i < sizeof movements / sizeof movements[0]; i++) {
         if (movements[i].key == key) {
@@ -397,7 +402,8 @@ static void draw_view(const struct view *view)
         view_help(view);
         break;
     default:
-        draw_table(view, view->screen->view == SCREEN_CHAIN ? &columns_of_chain : columns_of(view->screen->view));
+        draw_table(view, view->screen->view == SCREEN_CHAIN ? &columns_of_chain
+                                                            : columns_of(view->screen->view));
     }
 }
 

@@ -95,7 +95,8 @@ static bool group_keeps_keys(const struct subject *of, char text[PICTURE_REASON_
     const struct picture_replica *best = picture_best(of->group);
     struct picture_number home = picture_figure(best, "deals.oldest_home");
     uint64_t keys = picture_figure(best, "deals.oldest_home_keys").value;
-    const struct picture_group *other = picture_group(of->picture, home.value); /* NULL: not asked */
+    const struct picture_group *other =
+        picture_group(of->picture, home.value); /* NULL: not asked */
     bool led = other == NULL || (other->has_leader && !other->majority_lost);
     struct span first;
     char key[32];
@@ -253,7 +254,8 @@ static void check_group(struct picture *picture, enum trouble_kind kind,
             .picture = picture,
             .group = group,
             .replica = check->of_replica ? &group->replicas[r] : NULL,
-            .name = check->of_replica ? trouble_name(&trouble, name) : picture_group_title(group->id, name),
+            .name = check->of_replica ? trouble_name(&trouble, name)
+                                      : picture_group_title(group->id, name),
         };
         if (check->find(&of, trouble.text))
             add(picture, &trouble);

@@ -136,8 +136,9 @@ void view_latency(const struct view *view)
         wish->selected = (int)picture->group_count - 1;
     const struct picture_group *group = &picture->groups[wish->selected];
     grid_printf(view->grid, page.row++, 0, GRID_PLAIN,
-                "%s (%d of %zu, up and down for the others): the last %d s", picture_group_title(group->id, name),
-                wish->selected + 1, picture->group_count, (int)(WATCH_WINDOW / WIRE_SECOND));
+                "%s (%d of %zu, up and down for the others): the last %d s",
+                picture_group_title(group->id, name), wish->selected + 1, picture->group_count,
+                (int)(WATCH_WINDOW / WIRE_SECOND));
     put_heading(&page, "CALLS");
     put_operations(&page, group);
     if (picture_figure(picture_best(group), "stage.deal_us_count").value > 0)

@@ -77,7 +77,8 @@ static const struct picture_replica *same_before(const struct moment *before,
 {
     if (before == NULL || before->picture == NULL || replica->state != PICTURE_UP)
         return NULL;
-    const struct picture_replica *found = picture_replica(before->picture, replica->group, replica->id);
+    const struct picture_replica *found =
+        picture_replica(before->picture, replica->group, replica->id);
     bool same = found != NULL && found->state == PICTURE_UP && found->pid.known &&
                 found->pid.value == replica->pid.value &&
                 found->sender.start == replica->sender.start;

@@ -20,9 +20,9 @@ static void nats_greet(void *state, struct wire_writer *out)
     struct nats *self = state;
     snprintf(self->inbox, sizeof self->inbox, "_INBOX.%ld.%" PRIxPTR, (long)getpid(),
              (uintptr_t)self);
-    wire_write_format(out,
-             "CONNECT {\"verbose\":false,\"pedantic\":false,\"name\":\"bench\"}\r\nSUB %s 1\r\n",
-             self->inbox);
+    wire_write_format(
+        out, "CONNECT {\"verbose\":false,\"pedantic\":false,\"name\":\"bench\"}\r\nSUB %s 1\r\n",
+        self->inbox);
 }
 
 static void say_message(const struct nats *self, const char *subject, struct span payload,
