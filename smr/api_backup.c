@@ -29,8 +29,8 @@ void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message
         return;
     }
     self->reader = (struct reader){.client = m->client, .until = now + SILENCE};
-    struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK,
-                                          WIRE_ROLE_STREAMER, self->self.replica);
+    struct wire_message *n =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER);
     n->snapshot_ask = m->snapshot_ask;
     n->payload = buf_ref(m->payload);
 }

@@ -19,7 +19,7 @@
 
 static struct wire_message *tell(struct api *self, enum wire_type type, struct smr_out *out)
 {
-    return smr_out_send(out, SMR_SEND, &self->self, type, WIRE_ROLE_CONDUCTOR, self->self.replica);
+    return smr_out_tell(out, &self->self, type, WIRE_ROLE_CONDUCTOR);
 }
 
 void api_note_part(struct api *self, wire_time now, struct smr_out *out)

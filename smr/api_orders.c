@@ -55,14 +55,14 @@ void api_receive_order(struct api *self, wire_time now, const struct wire_messag
     }
     enum wire_role to =
         m->admin.action == WIRE_ADMIN_CHECKPOINT ? WIRE_ROLE_APPLIER : WIRE_ROLE_PROPOSER;
-    struct wire_message *s =
-        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_ADMIN, to, self->self.replica);
+    struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN, to);
     s->admin = m->admin;
     s->admin.tag = self->order.tag;
 }
 
 void api_end_order(struct api *self, enum wire_admin_outcome outcome, struct smr_out *out)
 {
+    assert(self->order.open);
     self->order.open = false;
     answer_order(self, &self->order.client, self->order.client_tag, outcome, out);
 }

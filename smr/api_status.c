@@ -100,8 +100,8 @@ void api_status_ask(struct api *self, wire_time now, const struct wire_message *
     for (int i = 0; i < SIBLINGS; i++) {
         if (!has_sibling(self, siblings[i]))
             continue;
-        struct wire_message *s = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_STATUS_ASK,
-                                              siblings[i], self->self.replica);
+        struct wire_message *s =
+            smr_out_tell(out, &self->self, WIRE_MESSAGE_STATUS_ASK, siblings[i]);
         s->status_ask.tag = ask->tag;
     }
 }

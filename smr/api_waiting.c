@@ -22,12 +22,14 @@ static bool is_open_question(const struct api *self, const struct wire_message *
 
 static void put_last(struct waiting *waiting, const struct waiting_call *call)
 {
+    assert(waiting->count < WIRE_API_WAITING_MAX);
     waiting->calls[(waiting->first + waiting->count++) % WIRE_API_WAITING_MAX] = *call;
     waiting->bytes += call->message.payload->size;
 }
 
 static struct waiting_call take_first(struct waiting *waiting)
 {
+    assert(waiting->count > 0);
     struct waiting_call call = waiting->calls[waiting->first];
     waiting->calls[waiting->first] = (struct waiting_call){0};
     waiting->first = (waiting->first + 1) % WIRE_API_WAITING_MAX;

@@ -153,8 +153,7 @@ bool api_take_watch(struct api *self, const struct wire_message *m, struct smr_o
         index = open_seat(&self->watches, m);
     struct watch_seat *seat = &self->watches.seats[index];
     seat->client_tag = m->request.tag;
-    struct wire_message *s = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_PARK,
-                                          WIRE_ROLE_APPLIER, self->self.replica);
+    struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_PARK, WIRE_ROLE_APPLIER);
     s->park.tag = (uint64_t)++seat->generation << 32 | (TAG_BASE + index);
     s->park.seat = index;
     s->payload = buf_ref(m->payload);

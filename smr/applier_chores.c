@@ -31,8 +31,8 @@ void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out)
     wire_writer_clear(&self->answer);
     if (for_reads || !self->starved) /* else only log time goes on */
         ops->chore(self->machine.self, for_reads, &self->answer);
-    smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API, self->self.replica)
-        ->payload = wire_writer_take(&self->answer);
+    smr_out_tell(out, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API)->payload =
+        wire_writer_take(&self->answer);
 }
 
 /* Again each second, as the edge may have refused it. */
@@ -46,7 +46,6 @@ void applier_tell_division(struct applier *self, wire_time now, struct smr_out *
     self->divided_at = now;
     wire_writer_clear(&self->answer);
     ops->divide(self->machine.self, &self->answer);
-    smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_DIVISION, WIRE_ROLE_API,
-                 self->self.replica)
-        ->payload = wire_writer_take(&self->answer);
+    smr_out_tell(out, &self->self, WIRE_MESSAGE_DIVISION, WIRE_ROLE_API)->payload =
+        wire_writer_take(&self->answer);
 }

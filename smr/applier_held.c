@@ -51,8 +51,8 @@ static bool must_wait(const struct applier *self, const struct smr_call *call)
 
 static void order_again(struct applier *self, const struct smr_call *call, struct smr_out *out)
 {
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SUBMIT,
-                                          WIRE_ROLE_PROPOSER, self->self.replica);
+    struct wire_message *m =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
     m->submit.tag = call->tag;
     m->submit.frees = call->frees;
     m->payload = buf_ref(call->body);

@@ -72,6 +72,6 @@ void applier_tick(struct applier *self, wire_time now, struct smr_out *out)
     if (now < self->tick_due)
         return;
     self->tick_due = now + TICK;
-    smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API, self->self.replica)
-        ->payload = buf_copy(span_of(NULL, 0));
+    smr_out_tell(out, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API)->payload =
+        buf_copy(span_of(NULL, 0));
 }

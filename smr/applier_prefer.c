@@ -20,8 +20,8 @@ void applier_tell_preferred(struct applier *self, wire_time now, struct smr_out 
         return;
     self->told_preferred = self->preferred;
     self->told_preferred_at = now;
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_PREFERRED,
-                                          WIRE_ROLE_PROPOSER, self->self.replica);
+    struct wire_message *m =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_PREFERRED, WIRE_ROLE_PROPOSER);
     m->preferred.replica =
         self->preferred == 0 ? WIRE_NO_REPLICA : (wire_replica)(self->preferred - 1);
 }

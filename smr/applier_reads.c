@@ -50,6 +50,9 @@ static bool put_off(struct applier *self, struct waiting_read *read, struct smr_
 /* False: it has to wait. */
 static bool answer_read(struct applier *self, struct waiting_read *read, struct smr_out *out)
 {
+    assert(read->index <= read->after &&
+           read->after <= self->applied); /* it sees all that it must */
+    assert(may_read(self));
     if (is_overtaken(self, read)) {
         self->counters.reads_overtaken++;
         applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 0, NULL);

@@ -1,6 +1,4 @@
-/* What the files applier*.c share: applier.c has batches and checkpoints. No other file includes
- * it.
- */
+/* What the files applier*.c share. No other file includes it. */
 #ifndef MADKV_SMR_APPLIER_STATE_H
 #define MADKV_SMR_APPLIER_STATE_H
 
@@ -111,7 +109,7 @@ struct applier {
     struct smr_counters counters;
 };
 
-/* Of changes that a checkpoint is still to be made of, or that one is being made of. */
+/* Bytes of changes that no durable checkpoint holds yet. */
 static inline size_t applier_unsaved_bytes(const struct applier *self)
 {
     if (self->machine.base == NULL)
@@ -119,10 +117,51 @@ static inline size_t applier_unsaved_bytes(const struct applier *self)
     return self->frozen_bytes + self->machine.ops->unsaved_bytes(self->machine.self);
 }
 
+/* --- applier_slots.c: chosen slots, put in order ---------------------------------------------- */
+
+void applier_receive_chosen(struct applier *self, const struct wire_message *message,
+                            struct smr_out *out);
+/* Applies the slots that came early, as far as it is their turn now. */
+void applier_apply_early(struct applier *self, struct smr_out *out);
+void applier_drop_early(struct applier *self);
+
+/* --- applier_batch.c -------------------------------------------------------------------------- */
+
+void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes,
+                         struct smr_out *out);
+void applier_tell_features(struct applier *self, struct smr_out *out);
 /* To the API, of a call that it handed on. */
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
                                          enum wire_status status, uint64_t session,
                                          struct buf *body);
+
+/* --- applier_checkpoint.c --------------------------------------------------------------------- */
+
+void applier_checkpoint_if_due(struct applier *self, wire_time now, struct smr_out *out);
+void applier_try_again(struct applier *self, wire_time now, struct smr_out *out);
+void applier_freeze_for_backup(struct applier *self, wire_time now, struct smr_out *out);
+void applier_receive_checkpointed(struct applier *self, wire_time now,
+                                  const struct wire_message *message, struct smr_out *out);
+void applier_receive_order(struct applier *self, wire_time now, const struct wire_message *message,
+                           struct smr_out *out);
+void applier_receive_save(struct applier *self, wire_time now, const struct wire_message *message,
+                          struct smr_out *out);
+
+/* --- applier_room.c: room for unsaved changes ------------------------------------------------- */
+
+void applier_look_for_room(struct applier *self, wire_time now);
+bool applier_must_wait(struct applier *self);
+void applier_press(struct applier *self, wire_time now, struct smr_out *out);
+
+/* --- applier_restore.c ------------------------------------------------------------------------ */
+
+void applier_restore(struct applier *self);
+void applier_receive_staged(struct applier *self, wire_time now, const struct wire_message *message,
+                            struct smr_out *out);
+void applier_send_install(struct applier *self, wire_time now, wire_slot slot, bool yes,
+                          struct smr_out *out);
+void applier_receive_installed(struct applier *self, const struct wire_message *message,
+                               struct smr_out *out);
 
 /* --- applier_pause.c: a paused group (smr/pause.h) -------------------------------------------- */
 

@@ -62,8 +62,7 @@ void applier_wake_watches(struct applier *self, wire_time now, struct smr_out *o
     self->watch_turn = now + (is_busy ? BUSY_TURN : IDLE_TURN);
     for (size_t i = 0; i < share && i < due; i++) {
         wire_writer_clear(&self->answer);
-        struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_WOKEN,
-                                              WIRE_ROLE_API, self->self.replica);
+        struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_WOKEN, WIRE_ROLE_API);
         m->woken.tag = ops->take(self->machine.self, &self->answer);
         m->payload = wire_writer_take(&self->answer);
     }

@@ -32,6 +32,15 @@ struct smr_call smr_calls_pop(struct smr_calls *queue)
     return call;
 }
 
+void smr_calls_move(struct smr_calls *queue, struct smr_calls *to)
+{
+    while (queue->count > 0) {
+        struct smr_call call = smr_calls_pop(queue);
+        smr_calls_push(to, &call);
+        buf_unref(&call.body);
+    }
+}
+
 void smr_calls_part(struct smr_calls *queue, struct smr_calls *others)
 {
     for (size_t left = queue->count; left > 0; left--) {
@@ -56,6 +65,11 @@ bool smr_calls_fill_batch(const struct smr_calls *queue)
     return queue->count >= WIRE_BATCH_COMMANDS_MAX || queue->bytes >= WIRE_BATCH_BYTES_MAX / 2;
 }
 
+void smr_batcher_init(struct smr_batcher *self, const struct wire_sender *born, struct smr_counters *counters)
+{
+    *self = (struct smr_batcher){.origin = born->replica, .life = smr_life(born), .counters = counters};
+}
+
 /* Log time that has passed since the last batch, in whole milliseconds; what is left counts later. */
 static uint64_t take_elapsed_ms(struct smr_batcher *self, wire_time now)
 {
@@ -64,32 +78,31 @@ static uint64_t take_elapsed_ms(struct smr_batcher *self, wire_time now)
     return elapsed < WIRE_LOG_TIME_STEP_MS_MAX ? elapsed : WIRE_LOG_TIME_STEP_MS_MAX;
 }
 
-struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now,
-                              const struct wire_sender *origin, struct buf **entries,
-                              uint32_t count)
+struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct buf *const *entries, uint32_t count)
 {
     struct wire_batch head = {.elapsed_ms = take_elapsed_ms(self, now),
-                              .origin = origin->replica,
-                              .origin_start = smr_life(origin)};
+                              .origin = self->origin,
+                              .origin_start = self->life};
+    self->counters->batches++;
+    self->counters->commands += count;
     return wire_batch_build(&head, entries, count);
 }
 
-struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now,
-                             const struct wire_sender *origin, struct smr_calls *queue,
-                             uint32_t *count)
+struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue)
 {
     size_t bytes = 0;
-    *count = 0;
+    uint32_t count = 0;
     assert(queue->count > 0);
-    while (queue->count > 0 && *count < WIRE_BATCH_COMMANDS_MAX) {
-        size_t more = queue->calls[queue->first].body->size;
-        if (*count > 0 && bytes + more > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
+    while (queue->count > 0 && count < WIRE_BATCH_COMMANDS_MAX) {
+        const struct smr_call *oldest = &queue->calls[queue->first];
+        if (count > 0 && bytes + oldest->body->size > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
             break;
-        bytes += more;
-        self->entries[(*count)++] = smr_calls_pop(queue).body;
+        bytes += oldest->body->size;
+        wire_histogram_add(&self->waited, now - oldest->since);
+        self->entries[count++] = smr_calls_pop(queue).body;
     }
-    struct buf *batch = smr_batcher_build(self, now, origin, self->entries, *count);
-    for (uint32_t i = 0; i < *count; i++)
+    struct buf *batch = smr_batcher_build(self, now, self->entries, count);
+    for (uint32_t i = 0; i < count; i++)
         buf_unref(&self->entries[i]);
     return batch;
 }

@@ -3,7 +3,9 @@
 #define MADKV_SMR_CALLS_H
 
 #include "smr/config.h"
+#include "smr/counters.h"
 #include "wire/buf.h"
+#include "wire/histogram.h"
 
 struct smr_call {
     uint64_t tag;     /* the API's name */
@@ -25,6 +27,8 @@ struct smr_calls {
 void smr_calls_push(struct smr_calls *queue, const struct smr_call *call);
 /* Hands over the oldest; the caller owns its body. */
 struct smr_call smr_calls_pop(struct smr_calls *queue);
+/* Moves all calls of `queue` behind those of `to`. */
+void smr_calls_move(struct smr_calls *queue, struct smr_calls *to);
 /* Moves the calls that must wait for room on the disks to `others`; the rest keep their order. */
 void smr_calls_part(struct smr_calls *queue, struct smr_calls *others);
 void smr_calls_free(struct smr_calls *queue);
@@ -33,17 +37,18 @@ bool smr_calls_fill_batch(const struct smr_calls *queue);
 
 /* Makes batches and measures log time between them. */
 struct smr_batcher {
-    wire_time batched_at; /* log time is measured from here */
+    wire_replica origin;           /* the replica that signs them ... */
+    uint64_t life;                 /* ... and its smr_life as it began, as its applier knows it */
+    struct smr_counters *counters; /* of the role */
+    struct wire_histogram waited;  /* by calls, for their batch */
+    wire_time batched_at;          /* log time is measured from here */
     struct buf *entries[WIRE_BATCH_COMMANDS_MAX]; /* scratch, while a batch is put together */
 };
 
-/* A batch of the oldest calls, as many as fit; at least one must wait. *count: how many. */
-struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now,
-                             const struct wire_sender *origin, struct smr_calls *queue,
-                             uint32_t *count);
+void smr_batcher_init(struct smr_batcher *self, const struct wire_sender *born, struct smr_counters *counters);
+/* A batch of the oldest calls, as many as fit; at least one must wait. */
+struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue);
 /* A batch of the entries given. */
-struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now,
-                              const struct wire_sender *origin, struct buf **entries,
-                              uint32_t count);
+struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct buf *const *entries, uint32_t count);
 
 #endif

@@ -16,6 +16,7 @@ struct checkpointer {
 static void receive_checkpoint(struct checkpointer *self, wire_time now,
                                const struct wire_message *message, struct smr_out *out)
 {
+    assert(self->machine.base != NULL);
     enum wire_error outcome = WIRE_OK;
     wire_slot slot = message->checkpoint.slot;
     if (slot > self->saved) {
@@ -28,8 +29,7 @@ static void receive_checkpoint(struct checkpointer *self, wire_time now,
         self->saved = slot;
         smr_fetch_note_saved(&self->fetch, slot);
     }
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_CHECKPOINTED,
-                                          WIRE_ROLE_APPLIER, self->self.replica);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_CHECKPOINTED, WIRE_ROLE_APPLIER);
     m->checkpointed.slot = slot;
     m->checkpointed.outcome = (uint8_t)outcome;
     m->checkpointed.attempt = message->checkpoint.attempt;
@@ -59,8 +59,7 @@ static void receive_install(struct checkpointer *self, wire_time now,
             smr_fetch_drop(&self->fetch);
         return;
     }
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_INSTALLED,
-                                          WIRE_ROLE_APPLIER, self->self.replica);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_INSTALLED, WIRE_ROLE_APPLIER);
     m->installed.slot = slot;
     m->installed.outcome = (uint8_t)install(self, now, slot, out);
 }

@@ -21,6 +21,7 @@
     X(BEATEN, "leader", "stepped down: there is a higher ballot than %b")                         \
     X(ABANDONED, "leader", "stepped down: no majority answers ballot %b")                         \
     X(UNFIT, "leader", "stepped down: its own log is damaged; ballot %b")                         \
+    X(REPLACED, "leader", "stepped down: a newer disk of this replica is known; ballot %b")       \
     X(ORDERED, "leader", "stepped down: ordered to hand over; ballot %b")                         \
     X(PREFERRED, "leader", "stepped down: another replica is preferred; ballot %b")               \
     X(ELECTORATE, "leader", "stepped down: the number of replicas changes; ballot %b")            \

@@ -147,8 +147,9 @@ static wire_time patience(const struct smr_fetch *self)
 
 static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK,
-                                          WIRE_ROLE_ACCEPTOR, self->self.replica);
+    assert(self->state == SMR_FETCH_ASKING);
+    assert(self->peer != self->self.replica);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_ACCEPTOR);
     m->snapshot_ask.peer = self->peer;
     m->snapshot_ask.from = self->from;
     m->snapshot_ask.snapshot = self->at.snapshot;
@@ -230,6 +231,7 @@ static void shun(struct smr_fetch *self, wire_time now, wire_time time)
 
 static void begin(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == SMR_FETCH_IDLE && self->from > 0);
     self->counters->fetches++;
     self->counters->fetches_resumed += self->at.snapshot != 0;
     self->begun = self->alone_since = now;
@@ -326,6 +328,7 @@ static void show(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static void put_pairs(struct smr_fetch *self, struct span pairs)
 {
+    assert(self->at.snapshot != 0 && !self->at.whole);
     struct wire_reader in = wire_reader_of(pairs);
     struct span key, value, last = {0};
     begin_stage(self);
@@ -363,8 +366,8 @@ static const char *find_fault(const struct smr_fetch *self)
 
 static void ask_applier(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_STAGED,
-                                          WIRE_ROLE_APPLIER, self->self.replica);
+    assert(self->state == SMR_FETCH_WHOLE);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_STAGED, WIRE_ROLE_APPLIER);
     m->staged.slot = self->at.snapshot;
     self->offered = true;
     self->deadline = now + self->timing.piece;
@@ -372,6 +375,7 @@ static void ask_applier(struct smr_fetch *self, wire_time now, struct smr_out *o
 
 static void become_whole(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
+    assert(self->at.whole && !self->staging); /* all pairs are durable */
     const char *fault = find_fault(self);
     if (fault != NULL) {
         refuse(self, now, fault, out);
@@ -482,6 +486,7 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
 
 static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == SMR_FETCH_PACING);
     wire_time rest = self->rests ? 0 : smr_pace_rest(&self->pace, now - self->asked, self->piece);
     self->rests = true;
     self->deadline = now + rest;
@@ -536,6 +541,8 @@ void smr_fetch_pause(struct smr_fetch *self, wire_time now)
 
 enum wire_error smr_fetch_install(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == SMR_FETCH_WHOLE && self->offered);
+    assert(self->durable.snapshot == self->at.snapshot && self->durable.whole);
     enum wire_error error =
         base_of(self)->ops->install(base_of(self)->self, wire_writer_span(&self->image));
     if (error != WIRE_OK) {

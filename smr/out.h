@@ -65,6 +65,12 @@ static inline bool smr_is_send(enum smr_effect_kind kind)
 struct wire_message *smr_out_send(struct smr_out *out, enum smr_effect_kind kind,
                                   const struct wire_sender *sender, enum wire_type type,
                                   enum wire_role to, wire_replica to_replica);
+/* Likewise a SEND to a sibling: another actor of the sender's replica. It never crosses the network. */
+static inline struct wire_message *smr_out_tell(struct smr_out *out, const struct wire_sender *sender,
+                                                enum wire_type type, enum wire_role to)
+{
+    return smr_out_send(out, SMR_SEND, sender, type, to, sender->replica);
+}
 /* Takes its own reference to the batch. */
 void smr_out_put_slot(struct smr_out *out, const struct smr_log_entry *entry);
 void smr_out_put_state(struct smr_out *out, const struct wire_hard_state *state);

@@ -14,8 +14,7 @@ static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)
         return;
     self->asked = now;
     for (size_t i = 0; i < sizeof siblings / sizeof siblings[0]; i++)
-        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_FEATURES_ASK, siblings[i],
-                     self->self.replica);
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_FEATURES_ASK, siblings[i]);
 }
 
 enum wire_status smr_quest_judge(struct smr_quest *self, wire_time now, uint64_t needs,
@@ -61,8 +60,8 @@ static void order(const struct smr_quest *self, wire_time now, uint64_t features
     struct wire_command command = {.kind = WIRE_CALL_USE, .number = features};
     struct wire_writer entry = {0};
     wire_command_encode(&command, &entry);
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SUBMIT,
-                                          WIRE_ROLE_PROPOSER, self->self.replica);
+    struct wire_message *m =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
     m->submit.at = (uint64_t)now;
     m->submit.frees = true; /* what frees room may need the features */
     m->payload = wire_writer_take(&entry);

@@ -47,6 +47,7 @@ void smr_scrub_init(struct smr_scrub *self, const struct smr_config *config,
 
 static void close_view(struct smr_scrub *self)
 {
+    assert(self->view != NULL);
     self->machine.base->ops->view_close(self->view);
     self->view = NULL;
 }
@@ -62,6 +63,7 @@ void smr_scrub_give_up(struct smr_scrub *self, wire_time now)
 
 void smr_scrub_note_done(struct smr_scrub *self, wire_time now, bool fits)
 {
+    assert(self->machine.base != NULL);
     self->counters->scrubs++;
     self->deadline = now + self->timing.scrub;
     if (fits)
@@ -105,6 +107,7 @@ static void end(struct smr_scrub *self, wire_time now)
 
 static void go_on(struct smr_scrub *self, wire_time now)
 {
+    assert(self->view != NULL && self->sum.ascends);
     const struct smr_base_ops *ops = self->machine.base->ops;
     struct piece piece = {.sum = &self->sum, .left = self->piece_bytes};
     struct span last = smr_sum_key(&self->sum);

@@ -182,8 +182,7 @@ static void tell_acceptor(struct streamer *self, wire_time now, struct smr_out *
 {
     if (self->to == WIRE_NO_REPLICA || now - self->told_at < SAY_STREAMING_EVERY)
         return; /* a backup has no need of the log behind it */
-    struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_STREAMING,
-                                          WIRE_ROLE_ACCEPTOR, self->self.replica);
+    struct wire_message *n = smr_out_tell(out, &self->self, WIRE_MESSAGE_STREAMING, WIRE_ROLE_ACCEPTOR);
     n->streaming.slot = self->snapshot;
     n->streaming.bytes = self->base->ops->view_bytes(self->view);
     n->streaming.peer = self->to;
@@ -197,8 +196,7 @@ static void ask_for_newer(struct streamer *self, wire_time now, wire_slot from, 
     if (self->base == NULL ||
         (self->save_asked_at != 0 && now - self->save_asked_at < SAY_STREAMING_EVERY))
         return;
-    struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SAVE,
-                                          WIRE_ROLE_APPLIER, self->self.replica);
+    struct wire_message *n = smr_out_tell(out, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER);
     n->save.slot = from;
     self->save_asked_at = now;
 }

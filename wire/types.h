@@ -16,6 +16,16 @@ typedef uint8_t wire_replica; /* index of a replica in its group, from 0 */
 #define WIRE_MS ((wire_time)1000)
 #define WIRE_NEVER INT64_MAX
 
+static inline wire_time wire_time_min(wire_time a, wire_time b)
+{
+    return a < b ? a : b;
+}
+
+static inline wire_time wire_time_max(wire_time a, wire_time b)
+{
+    return a > b ? a : b;
+}
+
 #define WIRE_NO_REPLICA ((wire_replica)255)
 
 /* How the replicas of a partition agree. Managers of chains run MultiPaxos, all others what their servers run. */

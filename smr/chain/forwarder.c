@@ -432,6 +432,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     self->subject = subject;
     self->place = -1;
     self->ask_deadline = WIRE_NEVER;
+    smr_batcher_init(&self->batcher, &config->self, &self->counters);
     self->ask_round = smr_life(&config->self) << 32; /* answers to an earlier life may still come */
     smr_peers_init(&self->peers, config);
     return (struct smr_role){.ops = &forwarder_ops, .self = self};

@@ -212,6 +212,7 @@ static void leave_epoch(struct forwarder *self, struct smr_out *out)
 static void begin_epoch(struct forwarder *self, wire_time now, const struct wire_chain *view,
                         struct smr_out *out)
 {
+    assert(view->epoch >= self->view.epoch); /* epochs never go back */
     bool was_member = self->place >= 0;
     leave_epoch(self, out);
     self->view = *view;
@@ -291,6 +292,7 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
  * member, without interruption, or learned, and everything before it is there. */
 static void recover_entry(struct forwarder *self, const struct wire_entry *entry)
 {
+    assert(self->state == FORWARDER_ADOPTING && !self->recovery_ended);
     if (entry->slot <= self->recovered)
         return;
     if (entry->slot != self->recovered + 1 ||
@@ -307,7 +309,7 @@ static void recover_entry(struct forwarder *self, const struct wire_entry *entry
     buf_unref(&batch);
 }
 
-/* Whoever has nobody before it cannot have what it lost brought back. */
+/* The head has no predecessor that could send lost slots again. */
 static void note_damage(struct forwarder *self)
 {
     self->recovery_ended = true;
@@ -318,6 +320,7 @@ static void note_damage(struct forwarder *self)
 
 static void become_active(struct forwarder *self, wire_time now, struct smr_out *out)
 {
+    assert(self->fenced && self->place >= 0); /* the epoch is durable before anything is done in it */
     forwarder_enter(self, FORWARDER_ACTIVE);
     self->held = self->recovered;
     self->next = self->held + 1;

@@ -21,6 +21,7 @@
 
 static void touch(struct forwarder *self, uint64_t subject, int by)
 {
+    assert(by == 1 || (by == -1 && self->touched_any > 0));
     if (subject == SMR_SUBJECT_ALL)
         self->touched_all += (uint32_t)by;
     else
@@ -68,6 +69,7 @@ bool chain_reads_are_taken(const struct forwarder *self, wire_time now)
 /* Sends a read on to the applier; takes over the reference to its body. */
 static void release(struct forwarder *self, struct smr_call call, struct smr_out *out)
 {
+    assert(is_current(self));
     struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_READ_AT, WIRE_ROLE_APPLIER,
                                             self->self.replica);
     m->read_at.tag = call.tag;
@@ -106,11 +108,7 @@ void chain_reads_settle(struct forwarder *self, wire_time now, struct smr_out *o
         judge(self, smr_calls_pop(&self->reads), out);
     if (self->dirty.count == 0 || self->asking.count > 0)
         return;
-    while (self->dirty.count > 0) {
-        struct smr_call call = smr_calls_pop(&self->dirty);
-        smr_calls_push(&self->asking, &call);
-        buf_unref(&call.body);
-    }
+    smr_calls_move(&self->dirty, &self->asking);
     self->ask_round++;
     chain_reads_ask_tail(self, now, out);
 }

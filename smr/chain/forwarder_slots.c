@@ -167,11 +167,9 @@ static bool may_order(const struct forwarder *self)
 
 static void order(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    uint32_t count;
-    struct buf *batch =
-        smr_batcher_next(&self->batcher, now, &self->self, &self->submits, &count);
-    self->counters.batches++;
-    self->counters.commands += count;
+    assert(forwarder_is_head(self) && self->state == FORWARDER_ACTIVE);
+    assert(self->next > self->acked);
+    struct buf *batch = smr_batcher_next(&self->batcher, now, &self->submits);
     bool kept = chain_slots_keep(self, self->next, batch, false);
     assert(kept);
     store(self, now, find(self, self->next), out);

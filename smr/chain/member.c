@@ -96,6 +96,7 @@ static void say_stored(struct keeper *self, const struct wire_message *m, struct
  * the bar is. */
 static void say_acknowledged(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
+    assert(m->accept.slot <= self->hard.chosen);
     self->told_chosen = 0;
     if (!is_own(self, m))
         say_accepted(self, m, out);
@@ -103,6 +104,8 @@ static void say_acknowledged(struct keeper *self, const struct wire_message *m, 
 
 static void store(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
+    assert(ballot_equal(m->accept.ballot, self->hard.promised)); /* only in the adopted epoch */
+    assert(m->accept.slot > self->hard.chosen);
     const struct smr_log_entry *have;
     enum wire_error error = keeper_slot(self, m->accept.slot, &have, out);
     if (error == WIRE_FAILED)

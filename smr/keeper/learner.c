@@ -30,6 +30,7 @@ static bool leads(const struct keeper *self, wire_replica replica)
  * behind. */
 static void raise_bar(struct keeper *self, bool handed)
 {
+    assert(self->hard.chosen < self->highest); /* the log has what it calls chosen */
     self->hard.chosen++;
     self->state_dirty = true;
     if (!handed || self->hard.chosen > self->applied + WIRE_WINDOW_SLOTS / 2)
@@ -241,6 +242,8 @@ static wire_slot known_chosen(const struct keeper *self)
 
 static void note_fed(struct keeper *self, wire_time now, size_t bytes)
 {
+    assert(self->fed < self->hard.chosen); /* the applier gets only what is chosen */
+    assert(self->fed < self->applied + WIRE_FEED_SLOTS);
     self->fed++;
     self->fed_sizes[self->fed % WIRE_FEED_SLOTS] = (uint32_t)bytes;
     self->fed_bytes += bytes;

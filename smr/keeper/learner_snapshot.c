@@ -15,8 +15,7 @@ wire_slot learner_wanted(const struct keeper *self)
 
 static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
 {
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_FETCH,
-                                          WIRE_ROLE_CHECKPOINTER, self->self.replica);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_FETCH, WIRE_ROLE_CHECKPOINTER);
     m->fetch.from = from;
     m->fetch.leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica;
     m->fetch.heard = self->bar_heard;
@@ -52,8 +51,7 @@ void learner_note_cut(struct keeper *self, wire_replica peer, wire_slot cut)
  * behind it, once it is durable. */
 static void send_save(struct keeper *self, wire_slot slot, struct smr_out *out)
 {
-    struct wire_message *m = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER,
-                                          self->self.replica);
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER);
     m->save.slot = slot;
 }
 
@@ -141,8 +139,7 @@ void learner_relay_answer(struct keeper *self, const struct wire_message *m, str
         self->counters.senseless_messages++;
         return;
     }
-    struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, m->type,
-                                          WIRE_ROLE_CHECKPOINTER, self->self.replica);
+    struct wire_message *n = smr_out_tell(out, &self->self, m->type, WIRE_ROLE_CHECKPOINTER);
     if (m->type == WIRE_MESSAGE_SNAPSHOT) {
         n->snapshot = m->snapshot;
         n->snapshot.peer = m->sender.replica;

@@ -106,6 +106,8 @@ enum wire_error keeper_slot(struct keeper *self, wire_slot slot,
 
 void keeper_store(struct keeper *self, const struct smr_log_entry *entry, struct smr_out *out)
 {
+    assert(entry->batch != NULL && entry->slot > 0);
+    assert(entry->slot > self->hard.chosen || entry->learned); /* only a repair rewrites a chosen slot */
     smr_out_put_slot(out, entry);
     struct smr_log_entry kept = *entry;
     buf_ref(kept.batch);
@@ -139,6 +141,7 @@ void keeper_drop(struct keeper *self, wire_slot last, struct smr_out *out)
 
 void keeper_put_state(struct keeper *self, struct smr_out *out)
 {
+    assert(self->hard.cut <= self->hard.chosen);
     smr_out_put_state(out, &self->hard);
     self->puts++;
     self->put_this_round = true;

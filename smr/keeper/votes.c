@@ -5,6 +5,7 @@
 void vote_answer_ask(struct keeper *self, const struct wire_message *m, struct wire_ballot ballot,
                      enum wire_verdict verdict, struct smr_out *out)
 {
+    assert(self->votes);
     struct wire_message *n = keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_ASKED, m);
     n->asked.ballot = ballot;
     n->asked.verdict = (uint8_t)verdict;
@@ -15,6 +16,8 @@ void vote_answer_ask(struct keeper *self, const struct wire_message *m, struct w
 
 void vote_give(struct keeper *self, wire_time now, struct wire_ballot ballot, struct smr_out *out)
 {
+    assert(self->votes);
+    assert(!ballot_less(ballot, self->hard.promised));
     if (!ballot_less(self->hard.promised, ballot))
         return; /* asked again */
     self->counters.promises++;

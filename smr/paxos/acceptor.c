@@ -25,6 +25,7 @@ static void receive_ask(struct keeper *self, wire_time now, const struct wire_me
 static void receive_prepare(struct keeper *self, wire_time now, const struct wire_message *m,
                             struct smr_out *out)
 {
+    assert(self->votes && m->prepare.ballot.replica == m->sender.replica);
     struct wire_ballot ballot = m->prepare.ballot;
     if (ballot_less(ballot, self->hard.promised)) {
         keeper_nack(self, m, ballot, 0, out);
@@ -81,6 +82,7 @@ static void accept(struct keeper *self, const struct smr_log_entry *entry, const
 static void take_value(struct keeper *self, wire_time now, const struct smr_log_entry *entry, wire_slot chosen,
                        const struct wire_message *m, struct smr_out *out)
 {
+    assert(self->votes && entry->ballot.replica == m->sender.replica);
     struct wire_ballot ballot = entry->ballot;
     wire_slot slot = entry->slot;
     if (ballot_less(ballot, self->hard.promised)) {

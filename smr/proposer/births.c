@@ -69,6 +69,7 @@ void births_name(struct proposer *self, wire_time now, const uint32_t *generatio
 bool births_admit(struct proposer *self, wire_time now, const struct wire_message *m,
                   struct smr_out *out)
 {
+    assert(m->sender.role == WIRE_ROLE_ACCEPTOR && m->sender.replica < WIRE_REPLICA_COUNT_MAX);
     wire_replica from = m->sender.replica;
     if (from == self->self.replica)
         self->self.birth = m->sender.birth; /* the own acceptor decides which disk this is */

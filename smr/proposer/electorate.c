@@ -85,6 +85,7 @@ static bool falls_back(const struct proposer *self)
  * that can win. */
 bool electorate_stand(struct proposer *self)
 {
+    assert(self->state == PROPOSER_FOLLOWING); /* a ballot keeps its electorate */
     if (self->self.replica >= wire_electorate_seats(&self->known))
         return false;
     self->electorate = self->known;
@@ -116,6 +117,7 @@ void electorate_send(struct proposer *self, wire_replica to, const struct wire_e
 
 static void begin_rounds(struct proposer *self, uint32_t number)
 {
+    assert(number > self->known.number);
     uint64_t first = number * WIRE_ELECTORATE_ROUNDS;
     bool is_next = number == self->known.number + 1;
     self->round_before = is_next ? self->round_seen : first - WIRE_ELECTORATE_ROUNDS;

@@ -66,6 +66,7 @@ static unsigned place(const struct proposer *self)
 
 void evidence_stand(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_FOLLOWING && evidence_holds(self, now));
     if (self->leaving || !self->fit || self->self.replica >= wire_electorate_seats(&self->known))
         return;
     wire_time due = self->leased_until + SLACK + (wire_time)place(self) * self->timing.step;
@@ -79,6 +80,7 @@ void evidence_stand(struct proposer *self, wire_time now, struct smr_out *out)
 
 bool evidence_is_refused(const struct proposer *self, wire_time now)
 {
+    assert(self->state == PROPOSER_ASKING);
     return evidence_holds(self, now) &&
            !electorate_elects(&self->electorate, ~(self->no | self->refusing));
 }

@@ -104,6 +104,7 @@ static void begin(struct proposer *self, wire_time now, struct hand_over hand, s
 
 static void drain(struct proposer *self, wire_time now)
 {
+    assert(self->hand.step == HAND_OVER_PROBING);
     self->hand.step = HAND_OVER_DRAINING;
     self->hand.deadline = now + self->timing.ask;
 }
@@ -145,6 +146,8 @@ static void release(struct proposer *self, wire_time now, struct smr_out *out)
 
 static void send_succeed(struct proposer *self, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_YIELDING && self->hand.unleased); /* the lease goes first */
+    assert(self->hand.step == HAND_OVER_WAITING && self->hand.successor != self->self.replica);
     struct wire_message *m = proposer_send(self, out, WIRE_MESSAGE_SUCCEED, WIRE_ROLE_ACCEPTOR,
                                            self->hand.successor);
     m->succeed.ballot = self->ballot;
@@ -155,6 +158,7 @@ static void send_succeed(struct proposer *self, struct smr_out *out)
  * next in turn, so that a replica which goes down after the other does not lead again at once. */
 static wire_replica pick(const struct proposer *self, unsigned bits)
 {
+    assert((bits & proposer_seat_bits(self->replica_count)) != 0);
     wire_replica i = self->self.replica;
     unsigned roomy = 0;
     if (self->hand.wanted != WIRE_NO_REPLICA && (bits >> self->hand.wanted & 1) != 0)
@@ -192,6 +196,7 @@ static void tell_successor(struct proposer *self, wire_time now, struct smr_out 
 
 void hand_over_advance(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_LEADING);
     if (self->hand.step == HAND_OVER_PROBING && somebody_is_fit(self))
         drain(self, now);
     if (self->hand.step != HAND_OVER_DRAINING || self->rounds > 0 || !somebody_is_fit(self))
@@ -204,6 +209,7 @@ void hand_over_advance(struct proposer *self, wire_time now, struct smr_out *out
 
 void hand_over_resend(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_YIELDING && self->hand.step >= HAND_OVER_RELEASING);
     self->resend_deadline = now + self->timing.resend;
     if (!self->hand.unleased) {
         send_lease_over(self, out);

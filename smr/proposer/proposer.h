@@ -23,8 +23,9 @@
  * LEASE_OVER and ADMIN_DONE to the API, CHOSEN and READ_AT to the applier.
  *
  * Files, by where the input comes from: proposer.c the role and its states; births.c which votes count at all;
- * evidence.c leaders whose process has ended; election.c; leading.c; reads.c; spread.c reads at followers;
- * handover.c; prefer.c a preferred leader; distance.c replicas that are far away; disk.c the own disk. */
+ * evidence.c leaders whose process has ended; election.c; leading.c; rounds.c its speed tricks; reads.c;
+ * spread.c reads at followers; handover.c; prefer.c a preferred leader; electorate.c and plan.c another number of
+ * replicas; distance.c replicas that are far away; disk.c the own disk. */
 #ifndef MADKV_SMR_PROPOSER_PROPOSER_H
 #define MADKV_SMR_PROPOSER_PROPOSER_H
 

@@ -19,7 +19,7 @@
  * ordered has its slot below the opening batch, hence below the floor; there is no later leader.
  * And no read that was answered before shows more: at this replica it came from the same applier; at an earlier
  * leader, from a state without any slot of a later one, which the applier there sees to (is_overtaken
- * in smr/applier.c). It must: this replica's followers learn that a slot is chosen when the proposer does, and
+ * in smr/applier_reads.c). It must: this replica's followers learn that a slot is chosen when the proposer does, and
  * may apply it sooner than the applier here, so a read that an earlier leader confirmed, and whose process
  * stood still since, would show a write there that is not to be seen here yet. An index had covered that
  * case, as the bar of the proposer, and a floor does not.
@@ -32,6 +32,7 @@
 void reads_release(struct proposer *self, wire_time now, struct smr_call call, wire_slot index, wire_time until,
                    struct smr_out *out)
 {
+    assert(until != 0 || (self->state >= PROPOSER_LEADING && index >= self->opening_slot));
     wire_histogram_add(&self->confirm_us, now - call.since);
     struct wire_message *m = proposer_send(self, out, WIRE_MESSAGE_READ_AT, WIRE_ROLE_APPLIER,
                                            self->self.replica);
@@ -70,6 +71,7 @@ wire_time reads_lease_end(const struct proposer *self)
 
 void reads_tell_lease(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->leases && !self->spreads);
     if (self->state != PROPOSER_LEADING || self->chosen < self->opening_slot)
         return;
     wire_time end = reads_lease_end(self);
@@ -104,11 +106,7 @@ void reads_begin_round(struct proposer *self, wire_time now, struct smr_out *out
     /* What earlier leaders had chosen is covered by the bar only once the opening batch is chosen. */
     if (self->chosen < self->opening_slot)
         return;
-    while (self->reads.count > 0) {
-        struct smr_call call = smr_calls_pop(&self->reads);
-        smr_calls_push(&self->confirming, &call);
-        buf_unref(&call.body);
-    }
+    smr_calls_move(&self->reads, &self->confirming);
     self->read_index = self->chosen;
     self->read_acks = 0;
     leading_heartbeat(self, now, out);

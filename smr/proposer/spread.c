@@ -39,13 +39,11 @@ bool spread_reads_here(const struct proposer *self, wire_time now)
 
 void spread_ask(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state == PROPOSER_FOLLOWING && self->spreads);
+    assert(self->read_round != 0 || self->confirming.count == 0); /* one question at a time */
     if (self->read_round != 0 || self->reads.count == 0)
         return;
-    while (self->reads.count > 0) {
-        struct smr_call call = smr_calls_pop(&self->reads);
-        smr_calls_push(&self->confirming, &call);
-        buf_unref(&call.body);
-    }
+    smr_calls_move(&self->reads, &self->confirming);
     self->read_round = ++self->spread_round;
     self->spread_asked = now;
     self->spread_deadline = now + self->timing.resend;
@@ -104,6 +102,9 @@ void spread_receive_ask(struct proposer *self, const struct wire_message *m)
 
 static void tell(struct proposer *self, wire_replica to, wire_time lent, struct smr_out *out)
 {
+    assert(self->acceptors[to].index_round != 0);
+    assert(lent == 0 ||
+           self->chosen >= self->opening_slot); /* the bar covers all earlier leaders */
     struct wire_message *m =
         proposer_send(self, out, WIRE_MESSAGE_INDEX_TELL, WIRE_ROLE_ACCEPTOR, to);
     m->index_tell.ballot = self->ballot;
@@ -115,6 +116,7 @@ static void tell(struct proposer *self, wire_replica to, wire_time lent, struct 
 
 void spread_answer(struct proposer *self, wire_time now, struct smr_out *out)
 {
+    assert(self->state >= PROPOSER_LEADING);
     wire_time left = self->spreads ? reads_lease_end(self) - now : 0;
     bool lends =
         left > 0 && self->chosen >= self->opening_slot && self->hand.step < HAND_OVER_DRAINING;

@@ -53,7 +53,7 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
      " && !is_stuck(store, &waiter->claim)", "", "unit-kv"),
 
     # --- calls that wait (smr/applier_held.c) ----------------------------------------------------------------
-    ("deals: write that waits is remembered by the session table", "smr/applier.c",
+    ("deals: write that waits is remembered by the session table", "smr/applier_batch.c",
      "    if (smr_is_final(kept.status))\n", "", "unit-smr"),
     ("deals: write that waits is never ordered again", "smr/applier_held.c",
      "        else\n            order_again(self, &call, out);\n", "", "unit-smr"),

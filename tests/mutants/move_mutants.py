@@ -61,7 +61,7 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
     ("deals: a deal behind a waiting one never gives way", "server/conductor_deal.c",
      "self->lines[talk->partition].waiting > 0", "false", "unit-conductor"),
     # --- calls amid a move ------------------------------------------------------------------------------------
-    ("move: a refusal is not remembered", "smr/applier.c",
+    ("move: a refusal is not remembered", "smr/applier_batch.c",
      "if (smr_is_final(kept.status))", "if (smr_is_final(kept.status) && kept.status != WIRE_STATUS_WRONG_GROUP)",
      "unit-smr"),
     ("move: a refusal does not settle a call", "server/kv_machine.c",

@@ -1,0 +1,181 @@
+/* How a leader makes its rounds cheap. None of this bears on what is chosen: to the protocol of leading.c each
+ * trick looks like a slow message. tools/bench/README.md says what each brings. */
+#include "smr/proposer/proposer_state.h"
+
+enum { EAGER_TIME_HEARTBEATS = 10 }; /* at most */
+#define OWN_VOTE_SLACK (1 * WIRE_MS) /* commits differ by less for no reason */
+
+/* --- gathering calls -------------------------------------------------------------------------- */
+
+/* When the waiting calls are worth a round: 0, at once; WIRE_NEVER, not before one in flight is chosen.
+ *
+ * Batching is natural: while a round is in flight, what arrives waits and goes together. But clients with one
+ * call each come back one by one after their calls were answered, and a round that left with the first of them
+ * would let the others wait for the next: two groups that take turns, in rounds half as full. So a round waits
+ * for as many calls as the last one had, though not longer than `gather`. No call waits longer for others
+ * either, whatever the links and disks need for a round: then a few small ones follow each other closely. Of
+ * large ones there are two, and the second begins when it is about as much as the first: more and smaller ones
+ * would cost processor time, which many clients need. */
+static wire_time round_due(const struct proposer *self)
+{
+    size_t flight = self->flight_bytes;
+    size_t waiting = self->submits.bytes;
+    if (smr_calls_fill_batch(&self->submits))
+        return 0;
+    if (self->rounds == 0)
+        return self->submits.count >= self->tricks.expected ? 0 : self->tricks.expected_until;
+    if (flight + waiting > WIRE_SMALL_ROUNDS_BYTES)
+        return self->rounds < WIRE_LARGE_ROUNDS_MAX && waiting + WIRE_ROUND_SLACK_BYTES >= flight
+                   ? 0
+                   : WIRE_NEVER;
+    wire_time since = self->submits.calls[self->submits.first].since;
+    return self->rounds < WIRE_ROUNDS_MAX ? since + self->timing.gather : WIRE_NEVER;
+}
+
+bool rounds_may_begin(struct proposer *self, wire_time now)
+{
+    assert(self->submits.count > 0);
+    wire_time due = round_due(self);
+    self->tricks.gather_due = due > now ? due : WIRE_NEVER;
+    return due <= now;
+}
+
+/* --- the own vote, held back ------------------------------------------------------------------ */
+
+/* A leader need not wait for its own disk: with r >= 3 the others are a majority. So its own acceptor
+ * is not asked at once. Where the others are no majority in time, or one of them takes more than twice as long as
+ * the rest, its vote is asked for after all, and for a while at once: twice as long each time that they are late
+ * again soon after, so that a hiccup costs little and a peer that is slow or down little more. */
+bool rounds_hold_own_back(struct proposer *self, wire_time now)
+{
+    if (self->electorate.voters == 1 || self->timing.own_vote == 0 ||
+        now < self->tricks.eager_until)
+        return false;
+    if (self->tricks.own_due == WIRE_NEVER)
+        self->tricks.own_due = now + self->timing.own_vote;
+    return true;
+}
+
+static bool is_held_back(const struct proposer *self, const struct proposal *p)
+{
+    return p->sent_at[self->self.replica] == 0;
+}
+
+/* If the own vote is all that the slot lacks, the others have as long again as they took so far. */
+void rounds_note_vote(struct proposer *self, wire_time now, const struct proposal *p)
+{
+    assert(!p->chosen);
+    if (!is_held_back(self, p) || !proposer_is_majority(self, p->votes | 1U << self->self.replica))
+        return;
+    wire_time took = now - p->proposed_at;
+    self->tricks.own_due =
+        wire_time_min(self->tricks.own_due, now + wire_time_max(took, OWN_VOTE_SLACK));
+}
+
+/* After slots were chosen: the oldest that is left counts. */
+static void renew_own_due(struct proposer *self)
+{
+    self->tricks.own_due = WIRE_NEVER;
+    for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
+        const struct proposal *p = proposer_place(self, slot);
+        if (is_held_back(self, p)) {
+            self->tricks.own_due = p->proposed_at + self->timing.own_vote;
+            return;
+        }
+    }
+}
+
+/* The others were late. */
+static void be_eager(struct proposer *self, wire_time now)
+{
+    struct round_tricks *tricks = &self->tricks;
+    wire_time again = 2 * tricks->eager_time;
+    bool soon = tricks->eager_time > 0 && now - tricks->eager_until <= again;
+    tricks->eager_time = wire_time_min(soon ? again : self->timing.own_vote,
+                                       EAGER_TIME_HEARTBEATS * self->timing.heartbeat);
+    tricks->eager_until = now + tricks->eager_time;
+}
+
+static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *out)
+{
+    for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
+        struct proposal *p = proposer_place(self, slot);
+        if (is_held_back(self, p))
+            leading_send_accept(self, now, p, self->self.replica, out);
+    }
+    self->counters.own_votes_late++;
+    self->tricks.own_due = WIRE_NEVER;
+    be_eager(self, now);
+}
+
+/* --- the own log, fed later ------------------------------------------------------------------- */
+
+/* No call waits for these messages. So the own acceptor is not woken for each, and writes many slots in one commit
+ * beside the round that is in flight. */
+static struct wire_message *tell_own_log(struct proposer *self, struct smr_out *out,
+                                         enum wire_type type)
+{
+    return smr_out_send(out, SMR_SEND_LAZY, &self->self, type, WIRE_ROLE_ACCEPTOR,
+                        self->self.replica);
+}
+
+/* If HAND gets lost, the acceptor asks a peer for the slot. */
+void rounds_feed_own_log(struct proposer *self, const struct proposal *p, struct smr_out *out)
+{
+    assert(p->chosen && p->slot == self->chosen);
+    self->tricks.bar_moved = !is_held_back(self, p);
+    if (self->tricks.bar_moved)
+        return; /* it has the value, and hears of the bar when this step settles */
+    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_HAND);
+    m->hand.ballot = self->ballot;
+    m->hand.slot = p->slot;
+    m->hand.entry = p->entry;
+    m->payload = buf_ref(p->batch);
+    self->counters.handed_slots++;
+}
+
+static void tell_bar(struct proposer *self, struct smr_out *out)
+{
+    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_CHOOSE);
+    m->choose.ballot = self->ballot;
+    m->choose.chosen = self->chosen;
+    self->tricks.bar_moved = false;
+}
+
+/* --- the steps of the leader ------------------------------------------------------------------ */
+
+void rounds_begin(struct proposer *self, wire_time now)
+{
+    self->tricks =
+        (struct round_tricks){.gather_due = WIRE_NEVER, .own_due = WIRE_NEVER, .eager_until = now};
+}
+
+void rounds_note_chosen(struct proposer *self, wire_time now, uint32_t answered)
+{
+    if (answered > 0) {
+        self->tricks.expected = answered + (uint32_t)self->submits.count;
+        self->tricks.expected_until = now + self->timing.gather;
+    }
+    if (self->tricks.own_due != WIRE_NEVER)
+        renew_own_due(self);
+}
+
+void rounds_settle(struct proposer *self, struct smr_out *out)
+{
+    self->tricks.gather_due = WIRE_NEVER; /* unless rounds_may_begin lets calls wait on */
+    if (self->tricks.bar_moved)
+        tell_bar(self, out);
+}
+
+wire_time rounds_deadline(const struct proposer *self)
+{
+    return wire_time_min(self->tricks.own_due, self->tricks.gather_due);
+}
+
+void rounds_wake(struct proposer *self, wire_time now, struct smr_out *out)
+{
+    if (now >= self->tricks.own_due)
+        ask_own_vote(self, now, out);
+    if (now >= self->tricks.gather_due)
+        self->tricks.gather_due = WIRE_NEVER; /* the round begins when this step settles */
+}
