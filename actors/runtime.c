@@ -9,7 +9,6 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
 #include <time.h>
@@ -23,8 +22,6 @@ enum {
     ITEMS_MAX = 1 + RUNTIME_THREAD_ACTORS_MAX * ACTOR_SOCKETS_MAX,
     NAME_BYTES = 16,        /* what Linux gives a thread's name */
     BACKGROUND_NICE = 5,    /* a third of the share of those that answer calls, where cores are short */
-    LINGER_NS = 100000, /* some calls of a crowd come in meanwhile; a call of it takes some 2 ms */
-    LINGER_SLACK_NS = 1000, /* by default the system makes a short rest twice as long */
 };
 
 /* An idle thread looks at the clock at least this often. */
@@ -40,8 +37,7 @@ struct runtime_thread {
     pthread_t thread;                                /* while it runs */
     bool runs;                                       /* started and not joined */
     bool background;                                 /* others go first */
-    bool knows_load;                                 /* an actor of it tells how many clients are at work */
-    atomic_int *load;                                /* what it told: enum smr_load; all threads' */
+    atomic_bool *lone;                               /* the runtime's */
     wire_time spin;                                  /* how long it looks before it sleeps */
     wire_time last_event;                            /* when something was there last */
     bool is_busy;                                    /* and that was within `spin` of the time before */
@@ -49,7 +45,7 @@ struct runtime_thread {
 };
 
 struct runtime {
-    atomic_int load;                                    /* how many clients are at work: enum smr_load */
+    atomic_bool lone;                                   /* one client alone is at work */
     void *context;                                      /* of ZeroMQ */
     struct runtime_thread threads[RUNTIME_THREADS_MAX]; /* by number; those without actors unused */
 };
@@ -59,7 +55,7 @@ struct runtime *runtime_new(void *context)
     struct runtime *self = wire_calloc(1, sizeof *self);
     self->context = context;
     for (int i = 0; i < RUNTIME_THREADS_MAX; i++)
-        self->threads[i].load = &self->load;
+        self->threads[i].lone = &self->lone;
     return self;
 }
 
@@ -125,6 +121,7 @@ static void run_rounds(struct runtime_thread *self, const struct pollfd *items)
     for (size_t i = 0; i < self->actor_count; i++) {
         size_t count = actor_socket_count(self->actors[i]);
         actor_round(self->actors[i], items);
+        actor_note_lone_client(self->actors[i], self->lone);
         items += count;
     }
 }
@@ -132,7 +129,7 @@ static void run_rounds(struct runtime_thread *self, const struct pollfd *items)
 /* Beside a lone client's steps there is not much else to do. */
 static wire_time spin_time(const struct runtime_thread *self)
 {
-    bool lone = atomic_load_explicit(self->load, memory_order_relaxed) == SMR_LOAD_LONE;
+    bool lone = atomic_load_explicit(self->lone, memory_order_relaxed);
     return lone && self->spin < LONE_SPIN ? LONE_SPIN : self->spin;
 }
 
@@ -155,23 +152,6 @@ static void note_event(struct runtime_thread *self)
     self->last_event = now;
 }
 
-/* A crowd is at work: more is let in before any of it is taken up (smr/crowd.h). */
-static int linger(const struct runtime_thread *self, struct pollfd *items, nfds_t count, int ready)
-{
-    if (!self->knows_load || atomic_load_explicit(self->load, memory_order_relaxed) != SMR_LOAD_CROWD)
-        return ready;
-    struct timespec rest = {.tv_nsec = LINGER_NS};
-    nanosleep(&rest, NULL);
-    return poll(items, count, 0);
-}
-
-static void note_load(const struct runtime_thread *self)
-{
-    for (size_t i = 0; i < self->actor_count; i++)
-        if (actor_knows_load(self->actors[i]))
-            atomic_store_explicit(self->load, (int)actor_load(self->actors[i]), memory_order_relaxed);
-}
-
 static int sleep_until_event(const struct runtime_thread *self, struct pollfd *items, nfds_t count)
 {
     wire_time time = poll_timeout(self);
@@ -186,8 +166,6 @@ static int wait_for_events(struct runtime_thread *self, struct pollfd *items, nf
     int ready = self->is_busy ? spin(self, items, count) : 0;
     if (ready == 0)
         ready = sleep_until_event(self, items, count);
-    if (ready > 0)
-        ready = linger(self, items, count, ready);
     if (ready > 0 && spin_time(self) > 0)
         note_event(self);
     return ready;
@@ -235,8 +213,6 @@ static void run_loop(struct runtime_thread *self)
         count = refill_items(self, items, count);
         run_rounds(self, items + 1);
         count = refill_items(self, items, count);
-        if (self->knows_load)
-            note_load(self);
         look = say_left(self);
         int ready = look ? 0 : wait_for_events(self, items, count);
         assert(ready >= 0 || errno == EINTR);
@@ -259,13 +235,8 @@ static void *run_thread(void *thread)
     struct runtime_thread *self = thread;
     if (self->background)
         give_way();
-    for (size_t i = 0; i < self->actor_count; i++) {
-        if (actor_knows_load(self->actors[i])) {
-            self->knows_load = true;
-            prctl(PR_SET_TIMERSLACK, LINGER_SLACK_NS);
-        }
+    for (size_t i = 0; i < self->actor_count; i++)
         actor_start(self->actors[i], clock_now());
-    }
     int sent = zmq_send(self->inside, "ready", 5, 0);
     assert(sent == 5);
     (void)sent;

@@ -37,7 +37,7 @@ struct runtime *runtime_new(void *context);
 
 /* While one event comes within `spin` microseconds of another, threads look for the next one for so long
  * before they sleep. 0, the default: only where a lone client is at work, and then not for long
- * (smr/crowd.h). Before runtime_start. */
+ * (smr/lone.h). Before runtime_start. */
 void runtime_spin(struct runtime *self, wire_time spin);
 
 /* The thread does long work that nobody waits for: where cores are short, others go first. Before

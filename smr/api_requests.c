@@ -223,8 +223,7 @@ void api_receive_request(struct api *self, wire_time now, const struct wire_mess
     if (api_take_watch(self, m, out))
         return;
     if (!asks)
-        smr_crowd_hear(&self->crowd, now, &m->client, m->request.kind != WIRE_CALL_READ,
-                       self->open_count);
+        smr_lone_hear(&self->lone, now, &m->client, self->open_count);
     bool waits = (self->vacant || asks) &&
                  judge(self, now, m, SMR_REACH_OWN) == WIRE_STATUS_NOT_LEADER &&
                  api_wait(self, now, m);

@@ -101,3 +101,18 @@ TEST(test_proposer_measures_the_stages_of_a_call)
     ck_assert_uint_eq(stand_figure(stand, "stage.quorum_us_max"), 300);
     stand_free(stand);
 }
+
+TEST(test_leader_says_that_it_stepped_down_for_a_newer_disk)
+{
+    struct stand *stand = stand_proposer(3);
+    struct wire_ballot ballot = campaign_open(stand, 0, 7);
+    struct wire_message vote = FROM(ACCEPTOR, 1, ACCEPTED, .accepted = {.ballot = ballot});
+    vote.accepted.births.of[0] = 2;
+    stand_feed(stand, vote);
+    struct wire_writer out = {0};
+    const char *said = "leader stepped down: a newer disk of this replica is known; ballot";
+    stand->role.ops->figures(stand->role.self, stand->now, &out);
+    ck_assert_ptr_nonnull(memmem(wire_writer_span(&out).data, out.size, said, strlen(said)));
+    wire_writer_free(&out);
+    stand_free(stand);
+}
