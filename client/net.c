@@ -470,6 +470,15 @@ static bool rests(const struct peer *peer)
     return peer->link == NULL || (peer->state == PEER_UP && peer->is_quiet);
 }
 
+void client_net_send(struct client_net *self, wire_time now)
+{
+    carry_out(self, now);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (self->peers[i]->link != NULL)
+            client_link_flush(self->peers[i]->link);
+    }
+}
+
 /* One round over everything that may have changed. True if something did and another round is due.
  */
 static bool work(struct client_net *self, wire_time now)
@@ -481,11 +490,7 @@ static bool work(struct client_net *self, wire_time now)
     }
     if (client_core_deadline(self->core) <= now)
         client_core_wake(self->core, now, &self->out);
-    carry_out(self, now);
-    for (size_t i = 0; i < self->peer_count; i++) {
-        if (self->peers[i]->link != NULL)
-            client_link_flush(self->peers[i]->link);
-    }
+    client_net_send(self, now);
     say_change(self, now);
     return more;
 }

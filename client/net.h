@@ -77,6 +77,8 @@ struct client_net *client_net_new_in(const struct client_net_config *config, int
 void client_net_rouse(struct client_source *source);
 /* Receives, sends, and does all else that is due; never waits. client_net_take gives the calls that ended. */
 void client_net_work(struct client_net *self);
+/* Of that only the sending, which is all that a new call needs. now: of client_clock, after the last submit. */
+void client_net_send(struct client_net *self, wire_time now);
 /* When client_net_work is due, even if the set reports nothing; WIRE_NEVER: it is not. */
 wire_time client_net_deadline(const struct client_net *self);
 

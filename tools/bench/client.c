@@ -35,12 +35,12 @@ static bool report(const struct bench_caller *self, wire_time now)
     return any;
 }
 
-/* The end of a call begins the next one, which the next round of work sends. */
-static void settle(struct bench_caller *caller, wire_time now)
+/* The end of a call begins the next one, which has to be sent. */
+static void work(struct bench_caller *caller, wire_time now)
 {
-    do
-        client_net_work(net_of(caller));
-    while (report(caller, now));
+    client_net_work(net_of(caller));
+    while (report(caller, now))
+        client_net_send(net_of(caller), client_clock());
     caller->trouble = client_net_shortage(net_of(caller));
 }
 
@@ -48,7 +48,7 @@ static void ready(struct client_source *source, uint32_t events, wire_time now)
 {
     (void)events;
     client_net_rouse(source);
-    settle(source->owner, now);
+    work(source->owner, now);
 }
 
 static wire_time deadline(const struct bench_caller *caller)
@@ -76,9 +76,9 @@ struct bench_caller *bench_client_open(const struct client_core_config *service,
                                        bench_done_fn *done, void *argument)
 {
     static const struct bench_caller_class class = {.submit = submit,
-                                                    .settle = settle,
+                                                    .settle = work,
                                                     .ready = ready,
-                                                    .wake = settle,
+                                                    .wake = work,
                                                     .deadline = deadline,
                                                     .retries = retries,
                                                     .health = health,
