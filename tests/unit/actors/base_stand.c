@@ -1,4 +1,5 @@
 #include "tests/unit/actors/base_stand.h"
+#include "tests/unit/support/remove.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,15 +18,9 @@ void base_setup(void)
     base_problem[0] = '\0';
 }
 
-int base_remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat, (void)type, (void)walk;
-    return remove(name);
-}
-
 void base_teardown(void)
 {
-    nftw(base_directory, base_remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    remove_all(base_directory);
 }
 
 struct base *base_open_good(void)

@@ -3,7 +3,6 @@
 #define MADKV_TESTS_ACTORS_BASE_STAND_H
 
 #include <check.h>
-#include <ftw.h>
 
 #include "actors/base.h"
 #include "smr/machine.h"
@@ -14,8 +13,6 @@ extern char base_problem[STORE_PROBLEM_BYTES];
 /* The fixture. */
 void base_setup(void);
 void base_teardown(void);
-/* For nftw: removes each. */
-int base_remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk);
 
 struct base *base_open_good(void);
 void base_put_text(const struct smr_base *base, const char *key, const char *value);

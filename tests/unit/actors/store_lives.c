@@ -13,7 +13,6 @@
  * goes wrong is named; what it finds was left by those before it, so it takes as many lives of that seed to
  * show it again. */
 #include <fcntl.h>
-#include <ftw.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,6 +22,7 @@
 
 #include "tests/unit/actors/frail_disk.h"
 #include "tests/unit/actors/store_past.h"
+#include "tests/unit/support/remove.h"
 #include "wire/batch.h"
 
 enum {
@@ -296,12 +296,6 @@ static bool run_life(uint64_t seed, uint64_t life, int said)
 
 /* --- the run ---------------------------------------------------------------------------------------- */
 
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat, (void)type, (void)walk;
-    return remove(name);
-}
-
 /* In memory if there is a place: nothing here needs a real disk. Returns a file for what lives say. */
 static int make_place(void)
 {
@@ -314,11 +308,6 @@ static int make_place(void)
     snprintf(path, sizeof path, "%s/backer", place);
     snprintf(name, sizeof name, "%s/said", place);
     return open(name, O_RDWR | O_CREAT | O_APPEND, 0600);
-}
-
-static void remove_all(const char *directory)
-{
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
 }
 
 /* In a new directory. False: a life went wrong. */

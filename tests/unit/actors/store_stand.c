@@ -1,7 +1,7 @@
 #include "tests/unit/actors/store_stand.h"
+#include "tests/unit/support/remove.h"
 
 #include <check.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -27,16 +27,10 @@ void store_stand_begin(struct store_stand *self)
     store_stand_reopen(self);
 }
 
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat, (void)type, (void)walk;
-    return remove(name);
-}
-
 void store_stand_end(struct store_stand *self)
 {
     store_close(&self->store);
-    nftw(self->directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    remove_all(self->directory);
 }
 
 void store_stand_put(struct store_stand *self, wire_slot slot, struct wire_ballot ballot, size_t size,

@@ -1,7 +1,6 @@
 /* The log on disk and the log in memory do the same: the tests of the first group run over both.
  * The others are about the directory. */
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
@@ -10,6 +9,7 @@
 
 #include "actors/store_private.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/message.h"
@@ -19,6 +19,9 @@ enum { ON_DISK, IN_MEMORY, KINDS };
 static char directory[64]; /* a fresh one per test, removed afterwards */
 static char path[80];      /* a backer_path in it that does not exist yet */
 static char problem[STORE_PROBLEM_BYTES];
+static struct store_config config; /* of a store at that path; tests change it before they open */
+static struct store *store;        /* NULL: closed */
+static struct smr_log opened;      /* its log */
 
 static void setup(void)
 {
@@ -26,35 +29,33 @@ static void setup(void)
     ck_assert_ptr_nonnull(mkdtemp(directory));
     snprintf(path, sizeof path, "%s/backer", directory);
     problem[0] = '\0';
-}
-
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat;
-    (void)type;
-    (void)walk;
-    return remove(name);
+    config = (struct store_config){.path = path,
+                                   .self = {.group = 2, .replica = 1, .replica_count = 3}};
 }
 
 static void teardown(void)
 {
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    store_close(&store);
+    remove_all(directory);
 }
 
-static struct store_config config_of(int kind)
+static void open_store(void)
 {
-    return (struct store_config){
-        .path = kind == ON_DISK ? path : NULL,
-        .self = {.group = 2, .replica = 1, .replica_count = 3},
-    };
-}
-
-static struct store *open_good(const struct store_config *config)
-{
-    struct store *store = NULL;
-    enum wire_error error = store_open(config, &store, problem);
+    enum wire_error error = store_open(&config, &store, problem);
     ck_assert_msg(error == WIRE_OK, "%s: %s", wire_error_text(error), problem);
-    return store;
+    opened = store_log(store);
+}
+
+static void open_kind(int kind)
+{
+    if (kind == IN_MEMORY)
+        config.path = NULL;
+    open_store();
+}
+
+static enum wire_error commit(void)
+{
+    return opened.ops->commit(opened.self);
 }
 
 static struct buf *batch_of(const char *text, size_t size)
@@ -74,20 +75,19 @@ static struct buf *batch_of(const char *text, size_t size)
     return batch;
 }
 
-static void put(struct smr_log log, wire_slot slot, uint64_t round, const char *text, size_t size)
+static void put(wire_slot slot, uint64_t round, const char *text, size_t size)
 {
     struct smr_log_entry entry = {.slot = slot, .ballot = {round, 1}, .learned = round % 2 == 0};
     entry.batch = batch_of(text, size);
-    log.ops->put_slot(log.self, &entry);
+    opened.ops->put_slot(opened.self, &entry);
     buf_unref(&entry.batch);
 }
 
-static void check_slot(struct smr_log log, wire_slot slot, uint64_t round, const char *text,
-                       size_t size)
+static void check_slot(wire_slot slot, uint64_t round, const char *text, size_t size)
 {
     struct smr_log_entry entry;
     struct buf *expected = batch_of(text, size);
-    ck_assert_int_eq(log.ops->read(log.self, slot, &entry), WIRE_OK);
+    ck_assert_int_eq(opened.ops->read(opened.self, slot, &entry), WIRE_OK);
     ck_assert_uint_eq(entry.slot, slot);
     ck_assert_uint_eq(entry.ballot.round, round);
     ck_assert_uint_eq(entry.ballot.replica, 1);
@@ -97,11 +97,11 @@ static void check_slot(struct smr_log log, wire_slot slot, uint64_t round, const
     buf_unref(&expected);
 }
 
-static wire_slot highest_of(struct smr_log log)
+static wire_slot highest_slot(void)
 {
     struct wire_hard_state state;
     wire_slot highest;
-    ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_OK);
+    ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_OK);
     return highest;
 }
 
@@ -111,82 +111,69 @@ TEST_CASE("store", "both kinds", .setup = setup, .teardown = teardown, .tags = "
 
 TEST_LOOP(test_store_reads_only_what_is_committed, 0, KINDS)
 {
-    struct store_config config = config_of(_i);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_kind(_i);
     struct smr_log_entry entry;
-    put(log, 1, 5, "one", 100);
-    ck_assert_int_eq(log.ops->read(log.self, 1, &entry), WIRE_NOT_FOUND);
-    ck_assert_uint_eq(highest_of(log), 0);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 1, 5, "one", 100);
-    ck_assert_int_eq(log.ops->read(log.self, 2, &entry), WIRE_NOT_FOUND);
-    ck_assert_uint_eq(highest_of(log), 1);
-    store_close(&store);
+    put(1, 5, "one", 100);
+    ck_assert_int_eq(opened.ops->read(opened.self, 1, &entry), WIRE_NOT_FOUND);
+    ck_assert_uint_eq(highest_slot(), 0);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(1, 5, "one", 100);
+    ck_assert_int_eq(opened.ops->read(opened.self, 2, &entry), WIRE_NOT_FOUND);
+    ck_assert_uint_eq(highest_slot(), 1);
 }
 
 TEST_LOOP(test_store_replaces_a_slot_and_fills_gaps, 0, KINDS)
 {
-    struct store_config config = config_of(_i);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
-    put(log, 300, 1, "far", 10);
-    put(log, 2, 1, "two", 5000);
-    put(log, 2, 2, "second", 70000);
-    put(log, 301, 2, "farther", 1);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    put(log, 300, 7, "again", 20);
-    put(log, 256, 3, "between", 300);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 2, 2, "second", 70000);
-    check_slot(log, 256, 3, "between", 300);
-    check_slot(log, 300, 7, "again", 20);
-    check_slot(log, 301, 2, "farther", 1);
-    ck_assert_uint_eq(highest_of(log), 301);
-    store_close(&store);
+    open_kind(_i);
+    put(300, 1, "far", 10);
+    put(2, 1, "two", 5000);
+    put(2, 2, "second", 70000);
+    put(301, 2, "farther", 1);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    put(300, 7, "again", 20);
+    put(256, 3, "between", 300);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(2, 2, "second", 70000);
+    check_slot(256, 3, "between", 300);
+    check_slot(300, 7, "again", 20);
+    check_slot(301, 2, "farther", 1);
+    ck_assert_uint_eq(highest_slot(), 301);
 }
 
 TEST_LOOP(test_store_keeps_the_last_hard_state, 0, KINDS)
 {
-    struct store_config config = config_of(_i);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_kind(_i);
     struct wire_hard_state state, got;
     wire_slot highest;
-    ck_assert_int_eq(log.ops->load(log.self, &got, &highest), WIRE_OK);
+    ck_assert_int_eq(opened.ops->load(opened.self, &got, &highest), WIRE_OK);
     ck_assert(!got.admitted && got.promised.round == 0 && got.chosen == 0);
     for (uint64_t round = 1; round <= 3; round++) {
         state = (struct wire_hard_state){.promised = {round, 2}, .chosen = round * 10};
         state.admitted = true;
         state.births[4] = (struct wire_birth){1, 99};
-        log.ops->put_state(log.self, &state);
+        opened.ops->put_state(opened.self, &state);
     }
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    ck_assert_int_eq(log.ops->load(log.self, &got, &highest), WIRE_OK);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    ck_assert_int_eq(opened.ops->load(opened.self, &got, &highest), WIRE_OK);
     ck_assert_uint_eq(got.promised.round, 3);
     ck_assert_uint_eq(got.chosen, 30);
     ck_assert(got.admitted);
     ck_assert_uint_eq(got.births[4].nonce, 99);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    store_close(&store);
+    ck_assert_int_eq(commit(), WIRE_OK);
 }
 
 TEST_LOOP(test_store_drops_what_is_queued_when_closed, 0, KINDS)
 {
-    struct store_config config = config_of(_i);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
-    put(log, 1, 1, "gone", 3000);
+    open_kind(_i);
+    put(1, 1, "gone", 3000);
     store_close(&store);
-    store = open_good(&config);
-    ck_assert_uint_eq(highest_of(store_log(store)), 0);
-    store_close(&store);
+    open_store();
+    ck_assert_uint_eq(highest_slot(), 0);
 }
 
 TEST_LOOP(test_store_counts_up_nothing_but_start, 0, KINDS)
 {
-    struct store_config config = config_of(_i);
-    struct store *store = open_good(&config);
+    open_kind(_i);
     ck_assert_uint_eq(store_identity(store)->start, 1);
     ck_assert_uint_eq(store_identity(store)->group, 2);
     ck_assert_uint_eq(store_identity(store)->birth.generation, 0);
@@ -195,7 +182,6 @@ TEST_LOOP(test_store_counts_up_nothing_but_start, 0, KINDS)
     identity.birth = (struct wire_birth){1, 1234};
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
     ck_assert_uint_eq(store_identity(store)->cluster, 77);
-    store_close(&store);
 }
 
 /* --- the directory ---------------------------------------------------------------------------- */
@@ -204,14 +190,12 @@ TEST_CASE("store", "directory", .setup = setup, .teardown = teardown, .tags = "d
 
 TEST(test_store_finds_everything_again)
 {
-    struct store_config config = config_of(ON_DISK);
     for (uint64_t start = 1; start <= 3; start++) {
-        struct store *store = open_good(&config);
-        struct smr_log log = store_log(store);
+        open_store();
         ck_assert_uint_eq(store_identity(store)->start, start);
-        ck_assert_uint_eq(highest_of(log), start - 1);
+        ck_assert_uint_eq(highest_slot(), start - 1);
         if (start > 1) {
-            check_slot(log, start - 1, start - 1, "kept", 9000);
+            check_slot(start - 1, start - 1, "kept", 9000);
             ck_assert_uint_eq(store_identity(store)->cluster, 5);
             ck_assert_uint_eq(store_identity(store)->birth.nonce, 6);
         }
@@ -219,8 +203,8 @@ TEST(test_store_finds_everything_again)
         identity.cluster = 5;
         identity.birth = (struct wire_birth){1, 6};
         ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
-        put(log, start, start, "kept", 9000);
-        ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+        put(start, start, "kept", 9000);
+        ck_assert_int_eq(commit(), WIRE_OK);
         store_close(&store);
     }
 }
@@ -228,8 +212,7 @@ TEST(test_store_finds_everything_again)
 TEST(test_store_keeps_its_files_private)
 {
     snprintf(path, sizeof path, "%s/a/b/c/", directory);
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
+    open_store();
     struct stat info;
     ck_assert_int_eq(stat(path, &info), 0);
     ck_assert_uint_eq(info.st_mode & 0777, 0700);
@@ -240,13 +223,11 @@ TEST(test_store_keeps_its_files_private)
         ck_assert_int_eq(stat(name, &info), 0);
         ck_assert_uint_eq(info.st_mode & 0777, 0600);
     }
-    store_close(&store);
 }
 
 TEST(test_store_refuses_second_process)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
+    open_store();
     pid_t child = fork();
     if (child == 0) {
         struct store *second = NULL;
@@ -260,25 +241,22 @@ TEST(test_store_refuses_second_process)
     ck_assert(WIFEXITED(status) && WEXITSTATUS(status) == 0);
     ck_assert_uint_eq(store_identity(store)->start, 1);
     store_close(&store);
-    store = open_good(&config);
+    open_store();
     ck_assert_uint_eq(store_identity(store)->start, 2);
-    store_close(&store);
 }
 
-static void check_refused(const struct store_config *config, enum wire_error expected,
-                          const char *words)
+static void check_refused(enum wire_error expected, const char *words)
 {
-    struct store *store = NULL;
-    ck_assert_int_eq(store_open(config, &store, problem), expected);
+    ck_assert_int_eq(store_open(&config, &store, problem), expected);
     ck_assert_ptr_null(store);
     ck_assert_msg(strstr(problem, words) != NULL, "'%s' lacks '%s'", problem, words);
     ck_assert_ptr_null(strchr(problem, '\n'));
 }
 
 /* Opens it and gives it a birth: from then on it is somebody's. */
-static void make_directory(const struct store_config *config)
+static void make_directory(void)
 {
-    struct store *store = open_good(config);
+    open_store();
     struct wire_identity identity = *store_identity(store);
     identity.birth = (struct wire_birth){1, 1};
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
@@ -287,50 +265,44 @@ static void make_directory(const struct store_config *config)
 
 TEST(test_store_is_anybodys_until_it_has_a_birth)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
+    open_store();
     store_close(&store);
     config.self.replica_count = 5;
     config.self.replica = 4;
-    store = open_good(&config);
+    open_store();
     ck_assert_uint_eq(store_identity(store)->replica_count, 5);
     ck_assert_uint_eq(store_identity(store)->replica, 4);
     ck_assert_uint_eq(store_identity(store)->start, 2);
-    store_close(&store);
 }
 
 TEST(test_store_refuses_foreign_identity)
 {
-    struct store_config config = config_of(ON_DISK);
     config.self.cluster = 0xabc;
-    make_directory(&config);
-    struct store *store;
+    make_directory();
     config.self.replica = 0;
-    check_refused(&config, WIRE_IDENTITY, "belongs to server s2.1, this is server s2.0");
+    check_refused(WIRE_IDENTITY, "belongs to server s2.1, this is server s2.0");
     config.self.replica = 1;
     config.self.group = WIRE_GROUP_MANAGERS;
-    check_refused(&config, WIRE_IDENTITY, "this is manager m.1");
+    check_refused(WIRE_IDENTITY, "this is manager m.1");
     config.self.group = 2;
     config.self.replica_count = 5;
-    check_refused(&config, WIRE_USAGE, "founded with 3 replicas; the flags say 5");
+    check_refused(WIRE_USAGE, "founded with 3 replicas; the flags say 5");
     config.self.replica_count = 3;
     config.self.cluster = 0xdef;
-    check_refused(&config, WIRE_IDENTITY, "belongs to cluster 0000000000000abc");
+    check_refused(WIRE_IDENTITY, "belongs to cluster 0000000000000abc");
     config.self.cluster = 0;
-    store = open_good(&config);
+    open_store();
     ck_assert_uint_eq(store_identity(store)->start, 2);
-    store_close(&store);
 }
 
 TEST(test_store_names_both_topologies)
 {
-    struct store_config config = config_of(ON_DISK);
     config.self.topology = 11;
     config.topology = "server_rf 3";
-    make_directory(&config);
+    make_directory();
     config.self.topology = 12;
     config.topology = "server_rf 5";
-    check_refused(&config, WIRE_USAGE, "founded with server_rf 3; the flags say server_rf 5");
+    check_refused(WIRE_USAGE, "founded with server_rf 3; the flags say server_rf 5");
 }
 
 TEST(test_store_refuses_what_is_no_directory)
@@ -338,12 +310,11 @@ TEST(test_store_refuses_what_is_no_directory)
     FILE *file = fopen(path, "w");
     fputs("a file", file);
     fclose(file);
-    struct store_config config = config_of(ON_DISK);
-    check_refused(&config, WIRE_FAILED, "is a file");
+    check_refused(WIRE_FAILED, "is a file");
     char below[96];
     snprintf(below, sizeof below, "%s/below", path);
     config.path = below;
-    check_refused(&config, WIRE_FAILED, "cannot make the directory");
+    check_refused(WIRE_FAILED, "cannot make the directory");
 }
 
 TEST(test_store_refuses_a_file_that_is_no_database)
@@ -355,8 +326,7 @@ TEST(test_store_refuses_a_file_that_is_no_database)
     for (int i = 0; i < 10000; i++)
         fputs("no database", file);
     fclose(file);
-    struct store_config config = config_of(ON_DISK);
-    check_refused(&config, WIRE_DAMAGED, "not LMDB's");
+    check_refused(WIRE_DAMAGED, "not LMDB's");
 }
 
 /* As one whose disk does not answer at the moment. Here it is a link to itself. */
@@ -366,8 +336,7 @@ TEST(test_store_replaces_no_file_that_it_cannot_look_at)
     ck_assert_int_eq(mkdir(path, 0700), 0);
     snprintf(name, sizeof name, "%s/data.mdb", path);
     ck_assert_int_eq(symlink("data.mdb", name), 0);
-    struct store_config config = config_of(ON_DISK);
-    check_refused(&config, WIRE_FAILED, "data.mdb cannot be opened");
+    check_refused(WIRE_FAILED, "data.mdb cannot be opened");
 }
 
 /* In a child, because root may write anywhere and who gave root up cannot clean up. */
@@ -375,8 +344,6 @@ TEST(test_store_refuses_a_directory_it_may_not_write)
 {
     pid_t child = fork();
     if (child == 0) {
-        struct store_config config = config_of(ON_DISK);
-        struct store *store = NULL;
         if (geteuid() == 0 && (setgid(65534) != 0 || setuid(65534) != 0))
             _exit(2);
         config.path = "/proc/madkv";
@@ -415,27 +382,23 @@ static int damage(const char *text)
 
 TEST(test_store_tells_damaged_from_absent)
 {
-    struct store_config config = config_of(ON_DISK);
     config.journal_bytes = 1; /* all goes into the tables at once */
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
-    put(log, 1, 1, "good", 40);
-    put(log, 2, 1, "DAMAGE-ME-", 10);
-    put(log, 4, 1, "good", 40);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+    open_store();
+    put(1, 1, "good", 40);
+    put(2, 1, "DAMAGE-ME-", 10);
+    put(4, 1, "good", 40);
+    ck_assert_int_eq(commit(), WIRE_OK);
     store_close(&store);
     ck_assert_int_ge(damage("DAMAGE-ME-"), 1);
-    store = open_good(&config);
-    log = store_log(store);
+    open_store();
     struct smr_log_entry entry;
-    check_slot(log, 1, 1, "good", 40);
-    ck_assert_int_eq(log.ops->read(log.self, 2, &entry), WIRE_DAMAGED);
-    ck_assert_int_eq(log.ops->read(log.self, 3, &entry), WIRE_NOT_FOUND);
-    check_slot(log, 4, 1, "good", 40);
-    put(log, 2, 3, "repaired", 10);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 2, 3, "repaired", 10);
-    store_close(&store);
+    check_slot(1, 1, "good", 40);
+    ck_assert_int_eq(opened.ops->read(opened.self, 2, &entry), WIRE_DAMAGED);
+    ck_assert_int_eq(opened.ops->read(opened.self, 3, &entry), WIRE_NOT_FOUND);
+    check_slot(4, 1, "good", 40);
+    put(2, 3, "repaired", 10);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(2, 3, "repaired", 10);
 }
 
 /* Flips bits in a slot's record, so many bytes behind the beginning of its key: its size stands before that, and
@@ -463,46 +426,38 @@ TEST_LOOP(test_store_calls_a_log_damaged_that_may_lack_a_vote, 0, 4)
         int at;
         uint8_t bits;
     } flips[] = {{21, 7, 0x80}, {21, 7, 1}, {30, 7, 0x10}, {30, 7, 0x40}}; /* of keys */
-    struct store_config config = config_of(ON_DISK);
     config.journal_bytes = 1;
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_store();
     struct wire_hard_state state;
     wire_slot highest;
     for (wire_slot slot = 1; slot <= 30; slot++)
-        put(log, slot, 1, "vote", 40);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+        put(slot, 1, "vote", 40);
+    ck_assert_int_eq(commit(), WIRE_OK);
     store_close(&store);
     damage_record(flips[_i].slot, flips[_i].at, flips[_i].bits);
-    store = open_good(&config);
-    log = store_log(store);
+    open_store();
     ck_assert_ptr_nonnull(store_damage(store));
-    ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_DAMAGED);
-    store_close(&store);
+    ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_DAMAGED);
 }
 
 TEST(test_store_says_when_hard_state_is_damaged)
 {
-    struct store_config config = config_of(ON_DISK);
     config.journal_bytes = 1;
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_store();
     struct wire_hard_state state = {.chosen = 1};
     memset(&state.births[2].nonce, 'Q', sizeof state.births[2].nonce);
-    log.ops->put_state(log.self, &state);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+    opened.ops->put_state(opened.self, &state);
+    ck_assert_int_eq(commit(), WIRE_OK);
     store_close(&store);
     ck_assert_int_ge(damage("QQQQQQQQ"), 1);
-    store = open_good(&config);
-    log = store_log(store);
+    open_store();
     wire_slot highest = 42;
-    ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_DAMAGED);
+    ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_DAMAGED);
     ck_assert_uint_eq(highest, 42);
-    store_close(&store);
 }
 
 /* Takes the hard state out, as damage to a page above it may. */
-static void lose_hard_state(struct store *store)
+static void lose_hard_state(void)
 {
     MDB_txn *txn;
     MDB_val key = {.mv_size = strlen("hard_state"), .mv_data = "hard_state"};
@@ -513,157 +468,136 @@ static void lose_hard_state(struct store *store)
 
 TEST(test_store_calls_a_hard_state_that_is_gone_damaged)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_store();
     struct wire_hard_state state;
     wire_slot highest;
-    ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_OK); /* nobody's yet */
+    ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_OK); /* nobody's yet */
     struct wire_identity identity = *store_identity(store);
     identity.birth = (struct wire_birth){1, 6};
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
-    ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_OK);
-    lose_hard_state(store);
+    ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_OK);
+    lose_hard_state();
     for (int life = 0; life < 2; life++) {
         store_close(&store);
-        store = open_good(&config);
-        log = store_log(store);
+        open_store();
         ck_assert_ptr_nonnull(store_damage(store));
-        ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_DAMAGED);
+        ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_DAMAGED);
     }
-    store_close(&store);
 }
 
 TEST(test_store_that_is_wiped_is_empty_and_somebodys)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
+    open_store();
     struct wire_hard_state state = {.promised = {7, 1}, .chosen = 3, .admitted = true};
     struct wire_identity identity = *store_identity(store);
     identity.birth = (struct wire_birth){1, 6};
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
-    log.ops->put_state(log.self, &state);
+    opened.ops->put_state(opened.self, &state);
     for (wire_slot slot = 1; slot <= 50; slot++)
-        put(log, slot, 7, "forgotten", 5000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+        put(slot, 7, "forgotten", 5000);
+    ck_assert_int_eq(commit(), WIRE_OK);
     identity.birth = (struct wire_birth){2, 8};
     ck_assert_int_eq(store_wipe(store, &identity), WIRE_OK);
     for (int life = 0; life < 2; life++) {
         struct smr_log_entry entry;
         wire_slot highest;
-        log = store_log(store);
         ck_assert_uint_eq(store_identity(store)->birth.nonce, 8);
-        ck_assert_int_eq(log.ops->load(log.self, &state, &highest), WIRE_OK);
+        ck_assert_int_eq(opened.ops->load(opened.self, &state, &highest), WIRE_OK);
         ck_assert(!state.admitted && state.promised.round == 0 && state.chosen == 0);
         ck_assert_uint_eq(highest, 0);
-        ck_assert_int_eq(log.ops->read(log.self, 50, &entry), WIRE_NOT_FOUND);
+        ck_assert_int_eq(opened.ops->read(opened.self, 50, &entry), WIRE_NOT_FOUND);
         store_close(&store);
-        store = open_good(&config);
+        open_store();
     }
-    put(store_log(store), 1, 9, "anew", 10);
-    ck_assert_int_eq(store_log(store).ops->commit(store_log(store).self), WIRE_OK);
-    check_slot(store_log(store), 1, 9, "anew", 10);
-    store_close(&store);
+    put(1, 9, "anew", 10);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(1, 9, "anew", 10);
 }
 
 TEST(test_store_refuses_a_damaged_identity)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
+    open_store();
     struct wire_identity identity = *store_identity(store);
     memset(&identity.birth.nonce, 'Z', sizeof identity.birth.nonce);
     identity.birth.generation = 1;
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
     store_close(&store);
     ck_assert_int_ge(damage("ZZZZZZZZ"), 1);
-    check_refused(&config, WIRE_DAMAGED, "damaged");
+    check_refused(WIRE_DAMAGED, "damaged");
 }
 
 TEST(test_store_keeps_the_queue_while_there_is_no_room)
 {
-    struct store_config config = config_of(ON_DISK);
     config.map_bytes = 256 * 1024;
     config.journal_bytes = 16 * 1024;
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
-    put(log, 1, 1, "small", 1000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
+    open_store();
+    put(1, 1, "small", 1000);
+    ck_assert_int_eq(commit(), WIRE_OK);
     for (wire_slot slot = 2; slot < 12; slot++)
-        put(log, slot, 1, "large", 60000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
+        put(slot, 1, "large", 60000);
+    ck_assert_int_eq(commit(), WIRE_FULL);
+    ck_assert_int_eq(commit(), WIRE_FULL);
     struct smr_log_entry entry;
-    ck_assert_int_eq(log.ops->read(log.self, 2, &entry), WIRE_NOT_FOUND);
-    check_slot(log, 1, 1, "small", 1000);
-    ck_assert_uint_eq(highest_of(log), 1);
+    ck_assert_int_eq(opened.ops->read(opened.self, 2, &entry), WIRE_NOT_FOUND);
+    check_slot(1, 1, "small", 1000);
+    ck_assert_uint_eq(highest_slot(), 1);
     store_close(&store);
     /* What was durable before is still there, and with more room it goes on. */
     config.map_bytes = 16 * 1024 * 1024;
     config.journal_bytes = 16 * 1024;
-    store = open_good(&config);
-    log = store_log(store);
+    open_store();
     for (wire_slot slot = 2; slot < 12; slot++)
-        put(log, slot, 1, "large", 60000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 1, 1, "small", 1000);
-    check_slot(log, 11, 1, "large", 60000);
-    store_close(&store);
+        put(slot, 1, "large", 60000);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(1, 1, "small", 1000);
+    check_slot(11, 1, "large", 60000);
 }
 
 /* Room appears while the process runs: once in the map, once on the file system. */
 TEST(test_store_commits_once_there_is_room)
 {
-    struct store_config config = config_of(ON_DISK);
     config.map_bytes = 512 * 1024;
     config.journal_bytes = 16 * 1024;
-    struct store *store = open_good(&config);
-    struct smr_log log = store_log(store);
-    put(log, 1, 1, "larger", 700000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
+    open_store();
+    put(1, 1, "larger", 700000);
+    ck_assert_int_eq(commit(), WIRE_FULL);
     store_close(&store);
     config.map_bytes = 8 * 1024 * 1024;
-    store = open_good(&config);
-    log = store_log(store);
-    put(log, 1, 1, "larger", 700000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 1, 1, "larger", 700000);
+    open_store();
+    put(1, 1, "larger", 700000);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(1, 1, "larger", 700000);
 
     store->reserve_bytes = UINT64_MAX / 2;
-    put(log, 2, 2, "waits", 1000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
+    put(2, 2, "waits", 1000);
+    ck_assert_int_eq(commit(), WIRE_FULL);
     store->reserve_bytes = 0;
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_OK);
-    check_slot(log, 2, 2, "waits", 1000);
+    ck_assert_int_eq(commit(), WIRE_OK);
+    check_slot(2, 2, "waits", 1000);
 
     /* What was seen long ago counts no more once somebody has looked: others use the disk too. */
     store->reserve_bytes = UINT64_MAX / 4;
     store->room = UINT64_MAX / 2;
     store->room_used = 0;
-    log.ops->is_low(log.self);
-    put(log, 3, 2, "waits too", 1000);
-    ck_assert_int_eq(log.ops->commit(log.self), WIRE_FULL);
-    store_close(&store);
+    opened.ops->is_low(opened.self);
+    put(3, 2, "waits too", 1000);
+    ck_assert_int_eq(commit(), WIRE_FULL);
 }
 
 TEST(test_store_refuses_to_start_on_a_full_disk)
 {
-    struct store_config config = config_of(ON_DISK);
     config.reserve_bytes = UINT64_MAX / 2;
-    check_refused(&config, WIRE_FULL, "no room left on the disk");
+    check_refused(WIRE_FULL, "no room left on the disk");
     config.reserve_bytes = 0;
-    struct store *store = open_good(&config);
+    open_store();
     ck_assert_uint_eq(store_identity(store)->start, 1);
-    store_close(&store);
 }
 
 TEST(test_store_shows_figures)
 {
-    struct store_config config = config_of(ON_DISK);
-    struct store *store = open_good(&config);
+    open_store();
     struct wire_writer out = {0};
     store_figures(store, &out);
     ck_assert_uint_gt(out.size, 100);
     wire_writer_free(&out);
-    store_close(&store);
 }

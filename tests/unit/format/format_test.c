@@ -3,8 +3,8 @@
  * Each record is written with fixed content, and the hash of its bytes compared with the one noted
  * below for the format number that the bytes carry. So neither can change without the other, and a
  * number is never used twice. */
+#include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"
-#include <ftw.h>
 #include <inttypes.h>
 #include <lmdb.h>
 #include <stdio.h>
@@ -212,12 +212,6 @@ static void write_snapshot_mark(struct wire_writer *out)
 
 /* --- the state, as a checkpoint leaves it in LMDB ----------------------------------------- */
 
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat, (void)type, (void)walk;
-    return remove(name);
-}
-
 /* Two pairs, by way of the store that servers have. */
 static void save_pairs(const char *directory)
 {
@@ -271,7 +265,7 @@ static void write_state(struct wire_writer *out)
     write_table(txn, "meta", "image", out);
     mdb_txn_abort(txn);
     mdb_env_close(env);
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    remove_all(directory);
 }
 
 /* --- the guard ---------------------------------------------------------------------------- */

@@ -1,7 +1,6 @@
 /* What madkv-inspect makes of a directory that the store wrote, whole and damaged in all kinds of
  * ways; and what the store itself makes of the damaged ones: neither may crash. */
 #include <fcntl.h>
-#include <ftw.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/resource.h>
@@ -15,6 +14,7 @@
 #include "server/kv_value.h"
 #include "smr/image.h"
 #include "smr/session.h"
+#include "tests/unit/support/remove.h"
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
 #include "tools/inspect/report.h"
@@ -127,18 +127,10 @@ static void setup(void)
     make_directory();
 }
 
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat;
-    (void)type;
-    (void)walk;
-    return remove(name);
-}
-
 static void teardown(void)
 {
     inspect_report_free(&report);
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    remove_all(directory);
 }
 
 static enum wire_error look(void)

@@ -1,6 +1,6 @@
 /* Every call with every right, at the API; and the ration of pauses for clients without a key. */
 #include "smr/api.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/chain.h"
 #include "wire/feature.h"
@@ -12,7 +12,6 @@
 #define A WIRE_RIGHT_ADMIN
 #define N WIRE_RIGHT_NODE
 
-static struct stand *stand;
 static enum smr_body class; /* of every body */
 static struct smr_machine_ops machine;
 
@@ -31,11 +30,6 @@ static void setup(void)
     stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
                            .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
     stand_forget(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static void feed_as(enum wire_right right, struct wire_message m)
@@ -71,7 +65,7 @@ static void assert_needs(enum wire_right needed, enum wire_call_kind kind, struc
     wire_writer_free(body);
 }
 
-TEST_CASE("keys", "rights", .setup = setup, .teardown = teardown, .timeout_s = 120);
+TEST_CASE("keys", "rights", .setup = setup, .teardown = teardown_stand, .timeout_s = 120);
 
 TEST(test_calls_without_a_body_need_their_right)
 {

@@ -30,33 +30,28 @@ static enum wire_chain_verdict change(uint64_t term, uint64_t epoch, uint64_t dr
     return chains_run(&chains, &map, &call).verdict;
 }
 
-TEST_CASE("chains", "chains");
+TEST_CASE("chains", "chains", .setup = begin_three, .teardown = end_three);
 
 TEST(test_chains_first_epoch_holds_everything)
 {
-    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
     const struct wire_chain *chain = &chains.chains[0];
     ck_assert_uint_eq(chain->epoch, 1);
     ck_assert_uint_eq(chain->count, 3);
     ck_assert(chain->members[0].whole && chain->members[2].whole);
-    end_three();
 }
 
 TEST(test_chains_refuse_another_term_or_epoch)
 {
-    begin_three();
     ck_assert_int_eq(change(4, 0, 0, 7), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 0, 7), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 0, 1, 0), WIRE_CHAIN_REFUSED);
     ck_assert_uint_eq(chains.chains[0].epoch, 1);
-    end_three();
 }
 
 TEST(test_chains_keep_one_that_holds_everything)
 {
-    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 3, 0), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 2, 4), WIRE_CHAIN_OK); /* 0, then 2 as the new tail */
@@ -66,19 +61,16 @@ TEST(test_chains_keep_one_that_holds_everything)
     ck_assert_int_eq(chains_run(&chains, &map, &whole).verdict, WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 2, 1, 0), WIRE_CHAIN_OK);
     ck_assert_uint_eq(chains.chains[0].members[0].replica, 2);
-    end_three();
 }
 
 TEST(test_chains_know_registered_disks_only)
 {
-    begin_three();
     map.servers[2].birth.generation = 0;
     ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_REFUSED);
     struct wire_chain_call pulse = {.op = WIRE_CHAIN_PULSE, .replica = 1, .birth = {1, 11}};
     ck_assert_int_eq(chains_run(&chains, &map, &pulse).verdict, WIRE_CHAIN_OK);
     pulse.birth.nonce = 12;
     ck_assert_int_eq(chains_run(&chains, &map, &pulse).verdict, WIRE_CHAIN_UNKNOWN);
-    end_three();
 }
 
 void register_next(wire_replica replica)
@@ -89,7 +81,6 @@ void register_next(wire_replica replica)
 
 TEST(test_chains_count_those_whose_holders_lost_their_disks)
 {
-    begin_three();
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 2, 4), WIRE_CHAIN_OK); /* 0, and 2 that does not hold everything */
@@ -101,33 +92,27 @@ TEST(test_chains_count_those_whose_holders_lost_their_disks)
     ck_assert_int_eq(change(5, 2, 1, 2), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 2, 1, 1), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 2, 5, 5), WIRE_CHAIN_REFUSED);
-    end_three();
 }
 
 /* It had all, and its replica was registered with an empty disk since. */
 TEST(test_chains_are_left_to_no_disk_that_another_one_took_the_place_of)
 {
-    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 3), WIRE_CHAIN_OK);
     register_next(1);
     ck_assert_int_eq(change(5, 1, 1, 0), WIRE_CHAIN_REFUSED);
     ck_assert_int_eq(change(5, 1, 2, 0), WIRE_CHAIN_OK);
-    end_three();
 }
 
 TEST(test_chains_never_begin_anew_where_others_might_bring_a_replica_back)
 {
-    begin_three();
     ck_assert_int_eq(change(5, 0, 0, 1), WIRE_CHAIN_OK);
     register_next(0);
     ck_assert_int_eq(change(5, 1, 1, 1), WIRE_CHAIN_REFUSED);
     ck_assert_uint_eq(chains_lost(&chains, &map), 1);
-    end_three();
 }
 
 TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
 {
-    begin_three();
     map.server_rf = 1;
     ck_assert_int_eq(change(5, 0, 0, 1), WIRE_CHAIN_OK);
     ck_assert_int_eq(change(5, 1, 1, 1), WIRE_CHAIN_REFUSED); /* it has its disk still */
@@ -136,5 +121,4 @@ TEST(test_chains_with_one_replica_for_each_begin_anew_on_another_disk)
     ck_assert(chains.chains[0].members[0].whole);
     ck_assert(birth_equal(chains.chains[0].members[0].birth, map.servers[0].birth));
     ck_assert_uint_eq(chains_lost(&chains, &map), 0);
-    end_three();
 }

@@ -125,7 +125,7 @@ static void begin(void)
     lead(true);
 }
 
-static void end(void)
+static void teardown(void)
 {
     smr_out_free(&out);
     conductor.ops->destroy(conductor.self);
@@ -250,14 +250,13 @@ static void order_deal(void)
 /* --- tests
  * ---------------------------------------------------------------------------------------- */
 
-TEST_CASE("conductor", "conductor");
+TEST_CASE("conductor", "conductor", .teardown = teardown);
 
 TEST(test_parts_are_ended_with_yes_once_the_decision_was_answered)
 {
     order_deal();
     decided(WIRE_CHECK_HELD, false);
     expect_end(true);
-    end();
 }
 
 TEST_LOOP(test_parts_are_ended_with_no_if_it_did_not_hold_or_was_decided_before, 0, 2)
@@ -265,7 +264,6 @@ TEST_LOOP(test_parts_are_ended_with_no_if_it_did_not_hold_or_was_decided_before,
     order_deal();
     decided(_i == 0 ? WIRE_CHECK_NOT_HELD : WIRE_CHECK_HELD, _i == 1);
     expect_end(false);
-    end();
 }
 
 TEST(test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision)
@@ -275,7 +273,6 @@ TEST(test_nothing_is_ended_before_a_new_reign_if_nobody_knows_the_decision)
     expect_api(0, true); /* BEGIN */
     ck_assert_ptr_null(said());
     ck_assert_uint_eq(conductor_open(conductor), 0);
-    end();
 }
 
 TEST(test_busy_deal_is_dropped_and_another_one_made)
@@ -285,7 +282,6 @@ TEST(test_busy_deal_is_dropped_and_another_one_made)
     ck_assert_ptr_null(said()); /* nothing is kept */
     pass(5 * WIRE_MS);
     expect_call(1, WIRE_KV_TRY);
-    end();
 }
 
 TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers)
@@ -302,7 +298,6 @@ TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers)
         ;
     say_tried(&try, WIRE_TRIED_YES);
     expect_end(false);
-    end();
 }
 
 TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
@@ -311,7 +306,6 @@ TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
     reply(&try, WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
     ck_assert_uint_eq(expect_api(CALL, false).conducted.status, WIRE_STATUS_WRONG_GROUP);
     ck_assert_uint_eq(conductor_open(conductor), 0);
-    end();
 }
 
 /* The waiting TRY may stop the session's window, and wait for what the other deal keeps. */
@@ -339,7 +333,6 @@ TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
         }
     }
     ck_assert_uint_eq(highest, number + 2);
-    end();
 }
 
 TEST(test_replica_that_does_not_lead_conducts_no_change)
@@ -351,7 +344,6 @@ TEST(test_replica_that_does_not_lead_conducts_no_change)
     ordered(CALL, &(struct wire_ordered_body){0},
             span_of(NULL, 0)); /* late: of a call that is gone */
     ck_assert_ptr_null(said());
-    end();
 }
 
 /* One answer to a LOOK for each partition, in which the second partition's pair has that version.
@@ -386,5 +378,4 @@ TEST(test_read_looks_until_nothing_has_changed)
     ck_assert(wire_checked_next(&items, &item) && item.version == 1);
     ck_assert(wire_checked_next(&items, &item) && item.version == 2);
     ck_assert_uint_eq(conductor_open(conductor), 0);
-    end();
 }

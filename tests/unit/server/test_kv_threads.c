@@ -1,7 +1,6 @@
 /* The store over LMDB with its two threads: one saves what is frozen while the other reads and
  * changes on top of it. ThreadSanitizer has to find nothing (`tests/run`), and nothing may get
  * lost. */
-#include <ftw.h>
 #include <malloc.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -10,6 +9,7 @@
 #include "actors/base.h"
 #include "server/kv_store.h"
 #include "tests/unit/support/random.h"
+#include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"
 
 enum {
@@ -24,12 +24,6 @@ static struct base *base;
 static struct kv_store store;
 static unsigned values[KEYS]; /* what it should hold; 0: nothing */
 static struct wire_random dice;
-
-static int remove_one(const char *name, const struct stat *stat, int type, struct FTW *walk)
-{
-    (void)stat, (void)type, (void)walk;
-    return remove(name);
-}
 
 static void open_store(void)
 {
@@ -56,7 +50,7 @@ static void setup(void)
 static void teardown(void)
 {
     close_store();
-    nftw(directory, remove_one, 16, FTW_DEPTH | FTW_PHYS);
+    remove_all(directory);
 }
 
 static struct span key_of(unsigned at, char text[TEXT_BYTES])

@@ -30,6 +30,13 @@ struct stand {
     ((struct wire_message){.type = WIRE_MESSAGE_##TYPE,                                            \
                            .sender = stand_sender(WIRE_ROLE_##role_, (wire_replica)(replica_)),    \
                            __VA_ARGS__})
+/* A request of client "c" with a payload: FROM_CLIENT(query, .tag = 1, .kind = WIRE_CALL_READ). */
+#define FROM_CLIENT(payload_, ...)                                                                 \
+    ((struct wire_message){.type = WIRE_MESSAGE_REQUEST,                                           \
+                           .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},                     \
+                           .client = {.size = 1, .bytes = "c"},                                    \
+                           .request = {__VA_ARGS__},                                               \
+                           .payload = (payload_)})
 
 /* Replica 0 of that many, with default timing. */
 struct smr_config stand_config(uint8_t replica_count);

@@ -1,11 +1,9 @@
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 #include "wire/figures.h"
-
-static struct stand *stand;
 
 static bool frees_room(struct span body)
 {
@@ -36,11 +34,6 @@ static void setup(void)
     stand_nothing(stand);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 static const struct smr_counters *counters(void)
 {
     return smr_api_counters(stand->role);
@@ -51,12 +44,7 @@ static const struct smr_counters *counters(void)
 /* Client 'c' asks under that tag. */
 static struct wire_message request(enum wire_call_kind kind, uint64_t tag, const char *body)
 {
-    struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
-                             .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                             .client = {.size = 1, .bytes = "c"},
-                             .request = {.tag = tag, .kind = (uint8_t)kind}};
-    m.payload = text_buf(body);
-    return m;
+    return FROM_CLIENT(text_buf(body), .tag = tag, .kind = (uint8_t)kind);
 }
 
 static void ask(enum wire_call_kind kind, uint64_t tag, const char *body)
@@ -95,7 +83,7 @@ static void result(uint64_t tag, enum wire_status status, uint64_t session, cons
 
 /* --- what is handed on ---------------------------------------------------------------------------- */
 
-TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_hands_a_write_on_as_an_entry_of_a_batch)
 {
@@ -415,7 +403,7 @@ TEST(test_api_takes_no_orders_unless_allowed)
     assert_order_done(5, WIRE_ADMIN_NOT_ALLOWED, 0);
 }
 
-TEST_CASE("api", "orders", .setup = setup_admin, .teardown = teardown);
+TEST_CASE("api", "orders", .setup = setup_admin, .teardown = teardown_stand);
 
 TEST(test_api_hands_orders_on_one_at_a_time)
 {
@@ -508,7 +496,7 @@ static void assert_status(uint64_t tag, const char *names, const char *missing)
     ck_assert(missing == NULL || strstr(seen, missing) == NULL);
 }
 
-TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_status_puts_the_figures_of_all_actors_together)
 {
@@ -670,7 +658,7 @@ static uint64_t wished(void)
     return submitted();
 }
 
-TEST_CASE("api", "overseen", .setup = setup_overseen, .teardown = teardown);
+TEST_CASE("api", "overseen", .setup = setup_overseen, .teardown = teardown_stand);
 
 TEST(test_api_has_one_wish_of_the_overseer_ordered_at_a_time)
 {
@@ -697,7 +685,7 @@ TEST(test_api_is_in_doubt_about_a_wish_that_a_snapshot_skipped)
     stand_nothing(stand);
 }
 
-TEST_CASE("api", "api", .setup = setup, .teardown = teardown);
+TEST_CASE("api", "api", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_counts_what_no_client_may_say)
 {

@@ -1,11 +1,9 @@
 /* The API and the lease of its proposer; what it names sessions after. */
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
-
-static struct stand *stand;
 
 static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
 
@@ -28,19 +26,9 @@ static void setup(void)
     leadership(true, 3, 0);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 static void ask(enum wire_call_kind kind, uint64_t tag, const char *body)
 {
-    struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
-                             .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                             .client = {.size = 1, .bytes = "c"},
-                             .request = {.tag = tag, .kind = (uint8_t)kind},
-                             .payload = text_buf(body)};
-    stand_feed(stand, m);
+    stand_feed(stand, FROM_CLIENT(text_buf(body), .tag = tag, .kind = (uint8_t)kind));
 }
 
 static void assert_asks_the_proposer(void)
@@ -65,7 +53,7 @@ static uint64_t read_by_lease(wire_slot floor)
     return m->read_at.tag;
 }
 
-TEST_CASE("api_lease", "api_lease", .setup = setup, .teardown = teardown);
+TEST_CASE("api_lease", "api_lease", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_reads_under_a_lease_without_the_proposer)
 {

@@ -1,10 +1,8 @@
 /* What the API takes at a time. */
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
 
@@ -17,18 +15,9 @@ static void setup(void)
                            .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 static void ask_with(uint64_t tag, struct buf *query)
 {
-    stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
-                                            .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                                            .client = {.size = 1, .bytes = "c"},
-                                            .request = {.tag = tag, .kind = WIRE_CALL_READ},
-                                            .payload = query});
+    stand_feed(stand, FROM_CLIENT(query, .tag = tag, .kind = WIRE_CALL_READ));
 }
 
 static void ask(uint64_t tag)
@@ -58,7 +47,7 @@ static void answer_with(uint64_t tag, size_t size)
     stand_forget(stand);
 }
 
-TEST_CASE("api_limits", "api_limits", .setup = setup, .teardown = teardown);
+TEST_CASE("api_limits", "api_limits", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_is_busy_when_it_works_on_too_many_calls)
 {

@@ -1,10 +1,8 @@
 /* Writes that a client sends again while the first copy is under way. */
 #include "smr/api.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
 
@@ -17,21 +15,11 @@ static void setup(void)
                            .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 /* A write of session 1024. */
 static void write_as(uint64_t tag, uint64_t number)
 {
-    struct wire_message m = {
-        .type = WIRE_MESSAGE_REQUEST,
-        .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-        .client = {.size = 1, .bytes = "c"},
-        .request = {.tag = tag, .kind = WIRE_CALL_WRITE, .session = 1024, .number = number},
-        .payload = text_buf("word")};
-    stand_feed(stand, m);
+    stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = tag, .kind = WIRE_CALL_WRITE,
+                                  .session = 1024, .number = number));
 }
 
 /* The tag of the command that is to be ordered now. */
@@ -49,7 +37,7 @@ static void assert_answer(uint64_t command, uint64_t tag)
     ck_assert_uint_eq(m->reply.status, WIRE_STATUS_OK);
 }
 
-TEST_CASE("api_repeat", "api_repeat", .setup = setup, .teardown = teardown);
+TEST_CASE("api_repeat", "api_repeat", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_api_orders_a_write_once_that_is_sent_again_meanwhile)
 {

@@ -1,10 +1,8 @@
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
-
-static struct stand *stand;
 
 static struct stand *applier_new(wire_replica replica, uint64_t start)
 {
@@ -21,11 +19,6 @@ static void setup(void)
     ck_assert_uint_eq(
         stand_sent(stand, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR, 0)->applied.slot, 0);
     stand_nothing(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 /* --- batches ------------------------------------------------------------------------------------ */
@@ -110,7 +103,7 @@ static uint64_t open_session(wire_slot slot)
 
 /* --- slots -------------------------------------------------------------------------------------- */
 
-TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown, .timeout_s = 60);
+TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown_stand, .timeout_s = 60);
 
 TEST(test_applier_applies_in_order_and_answers_the_calls_of_its_replica)
 {
@@ -315,7 +308,7 @@ TEST(test_applier_takes_at_most_a_second_of_log_time_from_a_batch)
 }
 
 /* This takes as long as all other tests together, so tests/mutants/run begins with those. */
-TEST_CASE("applier", "applier day", .setup = setup, .teardown = teardown, .timeout_s = 60,
+TEST_CASE("applier", "applier day", .setup = setup, .teardown = teardown_stand, .timeout_s = 60,
           .tags = "last");
 
 TEST(test_applier_ends_a_session_after_a_day_of_log_time)
@@ -341,7 +334,7 @@ TEST(test_applier_ends_a_session_after_a_day_of_log_time)
 
 /* --- replicas --------------------------------------------------------------------------------------- */
 
-TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown, .timeout_s = 60);
+TEST_CASE("applier", "applier", .setup = setup, .teardown = teardown_stand, .timeout_s = 60);
 
 TEST(test_applier_state_is_a_function_of_the_log_alone)
 {

@@ -2,7 +2,7 @@
 #include "smr/api.h"
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
@@ -21,7 +21,6 @@ static void chore_of(void *self, bool for_reads, struct wire_writer *command)
 }
 
 static struct smr_machine_ops ops; /* of a counting machine that has chores */
-static struct stand *stand;
 
 static void setup(void)
 {
@@ -35,11 +34,6 @@ static void setup(void)
     stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
     stand_settle(stand);
     stand_forget(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static size_t chores(void)
@@ -61,7 +55,7 @@ static size_t chores_within(wire_time time)
     return count;
 }
 
-TEST_CASE("chores", "chores", .setup = setup, .teardown = teardown);
+TEST_CASE("chores", "chores", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_applier_asks_for_a_chore_each_half_second_while_there_are_any)
 {

@@ -5,7 +5,7 @@
 #include "smr/memory_log.h"
 #include "smr/paxos/proposer.h"
 #include "smr/proposer/proposer.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 
 #define ROUND(number, n) ((number)*WIRE_ELECTORATE_ROUNDS + (n))
@@ -17,14 +17,8 @@ static const struct wire_electorate grown = {1, 5, 0, {1, 1, 1, 1, 1}};
 static const struct wire_electorate shrinking = {1, 3, 5, {1, 1, 1, 1, 1}};
 static const struct wire_electorate shrunk = {1, 3, 0, {1, 1, 1, 1, 1}};
 
-static struct stand *stand;
 static uint32_t stamp;            /* that the others sign with */
 static struct wire_ballot ballot; /* of the proposer's last campaign */
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 static void feed(struct wire_message message)
 {
@@ -139,7 +133,7 @@ static struct wire_consult_body next_call(void)
     return stand_find(stand, WIRE_MESSAGE_CONSULT)->consult;
 }
 
-TEST_CASE("electorate", "electorate", .teardown = teardown);
+TEST_CASE("electorate", "electorate", .teardown = teardown_stand);
 
 TEST(test_first_leader_needs_a_majority_of_the_voters_before_too)
 {

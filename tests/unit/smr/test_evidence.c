@@ -2,12 +2,12 @@
 #include "smr/api.h"
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 
 #define LEADER 3 /* of five; replica 4 stands before replica 0, which is tested */
 
-static struct stand *stand;
 static wire_time beat;      /* when the own acceptor heard the leader last */
 static wire_time lease_end; /* when the lease ends that it granted then */
 
@@ -45,11 +45,6 @@ static void setup_follower(void)
     stand_pass(stand, 50 * WIRE_MS);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 /* The own acceptor answers until the others are asked; how long that is after the last heartbeat.
  */
 static wire_time asks_after(void)
@@ -69,7 +64,7 @@ static bool is_just_after(wire_time time, wire_time due)
     return time >= due && time <= due + 10 * WIRE_MS;
 }
 
-TEST_CASE("evidence", "follower", .setup = setup_follower, .teardown = teardown);
+TEST_CASE("evidence", "follower", .setup = setup_follower, .teardown = teardown_stand);
 
 TEST(test_follower_asks_for_votes_when_the_lease_of_a_dead_leader_is_over)
 {
@@ -199,11 +194,7 @@ static void setup_api(void)
 
 static void ask_with(uint64_t tag, struct buf *query)
 {
-    stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
-                                            .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                                            .client = {.size = 1, .bytes = "c"},
-                                            .request = {.tag = tag, .kind = WIRE_CALL_READ},
-                                            .payload = query});
+    stand_feed(stand, FROM_CLIENT(query, .tag = tag, .kind = WIRE_CALL_READ));
 }
 
 static void ask(uint64_t tag)
@@ -219,7 +210,7 @@ static void assert_refused(uint64_t tag, wire_replica leader)
     ck_assert_uint_eq(m->reply.leader, leader);
 }
 
-TEST_CASE("evidence", "api", .setup = setup_api, .teardown = teardown);
+TEST_CASE("evidence", "api", .setup = setup_api, .teardown = teardown_stand);
 
 TEST(test_calls_wait_for_the_next_leader_and_hear_its_name)
 {
@@ -308,14 +299,8 @@ TEST(test_calls_do_not_wait_at_a_process_that_is_ending)
 /* Who leads, but for the leader of that ballot? */
 static void ask_who_leads(uint64_t tag, struct wire_ballot known)
 {
-    stand_feed(stand, (struct wire_message){.type = WIRE_MESSAGE_REQUEST,
-                                            .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                                            .client = {.size = 1, .bytes = "c"},
-                                            .request = {.tag = tag,
-                                                        .kind = WIRE_CALL_LEADER,
-                                                        .number = known.round,
-                                                        .lowest = known.replica},
-                                            .payload = text_buf("")});
+    stand_feed(stand, FROM_CLIENT(text_buf(""), .tag = tag, .kind = WIRE_CALL_LEADER,
+                                  .number = known.round, .lowest = known.replica));
 }
 
 TEST(test_question_who_leads_waits_for_a_newer_leader)

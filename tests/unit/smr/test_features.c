@@ -40,12 +40,8 @@ static struct stand *api_new(uint8_t replica_count)
 static void ask(struct stand *stand, const char *body)
 {
     static uint64_t number;
-    stand_feed(stand, (struct wire_message){
-                          .type = WIRE_MESSAGE_REQUEST,
-                          .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                          .client = {.size = 1, .bytes = "c"},
-                          .request = {.kind = WIRE_CALL_WRITE, .session = 1, .number = ++number},
-                          .payload = text_buf(body)});
+    stand_feed(stand, FROM_CLIENT(text_buf(body), .kind = WIRE_CALL_WRITE, .session = 1,
+                                  .number = ++number));
 }
 
 static void assert_refused(struct stand *stand, enum wire_status status)

@@ -1,7 +1,7 @@
 /* Calls that a machine puts off: here all of them, from a command "p+" to the next "p-". */
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
@@ -11,7 +11,6 @@ static enum wire_status (*count_up)(void *, const struct smr_moment *, struct sp
 static enum wire_status (*count_of)(void *, uint64_t, struct span, struct wire_writer *);
 static bool keeps;
 static uint64_t turns;
-static struct stand *stand;
 static wire_slot slot;   /* the last one fed */
 static uint64_t session; /* open */
 
@@ -106,12 +105,7 @@ static void setup(void)
     stand_forget(stand);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
-TEST_CASE("held", "held", .setup = setup, .teardown = teardown);
+TEST_CASE("held", "held", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_held_command_is_ordered_again_once_it_may_go_on)
 {

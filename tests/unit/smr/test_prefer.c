@@ -7,6 +7,7 @@
 #include "smr/paxos/proposer.h"
 #include "smr/quest.h"
 #include "tests/unit/smr/counting_machine.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
@@ -15,8 +16,6 @@
 enum { REPLICAS = 3, PREFERRED = 1, CHOSEN = 1000 };
 
 #define SECONDS(n) ((n)*WIRE_SECOND)
-
-static struct stand *stand;
 
 /* --- the leader --------------------------------------------------------------------------------
  */
@@ -40,11 +39,6 @@ static void setup_proposer(void)
     struct smr_config config = stand_config(REPLICAS);
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     stand_forget(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 /* How the preferred replica answers heartbeats. */
@@ -85,7 +79,7 @@ static uint64_t attempts(void)
     return smr_proposer_counters(stand->role)->preferred;
 }
 
-TEST_CASE("prefer", "proposer", .setup = setup_proposer, .teardown = teardown);
+TEST_CASE("prefer", "proposer", .setup = setup_proposer, .teardown = teardown_stand);
 
 TEST(test_leader_hands_over_once_the_preferred_replica_was_ready_for_half_a_minute)
 {
@@ -347,7 +341,7 @@ static struct wire_command submitted(void)
     return command;
 }
 
-TEST_CASE("prefer", "api", .setup = setup_api, .teardown = teardown);
+TEST_CASE("prefer", "api", .setup = setup_api, .teardown = teardown_stand);
 
 TEST(test_order_to_prefer_is_done_once_it_is_applied)
 {
@@ -391,7 +385,7 @@ TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0);
     order(REPLICAS);
     assert_done(WIRE_ADMIN_UNFIT);
-    teardown();
+    teardown_stand();
     api_leading(WIRE_PROTOCOL_CHAIN, 3);
     order(2);
     assert_done(WIRE_ADMIN_UNFIT);
@@ -400,7 +394,7 @@ TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
 /* Programs of commit c9a539e can take over the directories of a group that never asked for it. */
 TEST(test_first_leader_of_a_group_uses_no_preference_by_itself)
 {
-    teardown();
+    teardown_stand();
     api_leading(WIRE_PROTOCOL_MULTIPAXOS, 1);
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
     for (int i = 0; i < REPLICAS; i++)

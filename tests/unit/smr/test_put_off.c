@@ -1,11 +1,10 @@
 /* Reads that the machine puts off: "not now". */
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
-static struct stand *stand;
 static struct smr_machine_ops ops; /* of a counting machine that puts reads off ... */
 static wire_slot answers_after;    /* ... until so many batches are applied */
 static unsigned asked;             /* how often it was asked */
@@ -37,11 +36,6 @@ static void setup(void)
     stand_forget(stand);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 /* An empty batch, of this replica if it is ours. */
 static void feed(wire_slot slot, uint64_t elapsed_ms, bool ours)
 {
@@ -66,7 +60,7 @@ static void assert_result(enum wire_status status, uint64_t session)
     ck_assert_uint_eq(buf_span(m->payload).size, status == WIRE_STATUS_OK ? 3 : 0);
 }
 
-TEST_CASE("put_off", "put_off", .setup = setup, .teardown = teardown);
+TEST_CASE("put_off", "put_off", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_applier_asks_again_after_each_batch_with_the_time_of_the_read)
 {

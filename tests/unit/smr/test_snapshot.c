@@ -192,6 +192,13 @@ static void assert_same(void)
     buf_unref(&value);
 }
 
+static void install_and_compare(void)
+{
+    install(SLOT, true);
+    assert_installed(SLOT, WIRE_OK);
+    assert_same();
+}
+
 static void assert_untouched(void)
 {
     struct buf *image = own.ops->image(own.self);
@@ -208,9 +215,7 @@ TEST(test_snapshot_becomes_the_base_once_the_applier_agrees)
     want(WIRE_NO_REPLICA);
     assert_staged(SLOT);
     assert_untouched();
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
     ck_assert_uint_gt(counters()->pieces_staged, 5);
     install(SLOT, true); /* the answer got lost */
     assert_installed(SLOT, WIRE_OK);
@@ -258,9 +263,7 @@ TEST(test_snapshot_comes_with_rests_while_the_group_is_at_work)
     ck_assert_uint_eq(counters()->rests_forgone, 1);
     want_later(2000, 90);
     assert_staged(SLOT);
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
 }
 
 /* The peer has not found the way to a process that is just there. */
@@ -334,9 +337,7 @@ TEST(test_snapshot_goes_on_where_a_crash_left_it)
     begin_fetcher();
     want(WIRE_NO_REPLICA);
     assert_staged(SLOT);
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
     ck_assert_uint_eq(counters()->fetches_resumed, 1);
     stand_free(fetcher);
     smr_memory_base_free(&own);
@@ -459,9 +460,7 @@ TEST(test_snapshot_waits_for_room)
     assert_untouched();
     stand_pass(fetcher, 2 * WIRE_SECOND);
     stand_forget(fetcher);
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
 }
 
 /* Whose it is, and that nothing of it is there yet. */
@@ -482,9 +481,7 @@ TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
     ck_assert_uint_eq(mark.cluster, fetcher->config.self.cluster);
     buf_unref(&bytes);
     assert_staged(SLOT);
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
 }
 
 /* A checkpoint goes on in the middle of it. */
@@ -495,9 +492,7 @@ TEST(test_snapshot_and_a_checkpoint_do_not_meet)
     carry_on(6);
     snapshot_fill(&own, &state); /* as a machine's save does */
     assert_staged(SLOT);
-    install(SLOT, true);
-    assert_installed(SLOT, WIRE_OK);
-    assert_same();
+    install_and_compare();
 }
 
 /* What it was to be made of is gone by then: the base holds a later state. */

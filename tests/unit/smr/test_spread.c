@@ -3,17 +3,11 @@
 #include "smr/api.h"
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 
-static struct stand *stand;
-
 static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 static uint64_t start; /* of the process under test; 0: its first */
 
@@ -78,7 +72,7 @@ static void assert_refused(uint64_t tag)
     ck_assert_int_eq(m->refused.status, WIRE_STATUS_NOT_LEADER);
 }
 
-TEST_CASE("spread", "spread", .teardown = teardown);
+TEST_CASE("spread", "spread", .teardown = teardown_stand);
 
 TEST(test_follower_asks_once_for_all_reads_that_wait)
 {
@@ -205,11 +199,7 @@ TEST(test_leader_that_spreads_no_reads_says_so)
 
 static uint64_t read_of_a_client(void)
 {
-    struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
-                             .sender = {.cluster = 7, .role = WIRE_ROLE_CLIENT},
-                             .client = {.size = 1, .bytes = "c"},
-                             .request = {.kind = WIRE_CALL_READ},
-                             .payload = text_buf("q")};
+    struct wire_message m = FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ);
     stand_feed(stand, m);
     return stand_sent(stand, WIRE_MESSAGE_READ, WIRE_ROLE_PROPOSER, 0)->read.tag;
 }

@@ -3,10 +3,9 @@
 #include "smr/api.h"
 #include "smr/applier.h"
 #include "tests/unit/smr/counting_machine.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 
-static struct stand *stand;
 static struct smr_machine_ops machine_ops;
 static size_t due_count; /* as the machine says */
 static uint64_t work;    /* likewise */
@@ -54,11 +53,6 @@ static const struct smr_watch_ops watch_ops = {.is_watch = is_watch,
                                                .take = take,
                                                .deadline = deadline,
                                                .work = work_done};
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 /* --- the API ---------------------------------------------------------------------------------- */
 
@@ -109,7 +103,7 @@ static void assert_reply(uint64_t tag, enum wire_status status)
     ck_assert_uint_eq(m->reply.status, status);
 }
 
-TEST_CASE("watch", "api", .setup = setup_api, .teardown = teardown);
+TEST_CASE("watch", "api", .setup = setup_api, .teardown = teardown_stand);
 
 TEST_LOOP(test_api_has_a_woken_watch_judged_like_a_new_read, 0, 2)
 {
@@ -203,7 +197,7 @@ static size_t woken_beside(const char *query, uint64_t bytes)
     return woken;
 }
 
-TEST_CASE("watch", "applier", .setup = setup_applier, .teardown = teardown);
+TEST_CASE("watch", "applier", .setup = setup_applier, .teardown = teardown_stand);
 
 TEST(test_applier_wakes_watchers_slowly_while_others_are_at_work)
 {

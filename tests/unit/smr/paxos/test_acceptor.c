@@ -1,20 +1,13 @@
 /* Votes: what an acceptor promises and accepts, and what it says when. */
 #include "smr/keeper/keeper.h"
 #include "smr/round.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 static void setup(void)
 {
     stand = stand_acceptor(3);
     stand_nothing(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static const struct smr_counters *counters(void)
@@ -54,7 +47,7 @@ static void assert_nack(wire_replica to, uint64_t round, uint64_t promised_round
 
 /* --- promises ------------------------------------------------------------------------------------- */
 
-TEST_CASE("acceptor", "acceptor", .setup = setup, .teardown = teardown);
+TEST_CASE("acceptor", "acceptor", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_acceptor_promise_waits_for_commit)
 {

@@ -2,10 +2,8 @@
 #include "smr/memory_log.h"
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 /* Over an empty log: nobody admitted this disk. */
 static void begin(uint32_t group, uint32_t generation)
@@ -30,11 +28,6 @@ static void setup_reborn(void)
 static void setup_manager(void)
 {
     begin(WIRE_GROUP_MANAGERS, 1);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 /* Feeds, and lets the role settle, as a shell does. */
@@ -75,9 +68,22 @@ static bool votes(void)
     return stand_figure(stand, "acceptor.admitted") == 1;
 }
 
+static void known_to_three_peers(void)
+{
+    for (wire_replica peer = 1; peer < 4; peer++)
+        feed(known(peer));
+}
+
+static void commit_after_leases(void)
+{
+    stand_outwait_leases(stand);
+    stand_settle(stand);
+    stand_commit(stand);
+}
+
 /* --- the first disk ------------------------------------------------------------------------------- */
 
-TEST_CASE("acceptor_birth", "first", .setup = setup_first, .teardown = teardown);
+TEST_CASE("acceptor_birth", "first", .setup = setup_first, .teardown = teardown_stand);
 
 TEST(test_birth_is_told_to_every_peer_until_it_answers)
 {
@@ -112,16 +118,14 @@ TEST(test_birth_counts_a_peer_once_and_itself_never)
 
 TEST(test_birth_that_votes_is_shown_to_every_peer_until_it_answers)
 {
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     stand_forget(stand);
     stand_pass(stand, stand->config.timing.ask);
     for (wire_replica peer = 1; peer < 5; peer++)
         ck_assert(stand_sent_durable(stand, WIRE_MESSAGE_BIRTH, WIRE_ROLE_ACCEPTOR, peer)
                       ->birth.admitted);
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_pass(stand, stand->config.timing.silence_max);
     stand_sent_durable(stand, WIRE_MESSAGE_BIRTH, WIRE_ROLE_ACCEPTOR, 4);
     stand_nothing(stand);
@@ -141,8 +145,7 @@ TEST(test_birth_comes_before_the_first_vote)
     feed(FROM(PROPOSER, 0, ATTACH, .attach = {0}));
     ck_assert(!stand_sent(stand, WIRE_MESSAGE_HEARD, WIRE_ROLE_PROPOSER, 0)->heard.fit);
     stand_nothing(stand);
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     stand_forget(stand);
     stand->now += WIRE_SECOND; /* a new life helps nobody before */
@@ -182,8 +185,7 @@ TEST(test_birth_takes_no_word_about_a_disk_that_was_here_before)
 
 TEST(test_birth_is_asked_for_once_in_the_life_of_a_disk)
 {
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     stand_restart_acceptor(stand, true);
     stand_nothing(stand);
@@ -234,8 +236,7 @@ TEST(test_birth_of_a_peer_is_durable_before_it_is_known)
 /* Of votes too, not only of what it knows chosen. */
 TEST(test_birth_of_a_peer_is_answered_with_all_that_is_remembered)
 {
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     feed(FROM(PROPOSER, 1, ACCEPT, .accept = {.ballot = BALLOT(3, 1), .slot = 9},
               .payload = batch_of("x")));
@@ -333,7 +334,7 @@ static struct wire_message learned(wire_slot from, wire_slot to)
     return m;
 }
 
-TEST_CASE("acceptor_birth", "reborn", .setup = setup_reborn, .teardown = teardown);
+TEST_CASE("acceptor_birth", "reborn", .setup = setup_reborn, .teardown = teardown_stand);
 
 TEST(test_reborn_promises_the_highest_ballot_anybody_remembers)
 {
@@ -367,8 +368,7 @@ TEST(test_reborn_votes_once_it_holds_every_slot_and_leases_have_run_out)
 
 TEST(test_reborn_waits_for_leases_of_the_old_disk)
 {
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_pass(stand, SMR_LEASE_MAX);
     stand_settle(stand);
     stand_commit(stand);
@@ -383,13 +383,10 @@ TEST(test_reborn_waits_for_leases_of_the_old_disk)
 TEST(test_reborn_waits_for_leases_that_last_until_the_others_have_answered)
 {
     stand_pass(stand, 3 * WIRE_SECOND);
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     ck_assert(!votes());
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    commit_after_leases();
     ck_assert(votes());
 }
 
@@ -433,9 +430,7 @@ TEST(test_reborn_believes_voters_only)
     ck_assert(!votes());
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_HEARD), 0);
     feed(known(1));
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    commit_after_leases();
     ck_assert(votes());
 }
 
@@ -450,14 +445,10 @@ TEST(test_reborn_drops_an_answer_of_a_disk_that_is_gone)
     stand_forget(stand);
     feed(m);
     ck_assert_uint_eq(stand_put_state(stand)->births[1].nonce, 77); /* taken over for its own votes */
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    commit_after_leases();
     ck_assert(!votes());
     feed(known(4));
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    commit_after_leases();
     ck_assert(votes());
 }
 
@@ -469,9 +460,7 @@ TEST(test_reborn_names_the_births_it_was_told_of_with_its_votes)
     feed(m);
     feed(known(2));
     feed(known(3));
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    commit_after_leases();
     stand_forget(stand);
     prepare();
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PROMISE)->promise.births.of[4], 3);
@@ -486,18 +475,15 @@ TEST(test_reborn_begins_anew_after_a_crash)
     feed(learned(1, 3));
     stand_commit(stand);
     ck_assert(!votes());
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
-    stand_outwait_leases(stand);
-    stand_settle(stand);
-    stand_commit(stand);
+    known_to_three_peers();
+    commit_after_leases();
     ck_assert(votes());
     ck_assert_uint_eq(smr_keeper_promised(stand->role).round, 5);
 }
 
 /* --- managers ------------------------------------------------------------------------------------- */
 
-TEST_CASE("acceptor_birth", "manager", .setup = setup_manager, .teardown = teardown);
+TEST_CASE("acceptor_birth", "manager", .setup = setup_manager, .teardown = teardown_stand);
 
 TEST(test_manager_takes_the_next_generation_when_an_older_disk_is_known)
 {
@@ -593,8 +579,7 @@ TEST(test_manager_keeps_the_generation_it_took_over_a_restart)
 
 TEST(test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation)
 {
-    for (wire_replica peer = 1; peer < 4; peer++)
-        feed(known(peer));
+    known_to_three_peers();
     stand_commit(stand);
     stand_forget(stand);
     struct wire_message m = known(4);

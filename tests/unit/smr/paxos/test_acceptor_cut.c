@@ -2,10 +2,8 @@
 #include "smr/memory_log.h"
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 /* An acceptor whose log holds that many slots, all chosen. */
 static void begin(wire_slot slots)
@@ -23,11 +21,6 @@ static void begin(wire_slot slots)
     log.ops->commit(log.self);
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
     stand_forget(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static void hear_applied(wire_slot slot, wire_slot saved)
@@ -70,7 +63,7 @@ static void assert_log_begins_with(wire_slot slot)
     ck_assert_uint_eq(stand_figure(stand, "acceptor.cut_slot"), slot - 1);
 }
 
-TEST_CASE("acceptor_cut", "acceptor_cut", .teardown = teardown);
+TEST_CASE("acceptor_cut", "acceptor_cut", .teardown = teardown_stand);
 
 TEST(test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners)
 {

@@ -1,12 +1,12 @@
 /* Replicas that are farther from their leader than the group's times are for. */
 #include "smr/paxos/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 
 #define REPLICAS 5
 #define PERIOD (21 * WIRE_SECOND) /* whenever it begins, a verdict rests on it alone once */
 
-static struct stand *stand;
 static struct wire_ballot ballot;
 
 static void begin(wire_time far)
@@ -16,11 +16,6 @@ static void begin(wire_time far)
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     stand_forget(stand);
     ballot = campaign_open(stand, 0, 7);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 /* Lets time pass in which all answer heartbeats at once but for one replica. That one answers so
@@ -43,7 +38,7 @@ static unsigned warnings(unsigned late, bool once)
     return count;
 }
 
-TEST_CASE("distance", "leader", .teardown = teardown);
+TEST_CASE("distance", "leader", .teardown = teardown_stand);
 
 TEST(test_leader_warns_once_of_a_replica_that_is_farther_than_its_flag_says)
 {

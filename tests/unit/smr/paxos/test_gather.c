@@ -1,12 +1,12 @@
 /* Small rounds: a call waits for others to share one with, but not for long. */
 #include "smr/paxos/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
 
 #define GATHER (1 * WIRE_MS)
 
-static struct stand *stand;
 static struct wire_ballot ballot; /* of its leadership */
 
 static void setup(void)
@@ -16,11 +16,6 @@ static void setup(void)
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     stand_forget(stand);
     ballot = campaign_open(stand, 0, 0);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static void submit(unsigned calls)
@@ -68,7 +63,7 @@ static void answer_four(void)
     choose(3);
 }
 
-TEST_CASE("gather", "gather", .setup = setup, .teardown = teardown);
+TEST_CASE("gather", "gather", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_gather_lone_call_does_not_wait)
 {

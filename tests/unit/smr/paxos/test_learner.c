@@ -2,19 +2,21 @@
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "smr/memory_log.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 #include "wire/entry.h"
 
-static struct stand *stand;
+static struct buf *small; /* a batch for tests that need any */
 
 static void setup(void)
 {
     stand = stand_acceptor(5);
+    small = batch_of("x");
 }
 
 static void teardown(void)
 {
+    buf_unref(&small);
     stand_free(stand);
 }
 
@@ -333,9 +335,8 @@ TEST(test_learner_feeds_chosen_slots_in_order_once_the_applier_is_there)
 
 TEST(test_learner_says_that_many_more_are_to_come)
 {
-    struct buf *batch = batch_of("x");
     wire_slot count = WIRE_FEED_SLOTS;
-    choose(count, batch);
+    choose(count, small);
     applied(0);
     stand_settle(stand);
     for (wire_slot slot = 1; slot <= count; slot++) {
@@ -343,34 +344,29 @@ TEST(test_learner_says_that_many_more_are_to_come)
         ck_assert_uint_eq(m->chosen.slot, slot);
         ck_assert_int_eq(m->chosen.behind, count - slot > 2 * WIRE_WINDOW_SLOTS);
     }
-    buf_unref(&batch);
 }
 
 TEST(test_learner_feeds_no_more_slots_than_the_applier_has_room_for)
 {
-    struct buf *batch = batch_of("x");
-    choose(WIRE_FEED_SLOTS + 20, batch);
+    choose(WIRE_FEED_SLOTS + 20, small);
     applied(0);
     assert_feeds(1, WIRE_FEED_SLOTS);
     applied(15);
     assert_feeds(WIRE_FEED_SLOTS + 1, WIRE_FEED_SLOTS + 15);
     applied(WIRE_FEED_SLOTS + 15);
     assert_feeds(WIRE_FEED_SLOTS + 16, WIRE_FEED_SLOTS + 20);
-    buf_unref(&batch);
 }
 
 /* Says that it knows all of them chosen. */
 static void learned_all(wire_slot from, wire_slot to)
 {
     struct wire_writer out = {0};
-    struct buf *batch = batch_of("x");
     for (wire_slot slot = from; slot <= to; slot++) {
-        struct wire_entry entry = {.slot = slot, .ballot = BALLOT(3, 1), .chosen = true, .batch = buf_span(batch)};
+        struct wire_entry entry = {.slot = slot, .ballot = BALLOT(3, 1), .chosen = true, .batch = buf_span(small)};
         wire_entry_encode(&entry, &out);
     }
     learned(1, from, to + 100, wire_writer_take(&out));
     wire_writer_free(&out);
-    buf_unref(&batch);
 }
 
 /* _i: whether the applier is so slow that the log does not wait for it. */
@@ -402,11 +398,9 @@ TEST_LOOP(test_learner_that_catches_up_gives_way_while_its_applier_has_enough, 0
  * further and further behind peers that choose some hundred slots a second. */
 TEST(test_learner_feeds_enough_for_the_time_that_a_slow_commit_takes)
 {
-    struct buf *batch = batch_of("x");
-    choose(2000, batch);
+    choose(2000, small);
     applied(0);
     assert_feeds(1, 2000);
-    buf_unref(&batch);
 }
 
 TEST(test_learner_feeds_no_more_bytes_than_the_applier_has_room_for)
@@ -434,26 +428,23 @@ static bool says(const char *event)
 /* Whoever has the slots and not yet what they do would give old answers. */
 TEST(test_learner_has_caught_up_once_the_state_has)
 {
-    struct buf *batch = batch_of("x");
     wire_slot count = 3 * WIRE_WINDOW_SLOTS;
     applied(0);
     heartbeat(3, 1, count);
     stand_settle(stand);
     ck_assert(says("behind and fetches"));
-    choose(count, batch);
+    choose(count, small);
     stand_settle(stand);
     ck_assert_uint_eq(chosen(), count);
     ck_assert(!says("has caught up"));
     applied(count);
     stand_settle(stand);
     ck_assert(says("has caught up"));
-    buf_unref(&batch);
 }
 
 TEST(test_learner_feeds_again_what_was_lost_on_the_way)
 {
-    struct buf *batch = batch_of("x");
-    choose(3, batch);
+    choose(3, small);
     applied(0);
     assert_feeds(1, 3);
     applied(1);
@@ -467,21 +458,19 @@ TEST(test_learner_feeds_again_what_was_lost_on_the_way)
     applied(3);
     stand_pass(stand, 5 * WIRE_SECOND);
     stand_nothing(stand);
-    buf_unref(&batch);
 }
 
 /* The applier says again and again how far it is. */
 TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
 {
     struct smr_config config = stand_config(3);
-    struct buf *batch = batch_of("x");
     config.timing = smr_timing_far(SMR_FAR_MAX);
     stand_free(stand);
     struct smr_log log = smr_memory_log_new();
     log.ops->put_state(log.self, &(struct wire_hard_state){.admitted = true});
     log.ops->commit(log.self);
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
-    choose(1, batch);
+    choose(1, small);
     applied(0);
     assert_feeds(1, 1);
     for (int i = 0; i < 3; i++) {
@@ -490,21 +479,18 @@ TEST(test_learner_feeds_again_however_far_the_other_replicas_are)
     }
     ck_assert_uint_ge(counters()->refed_slots, 3);
     stand_forget(stand);
-    buf_unref(&batch);
 }
 
 TEST(test_learner_goes_on_behind_what_the_applier_took_from_an_earlier_feed)
 {
-    struct buf *batch = batch_of("x");
-    choose(5, batch);
+    choose(5, small);
     applied(0);
     assert_feeds(1, 5);
     stand->now += stand->config.timing.ask;
     stand->role.ops->wake(stand->role.self, stand->now, &stand->out); /* fed 1..5 again */
     applied(5);
-    choose(1, batch);
+    choose(1, small);
     assert_feeds(6, 6);
-    buf_unref(&batch);
 }
 
 /* The next slot, as the own proposer has it accepted and chosen. */
@@ -519,31 +505,27 @@ static void lead(struct buf *batch)
 
 TEST(test_learner_does_not_feed_what_the_own_proposer_handed_over)
 {
-    struct buf *batch = batch_of("x");
-    choose(1, batch);
+    choose(1, small);
     applied(0);
-    lead(batch);
+    lead(small);
     assert_feeds(1, 1);
-    lead(batch);
+    lead(small);
     assert_feeds(1, 0);
     applied(1);
     stand_pass(stand, stand->config.timing.ask); /* that was refused on the way */
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHOSEN)->chosen.slot, 2);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHOSEN)->chosen.slot, 3);
     applied(3);
-    lead(batch);
+    lead(small);
     assert_feeds(1, 0);
-    buf_unref(&batch);
 }
 
 TEST(test_learner_feeds_an_applier_that_is_too_far_behind_to_keep_what_is_handed_to_it)
 {
-    struct buf *batch = batch_of("x");
     applied(0);
     for (int i = 0; i < WIRE_WINDOW_SLOTS; i++)
-        lead(batch);
+        lead(small);
     assert_feeds(1, WIRE_WINDOW_SLOTS);
-    buf_unref(&batch);
 }
 
 /* From now on this replica leads. */
@@ -604,52 +586,46 @@ static void saved(wire_slot slot)
 /* Its own acceptor was never told of a slot, and no peer has it any more: the state does. */
 TEST(test_learner_of_a_leader_goes_on_behind_its_own_state_if_the_peers_have_cut_their_logs)
 {
-    struct buf *batch = batch_of("x");
     applied(0);
     heartbeat_of_its_own();
-    lead(batch);
+    lead(small);
     stand_feed(stand, FROM(PROPOSER, 0, ACCEPT, .accept = {.ballot = BALLOT(4, 0), .slot = 3, .chosen = 3},
-                           .payload = buf_ref(batch)));
+                           .payload = buf_ref(small)));
     ck_assert_uint_eq(chosen(), 1);
     stand_feed(stand, FROM(ACCEPTOR, 1, LEARNED, .learned = {.from = 2, .chosen = 3, .cut = 2},
                            .payload = no_bytes()));
     saved(3);
     ck_assert_uint_eq(counters()->jumps, 1);
     ck_assert_uint_eq(chosen(), 3);
-    buf_unref(&batch);
 }
 
 /* A checkpoint may be quicker than the proposer's word to its own acceptor, which waits for company. */
 TEST(test_learner_of_a_leader_does_not_cut_its_log_for_a_checkpoint_ahead_of_the_bar)
 {
-    struct buf *batch = batch_of("x");
     applied(0);
     heartbeat_of_its_own();
-    lead(batch);
+    lead(small);
     saved(3);
     ck_assert_uint_eq(counters()->jumps, 0);
-    lead(batch);
+    lead(small);
     ck_assert_uint_eq(chosen(), 2);
     heartbeat(5, 1, 2); /* it was deposed, and nobody tells it of the third one */
     saved(3);
     ck_assert_uint_eq(counters()->jumps, 1);
     ck_assert_uint_eq(chosen(), 3);
-    buf_unref(&batch);
 }
 
 TEST(test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar)
 {
-    struct buf *batch = batch_of("x");
     applied(0);
-    lead(batch);
+    lead(small);
     stand_settle(stand);
     applied(3); /* of the own proposer, whose word has not come here yet */
     stand_settle(stand);
     ck_assert_uint_eq(counters()->jumps, 0);
-    lead(batch);
-    lead(batch);
-    lead(batch);
+    lead(small);
+    lead(small);
+    lead(small);
     assert_feeds(1, 0);
     ck_assert_uint_eq(chosen(), 4);
-    buf_unref(&batch);
 }

@@ -6,10 +6,8 @@
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "smr/snapshot.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 /* Three replicas; this one has three chosen slots, of which `damaged` is (0: none), and promised 7.1. */
 static void begin(wire_slot damaged)
@@ -28,11 +26,6 @@ static void begin(wire_slot damaged)
         smr_memory_log_damage(log, damaged);
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
     stand_forget(stand);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static void applied(wire_slot slot, wire_slot saved)
@@ -71,7 +64,7 @@ static const char *said(void)
 
 /* --- wanting one ---------------------------------------------------------------------------------------- */
 
-TEST_CASE("learner_snapshot", "learner_snapshot", .teardown = teardown);
+TEST_CASE("learner_snapshot", "learner_snapshot", .teardown = teardown_stand);
 
 TEST(test_learner_asks_the_next_peer_at_once_if_one_has_cut_the_slot)
 {

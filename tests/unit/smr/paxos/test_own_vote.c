@@ -1,11 +1,11 @@
 /* The leader's own vote: held back while the others may be a majority without it. */
 #include "smr/paxos/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 
 #define OWN_VOTE (5 * WIRE_MS)
 
-static struct stand *stand;
 static struct wire_ballot ballot; /* of its leadership */
 
 static struct stand *patient_proposer(uint8_t replica_count)
@@ -28,11 +28,6 @@ static void setup(void)
     stand_forget(stand);
 }
 
-static void teardown(void)
-{
-    stand_free(stand);
-}
-
 static const struct smr_counters *counters(void)
 {
     return smr_proposer_counters(stand->role);
@@ -52,7 +47,7 @@ static void assert_asked(wire_replica acceptor, wire_slot slot, wire_slot chosen
     ck_assert_uint_eq(m->accept.chosen, chosen);
 }
 
-TEST_CASE("own_vote", "own_vote", .setup = setup, .teardown = teardown);
+TEST_CASE("own_vote", "own_vote", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_own_vote_is_held_back)
 {

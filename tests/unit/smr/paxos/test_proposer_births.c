@@ -1,19 +1,8 @@
 /* Which votes count at all: none of a disk that is known to be gone. */
 #include "smr/proposer/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
-
-static void setup(void)
-{
-    stand = stand_proposer(5);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 static uint64_t old_votes(void)
 {
@@ -34,7 +23,8 @@ static bool is_chosen(void)
     return stand_figure(stand, "proposer.chosen_slot") == 1;
 }
 
-TEST_CASE("proposer_births", "proposer_births", .setup = setup, .teardown = teardown);
+TEST_CASE("proposer_births", "proposer_births", .setup = setup_proposer_of_five,
+          .teardown = teardown_stand);
 
 TEST(test_proposer_counts_no_vote_beside_one_that_names_a_newer_disk)
 {

@@ -1,19 +1,8 @@
 /* Standing for election: ask, claim, prepare. */
 #include "smr/paxos/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
-
-static void setup(void)
-{
-    stand = stand_proposer(5);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 static const struct smr_counters *counters(void)
 {
@@ -27,7 +16,8 @@ static bool leads(void)
 
 /* --- before ------------------------------------------------------------------------------------- */
 
-TEST_CASE("proposer_election", "proposer_election", .setup = setup, .teardown = teardown);
+TEST_CASE("proposer_election", "proposer_election", .setup = setup_proposer_of_five,
+          .teardown = teardown_stand);
 
 TEST(test_proposer_asks_its_acceptor_until_it_speaks)
 {

@@ -2,21 +2,10 @@
 #include <stdlib.h>
 
 #include "smr/paxos/proposer.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 #include "wire/batch.h"
-
-static struct stand *stand;
-
-static void setup(void)
-{
-    stand = stand_proposer(5);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
-}
 
 static const struct smr_counters *counters(void)
 {
@@ -49,8 +38,8 @@ static uint32_t batch_count(const struct buf *batch)
 
 /* --- votes --------------------------------------------------------------------------------------- */
 
-TEST_CASE("proposer_leading", "proposer_leading", .setup = setup, .teardown = teardown,
-          .timeout_s = 30);
+TEST_CASE("proposer_leading", "proposer_leading", .setup = setup_proposer_of_five,
+          .teardown = teardown_stand, .timeout_s = 30);
 
 TEST(test_proposer_counts_a_vote_once)
 {

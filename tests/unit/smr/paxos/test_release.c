@@ -1,19 +1,12 @@
 /* Leadership changes hands on purpose: the acceptor's side, which lets go of a lease (the leader's
  * and the successor's: test_handover.c). */
 #include "smr/keeper/keeper.h"
-#include "tests/unit/smr/stand.h"
+#include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-
-static struct stand *stand;
 
 static void setup(void)
 {
     stand = stand_acceptor(5);
-}
-
-static void teardown(void)
-{
-    stand_free(stand);
 }
 
 static void heartbeat(uint64_t round, wire_replica leader)
@@ -43,7 +36,7 @@ static enum wire_verdict verdict(uint64_t round, wire_replica candidate)
     return (enum wire_verdict)stand_find(stand, WIRE_MESSAGE_ASKED)->asked.verdict;
 }
 
-TEST_CASE("release", "acceptor", .setup = setup, .teardown = teardown);
+TEST_CASE("release", "acceptor", .setup = setup, .teardown = teardown_stand);
 
 TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
 {
