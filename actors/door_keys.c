@@ -22,9 +22,9 @@ static bool admit(void *self, const struct wire_key *key)
 void door_keys_greet(struct door_keys *self, struct door_client *client)
 {
     if (self->own == NULL)
-        zmtp_write_hello(ZMTP_ROUTER, &client->out);
+        zmtp_write_hello(ZMTP_ROUTER, &client->tcp.stream.out);
     else
-        zmtp_keys_accept(&client->zmtp, self->own, admit, self, &client->out);
+        zmtp_keys_accept(&client->zmtp, self->own, admit, self, &client->tcp.stream.out);
 }
 
 bool door_keys_judge(struct door_keys *self, struct door_client *client)
@@ -56,7 +56,7 @@ void door_keys_note_refusal(struct door_keys *self, const struct door_client *cl
     };
     char host[WIRE_NUMBER_BYTES];
     self->refused++;
-    socket_far_number(client->file, host);
+    socket_far_number(client->tcp.stream.descriptor, host);
     wire_say_gated(&self->gate, now, "refused a client at %s: %s", host,
                    reasons[client->zmtp.refusal]);
 }

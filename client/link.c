@@ -165,7 +165,7 @@ struct pollfd client_link_poll(const struct client_link *self)
     const struct wire_stream *stream = &self->connection.stream;
     if (self->alarm != NULL)
         return (struct pollfd){.fd = self->set, .events = POLLIN};
-    return (struct pollfd){.fd = stream->descriptor, .events = stream->wants_room ? POLLIN | POLLOUT : POLLIN};
+    return (struct pollfd){.fd = stream->descriptor, .events = wire_stream_wants_room(stream) ? POLLIN | POLLOUT : POLLIN};
 }
 
 wire_time client_link_deadline(const struct client_link *self)

@@ -4,6 +4,7 @@
 #ifndef MADKV_WIRE_STREAM_H
 #define MADKV_WIRE_STREAM_H
 
+#include <sys/epoll.h>
 #include <sys/socket.h>
 
 #include "wire/pack.h"
@@ -23,7 +24,7 @@ struct wire_stream {
     int descriptor;  /* of the socket; -1: closed */
     int epoll;       /* the set it is in */
     void *owner;     /* what the set reports for it */
-    bool wants_room; /* the set also reports room to send */
+    uint32_t events; /* that the set reports */
     struct wire_writer
         out;               /* written and not known taken by the kernel; append to it, then flush */
     size_t out_sent;       /* bytes of it that the kernel took */
@@ -35,26 +36,62 @@ struct wire_stream {
  * why. The stream must be zero or closed. */
 bool wire_stream_open(struct wire_stream *self, int epoll, void *owner,
                       const struct wire_ends *ends);
+/* Likewise of a socket that is there, which it takes over. False: the set refuses it, and it is closed. */
+bool wire_stream_adopt(struct wire_stream *self, int epoll, void *owner, int descriptor, uint32_t events);
 /* Of a socket's peer: the kernel asks whether it is there when nothing came for `idle_s`, and so often again, `probes`
- * times; and gives it up if it acknowledges nothing for `unacked_ms`. */
+ * times (0: as often and as many times as the system has it); and gives it up if it acknowledges nothing for `unacked_ms`. */
 void wire_stream_watch(int descriptor, int idle_s, int probes, int unacked_ms);
-/* Keeps no memory. Of a closed one: nothing. */
+/* Closes the descriptor and keeps no memory. Of a closed one: nothing. */
+void wire_stream_release(struct wire_stream *self);
+/* Likewise, and ends the connection even if a child process has it, too. */
 void wire_stream_close(struct wire_stream *self);
+/* From now on the set reports these events. Of a closed one: nothing. */
+void wire_stream_await(struct wire_stream *self, uint32_t events);
 
 static inline bool wire_stream_is_open(const struct wire_stream *self)
 {
     return self->descriptor >= 0;
 }
 
-/* Hands the kernel what it takes. False: the connection is broken. */
+static inline bool wire_stream_wants_room(const struct wire_stream *self)
+{
+    return (self->events & EPOLLOUT) != 0;
+}
+
+static inline size_t wire_stream_unsent(const struct wire_stream *self)
+{
+    return self->out.size - self->out_sent;
+}
+
+static inline size_t wire_stream_untaken(const struct wire_stream *self)
+{
+    return self->in.size - self->in_read;
+}
+
+/* Hands the kernel what it takes. Once all is sent, `out` keeps at most so much room. False: the connection is broken. */
+bool wire_stream_send(struct wire_stream *self, size_t kept_bytes);
+/* Likewise, and has the set report input, and room while something is left. */
 bool wire_stream_flush(struct wire_stream *self);
+/* Drops what is not sent. */
+void wire_stream_forget(struct wire_stream *self);
+
+enum wire_intake {
+    WIRE_INTAKE_ALIVE, /* something came, or nothing yet */
+    WIRE_INTAKE_ENDED, /* the peer will send no more */
+    WIRE_INTAKE_BROKEN,
+};
+
+/* Receives at most `bytes_max`. The room is `first_bytes` at first, and doubles when less than `free_bytes` are free. */
+enum wire_intake wire_stream_receive(struct wire_stream *self, size_t first_bytes, size_t free_bytes, size_t bytes_max);
 /* Receives what is there, up to the room. False: the connection is broken or at its end. */
 bool wire_stream_fill(struct wire_stream *self);
+/* Gives back the room beyond `kept_bytes` that a large message left, once `in` is mostly empty. */
+void wire_stream_shrink(struct wire_stream *self, size_t kept_bytes);
 
 /* What was received and not read. */
 static inline struct span wire_stream_rest(const struct wire_stream *self)
 {
-    return span_of(self->in.data + self->in_read, self->in.size - self->in_read);
+    return span_of(self->in.data + self->in_read, wire_stream_untaken(self));
 }
 
 #endif

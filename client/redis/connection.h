@@ -3,9 +3,8 @@
 #ifndef MADKV_CLIENT_REDIS_CONNECTION_H
 #define MADKV_CLIENT_REDIS_CONNECTION_H
 
-#include <sys/queue.h>
-
 #include "client/redis/session.h"
+#include "wire/port.h"
 
 struct connection;
 
@@ -25,11 +24,9 @@ struct job {
 };
 
 struct connection {
-    TAILQ_ENTRY(connection) link;    /* among all */
+    struct wire_port_client tcp;     /* its `in`: no whole command yet, or one not begun */
     TAILQ_ENTRY(connection) touched; /* among those to be looked after in this round */
     bool is_touched;                 /* it is */
-    int file;                        /* -1: closed */
-    uint32_t events;                 /* that are waited for */
     bool is_over;              /* the client will send no more; what it sent is still answered */
     bool ends;                 /* closed as soon as it has all its answers */
     bool is_parting;           /* it has them, and may send yet: that is dropped */
@@ -38,26 +35,22 @@ struct connection {
     bool has_small_bulk;       /* the last answer of a KIND_BULK was no large one */
     struct session session;    /* what it said of itself */
     struct resp_reader reader; /* of the command at hand */
-    struct wire_writer in;     /* received, and no whole command yet, or not begun */
-    struct wire_writer out;    /* answers; the first out_begin bytes are written */
-    size_t out_begin;          /* likewise */
-    wire_time moved;           /* when it last read something, or had nothing to read */
-    int unsent;                /* bytes that the system had for it at the last look */
     struct job_queue jobs;     /* under way */
     size_t job_count;          /* how many */
     struct job *held;          /* the last one, not begun: it collides with one before it */
     wire_time awaits_until;    /* its next command awaits the watch until then; 0: it does not */
     size_t pushed;             /* at most so many bytes of messages wait here */
-    size_t bytes;              /* memory that it takes, when it was last counted */
 };
 
-struct connection *connection_new(int file, const struct host *host, uint64_t number);
+/* Its number is host->accepted. NULL: the port refuses the file, and has closed it. */
+struct connection *connection_new(struct wire_port *port, int file, const struct host *host,
+                                  wire_time now);
 /* Closes it; no job may be left. */
-void connection_free(struct connection **self);
+void connection_free(struct connection **self, struct wire_port *port);
 
 static inline size_t connection_unread(const struct connection *self)
 {
-    return self->out.size - self->out_begin;
+    return wire_stream_unsent(&self->tcp.stream);
 }
 /* Takes what the connection has, some 64 KB at most. */
 void connection_fill(struct connection *self);
@@ -66,8 +59,6 @@ void connection_fill(struct connection *self);
 void connection_part(struct connection *self);
 /* Drops what is before `rest`, which is the end of what was received. */
 void connection_keep(struct connection *self, struct span rest);
-/* Writes as much as it takes. False: it is broken. */
-bool connection_flush(struct connection *self, wire_time now);
 /* An answer that needs no work: behind those to the commands before it. */
 void connection_answer(struct connection *self, struct span answer);
 /* Where to append keys that another client gets once this one has the answers that are due now. */
@@ -83,8 +74,6 @@ static inline bool connection_has_answer(const struct connection *self)
 {
     return !TAILQ_EMPTY(&self->jobs) && TAILQ_FIRST(&self->jobs)->work == NULL;
 }
-/* Notes whether the client has read something since it was asked last. */
-void connection_look(struct connection *self, wire_time now);
 /* Bytes of answers and messages that the socket has not taken. */
 size_t connection_count_backlog(const struct connection *self);
 size_t connection_count_bytes(const struct connection *self);

@@ -4,7 +4,6 @@
 #include <sched.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <time.h>
 #include <unistd.h>
@@ -21,10 +20,10 @@ enum {
 
 /* --- lifetime --------------------------------------------------------------------------------- */
 
-void loop_watch(struct loop *self, int file, void *who)
+static void watch(struct loop *self, int file, void *who)
 {
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = who};
-    int failed = epoll_ctl(self->set, EPOLL_CTL_ADD, file, &event);
+    int failed = epoll_ctl(self->port.set, EPOLL_CTL_ADD, file, &event);
     assert(failed == 0);
 }
 
@@ -37,28 +36,25 @@ struct loop *loop_new(const struct loop_config *config)
     self->host->pairs = -1;
     TAILQ_INIT(&self->sessions);
     self->host->sessions = &self->sessions;
-    self->set = epoll_create1(EPOLL_CLOEXEC);
+    bool is_open = wire_port_open(&self->port, config->listeners, config->listener_count);
     self->bell = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-    assert(self->set >= 0 && self->bell >= 0);
-    TAILQ_INIT(&self->all);
+    assert(is_open && self->bell >= 0);
     TAILQ_INIT(&self->touched);
     TAILQ_INIT(&self->waiting);
     TAILQ_INIT(&self->orphans);
     TAILQ_INIT(&self->counting);
     self->census = census_new();
     self->host->cursors = cursors_new((uint64_t)client_clock() << 20);
-    self->lanes = lanes_new(&config->net, self->set);
+    self->lanes = lanes_new(&config->net, self->port.set);
     self->gather = gather_new();
-    self->scripts = script_children_new(self->set);
+    self->scripts = script_children_new(self->port.set);
     self->lines = script_lines_new();
     TAILQ_INIT(&self->joined);
     self->host->scripts = script_texts_new();
     self->lacks = lacks_new();
     loop_begin_news(self);
-    loop_watch(self, self->bell, &self->bell);
-    loop_watch(self, census_descriptor(self->census), self->census);
-    for (size_t i = 0; i < config->listener_count; i++)
-        loop_watch(self, config->listeners[i], self);
+    watch(self, self->bell, &self->bell);
+    watch(self, census_descriptor(self->census), self->census);
     return self;
 }
 
@@ -107,7 +103,7 @@ static void sweep(struct loop *self)
     self->sweep_at = self->now + SWEEP_MS * WIRE_MS;
     script_lines_hurry(self->lines, self->now);
     if (!atomic_load(&self->stops)) /* else it is no longer waited for */
-        loop_listen_again(self, true);
+        wire_port_listen(&self->port, true);
     loop_close_stalled(self);
     loop_sweep_news(self);
 }
@@ -123,9 +119,9 @@ static void take_time(struct loop *self)
 static void take_event(struct loop *self, const struct epoll_event *event)
 {
     void *who = event->data.ptr;
-    if (who == self) {
-        for (size_t i = 0; i < self->config.listener_count; i++)
-            loop_accept_connections(self, self->config.listeners[i]);
+    if (who == &self->port) {
+        /* If files run out, it listens again after the next sweep. */
+        wire_port_accept(&self->port, loop_admit, self, self->now);
     } else if (who == self->census) {
         loop_take_census(self);
     } else if (!lanes_wake(self->lanes, who) && !script_children_wake(self->scripts, who) &&
@@ -155,10 +151,10 @@ static int wait_for_events(struct loop *self, struct epoll_event events[EVENTS_M
     bool looks_again = calls <= 1 && self->is_brisk[calls];
     while (looks_again && count == 0 && client_clock() - self->now < LONE_SPIN) {
         sched_yield();
-        count = epoll_wait(self->set, events, EVENTS_MAX, 0);
+        count = epoll_wait(self->port.set, events, EVENTS_MAX, 0);
     }
     if (count == 0)
-        count = epoll_wait(self->set, events, EVENTS_MAX, timeout_ms);
+        count = epoll_wait(self->port.set, events, EVENTS_MAX, timeout_ms);
     if (calls <= 1)
         self->is_brisk[calls] = client_clock() - self->now < LONE_SPIN;
     return count;
@@ -195,9 +191,8 @@ void loop_run(struct loop *self)
     while (!atomic_load(&self->stops))
         run_round(self, SWEEP_MS);
     wire_time end = self->now + LAST_TIME;
-    for (size_t i = 0; i < self->config.listener_count; i++)
-        epoll_ctl(self->set, EPOLL_CTL_DEL, self->config.listeners[i], NULL);
-    epoll_ctl(self->set, EPOLL_CTL_DEL, self->bell, NULL);
+    wire_port_listen(&self->port, false);
+    epoll_ctl(self->port.set, EPOLL_CTL_DEL, self->bell, NULL);
     while (lanes_calls(self->lanes) > 0 && self->now < end)
         run_round(self, SWEEP_MS / 10);
 }
@@ -206,8 +201,8 @@ void loop_free(struct loop **self_p)
 {
     struct loop *self = *self_p;
     *self_p = NULL;
-    while (!TAILQ_EMPTY(&self->all))
-        loop_close_connection(self, TAILQ_FIRST(&self->all));
+    while (self->port.count > 0)
+        loop_close_connection(self, TAILQ_FIRST(&self->port.clients)->stream.owner);
     loop_end_news(self);
     lanes_free(&self->lanes);
     gather_free(&self->gather);
@@ -220,9 +215,7 @@ void loop_free(struct loop **self_p)
     script_texts_free(&self->host->scripts);
     wire_writer_free(&self->room);
     wire_writer_free(&self->answer);
-    for (size_t i = 0; i < self->config.listener_count; i++)
-        close(self->config.listeners[i]);
-    close(self->set);
+    wire_port_close(&self->port);
     close(self->bell);
     free(self);
 }

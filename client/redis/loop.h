@@ -1,5 +1,5 @@
-/* Serves Redis clients: one thread with an epoll set, all connections, and a client of the store
- * (client/net.h).
+/* Serves Redis clients: one thread with a port (wire/port.h), all connections, and a client of the
+ * store (client/net.h).
  *
  * Commands of one connection are begun in the order in which they came, many at a time, and
  * answered in that order. One waits for those before it only if they share a key that one of them
@@ -8,7 +8,7 @@
  *
  * What a connection may cost, and what happens then:
  *   - It has LOOP_JOBS_MAX commands under way, or some that take LOOP_JOBS_BYTES, or does not read
- * its answers: it is not read until that is over.
+ *     its answers: it is not read until that is over.
  *   - It has read nothing of its answers for LOOP_UNREAD_TIME: closed.
  *   - It has not read LOOP_PUSHED_BYTES of notifications and invalidations: closed.
  *   - What it sends is no command, or too large (resp.h): an error, and closed.
@@ -19,8 +19,8 @@
 
 #include "client/net.h"
 #include "client/redis/session.h"
+#include "wire/port.h"
 
-#define LOOP_LISTENERS_MAX 16                        /* addresses to connect to */
 #define LOOP_JOBS_MAX 128                            /* commands of a connection under way */
 #define LOOP_JOBS_BYTES ((size_t)64 * 1024 * 1024)   /* that these take, and the connection */
 #define LOOP_UNREAD_BYTES ((size_t)1024 * 1024)      /* answers that it has not read */
@@ -29,12 +29,12 @@
 #define LOOP_BYTES_MAX ((size_t)256 * 1024 * 1024)   /* of all connections */
 
 struct loop_config {
-    struct client_net_config net;      /* how to reach the store */
-    wire_time timeout;                 /* a command gives up after it; 0: never */
-    unsigned events;                   /* notify-keyspace-events at first (channels.h) */
-    struct host host;                  /* what sessions share; the loop counts there */
-    int listeners[LOOP_LISTENERS_MAX]; /* accept connections; taken over */
-    size_t listener_count;             /* how many */
+    struct client_net_config net;           /* how to reach the store */
+    wire_time timeout;                      /* a command gives up after it; 0: never */
+    unsigned events;                        /* notify-keyspace-events at first (channels.h) */
+    struct host host;                       /* what sessions share; the loop counts there */
+    int listeners[WIRE_PORT_LISTENERS_MAX]; /* accept connections; taken over */
+    size_t listener_count;                  /* how many */
 };
 
 struct loop;

@@ -106,13 +106,13 @@ static bool take_command(struct loop *self, struct connection *connection)
 bool loop_is_open(const struct connection *connection)
 {
     return !connection->ends && !connection->is_quiet && connection->held == NULL &&
-           connection->job_count < (connection->bytes < LOOP_JOBS_BYTES ? LOOP_JOBS_MAX : 1) &&
+           connection->job_count < (connection->tcp.bytes < LOOP_JOBS_BYTES ? LOOP_JOBS_MAX : 1) &&
            connection_unread(connection) < LOOP_UNREAD_BYTES;
 }
 
 void loop_take_commands(struct loop *self, struct connection *connection)
 {
-    struct span in = wire_writer_span(&connection->in);
+    struct span in = wire_writer_span(&connection->tcp.stream.in);
     enum resp_event event = RESP_COMMAND;
     connection->is_waiting = false;
     while (loop_is_open(connection) && event == RESP_COMMAND) {

@@ -1,7 +1,7 @@
 /* State and functions that the files of the loop share. Only they include it.
  *
  *   loop.c              the epoll set, the clock, and the order of a round
- *   loop_connections.c  sockets: accept, write, limit, close
+ *   loop_connections.c  sockets: admit, write, limit, close
  *   loop_commands.c     received bytes become jobs, in an order that the client can rely on
  *   loop_jobs.c         jobs become calls and scripts, and their ends become answers
  *   loop_news.c         the watch of all keys: its events become messages to clients
@@ -45,10 +45,9 @@ struct loop {
     struct script_children *scripts; /* run those of clients */
     struct script_lines *lines;      /* in which these wait for each other */
     struct job_queue joined;         /* works for several of them, which no connection has */
-    int set;                         /* epoll */
+    struct wire_port port;           /* all connections, and the epoll set */
     int bell;                        /* an eventfd: loop_stop rings it */
     atomic_bool stops;               /* loop_stop was called */
-    struct connection_queue all;     /* connections */
     struct connection_queue touched; /* something became of them in this round */
     struct job_queue waiting;        /* for room among the calls */
     struct job_queue orphans;        /* their connection is gone, and an answer is still to come */
@@ -60,7 +59,6 @@ struct loop {
     wire_time sweep_at; /* next look at who does not read */
     wire_time swept_at; /* the last one ... */
     uint64_t swept_commands;            /* ... and how many commands there were by then */
-    size_t bytes;                       /* that connections take */
     struct census *census;              /* counts pairs */
     struct job_queue counting;          /* want to know how many */
     struct news news;                   /* see above */
@@ -69,8 +67,6 @@ struct loop {
 
 /* --- loop.c ----------------------------------------------------------------------------------- */
 
-/* Adds a file to the epoll set; its events carry `who`. */
-void loop_watch(struct loop *self, int file, void *who);
 /* Has this round look after the connection. */
 void loop_touch(struct loop *self, struct connection *connection);
 /* Logs a line. */
@@ -82,10 +78,8 @@ void loop_tell_lack(struct loop *self, const char *name, bool in_script);
 
 /* Closes and frees the connection. */
 void loop_close_connection(struct loop *self, struct connection *connection);
-/* Turns the events of all listeners on or off. */
-void loop_listen_again(struct loop *self, bool yes);
-/* Accepts some of the connections that wait at the listener. */
-void loop_accept_connections(struct loop *self, int listener);
+/* Makes a connection of an accepted file, or refuses it; for wire_port_accept. */
+void loop_admit(void *loop, int file, wire_time now);
 /* Takes the epoll events of a connection; may close it. */
 void loop_wake_connection(struct loop *self, struct connection *connection, uint32_t events);
 /* Takes the commands and writes the answers of each touched connection; may close it. */

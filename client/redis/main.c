@@ -110,7 +110,7 @@ static uint64_t count_clients(void)
 
 /* --- listening -------------------------------------------------------------------------------- */
 
-static struct wire_address listens[LOOP_LISTENERS_MAX];
+static struct wire_address listens[WIRE_PORT_LISTENERS_MAX];
 
 static bool listen_at(struct loop_config *config, const char *address, char *problem)
 {
@@ -132,7 +132,7 @@ static void listen_at_all(struct loop_config *config, size_t count, char *text, 
         used +=
             (size_t)snprintf(text + used, size - used, "%s%s", i == 0 ? "" : ",", listens[i].text);
     }
-    for (size_t i = 0; i < count && config->listener_count < LOOP_LISTENERS_MAX; i++) {
+    for (size_t i = 0; i < count && config->listener_count < WIRE_PORT_LISTENERS_MAX; i++) {
         char other[16];
         snprintf(other, sizeof other, "[::1]:%u", (unsigned)listens[i].port);
         bool is_loopback = strncmp(listens[i].text, "127.0.0.1:", 10) == 0 ||
@@ -155,7 +155,7 @@ int main(int argc, char **argv)
     struct loop_config config = {.net.notice = client_say_notice};
     struct client_service store;
     enum wire_layout layout;
-    char listening[2 * LOOP_LISTENERS_MAX * WIRE_ADDRESS_TEXT_MAX];
+    char listening[2 * WIRE_PORT_LISTENERS_MAX * WIRE_ADDRESS_TEXT_MAX];
     pthread_t thread;
     if (script_serve_is_this(argc, argv))
         return script_serve(argv);
@@ -164,7 +164,7 @@ int main(int argc, char **argv)
     config.net.core = store.core;
     client_key_take(&PROGRAM);
     size_t count =
-        wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, LOOP_LISTENERS_MAX);
+        wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, WIRE_PORT_LISTENERS_MAX);
     config.host.password = take_password();
     config.timeout = wire_flags_seconds(&PROGRAM, "timeout", settings.timeout, 0);
     if (events != NULL && !channels_read_events(span_text(events), &config.events))

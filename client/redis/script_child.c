@@ -7,14 +7,13 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/epoll.h>
 #include <sys/queue.h>
-#include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "client/redis/script_serve.h"
 #include "wire/say.h"
+#include "wire/stream.h"
 
 enum {
     CHILDREN = 2,
@@ -31,17 +30,15 @@ struct errand {
 TAILQ_HEAD(errand_queue, errand);
 
 struct child {
-    pid_t pid;              /* 0: it does not run; then nothing below holds */
-    int file;               /* our end of its socket */
-    bool is_busy;           /* it has an order */
-    struct work *work;      /* of that; NULL: it was forgotten */
-    wire_time since;        /* when it got it */
-    struct wire_writer out; /* the order, with its size in front ... */
-    size_t out_begin;       /* ... of which so many bytes are written */
-    uint32_t size;          /* of the report */
-    size_t in;              /* bytes that have come, with its size in front */
-    struct buf *report;     /* NULL: its size has not come yet */
-    uint8_t *fill;          /* where its bytes go */
+    pid_t pid;                 /* 0: it does not run; then nothing below holds */
+    struct wire_stream stream; /* our end of its socket; an order has its size in front */
+    bool is_busy;              /* it has an order */
+    struct work *work;         /* of that; NULL: it was forgotten */
+    wire_time since;           /* when it got it */
+    uint32_t size;             /* of the report */
+    size_t in;                 /* bytes that have come, with its size in front */
+    struct buf *report;        /* NULL: its size has not come yet */
+    uint8_t *fill;             /* where its bytes go */
 };
 
 struct script_children {
@@ -89,12 +86,11 @@ static int spawn(struct child *child, int theirs)
 static bool begin(struct script_children *self, struct child *child, wire_time now)
 {
     int files[2];
-    struct epoll_event event = {.events = EPOLLIN, .data.ptr = child};
     if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, files) != 0) {
         wire_say_gated(&self->gate, now, "no script can run: no socket: %s", strerror(errno));
         return false;
     }
-    *child = (struct child){.file = files[0], .out = child->out};
+    *child = (struct child){0};
     int failed = spawn(child, files[1]);
     close(files[1]);
     if (failed != 0) {
@@ -104,8 +100,8 @@ static bool begin(struct script_children *self, struct child *child, wire_time n
                        strerror(failed));
         return false;
     }
-    failed = epoll_ctl(self->set, EPOLL_CTL_ADD, child->file, &event);
-    assert(failed == 0);
+    bool is_awaited = wire_stream_adopt(&child->stream, self->set, child, files[0], EPOLLIN);
+    assert(is_awaited);
     return true;
 }
 
@@ -115,7 +111,7 @@ static void end(struct child *child)
     kill(child->pid, SIGKILL);
     while (waitpid(child->pid, &status, 0) < 0 && errno == EINTR)
         continue;
-    close(child->file);
+    wire_stream_release(&child->stream);
     buf_unref(&child->report);
     child->pid = 0;
     child->is_busy = false;
@@ -126,11 +122,9 @@ void script_children_free(struct script_children **self_p)
     struct script_children *self = *self_p;
     struct errand *errand;
     *self_p = NULL;
-    for (int i = 0; i < CHILDREN; i++) {
+    for (int i = 0; i < CHILDREN; i++)
         if (self->all[i].pid != 0)
             end(&self->all[i]);
-        wire_writer_free(&self->all[i].out);
-    }
     while ((errand = TAILQ_FIRST(&self->waiting)) != NULL) {
         TAILQ_REMOVE(&self->waiting, errand, link);
         free(errand);
@@ -140,52 +134,28 @@ void script_children_free(struct script_children **self_p)
 
 /* --- orders out, reports in ------------------------------------------------------------------- */
 
-static void listen_for(const struct script_children *self, struct child *child, uint32_t events)
-{
-    struct epoll_event event = {.events = events, .data.ptr = child};
-    int failed = epoll_ctl(self->set, EPOLL_CTL_MOD, child->file, &event);
-    assert(failed == 0);
-}
-
 /* False: the child is gone. */
-static bool write_order(const struct script_children *self, struct child *child)
+static bool write_order(struct child *child)
 {
-    while (child->out_begin < child->out.size) {
-        ssize_t size = send(child->file, child->out.data + child->out_begin,
-                            child->out.size - child->out_begin, MSG_DONTWAIT | MSG_NOSIGNAL);
-        if (size < 0 && errno == EAGAIN) {
-            listen_for(self, child, EPOLLIN | EPOLLOUT);
-            return true;
-        }
-        if (size < 0 && errno != EINTR)
-            return false;
-        child->out_begin += size < 0 ? 0 : (size_t)size;
-    }
-    return true;
+    bool is_there = wire_stream_send(&child->stream, KEPT_BYTES);
+    bool has_more = wire_stream_unsent(&child->stream) > 0;
+    wire_stream_await(&child->stream, has_more ? EPOLLIN | EPOLLOUT : EPOLLIN);
+    return is_there;
 }
 
-/* Most are small, and the next one may have its room. */
-static void drop_order(struct child *child)
+static void give_order(struct child *child, struct work *work, wire_time now)
 {
-    child->out_begin = 0;
-    if (child->out.capacity > KEPT_BYTES)
-        wire_writer_free(&child->out);
-    wire_writer_clear(&child->out);
-}
-
-static void give_order(struct script_children *self, struct child *child, struct work *work,
-                       wire_time now)
-{
+    struct wire_writer *out = &child->stream.out;
     uint32_t size = 0;
-    wire_write_raw(&child->out, span_of(&size, sizeof size));
-    work_write_order(work, &child->out);
-    size = (uint32_t)(child->out.size - sizeof size);
-    memcpy(child->out.data, &size, sizeof size);
+    wire_write_raw(out, span_of(&size, sizeof size));
+    work_write_order(work, out);
+    size = (uint32_t)(out->size - sizeof size);
+    memcpy(out->data, &size, sizeof size);
     child->in = 0;
     child->is_busy = true;
     child->work = work;
     child->since = now;
-    write_order(self, child); /* if it is gone, its socket tells */
+    write_order(child); /* if it is gone, its socket tells */
 }
 
 /* Where the next bytes go, and how many are missing there. */
@@ -211,7 +181,7 @@ static bool read_report(struct child *child, bool *is_lost)
             child->report = buf_new(child->size, &child->fill);
             continue;
         }
-        ssize_t size = recv(child->file, at, missing, MSG_DONTWAIT);
+        ssize_t size = recv(child->stream.descriptor, at, missing, MSG_DONTWAIT);
         if (size < 0 && errno == EAGAIN)
             return false;
         if (size == 0 || (size < 0 && errno != EINTR) || !child->is_busy)
@@ -271,18 +241,13 @@ static struct child *find_idle(struct script_children *self, wire_time now)
 static const char *look_after(struct script_children *self, struct child *child, wire_time now,
                               bool *is_done)
 {
-    bool is_lost = false;
     bool has_several = child->work != NULL && child->work->members != NULL &&
                        child->work->said_count > 1; /* then each will run by itself */
     bool is_late =
         child->is_busy && now - child->since > (has_several ? SEVERAL_TIME : SCRIPT_TIME);
     if (child->pid == 0)
         return NULL;
-    if (child->out_begin < child->out.size) {
-        is_lost = !write_order(self, child);
-        if (child->out_begin == child->out.size)
-            listen_for(self, child, EPOLLIN);
-    }
+    bool is_lost = !write_order(child);
     *is_done = !is_lost && read_report(child, &is_lost);
     if (*is_done || (!is_lost && !is_late))
         return NULL;
@@ -309,7 +274,8 @@ bool script_children_work(struct script_children *self, wire_time now,
         child->work = NULL;
         child->report = NULL;
         child->is_busy = false;
-        drop_order(child);
+        if (wire_stream_unsent(&child->stream) > 0)
+            wire_stream_forget(&child->stream);
         if (work == NULL) {
             buf_unref(&report);
             continue;
@@ -328,7 +294,7 @@ bool script_children_work(struct script_children *self, wire_time now,
         TAILQ_REMOVE(&self->waiting, errand, link);
         free(errand);
         if (child->pid != 0 || begin(self, child, now)) {
-            give_order(self, child, work, now);
+            give_order(child, work, now);
         } else {
             work_lose_report(work, "no script can run: the process for them does not start");
             take(argument, work);

@@ -7,16 +7,15 @@
 #include "tools/monitor/live.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <netdb.h>
-#include <poll.h>
 #include <stdio.h>
-#include <sys/socket.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "client/link.h"
 #include "tools/monitor/poller.h"
 #include "tools/monitor/render.h"
+#include "wire/port.h"
 #include "wire/say.h"
 
 enum {
@@ -28,25 +27,22 @@ enum {
 #define CLIENT_LIFE (5 * WIRE_SECOND) /* then the connection is closed, whatever it waits for */
 
 struct http_client {
-    int socket;                  /* -1: a free place */
+    struct wire_port_client tcp; /* its `out` is empty while the request is not whole */
     wire_time deadline;          /* closed then */
     char request[REQUEST_BYTES]; /* its head so far */
     size_t size;                 /* bytes of it */
-    struct wire_writer answer;   /* what it gets; empty while the request is not whole */
-    size_t sent;                 /* bytes of it that have left */
 };
 
 struct http {
-    int listener;                            /* socket */
-    struct http_client clients[CLIENTS_MAX]; /* some of them free places */
-    struct picture *picture;                 /* the newest; NULL: none yet */
+    struct wire_port port;   /* all clients */
+    struct picture *picture; /* the newest; NULL: none yet */
 };
 
 /* --- listening ----------------------------------------------------------------------------------
  */
 
 /* Ends the process with a line if it cannot be. */
-static int listen_at(const char *address)
+static void listen_at(struct wire_port *to, const char *address)
 {
     char host[WIRE_ADDRESS_TEXT_MAX];
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_PASSIVE}, *found = NULL;
@@ -61,31 +57,38 @@ static int listen_at(const char *address)
     int one = 1;
     int self = socket(found->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     bool listens = self >= 0 && setsockopt(self, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one) == 0 &&
-                   bind(self, found->ai_addr, found->ai_addrlen) == 0 && listen(self, 64) == 0;
+                   bind(self, found->ai_addr, found->ai_addrlen) == 0 && listen(self, 64) == 0 &&
+                   wire_port_open(to, &self, 1);
     if (!listens)
         wire_say_die(WIRE_EXIT_ADDRESS, "--prometheus %s: cannot listen there: %s", address,
                      strerror(errno));
     freeaddrinfo(found);
-    return self;
 }
 
-static void close_client(struct http_client *client)
+static void admit(void *http, int file, wire_time now)
 {
-    close(client->socket);
-    wire_writer_free(&client->answer);
-    *client = (struct http_client){.socket = -1};
+    struct http *self = http;
+    struct http_client *client = wire_calloc(1, sizeof *client);
+    client->deadline = now + CLIENT_LIFE;
+    if (!wire_port_add(&self->port, &client->tcp, client, file, now))
+        free(client);
+    wire_port_listen(&self->port, self->port.count < CLIENTS_MAX);
 }
 
-static void accept_clients(struct http *self)
+static void close_client(struct http *self, struct http_client *client)
 {
-    for (int i = 0; i < CLIENTS_MAX; i++) {
-        if (self->clients[i].socket >= 0)
-            continue;
-        int socket = accept4(self->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-        if (socket < 0)
+    wire_port_remove(&self->port, &client->tcp);
+    free(client);
+}
+
+/* All clients live equally long, so the oldest one is the first to go. */
+static void close_overdue(struct http *self, wire_time now)
+{
+    while (self->port.count > 0) {
+        struct http_client *oldest = TAILQ_FIRST(&self->port.clients)->stream.owner;
+        if (now < oldest->deadline)
             return;
-        self->clients[i].socket = socket;
-        self->clients[i].deadline = client_clock() + CLIENT_LIFE;
+        close_client(self, oldest);
     }
 }
 
@@ -99,8 +102,8 @@ static void add_answer(struct http_client *client, const char *status, struct sp
              "HTTP/1.1 %s\r\nContent-Type: text/plain; version=0.0.4; charset=utf-8\r\n"
              "Content-Length: %zu\r\nConnection: close\r\n\r\n",
              status, body.size);
-    wire_write_raw(&client->answer, span_text(head));
-    wire_write_raw(&client->answer, body);
+    wire_write_raw(&client->tcp.stream.out, span_text(head));
+    wire_write_raw(&client->tcp.stream.out, body);
 }
 
 static void answer(const struct http *self, struct http_client *client)
@@ -122,42 +125,32 @@ static void answer(const struct http *self, struct http_client *client)
     wire_writer_free(&body);
 }
 
-static void read_request(const struct http *self, struct http_client *client)
+/* False: the client is gone. */
+static bool read_request(const struct http *self, struct http_client *client)
 {
     size_t room = sizeof client->request - 1 - client->size;
-    ssize_t got = read(client->socket, client->request + client->size, room);
-    if (got < 0 && (errno == EAGAIN || errno == EINTR))
-        return;
-    if (got <= 0) {
-        close_client(client);
-        return;
-    }
+    ssize_t got = read(client->tcp.stream.descriptor, client->request + client->size, room);
+    if (got <= 0)
+        return got < 0 && (errno == EAGAIN || errno == EINTR);
     client->size += (size_t)got;
     client->request[client->size] = '\0';
     if (strstr(client->request, "\r\n\r\n") != NULL)
         answer(self, client);
     else if (client->size == sizeof client->request - 1)
         add_answer(client, "431 Request Header Fields Too Large", span_text("too long\n"));
+    return true;
 }
 
-static void write_answer(struct http_client *client)
+/* False: the client has its answer, or is gone. */
+static bool serve(const struct http *self, struct http_client *client)
 {
-    struct span left = wire_writer_span(&client->answer);
-    left = span_of(left.data + client->sent, left.size - client->sent);
-    ssize_t sent = send(client->socket, left.data, left.size, MSG_NOSIGNAL);
-    if (sent > 0)
-        client->sent += (size_t)sent;
-    bool failed = sent < 0 && errno != EAGAIN && errno != EINTR;
-    if (failed || client->sent == client->answer.size)
-        close_client(client);
-}
-
-static void serve(const struct http *self, struct http_client *client)
-{
-    if (client->answer.size == 0)
-        read_request(self, client);
-    if (client->socket >= 0 && client->answer.size > 0)
-        write_answer(client);
+    struct wire_stream *stream = &client->tcp.stream;
+    if (stream->out.size == 0 && !read_request(self, client))
+        return false;
+    if (stream->out.size == 0)
+        return true;
+    wire_stream_await(stream, EPOLLOUT);
+    return wire_stream_send(stream, 0) && wire_stream_unsent(stream) > 0;
 }
 
 /* --- the loop -----------------------------------------------------------------------------------
@@ -165,34 +158,23 @@ static void serve(const struct http *self, struct http_client *client)
 
 static void serve_all(struct http *self)
 {
-    struct pollfd polls[CLIENTS_MAX + 1];
-    wire_time now = client_clock();
-    bool room = false;
-    for (int i = 0; i < CLIENTS_MAX; i++) {
-        struct http_client *client = &self->clients[i];
-        if (client->socket >= 0 && now >= client->deadline)
-            close_client(client);
-        room |= client->socket < 0;
-        polls[i] = (struct pollfd){.fd = client->socket,
-                                   .events = client->answer.size > 0 ? POLLOUT : POLLIN};
+    struct epoll_event events[CLIENTS_MAX + 1];
+    int count = epoll_wait(self->port.set, events, CLIENTS_MAX + 1, WAIT_MS);
+    bool has_files = true;
+    for (int i = 0; i < count; i++) {
+        if (events[i].data.ptr == &self->port)
+            has_files = wire_port_accept(&self->port, admit, self, client_clock());
+        else if (!serve(self, events[i].data.ptr))
+            close_client(self, events[i].data.ptr);
     }
-    polls[CLIENTS_MAX] = (struct pollfd){.fd = room ? self->listener : -1, .events = POLLIN};
-    if (poll(polls, CLIENTS_MAX + 1, WAIT_MS) <= 0)
-        return;
-    for (int i = 0; i < CLIENTS_MAX; i++) {
-        if (polls[i].fd >= 0 && polls[i].revents != 0)
-            serve(self, &self->clients[i]);
-    }
-    if (polls[CLIENTS_MAX].revents != 0)
-        accept_clients(self);
+    close_overdue(self, client_clock());
+    wire_port_listen(&self->port, has_files && self->port.count < CLIENTS_MAX);
 }
 
 int live_prometheus(const struct live_settings *settings, const char *address)
 {
     struct http *self = wire_calloc(1, sizeof *self);
-    for (int i = 0; i < CLIENTS_MAX; i++)
-        self->clients[i].socket = -1;
-    self->listener = listen_at(address);
+    listen_at(&self->port, address);
     zactor_t *poller = poller_new(&settings->targets, settings->interval_ms);
     wire_say("metrics at http://%s/metrics", address);
     while (!live_is_ended()) {
@@ -204,11 +186,8 @@ int live_prometheus(const struct live_settings *settings, const char *address)
         serve_all(self);
     }
     poller_destroy(&poller);
-    for (int i = 0; i < CLIENTS_MAX; i++) {
-        if (self->clients[i].socket >= 0)
-            close_client(&self->clients[i]);
-    }
-    close(self->listener);
+    close_overdue(self, WIRE_NEVER);
+    wire_port_close(&self->port);
     picture_free(&self->picture);
     free(self);
     return WIRE_EXIT_OK;

@@ -202,18 +202,18 @@ TEST(test_door_forgets_answers_that_were_read)
     static char piece[PIECE];
     int ends[2];
     ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
-    struct door_client client = {.file = ends[0]};
-    while (door_client_unread(&client) / PIECE < 4) {
-        wire_write_raw(&client.out, span_of(piece, PIECE));
-        ck_assert(door_client_flush(&client));
+    struct wire_port_client client = {.stream = {.descriptor = ends[0], .epoll = -1}};
+    while (wire_stream_unsent(&client.stream) / PIECE < 4) {
+        wire_write_raw(&client.stream.out, span_of(piece, PIECE));
+        ck_assert(wire_port_flush(&client, 0));
     }
     for (int i = 0; i < PIECES; i++) {
         ck_assert_int_eq(recv(ends[1], piece, PIECE, MSG_WAITALL), PIECE);
-        wire_write_raw(&client.out, span_of(piece, PIECE));
-        ck_assert(door_client_flush(&client));
-        ck_assert_uint_gt(door_client_unread(&client), 0);
+        wire_write_raw(&client.stream.out, span_of(piece, PIECE));
+        ck_assert(wire_port_flush(&client, 0));
+        ck_assert_uint_gt(wire_stream_unsent(&client.stream), 0);
     }
-    ck_assert_uint_lt(client.out.capacity / PIECE, 64);
-    door_client_close(&client);
+    ck_assert_uint_lt(client.stream.out.capacity / PIECE, 64);
+    wire_stream_release(&client.stream);
     close(ends[1]);
 }
