@@ -1,5 +1,7 @@
 #include "wire/chain.h"
 
+#include "wire/codec.h"
+
 enum {
     TAKE_VALUES = 2,   /* op, term */
     CHANGE_VALUES = 6, /* op, term, partition, epoch, drop, add */
@@ -23,20 +25,6 @@ uint32_t wire_chain_values(const struct wire_chain *chain)
     return CHAIN_VALUES + MEMBER_VALUES * (uint32_t)chain->count;
 }
 
-void wire_chain_encode(const struct wire_chain *chain, struct wire_writer *out)
-{
-    wire_write_uint(out, chain->epoch);
-    wire_write_uint(out, chain->count);
-    for (int i = 0; i < chain->count; i++) {
-        const struct wire_chain_member *member = &chain->members[i];
-        wire_write_uint(out, member->replica);
-        wire_write_uint(out, member->birth.generation);
-        wire_write_uint(out, member->birth.nonce);
-        wire_write_uint(out, member->since);
-        wire_write_bool(out, member->whole);
-    }
-}
-
 /* Members are distinct; only epoch 0 has none, and whoever joined did so by now. */
 static bool is_sound(const struct wire_chain *chain)
 {
@@ -51,23 +39,27 @@ static bool is_sound(const struct wire_chain *chain)
     return (chain->epoch == 0) == (chain->count == 0);
 }
 
+static void code_chain(struct wire_codec codec, struct wire_chain *chain)
+{
+    WIRE_CODE_UINT(codec, chain->epoch, UINT64_MAX / 2);
+    WIRE_CODE_UINT(codec, chain->count, WIRE_REPLICA_COUNT_MAX);
+    for (int i = 0; i < chain->count; i++) {
+        struct wire_chain_member *member = &chain->members[i];
+        WIRE_CODE_UINT(codec, member->replica, WIRE_REPLICA_COUNT_MAX - 1);
+        wire_code_birth(codec, &member->birth);
+        WIRE_CODE_UINT(codec, member->since, UINT64_MAX / 2);
+        wire_code_bool(codec, &member->whole);
+    }
+    WIRE_EXPECT(codec, is_sound(chain));
+}
+
+WIRE_ENCODER(wire_chain_encode, wire_chain, code_chain)
+
 struct wire_chain wire_chain_read(struct wire_reader *in)
 {
-    struct wire_chain chain = {.epoch = wire_read_uint(in, UINT64_MAX / 2)};
-    chain.count = (uint8_t)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX);
-    for (int i = 0; i < chain.count; i++) {
-        struct wire_chain_member *member = &chain.members[i];
-        member->replica = (wire_replica)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX - 1);
-        member->birth.generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
-        member->birth.nonce = wire_read_uint(in, UINT64_MAX);
-        member->since = wire_read_uint(in, UINT64_MAX / 2);
-        member->whole = wire_read_bool(in);
-    }
-    if (in->bad || !is_sound(&chain)) {
-        in->bad = true;
-        return (struct wire_chain){0};
-    }
-    return chain;
+    struct wire_chain chain = {0};
+    code_chain(wire_reading(in), &chain);
+    return in->bad ? (struct wire_chain){0} : chain;
 }
 
 /* --- calls -------------------------------------------------------------------------------------- */
@@ -88,121 +80,78 @@ static uint32_t values_of(enum wire_chain_op op)
     }
 }
 
-static void write_pulse(const struct wire_chain_call *call, struct wire_writer *out)
+static void code_pulse(struct wire_codec codec, struct wire_chain_call *call)
 {
-    wire_write_uint(out, call->cluster);
-    wire_write_uint(out, call->partition);
-    wire_write_uint(out, call->replica);
-    wire_write_uint(out, call->birth.generation);
-    wire_write_uint(out, call->birth.nonce);
-    wire_write_uint(out, (uint64_t)call->lease_ms << START_BITS | (call->start & START_MASK));
-    wire_write_uint(out, call->epoch);
-    wire_write_uint(out, call->flags);
-    wire_write_uint(out, call->reached);
+    uint64_t life = (uint64_t)call->lease_ms << START_BITS | (call->start & START_MASK);
+    wire_code_u64(codec, &call->cluster);
+    wire_code_u32(codec, &call->partition);
+    WIRE_CODE_UINT(codec, call->replica, WIRE_REPLICA_COUNT_MAX - 1);
+    wire_code_birth(codec, &call->birth);
+    WIRE_CODE_UINT(codec, life, (uint64_t)WIRE_CHAIN_LEASE_MS_MAX << START_BITS | START_MASK);
+    if (codec.reads) {
+        call->start = life & START_MASK;
+        call->lease_ms = (uint32_t)(life >> START_BITS);
+    }
+    WIRE_CODE_UINT(codec, call->epoch, UINT64_MAX / 2);
+    WIRE_CODE_UINT(codec, call->flags, PULSE_FLAGS);
+    WIRE_CODE_UINT(codec, call->reached, MASK_MAX);
 }
 
-void wire_chain_call_encode(const struct wire_chain_call *call, struct wire_writer *out)
+static void code_change(struct wire_codec codec, struct wire_chain_call *call)
 {
-    wire_write_array(out, values_of(call->op));
-    wire_write_uint(out, call->op);
-    if (call->op == WIRE_CHAIN_PULSE) {
-        write_pulse(call, out);
-        return;
-    }
-    wire_write_uint(out, call->term);
+    wire_code_u64(codec, &call->term);
     if (call->op == WIRE_CHAIN_TAKE)
         return;
-    wire_write_uint(out, call->partition);
-    wire_write_uint(out, call->epoch);
+    wire_code_u32(codec, &call->partition);
+    WIRE_CODE_UINT(codec, call->epoch, UINT64_MAX / 2);
     if (call->op == WIRE_CHAIN_WHOLE) {
-        wire_write_uint(out, call->replica);
+        WIRE_CODE_UINT(codec, call->replica, WIRE_REPLICA_COUNT_MAX - 1);
         return;
     }
-    wire_write_uint(out, call->drop);
-    wire_write_uint(out, call->add);
+    WIRE_CODE_UINT(codec, call->drop, MASK_MAX);
+    WIRE_CODE_UINT(codec, call->add, MASK_MAX);
 }
 
-static void read_pulse(struct wire_reader *in, struct wire_chain_call *call)
+static void code_call(struct wire_codec codec, struct wire_chain_call *call)
 {
-    call->cluster = wire_read_uint(in, UINT64_MAX);
-    call->partition = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    call->replica = (wire_replica)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX - 1);
-    call->birth.generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    call->birth.nonce = wire_read_uint(in, UINT64_MAX);
-    uint64_t life = wire_read_uint(in, (uint64_t)WIRE_CHAIN_LEASE_MS_MAX << START_BITS | START_MASK);
-    call->start = life & START_MASK;
-    call->lease_ms = (uint32_t)(life >> START_BITS);
-    call->epoch = wire_read_uint(in, UINT64_MAX / 2);
-    call->flags = wire_read_uint(in, PULSE_FLAGS);
-    call->reached = wire_read_uint(in, MASK_MAX);
+    uint32_t values = wire_code_any_array(codec, values_of(call->op));
+    WIRE_CODE_UINT(codec, call->op, WIRE_CHAIN_OPS - 1);
+    WIRE_EXPECT(codec, values != 0 && values == values_of(call->op));
+    if (call->op == WIRE_CHAIN_PULSE)
+        code_pulse(codec, call);
+    else
+        code_change(codec, call);
 }
 
-static void read_change(struct wire_reader *in, struct wire_chain_call *call)
-{
-    call->term = wire_read_uint(in, UINT64_MAX);
-    if (call->op == WIRE_CHAIN_TAKE)
-        return;
-    call->partition = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    call->epoch = wire_read_uint(in, UINT64_MAX / 2);
-    if (call->op == WIRE_CHAIN_WHOLE) {
-        call->replica = (wire_replica)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX - 1);
-        return;
-    }
-    call->drop = wire_read_uint(in, MASK_MAX);
-    call->add = wire_read_uint(in, MASK_MAX);
-}
+WIRE_ENCODER(wire_chain_call_encode, wire_chain_call, code_call)
+static WIRE_DECODER(decode_call, wire_chain_call, code_call)
 
 enum wire_error wire_chain_call_decode(struct span bytes, struct wire_chain_call *call)
 {
-    struct wire_reader in = wire_reader_of(bytes);
-    struct wire_chain_call read = {0};
-    uint32_t values = wire_read_array(&in);
-    read.op = (enum wire_chain_op)wire_read_uint(&in, WIRE_CHAIN_OPS - 1);
-    if (values == 0 || values != values_of(read.op))
-        in.bad = true;
-    if (read.op == WIRE_CHAIN_PULSE)
-        read_pulse(&in, &read);
-    else
-        read_change(&in, &read);
     *call = (struct wire_chain_call){0};
-    if (wire_read_end(&in) != WIRE_OK)
-        return WIRE_MALFORMED;
-    *call = read;
-    return WIRE_OK;
+    return decode_call(bytes, call);
 }
 
 /* --- answers ------------------------------------------------------------------------------------ */
 
-void wire_chain_answer_encode(const struct wire_chain_answer *answer, struct wire_writer *out)
+static void code_answer(struct wire_codec codec, struct wire_chain_answer *answer)
 {
-    wire_write_array(out, ANSWER_VALUES + wire_chain_values(&answer->chain));
-    wire_write_uint(out, WIRE_CHAIN_ANSWER);
-    wire_write_uint(out, answer->verdict);
-    wire_write_uint(out, answer->term);
-    wire_write_uint(out, answer->partition);
-    wire_write_uint(out, answer->replica);
-    wire_write_uint(out, answer->birth.generation);
-    wire_write_uint(out, answer->birth.nonce);
-    wire_chain_encode(&answer->chain, out);
+    uint32_t values = wire_code_any_array(codec, ANSWER_VALUES + wire_chain_values(&answer->chain));
+    wire_code_tag(codec, WIRE_CHAIN_ANSWER);
+    WIRE_CODE_UINT(codec, answer->verdict, WIRE_CHAIN_VERDICTS - 1);
+    wire_code_u64(codec, &answer->term);
+    wire_code_u32(codec, &answer->partition);
+    WIRE_CODE_UINT(codec, answer->replica, WIRE_REPLICA_COUNT_MAX - 1);
+    wire_code_birth(codec, &answer->birth);
+    code_chain(codec, &answer->chain);
+    WIRE_EXPECT(codec, values == ANSWER_VALUES + wire_chain_values(&answer->chain));
 }
+
+WIRE_ENCODER(wire_chain_answer_encode, wire_chain_answer, code_answer)
+static WIRE_DECODER(decode_answer, wire_chain_answer, code_answer)
 
 enum wire_error wire_chain_answer_decode(struct span bytes, struct wire_chain_answer *answer)
 {
-    struct wire_reader in = wire_reader_of(bytes);
-    struct wire_chain_answer read;
-    uint32_t values = wire_read_array(&in);
-    bool ours = wire_read_uint(&in, UINT8_MAX) == WIRE_CHAIN_ANSWER;
-    read.verdict = (enum wire_chain_verdict)wire_read_uint(&in, WIRE_CHAIN_VERDICTS - 1);
-    read.term = wire_read_uint(&in, UINT64_MAX);
-    read.partition = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-    read.replica = (wire_replica)wire_read_uint(&in, WIRE_REPLICA_COUNT_MAX - 1);
-    read.birth.generation = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-    read.birth.nonce = wire_read_uint(&in, UINT64_MAX);
-    read.chain = wire_chain_read(&in);
     *answer = (struct wire_chain_answer){0};
-    if (!ours || wire_read_end(&in) != WIRE_OK ||
-        values != ANSWER_VALUES + wire_chain_values(&read.chain))
-        return WIRE_MALFORMED;
-    *answer = read;
-    return WIRE_OK;
+    return decode_answer(bytes, answer);
 }

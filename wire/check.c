@@ -1,7 +1,6 @@
 #include "wire/check.h"
 
-#include <stdio.h>
-#include "wire/kv.h"
+#include "wire/codec.h"
 
 enum { GUARD_VALUES = 4, EFFECT_VALUES = 5, ITEM_VALUES = 4 };
 
@@ -82,57 +81,44 @@ bool wire_check_key(const struct wire_check *check, size_t index, struct span *k
     return true;
 }
 
-void wire_check_encode(const struct wire_check *check, struct wire_writer *out)
+/* An array of *count guards or effects, of so many values each. */
+static void code_count(struct wire_codec codec, size_t *count, uint32_t values)
 {
-    wire_write_array(out, 2);
-    wire_write_array(out, (uint32_t)check->guard_count * GUARD_VALUES);
+    uint32_t size = wire_code_any_array(codec, (uint32_t)*count * values);
+    WIRE_EXPECT(codec, size % values == 0 && size / values <= WIRE_CHECK_KEYS_MAX);
+    if (codec.reads && !codec.in->bad)
+        *count = size / values;
+}
+
+static void code_check(struct wire_codec codec, struct wire_check *check)
+{
+    wire_code_array(codec, 2);
+    code_count(codec, &check->guard_count, GUARD_VALUES);
     for (size_t i = 0; i < check->guard_count; i++) {
-        const struct wire_guard *guard = &check->guards[i];
-        wire_write_uint(out, guard->kind);
-        wire_write_bin(out, guard->key);
-        wire_write_uint(out, guard->version);
-        wire_write_bin(out, guard->value);
+        struct wire_guard *guard = &check->guards[i];
+        WIRE_CODE_UINT(codec, guard->kind, WIRE_GUARD_KINDS - 1);
+        wire_code_key(codec, &guard->key);
+        wire_code_u64(codec, &guard->version);
+        wire_code_value(codec, &guard->value);
     }
-    wire_write_array(out, (uint32_t)check->effect_count * EFFECT_VALUES);
+    code_count(codec, &check->effect_count, EFFECT_VALUES);
     for (size_t i = 0; i < check->effect_count; i++) {
-        const struct wire_effect *effect = &check->effects[i];
-        wire_write_uint(out, effect->kind);
-        wire_write_bin(out, effect->key);
-        wire_write_bin(out, effect->value);
-        wire_write_uint(out, (uint64_t)effect->amount);
-        wire_write_uint(out, effect->life);
+        struct wire_effect *effect = &check->effects[i];
+        WIRE_CODE_UINT(codec, effect->kind, WIRE_EFFECT_KINDS - 1);
+        wire_code_key(codec, &effect->key);
+        wire_code_value(codec, &effect->value);
+        wire_code_u64(codec, (uint64_t *)&effect->amount);
+        wire_code_u64(codec, &effect->life);
     }
 }
 
-/* How many follow of so many values each; more than there may be: the reader is bad. */
-static size_t read_count(struct wire_reader *in, uint32_t values)
-{
-    uint32_t size = wire_read_array(in);
-    in->bad = in->bad || size % values != 0 || size / values > WIRE_CHECK_KEYS_MAX;
-    return in->bad ? 0 : size / values;
-}
+WIRE_ENCODER(wire_check_encode, wire_check, code_check)
 
 enum wire_error wire_check_decode(struct span bytes, struct wire_check *check)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    wire_read_array_of(&in, 2);
-    check->guard_count = read_count(&in, GUARD_VALUES);
-    for (size_t i = 0; i < check->guard_count; i++) {
-        struct wire_guard *guard = &check->guards[i];
-        guard->kind = (enum wire_guard_kind)wire_read_uint(&in, WIRE_GUARD_KINDS - 1);
-        guard->key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
-        guard->version = wire_read_uint(&in, UINT64_MAX);
-        guard->value = wire_read_bin(&in, (size_t)WIRE_VALUE_BYTES_MAX);
-    }
-    check->effect_count = read_count(&in, EFFECT_VALUES);
-    for (size_t i = 0; i < check->effect_count; i++) {
-        struct wire_effect *effect = &check->effects[i];
-        effect->kind = (enum wire_effect_kind)wire_read_uint(&in, WIRE_EFFECT_KINDS - 1);
-        effect->key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
-        effect->value = wire_read_bin(&in, (size_t)WIRE_VALUE_BYTES_MAX);
-        effect->amount = (int64_t)wire_read_uint(&in, UINT64_MAX);
-        effect->life = wire_read_uint(&in, UINT64_MAX);
-    }
+    check->guard_count = check->effect_count = 0; /* to zero all of it would cost too much */
+    code_check(wire_reading(&in), check);
     return wire_read_end(&in) == WIRE_OK && wire_check_fault(check) == NULL ? WIRE_OK
                                                                             : WIRE_MALFORMED;
 }
@@ -161,15 +147,17 @@ void wire_checked_begin(struct wire_writer *out, enum wire_check_outcome outcome
     wire_write_uint(out, which);
 }
 
+static void code_item(struct wire_codec codec, struct wire_item *item)
+{
+    wire_code_bool(codec, &item->found);
+    wire_code_u64(codec, &item->version);
+    wire_code_u64(codec, &item->life);
+    wire_code_optional_value(codec, &item->has_value, &item->value);
+}
+
 void wire_checked_add(struct wire_writer *out, const struct wire_item *item)
 {
-    wire_write_bool(out, item->found);
-    wire_write_uint(out, item->version);
-    wire_write_uint(out, item->life);
-    if (item->has_value)
-        wire_write_bin(out, item->value);
-    else
-        wire_write_nil(out);
+    code_item(wire_writing(out), (struct wire_item *)item);
 }
 
 struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome *outcome,
@@ -188,19 +176,7 @@ struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome 
     return in;
 }
 
-bool wire_checked_next(struct wire_reader *items, struct wire_item *item)
-{
-    if (!wire_read_more(items))
-        return false;
-    *item = (struct wire_item){0};
-    item->found = wire_read_bool(items);
-    item->version = wire_read_uint(items, UINT64_MAX);
-    item->life = wire_read_uint(items, UINT64_MAX);
-    item->has_value = !wire_read_nil(items);
-    if (item->has_value)
-        item->value = wire_read_bin(items, (size_t)WIRE_VALUE_BYTES_MAX);
-    return !items->bad;
-}
+WIRE_ITERATOR(wire_checked_next, wire_item, code_item)
 
 /* --- numbers ---------------------------------------------------------------------------------- */
 

@@ -28,12 +28,17 @@ static void write_escaped(struct json *self, uint8_t byte)
     wire_write_raw(self->out, span_text(escape));
 }
 
-static void write_quoted(struct json *self, struct span text)
+/* is_utf8: bytes beyond ASCII stay as they are. */
+static void write_quoted(struct json *self, struct span text, bool is_utf8)
 {
     separate(self);
     write_byte(self, '"');
-    for (size_t i = 0; i < text.size; i++)
-        write_escaped(self, text.data[i]);
+    for (size_t i = 0; i < text.size; i++) {
+        if (is_utf8 && text.data[i] >= 0x80)
+            write_byte(self, (char)text.data[i]);
+        else
+            write_escaped(self, text.data[i]);
+    }
     write_byte(self, '"');
 }
 
@@ -52,27 +57,19 @@ void json_close(struct json *self, char bracket)
 
 void json_name(struct json *self, struct span name)
 {
-    write_quoted(self, name);
+    write_quoted(self, name, false);
     write_byte(self, ':');
     self->comma = false;
 }
 
 void json_text(struct json *self, struct span text)
 {
-    write_quoted(self, text);
+    write_quoted(self, text, false);
 }
 
 void json_utf8(struct json *self, struct span text)
 {
-    separate(self);
-    write_byte(self, '"');
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] >= 0x80)
-            wire_write_raw(self->out, span_of(text.data + i, 1));
-        else
-            write_escaped(self, text.data[i]);
-    }
-    write_byte(self, '"');
+    write_quoted(self, text, true);
 }
 
 /* The length of the character that begins there; 0: none does. */

@@ -81,6 +81,14 @@ void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *ou
         wire_write_uint(out, call->share);
 }
 
+void wire_question_encode(const struct wire_question *question, struct wire_writer *out)
+{
+    struct wire_writer body = {0};
+    wire_question_write(question, &body);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_WATCH, .value = wire_writer_span(&body)}, out);
+    wire_writer_free(&body);
+}
+
 bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key)
 {
     if (!wire_read_more(keys))
@@ -90,76 +98,45 @@ bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key)
     return !keys->bad;
 }
 
-static enum wire_error read_sweep(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
+static enum wire_error judge_sweep(struct span body)
 {
+    struct wire_reader keys = wire_reader_of(body);
     struct span key;
     size_t count = 0;
-    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    struct wire_reader keys = wire_reader_of(read->value);
     while (wire_kv_sweep_next(&keys, &key))
         count++;
-    if (wire_read_end(in) != WIRE_OK || wire_read_end(&keys) != WIRE_OK || count > WIRE_SWEEP_KEYS_MAX)
+    return count > WIRE_SWEEP_KEYS_MAX ? WIRE_MALFORMED : wire_read_end(&keys);
+}
+
+/* Gives the call the first key of its body. */
+static enum wire_error judge_check(struct wire_kv_call *call, struct wire_check *check)
+{
+    if (wire_check_decode(call->value, check) != WIRE_OK || wire_check_changes(check) != (call->op == WIRE_KV_CHECK))
         return WIRE_MALFORMED;
-    *call = *read;
+    wire_check_key(check, 0, &call->key);
     return WIRE_OK;
 }
 
-/* Of FILL, WATCH and moves. */
-static enum wire_error judge_body(enum wire_kv_op op, struct span body)
+/* Of a call whose value has a form of its own. */
+static enum wire_error judge_body(struct wire_kv_call *call, struct wire_check *check)
 {
-    struct wire_fill fill;
-    struct wire_question question;
-    struct wire_move move;
-    struct wire_copy copy;
-    struct wire_page_ask ask;
-    switch (op) {
-    case WIRE_KV_FILL:
-        return wire_fill_decode(body, &fill);
-    case WIRE_KV_WATCH:
-        return wire_question_decode(body, &question);
-    case WIRE_KV_MOVE:
-        return wire_move_decode(body, &move);
-    case WIRE_KV_COPY:
-        return wire_copy_decode(body, &copy);
-    case WIRE_KV_PAGE:
-        return wire_page_ask_decode(body, &ask);
-    default:
-        return body.size == 0 ? WIRE_OK : WIRE_MALFORMED;
-    }
-}
-
-static enum wire_error read_body(struct wire_reader *in, struct wire_kv_call *read, struct wire_kv_call *call)
-{
-    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    if (wire_read_end(in) != WIRE_OK || judge_body(read->op, read->value) != WIRE_OK)
-        return WIRE_MALFORMED;
-    *call = *read;
-    return WIRE_OK;
-}
-
-static enum wire_error read_check(struct wire_reader *in, struct wire_kv_call *read, struct wire_check *check)
-{
-    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    if (wire_read_end(in) != WIRE_OK || wire_check_decode(read->value, check) != WIRE_OK ||
-        wire_check_changes(check) != (read->op == WIRE_KV_CHECK))
-        return WIRE_MALFORMED;
-    wire_check_key(check, 0, &read->key);
-    return WIRE_OK;
-}
-
-static enum wire_error judge_deal(enum wire_kv_op op, struct span body, struct wire_check *part)
-{
-    struct wire_try try;
-    struct wire_decide decide;
+    struct span body = call->value;
     struct wire_deal deals[WIRE_FORGET_DEALS_MAX];
     uint64_t reign, number;
     size_t count;
     bool yes;
-    switch (op) {
+    switch (call->op) {
+    case WIRE_KV_CHECK:
+    case WIRE_KV_LOOK:
+        return judge_check(call, check);
+    case WIRE_KV_SWEEP:
+        return judge_sweep(body);
+    case WIRE_KV_FILL:
+        return wire_fill_decode(body, &(struct wire_fill){0});
     case WIRE_KV_TRY:
-        return wire_try_decode(body, &try, part);
+        return wire_try_decode(body, &(struct wire_try){0}, check);
     case WIRE_KV_DECIDE:
-        return wire_decide_decode(body, &decide, part);
+        return wire_decide_decode(body, &(struct wire_decide){0}, check);
     case WIRE_KV_END:
         return wire_end_decode(body, deals, &yes);
     case WIRE_KV_BEGIN:
@@ -168,15 +145,17 @@ static enum wire_error judge_deal(enum wire_kv_op op, struct span body, struct w
         return wire_forget_decode(body, deals, &count);
     case WIRE_KV_HOW:
         return wire_how_decode(body, &reign, &number);
+    case WIRE_KV_WATCH:
+        return wire_question_decode(body, &(struct wire_question){0});
+    case WIRE_KV_MOVE:
+        return wire_move_decode(body, &(struct wire_move){0});
+    case WIRE_KV_COPY:
+        return wire_copy_decode(body, &(struct wire_copy){0});
+    case WIRE_KV_PAGE:
+        return wire_page_ask_decode(body, &(struct wire_page_ask){0});
     default:
         return body.size == 0 ? WIRE_OK : WIRE_MALFORMED;
     }
-}
-
-static enum wire_error read_deal(struct wire_reader *in, struct wire_kv_call *read, struct wire_check *part)
-{
-    read->value = wire_read_bin(in, WIRE_COMMAND_BYTES_MAX);
-    return wire_read_end(in) == WIRE_OK ? judge_deal(read->op, read->value, part) : WIRE_MALFORMED;
 }
 
 enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call)
@@ -195,23 +174,14 @@ enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call 
     bool long_scan = read.op == WIRE_KV_SCAN && (values == LONG_SCAN_VALUES || values == SHARE_SCAN_VALUES);
     if (in.bad || read.op >= WIRE_KV_OPS || (values != call_values(read.op) && !long_scan))
         return WIRE_MALFORMED;
-    if (wire_kv_is_check(read.op)) {
+    if (wire_kv_has_form(read.op)) {
         read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
-        if (read_check(&in, &read, check) != WIRE_OK)
+        read.value = wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX);
+        if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
             return WIRE_MALFORMED;
         *call = read;
         return WIRE_OK;
     }
-    if (wire_kv_is_of_deals(read.op)) {
-        if (read_deal(&in, &read, check) != WIRE_OK)
-            return WIRE_MALFORMED;
-        *call = read;
-        return WIRE_OK;
-    }
-    if (read.op == WIRE_KV_SWEEP)
-        return read_sweep(&in, &read, call);
-    if (wire_kv_has_form(read.op))
-        return read_body(&in, &read, call);
     read.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
     bool ok = wire_kv_key_ok(read.key);
     if (read.op == WIRE_KV_SCAN) {

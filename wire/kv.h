@@ -19,7 +19,7 @@
 #ifndef MADKV_WIRE_KV_H
 #define MADKV_WIRE_KV_H
 
-#include "wire/limits.h"
+#include "wire/item.h"
 #include "wire/pack.h"
 
 enum wire_kv_op {
@@ -48,6 +48,7 @@ enum wire_kv_op {
 };
 
 struct wire_check;
+struct wire_question;
 
 struct wire_kv_call {
     enum wire_kv_op op;
@@ -108,15 +109,6 @@ static inline bool wire_kv_has_form(enum wire_kv_op op)
     return wire_kv_is_check(op) || op >= WIRE_KV_SWEEP;
 }
 
-/* Is this a legal key, a legal value? Any bytes within the limits; a value may be empty. */
-static inline bool wire_kv_key_ok(struct span key)
-{
-    return key.size >= 1 && key.size <= WIRE_KEY_BYTES_MAX;
-}
-static inline bool wire_kv_value_ok(struct span value)
-{
-    return value.size <= WIRE_VALUE_BYTES_MAX;
-}
 /* Some bytes, and among them neither white space nor NUL: one field of a line (CONTRACT, section 3). */
 bool wire_kv_is_text(struct span bytes);
 
@@ -124,6 +116,8 @@ bool wire_kv_is_text(struct span bytes);
 uint64_t wire_kv_needs(struct span body);
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out);
+/* Likewise a WATCH with that body. */
+void wire_question_encode(const struct wire_question *question, struct wire_writer *out);
 /* WIRE_OK, WIRE_MALFORMED (also for illegal keys and values, and for those that are no text without WIRE_KV_ANY).
  * Spans point into bytes. */
 enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call);

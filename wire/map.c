@@ -1,7 +1,7 @@
 #include "wire/map.h"
 
 #include <stdlib.h>
-#include "wire/address.h"
+#include "wire/codec.h"
 #include "wire/hash.h"
 
 enum {
@@ -59,117 +59,75 @@ static bool is_factor(uint64_t server_rf)
     return server_rf % 2 == 1 && server_rf <= WIRE_REPLICA_COUNT_MAX;
 }
 
-/* Reads cluster, factor and count, out of a call or answer whose array has `values` elements, of
- * which `before` are no servers and the rest are servers of `each` values. Allocates the servers
- * only when what is there can hold them: at most WIRE_SERVER_COUNT_MAX, and one per byte of input.
- */
-static void read_topology(struct wire_reader *in, struct wire_map *map, uint32_t values,
-                          uint32_t before, uint32_t each)
+/* Cluster, factor and count, in a call or answer whose array has `values` elements, of which `before` are no servers and
+ * the rest are servers of `each` values. A reader allocates the servers only when what is there can hold them: at most
+ * WIRE_SERVER_COUNT_MAX, and one per byte of input. */
+static void code_topology(struct wire_codec codec, struct wire_map *map, uint32_t values, uint32_t before, uint32_t each)
 {
-    map->cluster = wire_read_uint(in, UINT64_MAX);
-    map->server_rf = (uint8_t)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX);
-    map->protocol = (enum wire_protocol)wire_read_uint(in, WIRE_PROTOCOLS - 1);
-    map->server_count = (uint32_t)wire_read_uint(in, WIRE_SERVER_COUNT_MAX);
+    wire_code_u64(codec, &map->cluster);
+    WIRE_CODE_UINT(codec, map->server_rf, WIRE_REPLICA_COUNT_MAX);
+    WIRE_CODE_UINT(codec, map->protocol, WIRE_PROTOCOLS - 1);
+    WIRE_CODE_UINT(codec, map->server_count, WIRE_SERVER_COUNT_MAX);
+    if (!codec.reads)
+        return;
     bool legal = map->cluster != 0 && is_factor(map->server_rf) && map->server_count > 0 &&
                  map->server_count % map->server_rf == 0 &&
                  map->server_count / map->server_rf <= WIRE_PARTITION_COUNT_MAX;
     bool none = map->cluster == 0 && map->server_rf == 0 && map->protocol == 0 &&
                 map->server_count == 0;
-    if (in->bad || !(legal || none) || values != before + each * map->server_count) {
-        in->bad = true;
+    WIRE_EXPECT(codec, (legal || none) && values == before + each * map->server_count);
+    if (codec.in->bad)
         map->server_count = 0;
-        return;
-    }
     if (map->server_count > 0)
         map->servers = wire_calloc(map->server_count, sizeof *map->servers);
 }
 
-static void read_address(struct wire_reader *in, char address[WIRE_ADDRESS_TEXT_MAX])
+static void code_address(struct wire_codec codec, char address[WIRE_ADDRESS_TEXT_MAX])
 {
-    struct wire_address parsed;
-    const char *problem;
-    char text[WIRE_ADDRESS_TEXT_MAX] = {0};
-    struct span bytes = wire_read_bin(in, WIRE_ADDRESS_TEXT_MAX - 1);
-    if (bytes.size > 0)
-        memcpy(text, bytes.data, bytes.size);
-    if (strlen(text) != bytes.size || wire_address_parse(text, &parsed, &problem) != WIRE_OK)
-        in->bad = true;
-    else
-        memcpy(address, text, WIRE_ADDRESS_TEXT_MAX);
-}
-
-static struct wire_birth read_birth(struct wire_reader *in)
-{
-    struct wire_birth birth = {.generation = (uint32_t)wire_read_uint(in, UINT32_MAX)};
-    birth.nonce = wire_read_uint(in, UINT64_MAX);
-    return birth;
+    wire_code_address(codec, address);
+    WIRE_EXPECT(codec, address[0] != '\0');
 }
 
 /* --- calls ----------------------------------------------------------------------------------- */
 
-static void write_found(const struct wire_map *map, unsigned op, struct wire_writer *out)
+static uint32_t values_of(const struct wire_map_call *call)
 {
-    wire_write_array(out, FOUND_VALUES + map->server_count);
-    wire_write_uint(out, op);
-    wire_write_uint(out, map->cluster);
-    wire_write_uint(out, map->server_rf);
-    wire_write_uint(out, map->protocol);
-    wire_write_uint(out, map->server_count);
-    for (uint32_t i = 0; i < map->server_count; i++)
-        wire_write_bin(out, span_text(map->servers[i].address));
+    if (call->op == WIRE_MAP_FOUND)
+        return FOUND_VALUES + call->map.server_count;
+    return call->op == WIRE_MAP_REGISTER ? REGISTER_VALUES : GET_VALUES;
 }
 
-void wire_map_call_encode(const struct wire_map_call *call, struct wire_writer *out)
+static void code_call(struct wire_codec codec, struct wire_map_call *call)
 {
+    uint32_t values = wire_code_any_array(codec, values_of(call));
     unsigned op = call->op + (call->has_tags ? TAGGED : 0);
+    WIRE_CODE_UINT(codec, op, TAGGED + WIRE_MAP_REGISTER);
+    if (codec.reads) {
+        call->op = (enum wire_map_op)(op % TAGGED);
+        call->has_tags = op >= TAGGED;
+    }
     if (call->op == WIRE_MAP_FOUND) {
-        write_found(&call->map, op, out);
-        return;
+        code_topology(codec, &call->map, values, FOUND_VALUES, 1);
+        WIRE_EXPECT(codec, call->map.cluster != 0);
+        for (uint32_t i = 0; i < call->map.server_count; i++)
+            code_address(codec, call->map.servers[i].address);
+    } else if (call->op == WIRE_MAP_REGISTER) {
+        wire_code_u64(codec, &call->cluster);
+        wire_code_u32(codec, &call->partition);
+        WIRE_CODE_UINT(codec, call->replica, UINT8_MAX);
+        wire_code_birth(codec, &call->birth);
+        WIRE_EXPECT(codec, call->birth.generation != 0);
     }
-    wire_write_array(out, call->op == WIRE_MAP_REGISTER ? REGISTER_VALUES : GET_VALUES);
-    wire_write_uint(out, op);
-    if (call->op == WIRE_MAP_REGISTER) {
-        wire_write_uint(out, call->cluster);
-        wire_write_uint(out, call->partition);
-        wire_write_uint(out, call->replica);
-        wire_write_uint(out, call->birth.generation);
-        wire_write_uint(out, call->birth.nonce);
-    }
+    WIRE_EXPECT(codec, call->op < WIRE_MAP_OPS && values == values_of(call));
 }
 
-static void read_found(struct wire_reader *in, struct wire_map *map, uint32_t values)
-{
-    read_topology(in, map, values, FOUND_VALUES, 1);
-    if (map->cluster == 0)
-        in->bad = true;
-    for (uint32_t i = 0; i < map->server_count && !in->bad; i++)
-        read_address(in, map->servers[i].address);
-}
-
-static void read_register(struct wire_reader *in, struct wire_map_call *call, uint32_t values)
-{
-    call->cluster = wire_read_uint(in, UINT64_MAX);
-    call->partition = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    call->replica = (wire_replica)wire_read_uint(in, UINT8_MAX);
-    call->birth = read_birth(in);
-    if (values != REGISTER_VALUES || call->birth.generation == 0)
-        in->bad = true;
-}
+WIRE_ENCODER(wire_map_call_encode, wire_map_call, code_call)
 
 enum wire_error wire_map_call_decode(struct span bytes, struct wire_map_call *call)
 {
     struct wire_reader in = wire_reader_of(bytes);
     *call = (struct wire_map_call){0};
-    uint32_t values = wire_read_array(&in);
-    uint64_t op = wire_read_uint(&in, TAGGED + WIRE_MAP_REGISTER);
-    call->op = (enum wire_map_op)(op % TAGGED);
-    call->has_tags = op >= TAGGED;
-    if (call->op == WIRE_MAP_FOUND)
-        read_found(&in, &call->map, values);
-    else if (call->op == WIRE_MAP_REGISTER)
-        read_register(&in, call, values);
-    else if (values != GET_VALUES || call->op >= WIRE_MAP_OPS)
-        in.bad = true;
+    code_call(wire_reading(&in), call);
     if (wire_read_end(&in) == WIRE_OK)
         return WIRE_OK;
     wire_map_call_free(call);
@@ -184,23 +142,23 @@ void wire_map_call_free(struct wire_map_call *call)
 
 /* --- answers --------------------------------------------------------------------------------- */
 
+static void code_answer(struct wire_codec codec, enum wire_map_verdict *verdict, struct wire_map *map)
+{
+    uint32_t values = wire_code_any_array(codec, ANSWER_VALUES + SERVER_VALUES * map->server_count);
+    WIRE_CODE_UINT(codec, *verdict, WIRE_MAP_VERDICTS - 1);
+    code_topology(codec, map, values, ANSWER_VALUES, SERVER_VALUES);
+    for (uint32_t i = 0; i < map->server_count; i++) {
+        code_address(codec, map->servers[i].address);
+        wire_code_birth(codec, &map->servers[i].birth);
+    }
+    /* A map comes with every verdict but one. */
+    WIRE_EXPECT(codec, (*verdict == WIRE_MAP_NOT_FOUNDED) == (map->cluster == 0));
+}
+
 void wire_map_answer_encode(enum wire_map_verdict verdict, const struct wire_map *map,
                             struct wire_writer *out)
 {
-    static const struct wire_map none;
-    if (map == NULL)
-        map = &none;
-    wire_write_array(out, ANSWER_VALUES + SERVER_VALUES * map->server_count);
-    wire_write_uint(out, verdict);
-    wire_write_uint(out, map->cluster);
-    wire_write_uint(out, map->server_rf);
-    wire_write_uint(out, map->protocol);
-    wire_write_uint(out, map->server_count);
-    for (uint32_t i = 0; i < map->server_count; i++) {
-        wire_write_bin(out, span_text(map->servers[i].address));
-        wire_write_uint(out, map->servers[i].birth.generation);
-        wire_write_uint(out, map->servers[i].birth.nonce);
-    }
+    code_answer(wire_writing(out), &verdict, map == NULL ? &(struct wire_map){0} : (struct wire_map *)map);
 }
 
 enum wire_error wire_map_answer_decode(struct span bytes, enum wire_map_verdict *verdict,
@@ -208,20 +166,13 @@ enum wire_error wire_map_answer_decode(struct span bytes, enum wire_map_verdict 
 {
     struct wire_reader in = wire_reader_of(bytes);
     struct wire_map read = {0};
-    uint32_t values = wire_read_array(&in);
-    uint64_t said = wire_read_uint(&in, WIRE_MAP_VERDICTS - 1);
-    read_topology(&in, &read, values, ANSWER_VALUES, SERVER_VALUES);
-    for (uint32_t i = 0; i < read.server_count && !in.bad; i++) {
-        read_address(&in, read.servers[i].address);
-        read.servers[i].birth = read_birth(&in);
-    }
-    /* A map comes with every verdict but one. */
-    bool fits = (said == WIRE_MAP_NOT_FOUNDED) == (read.cluster == 0);
-    if (!fits || wire_read_end(&in) != WIRE_OK) {
+    enum wire_map_verdict said = WIRE_MAP_OK;
+    code_answer(wire_reading(&in), &said, &read);
+    if (wire_read_end(&in) != WIRE_OK) {
         wire_map_free(&read);
         return WIRE_MALFORMED;
     }
-    *verdict = (enum wire_map_verdict)said;
+    *verdict = said;
     *map = read;
     return WIRE_OK;
 }

@@ -1,7 +1,7 @@
 wire_sources = files( # by name, as the fuzzer compiles them once more with instruments of its own
   'address.c', 'batch.c', 'buf.c', 'chain.c', 'check.c', 'connection.c', 'deal.c', 'dial.c', 'electorate.c', 'entry.c', 'error.c', 'figures.c', 'fill.c', 'flags.c', 'hash.c',
   'histogram.c', 'journal.c', 'json.c', 'kv.c', 'layout.c', 'map.c', 'message.c', 'move.c', 'names.c', 'pack.c', 'record.c', 'say.c', 'seat.c', 'stream.c', 'text.c', 'version.c', 'watch.c', 'words.c', 'zmtp.c',
-  'shape.c', 'curve.c', 'key_files.c', 'keys.c', 'port.c', 'rights.c', 'slots.c', 'zmtp_keys.c',
+  'shape.c', 'codec.c', 'curve.c', 'key_files.c', 'keys.c', 'port.c', 'rights.c', 'slots.c', 'zmtp_keys.c',
 )
 # Made anew when a source changes or git's HEAD moves. Only version.c reads it.
 wire_sources += custom_target('version', command: [find_program('../tools/version'), '@OUTPUT@', '@DEPFILE@'],

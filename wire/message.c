@@ -4,28 +4,16 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-/* --- fields: one writer, reader and printer per kind -------------------------------------------- */
+#include "wire/codec.h"
 
-#define write_u8(out, value) wire_write_uint(out, value)
-#define write_u64(out, value) wire_write_uint(out, value)
-#define write_slot(out, value) wire_write_uint(out, value)
-#define write_replica(out, value) wire_write_uint(out, value)
-#define write_flag(out, value) wire_write_bool(out, value)
-#define write_ballot(out, value) wire_write_ballot(out, value)
-#define write_births(out, value) write_all_births(out, &(value))
-#define write_generations(out, value) write_all_generations(out, &(value))
-#define write_electorate(out, value) wire_electorate_write(out, &(value))
+/* --- fields: one layout and one printer per kind ------------------------------------------------ */
 
-#define read_u8(in) (uint8_t)wire_read_uint(in, UINT8_MAX)
-#define read_u64(in) wire_read_uint(in, UINT64_MAX)
+#define code_u8(codec, field) WIRE_CODE_UINT(codec, *(field), UINT8_MAX)
+#define code_u64 wire_code_u64
 /* Half the range, so that slot + 1 never wraps. */
-#define read_slot(in) wire_read_uint(in, UINT64_MAX / 2)
-#define read_replica(in) (wire_replica)wire_read_uint(in, UINT8_MAX)
-#define read_flag(in) wire_read_bool(in)
-#define read_ballot(in) wire_read_ballot(in)
-#define read_births(in) read_all_births(in)
-#define read_generations(in) read_all_generations(in)
-#define read_electorate(in) wire_electorate_read(in)
+#define code_slot(codec, field) WIRE_CODE_UINT(codec, *(field), UINT64_MAX / 2)
+#define code_replica code_u8
+#define code_flag wire_code_bool
 
 /* How many msgpack values a field takes. */
 #define count_u8 1
@@ -42,36 +30,32 @@ enum {
     HEAD_FIELDS = 9 /* type, format and the sender */
 };
 
-static void write_all_births(struct wire_writer *out, const struct wire_births *births)
+static void code_ballot(struct wire_codec codec, struct wire_ballot *ballot)
 {
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-        wire_write_uint(out, births->of[i].generation);
-        wire_write_uint(out, births->of[i].nonce);
-    }
+    if (codec.reads)
+        *ballot = wire_read_ballot(codec.in);
+    else
+        wire_write_ballot(codec.out, *ballot);
 }
 
-static struct wire_births read_all_births(struct wire_reader *in)
-{
-    struct wire_births births;
-    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-        births.of[i].generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
-        births.of[i].nonce = wire_read_uint(in, UINT64_MAX);
-    }
-    return births;
-}
-
-static void write_all_generations(struct wire_writer *out, const struct wire_generations *births)
+static void code_births(struct wire_codec codec, struct wire_births *births)
 {
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        wire_write_uint(out, births->of[i]);
+        wire_code_birth(codec, &births->of[i]);
 }
 
-static struct wire_generations read_all_generations(struct wire_reader *in)
+static void code_generations(struct wire_codec codec, struct wire_generations *births)
 {
-    struct wire_generations births;
     for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        births.of[i] = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    return births;
+        wire_code_u32(codec, &births->of[i]);
+}
+
+static void code_electorate(struct wire_codec codec, struct wire_electorate *electorate)
+{
+    if (codec.reads)
+        *electorate = wire_electorate_read(codec.in);
+    else
+        wire_electorate_write(codec.out, electorate);
 }
 
 struct text {
@@ -185,7 +169,7 @@ bool wire_type_has_payload(enum wire_type type)
     return (unsigned)type < WIRE_MESSAGE_END && has[type];
 }
 
-/* --- one encoder, decoder and printer per message -------------------------------------------------- */
+/* --- one layout and one printer per message -------------------------------------------------------- */
 
 #define F(kind, field) +count_##kind
 #define M(NAME, name, payload)                                                                     \
@@ -194,43 +178,33 @@ WIRE_MESSAGES(M)
 #undef M
 #undef F
 
-#define F(kind, field) write_##kind(out, body->field);
-#define M(NAME, name, payload)                                                                     \
-    static void encode_##name(struct wire_writer *out, const struct wire_##name##_body *body)             \
-    {                                                                                              \
-        (void)out;                                                                                 \
+/* A case of a switch over the type of `message`: F for each field of its `body`. */
+#define CASE(NAME, name, payload)                                                                  \
+    case WIRE_MESSAGE_##NAME: {                                                                    \
+        struct wire_##name##_body *body = (struct wire_##name##_body *)&message->name;             \
         (void)body;                                                                                \
         WIRE_##NAME##_FIELDS(F)                                                                    \
+        break;                                                                                     \
     }
-WIRE_MESSAGES(M)
-#undef M
-#undef F
 
-#define F(kind, field) body->field = read_##kind(in);
-#define M(NAME, name, payload)                                                                     \
-    static void decode_##name(struct wire_reader *in, struct wire_##name##_body *body)                    \
-    {                                                                                              \
-        (void)in;                                                                                  \
-        (void)body;                                                                                \
-        WIRE_##NAME##_FIELDS(F)                                                                    \
-    }
-WIRE_MESSAGES(M)
-#undef M
+/* The sender and the fields of the type. */
+static void code_message(struct wire_codec codec, struct wire_message *message)
+{
+    struct wire_sender *sender = &message->sender;
+    wire_code_u64(codec, &sender->cluster);
+    wire_code_u32(codec, &sender->group);
+    WIRE_CODE_UINT(codec, sender->role, WIRE_ROLE_COUNT - 1);
+    code_replica(codec, &sender->replica);
+    wire_code_birth(codec, &sender->birth);
+    wire_code_u64(codec, &sender->start);
+    switch (message->type) {
+#define F(kind, field) code_##kind(codec, &body->field);
+        WIRE_MESSAGES(CASE)
 #undef F
-
-#define F(kind, field)                                                                             \
-    add(text, " " #field "=");                                                                     \
-    print_##kind(text, body->field);
-#define M(NAME, name, payload)                                                                     \
-    static void print_body_##name(struct text *text, const struct wire_##name##_body *body)               \
-    {                                                                                              \
-        (void)text;                                                                                \
-        (void)body;                                                                                \
-        WIRE_##NAME##_FIELDS(F)                                                                    \
+    default:
+        break;
     }
-WIRE_MESSAGES(M)
-#undef M
-#undef F
+}
 
 static uint32_t value_count(enum wire_type type)
 {
@@ -248,36 +222,9 @@ void wire_message_encode(const struct wire_message *message, struct wire_writer 
     wire_write_array(out, HEAD_FIELDS + value_count(message->type) + (message->sender.stamp != 0));
     wire_write_uint(out, message->type);
     wire_write_uint(out, WIRE_FORMAT);
-    wire_write_uint(out, message->sender.cluster);
-    wire_write_uint(out, message->sender.group);
-    wire_write_uint(out, message->sender.role);
-    wire_write_uint(out, message->sender.replica);
-    wire_write_uint(out, message->sender.birth.generation);
-    wire_write_uint(out, message->sender.birth.nonce);
-    wire_write_uint(out, message->sender.start);
-    switch (message->type) {
-#define M(NAME, name, payload)                                                                     \
-    case WIRE_MESSAGE_##NAME:                                                                      \
-        encode_##name(out, &message->name);                                                        \
-        break;
-        WIRE_MESSAGES(M)
-#undef M
-    default:
-        break;
-    }
+    code_message(wire_writing(out), (struct wire_message *)message);
     if (message->sender.stamp != 0)
         wire_write_uint(out, message->sender.stamp);
-}
-
-static void decode_sender(struct wire_reader *in, struct wire_sender *sender)
-{
-    sender->cluster = wire_read_uint(in, UINT64_MAX);
-    sender->group = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    sender->role = (enum wire_role)wire_read_uint(in, WIRE_ROLE_COUNT - 1);
-    sender->replica = (wire_replica)wire_read_uint(in, UINT8_MAX);
-    sender->birth.generation = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    sender->birth.nonce = wire_read_uint(in, UINT64_MAX);
-    sender->start = wire_read_uint(in, UINT64_MAX);
 }
 
 /* The first of the `count` values behind the fields, if that is a number. The others are a later version's. */
@@ -299,17 +246,7 @@ enum wire_error wire_message_decode(struct span head, struct wire_message *messa
     if (in.bad || read.type == WIRE_MESSAGE_NONE || format != WIRE_FORMAT ||
         values < HEAD_FIELDS + value_count(read.type))
         return WIRE_MALFORMED;
-    decode_sender(&in, &read.sender);
-    switch (read.type) {
-#define M(NAME, name, payload)                                                                     \
-    case WIRE_MESSAGE_##NAME:                                                                      \
-        decode_##name(&in, &read.name);                                                            \
-        break;
-        WIRE_MESSAGES(M)
-#undef M
-    default:
-        break;
-    }
+    code_message(wire_reading(&in), &read);
     read.sender.stamp = decode_stamp(&in, values - HEAD_FIELDS - value_count(read.type));
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
@@ -324,12 +261,11 @@ char *wire_message_print(const struct wire_message *message, char *out, size_t s
     out[0] = '\0';
     add(&text, "%s", wire_type_text(message->type));
     switch (message->type) {
-#define M(NAME, name, payload)                                                                     \
-    case WIRE_MESSAGE_##NAME:                                                                      \
-        print_body_##name(&text, &message->name);                                                  \
-        break;
-        WIRE_MESSAGES(M)
-#undef M
+#define F(kind, field)                                                                             \
+    add(&text, " " #field "=");                                                                    \
+    print_##kind(&text, body->field);
+        WIRE_MESSAGES(CASE)
+#undef F
     default:
         break;
     }

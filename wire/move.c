@@ -1,15 +1,6 @@
 #include "wire/move.h"
 
-#include "wire/kv.h"
-
-enum {
-    BOOKMARK_VALUES = 5,
-    TALLY_VALUES = 3,
-    SHARE_VALUES = 19,
-    MOVE_VALUES = 10,
-    PAIR_VALUES = 4,
-    PAGE_VALUES = 5,
-};
+#include "wire/codec.h"
 
 /* Sums and differences of log times stay within 63 bits. */
 #define TIME_MS_MAX (UINT64_MAX / 8)
@@ -33,109 +24,66 @@ void wire_cursor_set(struct wire_cursor *self, struct span key)
         memcpy(self->bytes, key.data, key.size);
 }
 
-static uint64_t read_number(struct wire_reader *in)
+static void code_cursor(struct wire_codec codec, struct wire_cursor *self)
 {
-    return wire_read_uint(in, UINT64_MAX);
+    struct span key = wire_cursor_key(self);
+    wire_code_bin(codec, &key, WIRE_KEY_BYTES_MAX);
+    if (codec.reads)
+        wire_cursor_set(self, key);
 }
 
-static void write_tally(const struct wire_tally *self, struct wire_writer *out)
+static void code_tally(struct wire_codec codec, struct wire_tally *self)
 {
-    wire_write_array(out, TALLY_VALUES);
-    wire_write_uint(out, self->records);
-    wire_write_uint(out, self->bytes);
-    wire_write_uint(out, self->expiring);
+    wire_code_array(codec, 3);
+    wire_code_u64(codec, &self->records);
+    wire_code_u64(codec, &self->bytes);
+    wire_code_u64(codec, &self->expiring);
 }
 
-static void read_tally(struct wire_reader *in, struct wire_tally *self)
+static void code_bookmark(struct wire_codec codec, struct wire_bookmark *self)
 {
-    wire_read_array_of(in, TALLY_VALUES);
-    self->records = read_number(in);
-    self->bytes = read_number(in);
-    self->expiring = read_number(in);
-}
-
-static void write_bookmark(const struct wire_bookmark *self, struct wire_writer *out)
-{
-    wire_write_array(out, BOOKMARK_VALUES);
-    wire_write_bin(out, wire_cursor_key(&self->walked));
-    wire_write_bool(out, self->has_walked);
-    wire_write_uint(out, self->round);
-    wire_write_bool(out, self->is_amid_round);
-    wire_write_bin(out, wire_cursor_key(&self->noted));
-}
-
-static void read_bookmark(struct wire_reader *in, struct wire_bookmark *self)
-{
-    wire_read_array_of(in, BOOKMARK_VALUES);
-    wire_cursor_set(&self->walked, wire_read_bin(in, WIRE_KEY_BYTES_MAX));
-    self->has_walked = wire_read_bool(in);
-    self->round = read_number(in);
-    self->is_amid_round = wire_read_bool(in);
-    wire_cursor_set(&self->noted, wire_read_bin(in, WIRE_KEY_BYTES_MAX));
+    wire_code_array(codec, 5);
+    code_cursor(codec, &self->walked);
+    wire_code_bool(codec, &self->has_walked);
+    wire_code_u64(codec, &self->round);
+    wire_code_bool(codec, &self->is_amid_round);
+    code_cursor(codec, &self->noted);
 }
 
 /* --- shares ----------------------------------------------------------------------------------- */
 
-void wire_share_write(const struct wire_share *self, struct wire_writer *out)
+static void code_share(struct wire_codec codec, struct wire_share *self)
 {
-    wire_write_array(out, SHARE_VALUES);
-    wire_slots_write(&self->owned, out);
-    wire_write_bool(out, self->tags);
-    write_tally(&self->foreign, out);
-    wire_write_uint(out, self->id);
-    wire_write_uint(out, self->phase);
-    wire_write_uint(out, self->other);
-    wire_slots_write(&self->moving, out);
-    wire_write_uint(out, self->round);
-    wire_write_uint(out, self->noted_keys);
-    wire_write_uint(out, self->noted_bytes);
-    wire_write_uint(out, self->version);
-    wire_write_uint(out, self->time_ms);
-    wire_write_uint(out, self->copies);
-    write_bookmark(&self->bookmark, out);
-    wire_write_uint(out, self->read_bytes);
-    wire_write_uint(out, self->total_bytes);
-    wire_write_uint(out, self->open_deals);
-    wire_write_uint(out, self->kept_ms);
-    wire_write_uint(out, self->wait_ms);
+    uint32_t later = wire_code_open_array(codec, 19);
+    wire_code_slots(codec, &self->owned);
+    wire_code_bool(codec, &self->tags);
+    code_tally(codec, &self->foreign);
+    wire_code_u64(codec, &self->id);
+    WIRE_CODE_UINT(codec, self->phase, WIRE_PHASE_COUNT - 1);
+    WIRE_CODE_UINT(codec, self->other, WIRE_PARTITION_COUNT_MAX - 1);
+    wire_code_slots(codec, &self->moving);
+    wire_code_u64(codec, &self->round);
+    wire_code_u64(codec, &self->noted_keys);
+    wire_code_u64(codec, &self->noted_bytes);
+    wire_code_u64(codec, &self->version);
+    WIRE_CODE_UINT(codec, self->time_ms, TIME_MS_MAX);
+    wire_code_u64(codec, &self->copies);
+    code_bookmark(codec, &self->bookmark);
+    wire_code_u64(codec, &self->read_bytes);
+    wire_code_u64(codec, &self->total_bytes);
+    wire_code_u64(codec, &self->open_deals);
+    WIRE_CODE_UINT(codec, self->kept_ms, TIME_MS_MAX);
+    WIRE_CODE_UINT(codec, self->wait_ms, TIME_MS_MAX);
+    wire_code_skip(codec, later);
 }
+
+WIRE_ENCODER(wire_share_write, wire_share, code_share)
+WIRE_DECODER(wire_share_decode, wire_share, code_share)
 
 void wire_share_read(struct wire_reader *in, struct wire_share *self)
 {
-    uint32_t values = wire_read_array(in);
-    in->bad |= values < SHARE_VALUES;
-    wire_slots_read(in, &self->owned);
-    self->tags = wire_read_bool(in);
-    read_tally(in, &self->foreign);
-    self->id = read_number(in);
-    self->phase = (enum wire_move_phase)wire_read_uint(in, WIRE_PHASE_COUNT - 1);
-    self->other = (uint32_t)wire_read_uint(in, WIRE_PARTITION_COUNT_MAX - 1);
-    wire_slots_read(in, &self->moving);
-    self->round = read_number(in);
-    self->noted_keys = read_number(in);
-    self->noted_bytes = read_number(in);
-    self->version = read_number(in);
-    self->time_ms = wire_read_uint(in, TIME_MS_MAX);
-    self->copies = read_number(in);
-    read_bookmark(in, &self->bookmark);
-    self->read_bytes = read_number(in);
-    self->total_bytes = read_number(in);
-    self->open_deals = read_number(in);
-    self->kept_ms = wire_read_uint(in, TIME_MS_MAX);
-    self->wait_ms = wire_read_uint(in, TIME_MS_MAX);
-    if (!in->bad)
-        wire_read_skip(in, values - SHARE_VALUES); /* of a later version */
-}
-
-enum wire_error wire_share_decode(struct span bytes, struct wire_share *share)
-{
-    struct wire_reader in = wire_reader_of(bytes);
-    struct wire_share read;
-    wire_share_read(&in, &read);
-    if (wire_read_end(&in) != WIRE_OK)
-        return WIRE_MALFORMED;
-    *share = read;
-    return WIRE_OK;
+    *self = (struct wire_share){0};
+    code_share(wire_reading(in), self);
 }
 
 /* --- MOVE ------------------------------------------------------------------------------------- */
@@ -145,150 +93,96 @@ static bool names_slots(enum wire_move_step step)
     return step == WIRE_MOVE_OFFER || step == WIRE_MOVE_TAKE;
 }
 
-void wire_move_encode(const struct wire_move *move, struct wire_writer *out)
+static void code_move(struct wire_codec codec, struct wire_move *move)
 {
-    wire_write_array(out, MOVE_VALUES);
-    wire_write_uint(out, move->step);
-    wire_write_uint(out, move->id);
-    wire_write_uint(out, move->other);
-    if (names_slots(move->step))
-        wire_slots_write(&move->slots, out);
-    else
-        wire_write_nil(out);
-    wire_write_bool(out, move->tags);
-    wire_write_uint(out, move->round);
-    wire_write_uint(out, move->hold_ms);
-    write_tally(&move->copied, out);
-    wire_write_uint(out, move->version);
-    wire_write_uint(out, move->time_ms);
+    wire_code_array(codec, 10);
+    WIRE_CODE_UINT(codec, move->step, WIRE_MOVE_STEPS - 1);
+    wire_code_u64(codec, &move->id);
+    WIRE_CODE_UINT(codec, move->other, WIRE_PARTITION_COUNT_MAX - 1);
+    if (wire_code_optional(codec, names_slots(move->step)))
+        wire_code_slots(codec, &move->slots);
+    wire_code_bool(codec, &move->tags);
+    wire_code_u64(codec, &move->round);
+    WIRE_CODE_UINT(codec, move->hold_ms, WIRE_HOLD_WRITES_MS_MAX);
+    code_tally(codec, &move->copied);
+    wire_code_u64(codec, &move->version);
+    WIRE_CODE_UINT(codec, move->time_ms, TIME_MS_MAX);
+    WIRE_EXPECT(codec, (move->id == 0) == (move->step == WIRE_MOVE_PURGE));
+    WIRE_EXPECT(codec, names_slots(move->step) == (wire_slots_count(&move->slots) > 0));
 }
 
-enum wire_error wire_move_decode(struct span bytes, struct wire_move *move)
-{
-    struct wire_reader in = wire_reader_of(bytes);
-    struct wire_move read = {0};
-    wire_read_array_of(&in, MOVE_VALUES);
-    read.step = (enum wire_move_step)wire_read_uint(&in, WIRE_MOVE_STEPS - 1);
-    read.id = read_number(&in);
-    read.other = (uint32_t)wire_read_uint(&in, WIRE_PARTITION_COUNT_MAX - 1);
-    if (!wire_read_nil(&in))
-        wire_slots_read(&in, &read.slots);
-    read.tags = wire_read_bool(&in);
-    read.round = read_number(&in);
-    read.hold_ms = wire_read_uint(&in, WIRE_HOLD_WRITES_MS_MAX);
-    read_tally(&in, &read.copied);
-    read.version = read_number(&in);
-    read.time_ms = wire_read_uint(&in, TIME_MS_MAX);
-    if (wire_read_end(&in) != WIRE_OK || (read.id == 0) != (read.step == WIRE_MOVE_PURGE) ||
-        names_slots(read.step) != (wire_slots_count(&read.slots) > 0))
-        return WIRE_MALFORMED;
-    *move = read;
-    return WIRE_OK;
-}
+WIRE_ENCODER(wire_move_encode, wire_move, code_move)
+WIRE_DECODER(wire_move_decode, wire_move, code_move)
 
 /* --- pages ------------------------------------------------------------------------------------ */
 
-void wire_moved_pair_add(const struct wire_moved_pair *pair, struct wire_writer *pairs)
+static void code_pair(struct wire_codec codec, struct wire_moved_pair *pair)
 {
-    wire_write_array(pairs, PAIR_VALUES);
-    wire_write_bin(pairs, pair->key);
-    if (pair->is_there)
-        wire_write_bin(pairs, pair->value);
-    else
-        wire_write_nil(pairs);
-    wire_write_uint(pairs, pair->version);
-    wire_write_uint(pairs, pair->expiry);
+    wire_code_array(codec, 4);
+    wire_code_key(codec, &pair->key);
+    wire_code_optional_value(codec, &pair->is_there, &pair->value);
+    wire_code_u64(codec, &pair->version);
+    WIRE_CODE_UINT(codec, pair->expiry, TIME_MS_MAX);
 }
 
-bool wire_moved_pair_next(struct wire_reader *pairs, struct wire_moved_pair *pair)
-{
-    if (!wire_read_more(pairs))
-        return false;
-    *pair = (struct wire_moved_pair){0};
-    wire_read_array_of(pairs, PAIR_VALUES);
-    pair->key = wire_read_bin(pairs, WIRE_KEY_BYTES_MAX);
-    pair->is_there = !wire_read_nil(pairs);
-    if (pair->is_there)
-        pair->value = wire_read_bin(pairs, (size_t)WIRE_VALUE_BYTES_MAX);
-    pair->version = read_number(pairs);
-    pair->expiry = wire_read_uint(pairs, TIME_MS_MAX);
-    pairs->bad |= !wire_kv_key_ok(pair->key);
-    return !pairs->bad;
-}
+WIRE_ENCODER(wire_moved_pair_add, wire_moved_pair, code_pair)
+WIRE_ITERATOR(wire_moved_pair_next, wire_moved_pair, code_pair)
 
-static void write_page(const struct wire_page *self, struct wire_writer *out)
+static bool are_pairs(struct span bytes)
 {
-    wire_write_array(out, PAGE_VALUES);
-    write_bookmark(&self->behind, out);
-    wire_write_uint(out, self->time_ms);
-    wire_write_uint(out, self->read_bytes);
-    wire_write_uint(out, self->total_bytes);
-    wire_write_bin(out, self->pairs);
-}
-
-static void read_page(struct wire_reader *in, struct wire_page *self)
-{
+    struct wire_reader pairs = wire_reader_of(bytes);
     struct wire_moved_pair pair;
-    wire_read_array_of(in, PAGE_VALUES);
-    read_bookmark(in, &self->behind);
-    self->time_ms = wire_read_uint(in, TIME_MS_MAX);
-    self->read_bytes = read_number(in);
-    self->total_bytes = read_number(in);
-    self->pairs = wire_read_bin(in, WIRE_CHECK_BYTES_MAX);
-    struct wire_reader pairs = wire_reader_of(self->pairs);
     while (wire_moved_pair_next(&pairs, &pair))
         continue;
-    in->bad |= wire_read_end(&pairs) != WIRE_OK;
+    return wire_read_end(&pairs) == WIRE_OK;
 }
 
-void wire_page_ask_encode(const struct wire_page_ask *ask, struct wire_writer *out)
+static void code_page(struct wire_codec codec, struct wire_page *self)
 {
-    wire_write_array(out, 3);
-    wire_write_uint(out, ask->id);
-    wire_write_uint(out, ask->read_bytes);
-    write_bookmark(&ask->bookmark, out);
+    wire_code_array(codec, 5);
+    code_bookmark(codec, &self->behind);
+    WIRE_CODE_UINT(codec, self->time_ms, TIME_MS_MAX);
+    wire_code_u64(codec, &self->read_bytes);
+    wire_code_u64(codec, &self->total_bytes);
+    wire_code_bin(codec, &self->pairs, WIRE_CHECK_BYTES_MAX);
+    WIRE_EXPECT(codec, are_pairs(self->pairs));
 }
 
-enum wire_error wire_page_ask_decode(struct span bytes, struct wire_page_ask *ask)
+static void code_ask(struct wire_codec codec, struct wire_page_ask *ask)
 {
-    struct wire_reader in = wire_reader_of(bytes);
-    wire_read_array_of(&in, 3);
-    ask->id = read_number(&in);
-    ask->read_bytes = read_number(&in);
-    read_bookmark(&in, &ask->bookmark);
-    return wire_read_end(&in);
+    wire_code_array(codec, 3);
+    wire_code_u64(codec, &ask->id);
+    wire_code_u64(codec, &ask->read_bytes);
+    code_bookmark(codec, &ask->bookmark);
 }
+
+WIRE_ENCODER(wire_page_ask_encode, wire_page_ask, code_ask)
+WIRE_DECODER(wire_page_ask_decode, wire_page_ask, code_ask)
 
 void wire_page_answer_encode(const struct wire_share *share, const struct wire_page *page,
                              struct wire_writer *out)
 {
     wire_share_write(share, out);
-    write_page(page, out);
+    code_page(wire_writing(out), (struct wire_page *)page);
 }
 
 enum wire_error wire_page_answer_decode(struct span bytes, struct wire_share *share,
                                         struct wire_page *page)
 {
     struct wire_reader in = wire_reader_of(bytes);
+    *page = (struct wire_page){0};
     wire_share_read(&in, share);
-    read_page(&in, page);
+    code_page(wire_reading(&in), page);
     return wire_read_end(&in);
 }
 
-void wire_copy_encode(const struct wire_copy *copy, struct wire_writer *out)
+static void code_copy(struct wire_codec codec, struct wire_copy *copy)
 {
-    wire_write_array(out, 3);
-    wire_write_uint(out, copy->id);
-    wire_write_uint(out, copy->copies);
-    write_page(&copy->page, out);
+    wire_code_array(codec, 3);
+    wire_code_u64(codec, &copy->id);
+    wire_code_u64(codec, &copy->copies);
+    code_page(codec, &copy->page);
 }
 
-enum wire_error wire_copy_decode(struct span bytes, struct wire_copy *copy)
-{
-    struct wire_reader in = wire_reader_of(bytes);
-    wire_read_array_of(&in, 3);
-    copy->id = read_number(&in);
-    copy->copies = read_number(&in);
-    read_page(&in, &copy->page);
-    return wire_read_end(&in);
-}
+WIRE_ENCODER(wire_copy_encode, wire_copy, code_copy)
+WIRE_DECODER(wire_copy_decode, wire_copy, code_copy)

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "wire/address.h"
+#include "wire/codec.h"
 
 enum {
     MOVE_VALUES = 5,   /* op, group, replica, api, p2p */
@@ -60,44 +61,20 @@ void wire_seats_put(struct wire_seats *self, const struct wire_seat *seat)
 
 /* --- the list --------------------------------------------------------------------------------- */
 
+static void code_seat(struct wire_codec codec, struct wire_seat *seat)
+{
+    wire_code_u32(codec, &seat->group);
+    WIRE_CODE_UINT(codec, seat->replica, WIRE_REPLICA_COUNT_MAX - 1);
+    wire_code_u32(codec, &seat->number);
+    wire_code_address(codec, seat->api);
+    wire_code_address(codec, seat->p2p);
+    wire_code_address(codec, seat->founded);
+}
+
 static void write_seats(const struct wire_seats *self, struct wire_writer *out)
 {
-    for (uint32_t i = 0; i < self->count; i++) {
-        const struct wire_seat *seat = &self->seats[i];
-        wire_write_uint(out, seat->group);
-        wire_write_uint(out, seat->replica);
-        wire_write_uint(out, seat->number);
-        wire_write_bin(out, span_text(seat->api));
-        wire_write_bin(out, span_text(seat->p2p));
-        wire_write_bin(out, span_text(seat->founded));
-    }
-}
-
-/* An address as wire/address.h takes it, or none. */
-static void read_address(struct wire_reader *in, char address[WIRE_ADDRESS_TEXT_MAX])
-{
-    struct wire_address parsed;
-    const char *problem;
-    char text[WIRE_ADDRESS_TEXT_MAX] = {0};
-    struct span bytes = wire_read_bin(in, WIRE_ADDRESS_TEXT_MAX - 1);
-    if (bytes.size == 0)
-        return;
-    memcpy(text, bytes.data, bytes.size);
-    if (strlen(text) != bytes.size || wire_address_parse(text, &parsed, &problem) != WIRE_OK)
-        in->bad = true;
-    else
-        memcpy(address, text, WIRE_ADDRESS_TEXT_MAX);
-}
-
-static struct wire_seat read_seat(struct wire_reader *in)
-{
-    struct wire_seat seat = {.group = (uint32_t)wire_read_uint(in, UINT32_MAX)};
-    seat.replica = (wire_replica)wire_read_uint(in, WIRE_REPLICA_COUNT_MAX - 1);
-    seat.number = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    read_address(in, seat.api);
-    read_address(in, seat.p2p);
-    read_address(in, seat.founded);
-    return seat;
+    for (uint32_t i = 0; i < self->count; i++)
+        code_seat(wire_writing(out), &self->seats[i]);
 }
 
 /* Seats have to come in order, each once. */
@@ -105,7 +82,8 @@ static bool read_seats(struct wire_reader *in, uint32_t count, struct wire_seats
 {
     *self = (struct wire_seats){0};
     for (uint32_t i = 0; i < count && !in->bad; i++) {
-        struct wire_seat seat = read_seat(in);
+        struct wire_seat seat = {0};
+        code_seat(wire_reading(in), &seat);
         if (i > 0 && !is_before(&self->seats[i - 1], seat.group, seat.replica))
             in->bad = true;
         else if (!in->bad)
@@ -132,33 +110,29 @@ bool wire_seats_read(struct wire_reader *in, struct wire_seats *self)
 
 /* --- the calls -------------------------------------------------------------------------------- */
 
-void wire_seat_call_encode(const struct wire_seat_call *call, struct wire_writer *out)
+static void code_call(struct wire_codec codec, struct wire_seat_call *call)
 {
-    wire_write_array(out, call->op == WIRE_SEAT_MOVE ? MOVE_VALUES : LIST_VALUES);
-    wire_write_uint(out, call->op);
-    if (call->op != WIRE_SEAT_MOVE)
+    uint32_t values =
+        wire_code_any_array(codec, call->op == WIRE_SEAT_MOVE ? MOVE_VALUES : LIST_VALUES);
+    WIRE_CODE_UINT(codec, call->op, WIRE_SEAT_OPS - 1);
+    if (call->op != WIRE_SEAT_MOVE) {
+        WIRE_EXPECT(codec, call->op == WIRE_SEAT_LIST && values == LIST_VALUES);
         return;
-    wire_write_uint(out, call->seat.group);
-    wire_write_uint(out, call->seat.replica);
-    wire_write_bin(out, span_text(call->seat.api));
-    wire_write_bin(out, span_text(call->seat.p2p));
+    }
+    wire_code_u32(codec, &call->seat.group);
+    WIRE_CODE_UINT(codec, call->seat.replica, UINT8_MAX);
+    wire_code_address(codec, call->seat.api);
+    wire_code_address(codec, call->seat.p2p);
+    WIRE_EXPECT(codec, values == MOVE_VALUES && call->seat.api[0] != '\0');
 }
+
+WIRE_ENCODER(wire_seat_call_encode, wire_seat_call, code_call)
 
 enum wire_error wire_seat_call_decode(struct span bytes, struct wire_seat_call *call)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    uint32_t values = wire_read_array(&in);
-    *call =
-        (struct wire_seat_call){.op = (enum wire_seat_op)wire_read_uint(&in, WIRE_SEAT_OPS - 1)};
-    if (call->op == WIRE_SEAT_MOVE && values == MOVE_VALUES) {
-        call->seat.group = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-        call->seat.replica = (wire_replica)wire_read_uint(&in, UINT8_MAX);
-        read_address(&in, call->seat.api);
-        read_address(&in, call->seat.p2p);
-        in.bad = in.bad || call->seat.api[0] == '\0';
-    } else if (call->op != WIRE_SEAT_LIST || values != LIST_VALUES) {
-        in.bad = true;
-    }
+    *call = (struct wire_seat_call){0};
+    code_call(wire_reading(&in), call);
     if (wire_read_end(&in) == WIRE_OK)
         return WIRE_OK;
     *call = (struct wire_seat_call){0};

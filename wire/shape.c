@@ -2,11 +2,10 @@
 
 #include <stdlib.h>
 
+#include "wire/codec.h"
+
 enum {
     SHAPE_VALUES = 14,   /* as wire_shape_encode writes them */
-    CLAIM_VALUES = 4,    /* id, source, target, slots */
-    ERRAND_VALUES = 5,   /* claim, is wanted, is due, has tags, rate_mb */
-    ANSWER_VALUES = 4,   /* ANSWER, verdict, group, replica */
     RESHAPE_VALUES = 7,  /* op, orders, replicas, partitions, rate_mb, is fresh, seats */
     CLAIMING_VALUES = 4, /* op, cluster, partition, generation */
     MOVED_VALUES = 6,    /* those, id, is owned */
@@ -59,35 +58,16 @@ const char *wire_shape_address(const struct wire_shape *self, uint32_t partition
     return seat == NULL || seat->api[0] == '\0' ? NULL : seat->api;
 }
 
-/* An array of at least so many values. Returns how many more it has. */
-static uint32_t read_at_least(struct wire_reader *in, uint32_t count)
-{
-    uint32_t values = wire_read_array(in);
-    if (values < count)
-        in->bad = true;
-    return in->bad ? 0 : values - count;
-}
-
 /* --- claims ----------------------------------------------------------------------------------- */
 
-static void write_claim(const struct wire_claim *claim, struct wire_writer *out)
+static void code_claim(struct wire_codec codec, uint32_t partitions, struct wire_claim *claim)
 {
-    wire_write_array(out, CLAIM_VALUES);
-    wire_write_uint(out, claim->id);
-    wire_write_uint(out, claim->source);
-    wire_write_uint(out, claim->target);
-    wire_slots_write(&claim->slots, out);
-}
-
-static void read_claim(struct wire_reader *in, uint32_t partitions, struct wire_claim *claim)
-{
-    wire_read_array_of(in, CLAIM_VALUES);
-    claim->id = wire_read_uint(in, UINT64_MAX);
-    claim->source = (uint32_t)wire_read_uint(in, partitions - 1);
-    claim->target = (uint32_t)wire_read_uint(in, partitions - 1);
-    wire_slots_read(in, &claim->slots);
-    if (claim->id == 0 || claim->source == claim->target)
-        in->bad = true;
+    wire_code_array(codec, 4);
+    wire_code_u64(codec, &claim->id);
+    WIRE_CODE_UINT(codec, claim->source, partitions - 1);
+    WIRE_CODE_UINT(codec, claim->target, partitions - 1);
+    wire_code_slots(codec, &claim->slots);
+    WIRE_EXPECT(codec, claim->id != 0 && claim->source != claim->target);
 }
 
 static void read_claims(struct wire_reader *in, uint32_t partitions, struct wire_shape *self)
@@ -100,7 +80,7 @@ static void read_claims(struct wire_reader *in, uint32_t partitions, struct wire
     self->claims = wire_calloc(count, sizeof *self->claims);
     self->claim_count = count;
     for (uint32_t i = 0; i < count; i++)
-        read_claim(in, partitions, &self->claims[i]);
+        code_claim(wire_reading(in), partitions, &self->claims[i]);
 }
 
 /* --- the shape -------------------------------------------------------------------------------- */
@@ -143,7 +123,7 @@ void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
     wire_table_write(&self->goal, out);
     wire_write_array(out, self->claim_count);
     for (uint32_t i = 0; i < self->claim_count; i++)
-        write_claim(&self->claims[i], out);
+        code_claim(wire_writing(out), WIRE_PARTITION_COUNT_MAX, &self->claims[i]);
     wire_seats_encode(&self->seats, out);
     write_bygone(self, out);
     wire_writer_free(&map);
@@ -172,7 +152,7 @@ static uint32_t read_count(struct wire_reader *in, uint32_t max)
 bool wire_shape_read(struct wire_reader *in, struct wire_shape *self)
 {
     *self = (struct wire_shape){0};
-    uint32_t later = read_at_least(in, SHAPE_VALUES);
+    uint32_t later = wire_code_open_array(wire_reading(in), SHAPE_VALUES);
     uint32_t partitions = read_map(in, &self->map);
     self->orders = wire_read_uint(in, UINT64_MAX);
     self->founded_replicas = (uint8_t)read_count(in, WIRE_REPLICA_COUNT_MAX);
@@ -204,54 +184,40 @@ static uint32_t values_of(enum wire_shape_op op)
     return wire_shape_op_has_errand(op) ? CLAIMING_VALUES : 1;
 }
 
-void wire_shape_call_encode(const struct wire_shape_call *call, struct wire_writer *out)
+static void code_call(struct wire_codec codec, struct wire_shape_call *call)
 {
-    wire_write_array(out, values_of(call->op));
-    wire_write_uint(out, call->op);
+    uint32_t values = wire_code_any_array(codec, values_of(call->op));
+    WIRE_CODE_UINT(codec, call->op, WIRE_SHAPE_OPS - 1);
+    WIRE_EXPECT(codec, call->op >= WIRE_SHAPE_GET && values == values_of(call->op));
     if (call->op == WIRE_SHAPE_RESHAPE) {
-        wire_write_uint(out, call->orders);
-        wire_write_uint(out, call->replicas);
-        wire_write_uint(out, call->partitions);
-        wire_write_uint(out, call->rate_mb);
-        wire_write_bool(out, call->is_fresh);
-        wire_seats_encode(&call->seats, out);
+        wire_code_u64(codec, &call->orders);
+        WIRE_CODE_UINT(codec, call->replicas, UINT8_MAX);
+        wire_code_u32(codec, &call->partitions);
+        wire_code_u32(codec, &call->rate_mb);
+        wire_code_bool(codec, &call->is_fresh);
+        if (codec.reads)
+            wire_seats_read(codec.in, &call->seats);
+        else
+            wire_seats_encode(&call->seats, codec.out);
     }
     if (wire_shape_op_has_errand(call->op)) {
-        wire_write_uint(out, call->cluster);
-        wire_write_uint(out, call->partition);
-        wire_write_uint(out, call->generation);
+        wire_code_u64(codec, &call->cluster);
+        wire_code_u32(codec, &call->partition);
+        wire_code_u32(codec, &call->generation);
     }
     if (call->op == WIRE_SHAPE_MOVED) {
-        wire_write_uint(out, call->id);
-        wire_write_bool(out, call->is_owned);
+        wire_code_u64(codec, &call->id);
+        wire_code_bool(codec, &call->is_owned);
     }
 }
+
+WIRE_ENCODER(wire_shape_call_encode, wire_shape_call, code_call)
 
 enum wire_error wire_shape_call_decode(struct span bytes, struct wire_shape_call *call)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    uint32_t values = wire_read_array(&in);
-    *call =
-        (struct wire_shape_call){.op = (enum wire_shape_op)wire_read_uint(&in, WIRE_SHAPE_OPS - 1)};
-    if (call->op < WIRE_SHAPE_GET || values != values_of(call->op))
-        in.bad = true;
-    if (call->op == WIRE_SHAPE_RESHAPE) {
-        call->orders = wire_read_uint(&in, UINT64_MAX);
-        call->replicas = (uint8_t)wire_read_uint(&in, UINT8_MAX);
-        call->partitions = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-        call->rate_mb = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-        call->is_fresh = wire_read_bool(&in);
-        wire_seats_read(&in, &call->seats);
-    }
-    if (wire_shape_op_has_errand(call->op)) {
-        call->cluster = wire_read_uint(&in, UINT64_MAX);
-        call->partition = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-        call->generation = (uint32_t)wire_read_uint(&in, UINT32_MAX);
-    }
-    if (call->op == WIRE_SHAPE_MOVED) {
-        call->id = wire_read_uint(&in, UINT64_MAX);
-        call->is_owned = wire_read_bool(&in);
-    }
+    *call = (struct wire_shape_call){0};
+    code_call(wire_reading(&in), call);
     if (wire_read_end(&in) == WIRE_OK)
         return WIRE_OK;
     wire_shape_call_free(call);
@@ -277,32 +243,20 @@ enum wire_shape_op wire_shape_op_of(struct span bytes)
 /* --- answers ---------------------------------------------------------------------------------- */
 
 /* True: a shape or an errand is to follow. */
-static bool write_answer(const struct wire_shape_answer *answer, struct wire_writer *out)
+static bool code_answer(struct wire_codec codec, struct wire_shape_answer *answer)
 {
-    wire_write_array(out, ANSWER_VALUES);
-    wire_write_uint(out, WIRE_SHAPE_ANSWER);
-    wire_write_uint(out, answer->verdict);
-    wire_write_uint(out, answer->group);
-    wire_write_uint(out, answer->replica);
+    wire_code_array(codec, 4);
+    wire_code_tag(codec, WIRE_SHAPE_ANSWER);
+    WIRE_CODE_UINT(codec, answer->verdict, WIRE_SHAPE_VERDICTS - 1);
+    wire_code_u32(codec, &answer->group);
+    WIRE_CODE_UINT(codec, answer->replica, UINT8_MAX);
     return answer->verdict != WIRE_SHAPE_NOT_FOUNDED;
-}
-
-/* Likewise. */
-static bool read_answer(struct wire_reader *in, struct wire_shape_answer *answer)
-{
-    wire_read_array_of(in, ANSWER_VALUES);
-    if (wire_read_uint(in, WIRE_SHAPE_ANSWER) != WIRE_SHAPE_ANSWER)
-        in->bad = true;
-    answer->verdict = (enum wire_shape_verdict)wire_read_uint(in, WIRE_SHAPE_VERDICTS - 1);
-    answer->group = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    answer->replica = (wire_replica)wire_read_uint(in, UINT8_MAX);
-    return !in->bad && answer->verdict != WIRE_SHAPE_NOT_FOUNDED;
 }
 
 void wire_shape_answer_encode(const struct wire_shape_answer *answer,
                               const struct wire_shape *shape, struct wire_writer *out)
 {
-    if (write_answer(answer, out))
+    if (code_answer(wire_writing(out), (struct wire_shape_answer *)answer))
         wire_shape_encode(shape, out);
 }
 
@@ -310,9 +264,9 @@ enum wire_error wire_shape_answer_decode(struct span bytes, struct wire_shape_an
                                          struct wire_shape *shape)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    struct wire_shape_answer said;
+    struct wire_shape_answer said = {0};
     struct wire_shape read = {0};
-    if (read_answer(&in, &said))
+    if (code_answer(wire_reading(&in), &said))
         wire_shape_read(&in, &read);
     if (wire_read_end(&in) != WIRE_OK) {
         wire_shape_free(&read);
@@ -323,42 +277,33 @@ enum wire_error wire_shape_answer_decode(struct span bytes, struct wire_shape_an
     return WIRE_OK;
 }
 
+static void code_errand(struct wire_codec codec, struct wire_errand *errand)
+{
+    uint32_t later = wire_code_open_array(codec, 5);
+    if (wire_code_optional(codec, errand->claim.id != 0))
+        code_claim(codec, WIRE_PARTITION_COUNT_MAX, &errand->claim);
+    wire_code_bool(codec, &errand->is_wanted);
+    wire_code_bool(codec, &errand->is_due);
+    wire_code_bool(codec, &errand->has_tags);
+    wire_code_u32(codec, &errand->rate_mb);
+    wire_code_skip(codec, later);
+}
+
 void wire_errand_answer_encode(const struct wire_shape_answer *answer,
                                const struct wire_errand *errand, struct wire_writer *out)
 {
-    if (!write_answer(answer, out))
-        return;
-    wire_write_array(out, ERRAND_VALUES);
-    if (errand->claim.id == 0)
-        wire_write_nil(out);
-    else
-        write_claim(&errand->claim, out);
-    wire_write_bool(out, errand->is_wanted);
-    wire_write_bool(out, errand->is_due);
-    wire_write_bool(out, errand->has_tags);
-    wire_write_uint(out, errand->rate_mb);
-}
-
-static void read_errand(struct wire_reader *in, struct wire_errand *errand)
-{
-    uint32_t later = read_at_least(in, ERRAND_VALUES);
-    if (!wire_read_nil(in))
-        read_claim(in, WIRE_PARTITION_COUNT_MAX, &errand->claim);
-    errand->is_wanted = wire_read_bool(in);
-    errand->is_due = wire_read_bool(in);
-    errand->has_tags = wire_read_bool(in);
-    errand->rate_mb = (uint32_t)wire_read_uint(in, UINT32_MAX);
-    wire_read_skip(in, later);
+    if (code_answer(wire_writing(out), (struct wire_shape_answer *)answer))
+        code_errand(wire_writing(out), (struct wire_errand *)errand);
 }
 
 enum wire_error wire_errand_answer_decode(struct span bytes, struct wire_shape_answer *answer,
                                           struct wire_errand *errand)
 {
     struct wire_reader in = wire_reader_of(bytes);
-    struct wire_shape_answer said;
+    struct wire_shape_answer said = {0};
     struct wire_errand read = {0};
-    if (read_answer(&in, &said))
-        read_errand(&in, &read);
+    if (code_answer(wire_reading(&in), &said))
+        code_errand(wire_reading(&in), &read);
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
     *answer = said;

@@ -107,9 +107,9 @@ void wire_progress_encode(const struct wire_progress *progress, struct wire_writ
 /* The cursor points into the reader's bytes. */
 struct wire_progress wire_progress_read(struct wire_reader *in);
 
-/* Appends the whole call, as wire_kv_call_decode takes it. */
-void wire_question_encode(const struct wire_question *question, struct wire_writer *out);
-/* Of the body of that call. WIRE_OK or WIRE_MALFORMED; spans point into bytes. */
+/* The body of a WATCH; wire_question_encode (wire/kv.h) makes the whole call. */
+void wire_question_write(const struct wire_question *question, struct wire_writer *out);
+/* Of that body. WIRE_OK or WIRE_MALFORMED; spans point into bytes. */
 enum wire_error wire_question_decode(struct span bytes, struct wire_question *question);
 
 /* An answer is written event by event, and then ended. */
