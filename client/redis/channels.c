@@ -156,7 +156,7 @@ static void send_to_all(struct channels *self, const struct roster_name *name, b
     TAILQ_FOREACH(seat, &name->seats, of_name)
     {
         struct session *to = seat->member->session;
-        const struct resp_answer answer = {.out = &self->room, .is_3 = to->is_3};
+        const struct resp_answer answer = {.out = &self->room, .is_3 = to->chosen.is_3};
         wire_writer_clear(&self->room);
         resp_write_push(&answer, is_pattern ? 4 : 3);
         resp_write_text(&answer, is_pattern ? "pmessage" : "message");

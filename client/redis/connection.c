@@ -26,7 +26,7 @@ struct connection *connection_new(struct wire_port *port, int file, const struct
     self->session.began = self->session.now = now;
     wire_port_name(file, getpeername, self->session.address, SESSION_ADDRESS_BYTES);
     wire_port_name(file, getsockname, self->session.own_address, SESSION_ADDRESS_BYTES);
-    self->reader.is_stranger = !self->session.is_known;
+    self->reader.is_stranger = !self->session.chosen.is_known;
     TAILQ_INIT(&self->jobs);
     return self;
 }

@@ -6,8 +6,6 @@
 
 #define KIND_NAME_BYTES 16
 
-struct session;
-
 enum kind_flag {
     KIND_WRITES = 1,    /* it may change its keys */
     KIND_ONCE = 2,      /* all of its keys at once, or none */
@@ -35,10 +33,8 @@ struct kind {
     /* On pairs: sets what the store is to be asked (run_pair()->ask), if one call does it all.
      * False: none does. */
     bool (*ask)(const struct run *run);
-    void (*run)(const struct run *run); /* on pairs: what it does to them, and its answer */
-    /* Without keys: what it answers at once. */
-    void (*talk)(struct session *session, const struct statement *said,
-                 const struct resp_answer *answer);
+    void (*run)(const struct run *run);  /* on pairs: what it does to them, and its answer */
+    void (*talk)(const struct run *run); /* without keys: what it answers at once */
 };
 
 struct kinds {

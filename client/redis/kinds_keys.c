@@ -168,8 +168,7 @@ static bool take_expire_options(const struct run *run, struct expire_options *op
         return false;
     }
     if (problem != NULL && run->answer != NULL)
-        resp_write_error(run->answer, problem, (int)(strange.size < 64 ? strange.size : 64),
-                         (const char *)strange.data);
+        resp_write_error(run->answer, problem, RESP_SHOWN(strange, 64));
     return problem == NULL;
 }
 

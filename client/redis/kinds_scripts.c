@@ -1,43 +1,37 @@
 /* The commands for scripts. Their functions run in the process for scripts (script_child.h), but
  * for what SCRIPT tells of the texts that are kept here. */
-#include "client/redis/kinds_inside.h"
 #include "client/redis/script.h"
 #include "client/redis/talk_inside.h"
 
-static void say_exists(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static void say_exists(const struct run *run)
 {
-    resp_write_array(answer, said->count - 2);
-    for (size_t i = 2; i < said->count; i++)
-        resp_write_number(answer, script_texts_has(session->host->scripts, said->words[i]));
+    resp_write_array(run->answer, run->said->count - 2);
+    for (size_t i = 2; i < run->said->count; i++)
+        resp_write_number(run->answer,
+                          script_texts_has(run->session->host->scripts, run_word(run, i)));
 }
 
-static void flush(struct session *session, const struct statement *said,
-                  const struct resp_answer *answer)
+static void flush(const struct run *run)
 {
-    bool is_right =
-        said->count == 2 || (said->count == 3 && (kind_word_is(said->words[2], "SYNC") ||
-                                                  kind_word_is(said->words[2], "ASYNC")));
+    bool is_right = run->said->count == 2 ||
+                    (run->said->count == 3 && (kind_word_is(run_word(run, 2), "SYNC") ||
+                                               kind_word_is(run_word(run, 2), "ASYNC")));
     if (!is_right) {
-        resp_write_error(answer, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
+        resp_write_error(run->answer, "ERR SCRIPT FLUSH only support SYNC|ASYNC option");
         return;
     }
-    script_texts_clear(session->host->scripts);
-    resp_write_simple(answer, "OK");
+    script_texts_clear(run->session->host->scripts);
+    run_answer_ok(run);
 }
 
 /* One that takes too long is ended without being asked. */
-static void refuse_to_kill(struct session *session, const struct statement *said,
-                           const struct resp_answer *answer)
+static void refuse_to_kill(const struct run *run)
 {
-    (void)session;
-    (void)said;
-    resp_write_error(answer, "NOTBUSY No scripts in execution right now.");
+    resp_write_error(run->answer, "NOTBUSY No scripts in execution right now.");
 }
 
 /* LOAD with a script does not come here: it is work (script_texts_loads). */
-static void talk_script(struct session *session, const struct statement *said,
-                        const struct resp_answer *answer)
+static void talk_script(const struct run *run)
 {
     static const struct branch all[] = {
         {"exists", -3, " <sha1> [<sha1> ...]", "Returns whether EVALSHA knows the scripts.",
@@ -48,7 +42,7 @@ static void talk_script(struct session *session, const struct statement *said,
         {"load", 3, " <script>", "Takes a script for EVALSHA, and returns its SHA-1.",
          refuse_to_kill},
     };
-    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+    talk_branch(run, all, sizeof all / sizeof all[0]);
 }
 
 /* Any key may be read or written, and all that happens, happens at once. */

@@ -82,7 +82,7 @@ static bool take_command(struct loop *self, struct connection *connection)
         return false;
     session->now = self->now;
     session->unix_ms = self->unix_ms;
-    const struct resp_answer answer = {.out = &self->answer, .is_3 = session->is_3};
+    const struct resp_answer answer = {.out = &self->answer, .is_3 = session->chosen.is_3};
     wire_writer_clear(&self->answer);
     struct work *work = session_take(session, kind, &connection->reader, &answer);
     if (session->awaits_watch) {
@@ -93,7 +93,7 @@ static bool take_command(struct loop *self, struct connection *connection)
     self->host->commands++;
     tell_of(self, session);
     connection->ends |= session->ends;
-    connection->reader.is_stranger = !session->is_known;
+    connection->reader.is_stranger = !session->chosen.is_known;
     if (work == NULL) {
         connection_answer(connection, wire_writer_span(&self->answer));
     } else {

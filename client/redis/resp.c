@@ -269,12 +269,28 @@ void resp_write_error(const struct resp_answer *answer, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    for (char *at = text; *at != '\0'; at++)
-        if (*at == '\r' || *at == '\n')
-            *at = ' ';
-    write_text(answer, "-");
-    write_text(answer, text);
+    resp_write_line(answer, '-', span_text(text));
+}
+
+void resp_write_line(const struct resp_answer *answer, char sign, struct span text)
+{
+    struct wire_writer *out = answer->out;
+    wire_write_raw(out, span_of(&sign, 1));
+    wire_write_raw(out, text);
+    for (size_t i = out->size - text.size; i < out->size; i++)
+        if (out->data[i] == '\r' || out->data[i] == '\n')
+            out->data[i] = ' ';
     write_text(answer, "\r\n");
+}
+
+void resp_write_time(const struct resp_answer *answer, uint64_t unix_us)
+{
+    char text[HEAD_BYTES_MAX];
+    resp_write_array(answer, 2);
+    snprintf(text, sizeof text, "%" PRIu64, unix_us / 1000000);
+    resp_write_text(answer, text);
+    snprintf(text, sizeof text, "%" PRIu64, unix_us % 1000000);
+    resp_write_text(answer, text);
 }
 
 void resp_write_number(const struct resp_answer *answer, int64_t number)

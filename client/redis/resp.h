@@ -67,6 +67,13 @@ void resp_write_simple(const struct resp_answer *answer, const char *text); /* s
 /* "ERR text"; ends of lines in it become blanks. */
 void resp_write_error(const struct resp_answer *answer, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+/* The arguments of a "%.*s" that shows at most `max` bytes of a word. */
+#define RESP_SHOWN(word, max)                                                                      \
+    (word).size < (max) ? (int)(word).size : (max), (const char *)(word).data
+/* A sign, + or -, and one line; ends of lines in the text become blanks. */
+void resp_write_line(const struct resp_answer *answer, char sign, struct span text);
+/* The answer of TIME. */
+void resp_write_time(const struct resp_answer *answer, uint64_t unix_us);
 void resp_write_number(const struct resp_answer *answer, int64_t number);
 void resp_write_string(const struct resp_answer *answer, struct span bytes);
 void resp_write_text(const struct resp_answer *answer, const char *text);

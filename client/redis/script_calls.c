@@ -1,5 +1,4 @@
 /* The library `redis` of scripts. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -93,17 +92,6 @@ static bool find_pairs(struct work *work, const struct statement *said)
     return has_all;
 }
 
-/* The time of day stands still during a script. */
-static void write_time(uint64_t unix_ms, const struct resp_answer *answer)
-{
-    char text[24];
-    resp_write_array(answer, 2);
-    snprintf(text, sizeof text, "%" PRIu64, unix_ms / 1000);
-    resp_write_text(answer, text);
-    snprintf(text, sizeof text, "%" PRIu64, unix_ms % 1000 * 1000);
-    resp_write_text(answer, text);
-}
-
 static void run_command(struct script *self, const struct statement *said)
 {
     const struct resp_answer answer = {.out = &self->answer, .is_3 = self->is_3};
@@ -111,12 +99,12 @@ static void run_command(struct script *self, const struct statement *said)
     const char *fault = statement_fault(said);
     if (fault != NULL)
         resp_write_error(&answer, "ERR %s", fault);
-    else if (strcmp(said->kind->name, "time") == 0)
-        write_time(run.work->unix_ms, &answer);
+    else if (strcmp(said->kind->name, "time") == 0) /* it stands still during a script */
+        resp_write_time(&answer, run.work->unix_ms * 1000);
     else if (said->kind->run != NULL)
         said->kind->run(&run);
     else
-        said->kind->talk(NULL, said, &answer);
+        said->kind->talk(&run);
 }
 
 /* Leaves the answer on the stack. True: it is an error. */

@@ -18,18 +18,6 @@ static int64_t whole_part(lua_Number number)
                                               : INT64_MIN; /* as on Redis' hosts */
 }
 
-/* One line. */
-static void write_line(const struct resp_answer *answer, char sign, struct span text)
-{
-    wire_write_raw(answer->out, span_of(&sign, 1));
-    size_t begin = answer->out->size;
-    wire_write_raw(answer->out, text);
-    for (size_t i = begin; i < answer->out->size; i++)
-        if (answer->out->data[i] == '\r' || answer->out->data[i] == '\n')
-            answer->out->data[i] = ' ';
-    wire_write_raw(answer->out, span_text("\r\n"));
-}
-
 static struct span top_text(lua_State *lua)
 {
     size_t size;
@@ -46,7 +34,7 @@ static bool write_status(lua_State *lua, int table, const struct resp_answer *an
         lua_rawget(lua, table);
         bool is_text = lua_type(lua, -1) == LUA_TSTRING;
         if (is_text)
-            write_line(answer, "-+"[i], top_text(lua));
+            resp_write_line(answer, "-+"[i], top_text(lua));
         lua_pop(lua, 1);
         if (is_text)
             return true;

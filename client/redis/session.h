@@ -77,11 +77,8 @@ struct session {
     char lacks[LACKS_NAME_BYTES];  /* a command that it wanted, and there is none; "": none */
     wire_time now;                 /* of the command at hand */
     uint64_t unix_ms;              /* likewise, time of day */
-    bool is_3;                     /* version 3 of the protocol */
-    bool is_known;                 /* it said the password, or there is none */
     bool ends;                     /* it said QUIT */
-    unsigned database;             /* that it selected */
-    char name[SESSION_NAME_BYTES]; /* that it gave itself */
+    struct session_choices chosen; /* see above */
     struct session_choices before; /* while the commands of an EXEC run: as it was */
     struct session_choices after;  /* then: what they chose, if the EXEC happens */
 

@@ -9,15 +9,13 @@
 
 /* --- subcommands ------------------------------------------------------------------------------ */
 
-static void refuse_subcommand(struct session *session, const struct statement *said,
-                              const struct resp_answer *answer)
+static void refuse_subcommand(const struct run *run)
 {
     char name[KIND_NAME_BYTES];
-    struct span word = said->words[1];
-    session_lacks(session, said->words[0], word);
-    resp_write_error(answer, "ERR unknown subcommand '%.*s'. Try %s HELP.",
-                     word.size < 128 ? (int)word.size : 128, (const char *)word.data,
-                     kind_upper(said->kind, name));
+    struct span word = run_word(run, 1);
+    session_lacks(run->session, run_word(run, 0), word);
+    resp_write_error(run->answer, "ERR unknown subcommand '%.*s'. Try %s HELP.",
+                     RESP_SHOWN(word, 128), kind_upper(run->said->kind, name));
 }
 
 static void write_help_line(const struct resp_answer *answer, const char *begin, const char *end)
@@ -27,113 +25,105 @@ static void write_help_line(const struct resp_answer *answer, const char *begin,
     resp_write_simple(answer, line);
 }
 
-static void write_help(const struct branches *branches, const struct kind *kind,
-                       const struct resp_answer *answer)
+static void write_help(const struct run *run, const struct branch *branches, size_t count)
 {
+    const struct resp_answer *answer = run->answer;
     char name[KIND_NAME_BYTES];
-    resp_write_array(answer, 2 * branches->count + 3);
-    write_help_line(answer, kind_upper(kind, name),
+    resp_write_array(answer, 2 * count + 3);
+    write_help_line(answer, kind_upper(run->said->kind, name),
                     " <subcommand> [<arg> [value] [opt] ...]. Subcommands are:");
-    for (size_t i = 0; i < branches->count; i++) {
-        const struct branch *branch = &branches->all[i];
-        kind_upper(&(struct kind){.name = branch->name}, name);
-        write_help_line(answer, name, branch->arguments);
-        write_help_line(answer, "    ", branch->help);
+    for (size_t i = 0; i < count; i++) {
+        kind_upper(&(struct kind){.name = branches[i].name}, name);
+        write_help_line(answer, name, branches[i].arguments);
+        write_help_line(answer, "    ", branches[i].help);
     }
     resp_write_simple(answer, "HELP");
     resp_write_simple(answer, "    Prints this help.");
 }
 
-static const struct branch *find_branch(const struct branches *branches, struct span name)
+static const struct branch *find_branch(const struct branch *branches, size_t count,
+                                        struct span name)
 {
     static const struct branch help = {.name = "help", .arity = 2};
-    for (size_t i = 0; i < branches->count; i++)
-        if (kind_word_is(name, branches->all[i].name))
-            return &branches->all[i];
+    for (size_t i = 0; i < count; i++)
+        if (kind_word_is(name, branches[i].name))
+            return &branches[i];
     return kind_word_is(name, help.name) ? &help : NULL;
 }
 
-void talk_branch(const struct branches *branches, struct session *session,
-                 const struct statement *said, const struct resp_answer *answer)
+void talk_branch(const struct run *run, const struct branch *branches, size_t count)
 {
-    const struct branch *branch = find_branch(branches, said->words[1]);
+    const struct branch *branch = find_branch(branches, count, run_word(run, 1));
     if (branch == NULL)
-        refuse_subcommand(session, said, answer);
-    else if (!kind_takes(&(struct kind){.arity = branch->arity}, said->count))
-        resp_write_error(answer, "ERR wrong number of arguments for '%s|%s' command",
-                         said->kind->name, branch->name);
+        refuse_subcommand(run);
+    else if (!kind_takes(&(struct kind){.arity = branch->arity}, run->said->count))
+        resp_write_error(run->answer, "ERR wrong number of arguments for '%s|%s' command",
+                         run->said->kind->name, branch->name);
     else if (branch->talk == NULL)
-        write_help(branches, said->kind, answer);
+        write_help(run, branches, count);
     else
-        branch->talk(session, said, answer);
+        branch->talk(run);
 }
 
 /* --- who is there ----------------------------------------------------------------------------- */
 
-static void talk_ping(struct session *session, const struct statement *said,
-                      const struct resp_answer *answer)
+/* A script has no session. */
+static void talk_ping(const struct run *run)
 {
-    if (said->count > 2) {
-        resp_write_error(answer, "ERR wrong number of arguments for 'ping' command");
-    } else if (session != NULL && session_only_listens(session)) { /* a script has no session */
-        resp_write_array(answer, 2);
-        resp_write_text(answer, "pong");
-        resp_write_string(answer, said->count == 2 ? said->words[1] : span_text(""));
-    } else if (said->count == 2) {
-        resp_write_string(answer, said->words[1]);
+    if (run->said->count > 2) {
+        resp_write_error(run->answer, "ERR wrong number of arguments for 'ping' command");
+    } else if (run->session != NULL && session_only_listens(run->session)) {
+        resp_write_array(run->answer, 2);
+        resp_write_text(run->answer, "pong");
+        resp_write_string(run->answer, run->said->count == 2 ? run_word(run, 1) : span_text(""));
+    } else if (run->said->count == 2) {
+        resp_write_string(run->answer, run_word(run, 1));
     } else {
-        resp_write_simple(answer, "PONG");
+        resp_write_simple(run->answer, "PONG");
     }
 }
 
-static void talk_echo(struct session *session, const struct statement *said,
-                      const struct resp_answer *answer)
+static void talk_echo(const struct run *run)
 {
-    (void)session;
-    resp_write_string(answer, said->words[1]);
+    resp_write_string(run->answer, run_word(run, 1));
 }
 
-static void talk_quit(struct session *session, const struct statement *said,
-                      const struct resp_answer *answer)
+static void talk_quit(const struct run *run)
 {
-    (void)said;
-    session->ends = true;
-    resp_write_simple(answer, "OK");
+    run->session->ends = true;
+    run_answer_ok(run);
 }
 
-static void talk_reset(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static void talk_reset(const struct run *run)
 {
-    (void)said;
-    session_reset(session);
-    resp_write_simple(&(struct resp_answer){.out = answer->out}, "RESET");
+    session_reset(run->session);
+    resp_write_simple(&(struct resp_answer){.out = run->answer->out}, "RESET");
 }
 
-static void talk_select(struct session *session, const struct statement *said,
-                        const struct resp_answer *answer)
+static void talk_select(const struct run *run)
 {
-    const char *problem = database_read(said->words[1], &session->database);
+    const char *problem = database_read(run_word(run, 1), &run->session->chosen.database);
     if (problem != NULL)
-        resp_write_error(answer, "%s", problem);
+        resp_write_error(run->answer, "%s", problem);
     else
-        resp_write_simple(answer, "OK");
+        run_answer_ok(run);
 }
 
-static void talk_auth(struct session *session, const struct statement *said,
-                      const struct resp_answer *answer)
+static void talk_auth(const struct run *run)
 {
-    struct span name = said->count == 3 ? said->words[1] : span_text("default");
-    if (said->count > 3)
-        resp_write_error(answer, "ERR syntax error");
-    else if (said->count == 2 && session->host->password == NULL)
+    struct span name = run->said->count == 3 ? run_word(run, 1) : span_text("default");
+    if (run->said->count > 3)
+        resp_write_error(run->answer, SYNTAX_ERROR);
+    else if (run->said->count == 2 && run->session->host->password == NULL)
         resp_write_error(
-            answer,
+            run->answer,
             "ERR AUTH <password> called without any password configured for the default user. "
             "Are you sure your configuration is correct?");
-    else if (session_unlock(session, name, said->words[said->count - 1]))
-        resp_write_simple(answer, "OK");
+    else if (session_unlock(run->session, name, run_word(run, run->said->count - 1)))
+        run_answer_ok(run);
     else
-        resp_write_error(answer, "WRONGPASS invalid username-password pair or user is disabled.");
+        resp_write_error(run->answer,
+                         "WRONGPASS invalid username-password pair or user is disabled.");
 }
 
 /* --- CLIENT and HELLO ------------------------------------------------------------------------- */
@@ -145,43 +135,30 @@ static bool take_name(struct session *session, struct span name)
             return false;
     if (name.size >= SESSION_NAME_BYTES)
         return false;
-    snprintf(session->name, sizeof session->name, "%.*s", (int)name.size, (const char *)name.data);
+    snprintf(session->chosen.name, sizeof session->chosen.name, "%.*s", (int)name.size,
+             (const char *)name.data);
     return true;
 }
 
-static void say_id(struct session *session, const struct statement *said,
-                   const struct resp_answer *answer)
+static void say_id(const struct run *run)
 {
-    (void)said;
-    resp_write_number(answer, (int64_t)session->number);
+    resp_write_number(run->answer, (int64_t)run->session->number);
 }
 
-static void say_name(struct session *session, const struct statement *said,
-                     const struct resp_answer *answer)
+static void say_name(const struct run *run)
 {
-    (void)said;
-    if (session->name[0] == '\0')
-        resp_write_none(answer);
+    if (run->session->chosen.name[0] == '\0')
+        resp_write_none(run->answer);
     else
-        resp_write_text(answer, session->name);
+        resp_write_text(run->answer, run->session->chosen.name);
 }
 
-static void set_name(struct session *session, const struct statement *said,
-                     const struct resp_answer *answer)
+static void set_name(const struct run *run)
 {
-    if (take_name(session, said->words[2]))
-        resp_write_simple(answer, "OK");
+    if (take_name(run->session, run_word(run, 2)))
+        run_answer_ok(run);
     else
-        resp_write_error(answer, BAD_NAME);
-}
-
-/* The client's library and its version: nobody asks for them. */
-static void set_info(struct session *session, const struct statement *said,
-                     const struct resp_answer *answer)
-{
-    (void)session;
-    (void)said;
-    resp_write_simple(answer, "OK");
+        resp_write_error(run->answer, BAD_NAME);
 }
 
 static bool subscribes(const struct session *session)
@@ -205,23 +182,21 @@ static void describe(const struct session *self, const struct session *other,
         " flags=%s db=%u sub=%zu psub=%zu ssub=0 multi=%d qbuf=%zu qbuf-free=%zu argv-mem=0 "
         "multi-mem=%zu obl=0 oll=0 omem=%zu tot-mem=%zu cmd=%s user=default redir=%" PRId64
         " resp=%d\n",
-        other->number, other->address, other->own_address, other->name,
+        other->number, other->address, other->own_address, other->chosen.name,
         (self->now - other->began) / WIRE_SECOND, (self->now - other->now) / WIRE_SECOND,
-        flags[0] == '\0' ? "N" : flags, other->database, other->subscriber.channels.count,
+        flags[0] == '\0' ? "N" : flags, other->chosen.database, other->subscriber.channels.count,
         other->subscriber.patterns.count, other->in_multi ? (int)other->kept_count : -1, memory->in,
         memory->room, other->kept_bytes, memory->out, memory->all,
         other->last == NULL ? "NULL" : other->last->name, talk_redirect_of(other),
-        other->is_3 ? 3 : 2);
+        other->chosen.is_3 ? 3 : 2);
     wire_write_raw(text, span_of(line, (size_t)size));
 }
 
-static void say_client(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static void say_client(const struct run *run)
 {
     struct wire_writer text = {0};
-    (void)said;
-    describe(session, session, &text);
-    resp_write_string(answer, wire_writer_span(&text));
+    describe(run->session, run->session, &text);
+    resp_write_string(run->answer, wire_writer_span(&text));
     wire_writer_free(&text);
 }
 
@@ -234,7 +209,7 @@ static bool take_list_options(const struct statement *said, const struct resp_an
     if (said->count == 2)
         return true;
     if (!has_ids && (said->count != 4 || !kind_word_is(said->words[2], "TYPE"))) {
-        resp_write_error(answer, "ERR syntax error");
+        resp_write_error(answer, SYNTAX_ERROR);
         return false;
     }
     for (size_t i = 3; has_ids && i < said->count; i++)
@@ -248,8 +223,7 @@ static bool take_list_options(const struct statement *said, const struct resp_an
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (kind_word_is(type, others[i]))
             return true;
-    resp_write_error(answer, "ERR Unknown client type '%.*s'",
-                     type.size < 128 ? (int)type.size : 128, (const char *)type.data);
+    resp_write_error(answer, "ERR Unknown client type '%.*s'", RESP_SHOWN(type, 128));
     return false;
 }
 
@@ -263,29 +237,27 @@ static bool is_listed(const struct session *session, const struct statement *sai
            kind_word_is(said->words[3], subscribes(session) ? "pubsub" : "normal");
 }
 
-static void list_clients(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
+static void list_clients(const struct run *run)
 {
     struct wire_writer text = {0};
     const struct session *other;
-    if (!take_list_options(said, answer))
+    if (!take_list_options(run->said, run->answer))
         return;
-    TAILQ_FOREACH(other, session->host->sessions, link)
-    if (is_listed(other, said))
-        describe(session, other, &text);
-    resp_write_string(answer, wire_writer_span(&text));
+    TAILQ_FOREACH(other, run->session->host->sessions, link)
+    if (is_listed(other, run->said))
+        describe(run->session, other, &text);
+    resp_write_string(run->answer, wire_writer_span(&text));
     wire_writer_free(&text);
 }
 
-static void talk_client(struct session *session, const struct statement *said,
-                        const struct resp_answer *answer)
+static void talk_client(const struct run *run)
 {
     static const struct branch all[] = {
         {"id", 2, "", "Returns the number of this connection.", say_id},
         {"getname", 2, "", "Returns the name of this connection.", say_name},
         {"setname", 3, " <name>", "Gives this connection a name.", set_name},
         {"setinfo", 4, " <option> <value>", "Takes what the client's library says of itself.",
-         set_info},
+         run_answer_ok},
         {"info", 2, "", "Returns what is known of this connection.", say_client},
         {"list", -2, " [TYPE <type>|ID <id> [<id> ...]]", "Returns what is known of connections.",
          list_clients},
@@ -297,7 +269,7 @@ static void talk_client(struct session *session, const struct statement *said,
         {"getredir", 2, "", "Returns the connection that gets the invalidations.", talk_getredir},
         {"trackinginfo", 2, "", "Returns how this connection tracks keys.", talk_trackinginfo},
     };
-    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+    talk_branch(run, all, sizeof all / sizeof all[0]);
 }
 
 static void write_hello(const struct session *session, const struct resp_answer *answer)
@@ -308,7 +280,7 @@ static void write_hello(const struct session *session, const struct resp_answer 
     resp_write_text(answer, "version");
     resp_write_text(answer, SESSION_VERSION);
     resp_write_text(answer, "proto");
-    resp_write_number(answer, session->is_3 ? 3 : 2);
+    resp_write_number(answer, session->chosen.is_3 ? 3 : 2);
     resp_write_text(answer, "id");
     resp_write_number(answer, (int64_t)session->number);
     resp_write_text(answer, "mode");
@@ -336,71 +308,67 @@ static bool take_hello_options(struct session *session, const struct statement *
             *name = said->words[++i];
         } else {
             resp_write_error(answer, "ERR Syntax error in HELLO option '%.*s'",
-                             word.size < 128 ? (int)word.size : 128, (const char *)word.data);
+                             RESP_SHOWN(word, 128));
             return false;
         }
     }
     return true;
 }
 
-static void talk_hello(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static void talk_hello(const struct run *run)
 {
-    int64_t version = session->is_3 ? 3 : 2;
+    struct session *session = run->session;
+    int64_t version = session->chosen.is_3 ? 3 : 2;
     struct span name = {0};
-    if (said->count > 1 && !kind_take_number(said->words[1], &version)) {
-        resp_write_error(answer, "ERR Protocol version is not an integer or out of range");
+    if (run->said->count > 1 && !kind_take_number(run_word(run, 1), &version)) {
+        resp_write_error(run->answer, "ERR Protocol version is not an integer or out of range");
     } else if (version != 2 && version != 3) {
-        resp_write_error(answer, "NOPROTO unsupported protocol version");
-    } else if (!take_hello_options(session, said, &name, answer)) {
+        resp_write_error(run->answer, "NOPROTO unsupported protocol version");
+    } else if (!take_hello_options(session, run->said, &name, run->answer)) {
         return;
-    } else if (!session->is_known) {
+    } else if (!session->chosen.is_known) {
         resp_write_error(
-            answer,
+            run->answer,
             "NOAUTH HELLO must be called with the client already authenticated, otherwise the "
             "HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and "
             "select the RESP protocol version at the same time");
     } else if (name.data != NULL && !take_name(session, name)) {
-        resp_write_error(answer, BAD_NAME);
+        resp_write_error(run->answer, BAD_NAME);
     } else {
-        session->is_3 = version == 3;
-        write_hello(session, &(struct resp_answer){.out = answer->out, .is_3 = session->is_3});
+        session->chosen.is_3 = version == 3;
+        write_hello(session,
+                    &(struct resp_answer){.out = run->answer->out, .is_3 = session->chosen.is_3});
     }
 }
 
 /* --- MULTI ------------------------------------------------------------------------------------ */
 
-static void talk_multi(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static void talk_multi(const struct run *run)
 {
-    (void)said;
+    struct session *session = run->session;
     if (session->in_multi) {
-        resp_write_error(answer, "ERR MULTI calls can not be nested");
+        resp_write_error(run->answer, "ERR MULTI calls can not be nested");
         return;
     }
     session->in_multi = true;
-    session->kept_database = session->database;
-    resp_write_simple(answer, "OK");
+    session->kept_database = session->chosen.database;
+    run_answer_ok(run);
 }
 
-static void talk_discard(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
+static void talk_discard(const struct run *run)
 {
-    (void)said;
-    if (!session->in_multi) {
-        resp_write_error(answer, "ERR DISCARD without MULTI");
+    if (!run->session->in_multi) {
+        resp_write_error(run->answer, "ERR DISCARD without MULTI");
         return;
     }
-    session_forget(session);
-    resp_write_simple(answer, "OK");
+    session_forget(run->session);
+    run_answer_ok(run);
 }
 
-static void talk_unwatch(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
+static void talk_unwatch(const struct run *run)
 {
-    (void)said;
-    session_forget(session);
-    resp_write_simple(answer, "OK");
+    session_forget(run->session);
+    run_answer_ok(run);
 }
 
 /* --- the table -------------------------------------------------------------------------------- */

@@ -4,126 +4,120 @@
 
 /* --- subscribing ------------------------------------------------------------------------------ */
 
-static bool takes_patterns(const struct statement *said)
+static bool takes_patterns(const struct run *run)
 {
-    return said->kind->name[0] == 'p';
+    return run->said->kind->name[0] == 'p';
 }
 
-static struct roster_member *member_of(struct session *session, const struct statement *said)
+static struct roster_member *member_of(const struct run *run)
 {
-    return takes_patterns(said) ? &session->subscriber.patterns : &session->subscriber.channels;
+    struct subscriber *subscriber = &run->session->subscriber;
+    return takes_patterns(run) ? &subscriber->patterns : &subscriber->channels;
 }
 
 /* name NULL: the client had no subscription to end. */
-static void confirm(const struct statement *said, const struct span *name, size_t count,
-                    const struct resp_answer *answer)
+static void confirm(const struct run *run, const struct span *name, size_t count)
 {
-    resp_write_push(answer, 3);
-    resp_write_text(answer, said->kind->name);
+    resp_write_push(run->answer, 3);
+    resp_write_text(run->answer, run->said->kind->name);
     if (name == NULL)
-        resp_write_none(answer);
+        resp_write_none(run->answer);
     else
-        resp_write_string(answer, *name);
-    resp_write_number(answer, (int64_t)count);
+        resp_write_string(run->answer, *name);
+    resp_write_number(run->answer, (int64_t)count);
 }
 
 /* False: an error was written. */
-static bool are_served(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+static bool are_served(const struct run *run)
 {
-    for (size_t i = 1; i < said->count; i++) {
-        struct span name = said->words[i];
-        if (takes_patterns(said) ? channels_may_fit(name) : channels_have(name))
+    for (size_t i = 1; i < run->said->count; i++) {
+        struct span name = run_word(run, i);
+        if (takes_patterns(run) ? channels_may_fit(name) : channels_have(name))
             continue;
-        session->remark = SESSION_REMARK_CHANNEL;
-        resp_write_error(answer,
+        run->session->remark = SESSION_REMARK_CHANNEL;
+        resp_write_error(run->answer,
                          "ERR no message can come for '%.*s': madkv-redis serves only "
                          "__keyspace@N__:KEY, __keyevent@N__:set, del and expired, "
                          "and " CHANNELS_INVALIDATE,
-                         name.size < 64 ? (int)name.size : 64, (const char *)name.data);
+                         RESP_SHOWN(name, 64));
         return false;
     }
     return true;
 }
 
-static void talk_subscribe(struct session *session, const struct statement *said,
-                           const struct resp_answer *answer)
+static void talk_subscribe(const struct run *run)
 {
+    struct session *session = run->session;
     struct channels *channels = session->host->channels;
-    if (!are_served(session, said, answer) || !session_has_watch(session, answer))
+    if (!are_served(run) || !session_has_watch(session, run->answer))
         return;
-    for (size_t i = 1; i < said->count; i++) {
-        roster_add(takes_patterns(said) ? &channels->patterns : &channels->names,
-                   member_of(session, said), said->words[i]);
-        confirm(said, &said->words[i], subscriber_count(&session->subscriber), answer);
+    for (size_t i = 1; i < run->said->count; i++) {
+        roster_add(takes_patterns(run) ? &channels->patterns : &channels->names, member_of(run),
+                   run_word(run, i));
+        confirm(run, &run->said->words[i], subscriber_count(&session->subscriber));
     }
     if (subscriber_wants_changes(&session->subscriber) && !channels_are_on(channels))
         session->remark = SESSION_REMARK_EVENTS;
 }
 
-static void talk_unsubscribe(struct session *session, const struct statement *said,
-                             const struct resp_answer *answer)
+static void talk_unsubscribe(const struct run *run)
 {
-    struct roster_member *member = member_of(session, said);
+    struct roster_member *member = member_of(run);
     struct roster_seat *seat;
-    size_t count = subscriber_count(&session->subscriber);
-    for (size_t i = 1; i < said->count; i++) {
-        seat = roster_find_seat(member, said->words[i]);
+    size_t count = subscriber_count(&run->session->subscriber);
+    for (size_t i = 1; i < run->said->count; i++) {
+        seat = roster_find_seat(member, run_word(run, i));
         if (seat != NULL)
             roster_remove(seat);
-        confirm(said, &said->words[i], subscriber_count(&session->subscriber), answer);
+        confirm(run, &run->said->words[i], subscriber_count(&run->session->subscriber));
     }
-    if (said->count > 1)
+    if (run->said->count > 1)
         return;
     if (member->count == 0)
-        confirm(said, NULL, count, answer);
+        confirm(run, NULL, count);
     TAILQ_FOREACH(seat, &member->seats, of_member)
-    confirm(said, &seat->name->text, --count, answer);
+    confirm(run, &seat->name->text, --count);
     roster_leave(member);
 }
 
 /* --- PUBSUB ----------------------------------------------------------------------------------- */
 
-static void list_channels(struct session *session, const struct statement *said,
-                          const struct resp_answer *answer)
+static void list_channels(const struct run *run)
 {
-    const struct roster *names = &session->host->channels->names;
+    const struct roster *names = &run->session->host->channels->names;
     const struct roster_name *name;
-    struct span pattern = said->count > 2 ? said->words[2] : span_text("*");
+    struct span pattern = run->said->count > 2 ? run_word(run, 2) : span_text("*");
     size_t count = 0;
-    if (said->count > 3) {
-        resp_write_error(answer, "ERR wrong number of arguments for 'pubsub|channels' command");
+    if (run->said->count > 3) {
+        resp_write_error(run->answer,
+                         "ERR wrong number of arguments for 'pubsub|channels' command");
         return;
     }
     TAILQ_FOREACH(name, &names->all, link)
     count += glob_fits(pattern, name->text);
-    resp_write_array(answer, count);
+    resp_write_array(run->answer, count);
     TAILQ_FOREACH(name, &names->all, link)
     if (glob_fits(pattern, name->text))
-        resp_write_string(answer, name->text);
+        resp_write_string(run->answer, name->text);
 }
 
-static void count_subscribers(struct session *session, const struct statement *said,
-                              const struct resp_answer *answer)
+static void count_subscribers(const struct run *run)
 {
-    resp_write_array(answer, 2 * (said->count - 2));
-    for (size_t i = 2; i < said->count; i++) {
+    resp_write_array(run->answer, 2 * (run->said->count - 2));
+    for (size_t i = 2; i < run->said->count; i++) {
         const struct roster_name *name =
-            roster_find(&session->host->channels->names, said->words[i]);
-        resp_write_string(answer, said->words[i]);
-        resp_write_number(answer, name == NULL ? 0 : (int64_t)name->count);
+            roster_find(&run->session->host->channels->names, run_word(run, i));
+        resp_write_string(run->answer, run_word(run, i));
+        resp_write_number(run->answer, name == NULL ? 0 : (int64_t)name->count);
     }
 }
 
-static void count_patterns(struct session *session, const struct statement *said,
-                           const struct resp_answer *answer)
+static void count_patterns(const struct run *run)
 {
-    (void)said;
-    resp_write_number(answer, (int64_t)session->host->channels->patterns.names.count);
+    resp_write_number(run->answer, (int64_t)run->session->host->channels->patterns.names.count);
 }
 
-static void talk_pubsub(struct session *session, const struct statement *said,
-                        const struct resp_answer *answer)
+static void talk_pubsub(const struct run *run)
 {
     static const struct branch all[] = {
         {"channels", -2, " [<pattern>]", "Returns the channels that have subscribers.",
@@ -132,7 +126,7 @@ static void talk_pubsub(struct session *session, const struct statement *said,
          count_subscribers},
         {"numpat", 2, "", "Returns how many patterns have subscribers.", count_patterns},
     };
-    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+    talk_branch(run, all, sizeof all / sizeof all[0]);
 }
 
 /* --- the table -------------------------------------------------------------------------------- */

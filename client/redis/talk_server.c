@@ -13,19 +13,11 @@
 
 #define SECONDS_A_DAY 86400
 
-void talk_time(struct session *session, const struct statement *said,
-               const struct resp_answer *answer)
+void talk_time(const struct run *run)
 {
     struct timespec time;
-    char text[24];
-    (void)session;
-    (void)said;
     clock_gettime(CLOCK_REALTIME, &time);
-    resp_write_array(answer, 2);
-    snprintf(text, sizeof text, "%" PRId64, (int64_t)time.tv_sec);
-    resp_write_text(answer, text);
-    snprintf(text, sizeof text, "%ld", time.tv_nsec / 1000);
-    resp_write_text(answer, text);
+    resp_write_time(run->answer, (uint64_t)time.tv_sec * 1000000 + (uint64_t)time.tv_nsec / 1000);
 }
 
 /* --- INFO ------------------------------------------------------------------------------------- */
@@ -144,17 +136,16 @@ static void say_keyspace(struct info *info, const struct host *host)
             say(info, "db%u:keys=%" PRId64 ",avg_ttl=0", i, cursors_count(host->cursors, i));
 }
 
-void talk_info(struct session *session, const struct statement *said,
-               const struct resp_answer *answer)
+void talk_info(const struct run *run)
 {
-    const struct host *host = session->host;
-    struct info info = {.said = said};
-    say_server(&info, session);
+    const struct host *host = run->session->host;
+    struct info info = {.said = run->said};
+    say_server(&info, run->session);
     say_memory(&info);
     say_work(&info, host);
     say_keyspace(&info, host);
-    session->wants_count |= info.is_wanted;
-    resp_write_string(answer, wire_writer_span(&info.text));
+    run->session->wants_count |= info.is_wanted;
+    resp_write_string(run->answer, wire_writer_span(&info.text));
     wire_writer_free(&info.text);
 }
 
@@ -209,20 +200,19 @@ static bool is_asked_for(const struct statement *said, const char *name)
     return false;
 }
 
-static void get_settings(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
+static void get_settings(const struct run *run)
 {
     size_t count = 0;
     char events[CHANNELS_EVENTS_BYTES];
-    channels_write_events(session->host->channels->events, events);
+    channels_write_events(run->session->host->channels->events, events);
     for (size_t i = 0; i < SETTINGS_COUNT; i++)
-        count += is_asked_for(said, SETTINGS[i][0]);
-    resp_write_map(answer, count);
+        count += is_asked_for(run->said, SETTINGS[i][0]);
+    resp_write_map(run->answer, count);
     for (size_t i = 0; i < SETTINGS_COUNT; i++) {
-        if (!is_asked_for(said, SETTINGS[i][0]))
+        if (!is_asked_for(run->said, SETTINGS[i][0]))
             continue;
-        resp_write_text(answer, SETTINGS[i][0]);
-        resp_write_text(answer, SETTINGS[i][1] == NULL ? events : SETTINGS[i][1]);
+        resp_write_text(run->answer, SETTINGS[i][0]);
+        resp_write_text(run->answer, SETTINGS[i][1] == NULL ? events : SETTINGS[i][1]);
     }
 }
 
@@ -247,43 +237,41 @@ static bool changes_nothing(struct span name, struct span value, bool *is_known)
 }
 
 /* All or none. */
-static void set_settings(struct session *session, const struct statement *said,
-                         const struct resp_answer *answer)
+static void set_settings(const struct run *run)
 {
-    unsigned events = session->host->channels->events;
-    if (said->count % 2 != 0) {
-        resp_write_error(answer, "ERR syntax error");
+    unsigned events = run->session->host->channels->events;
+    if (run->said->count % 2 != 0) {
+        resp_write_error(run->answer, SYNTAX_ERROR);
         return;
     }
-    for (size_t i = 2; i < said->count; i += 2) {
-        struct span name = said->words[i];
-        int size = name.size < 64 ? (int)name.size : 64;
+    for (size_t i = 2; i < run->said->count; i += 2) {
+        struct span name = run_word(run, i);
         bool is_known = false;
         bool is_events = kind_word_is(name, CHANNELS_SETTING);
-        if (is_events ? channels_read_events(said->words[i + 1], &events)
-                      : changes_nothing(name, said->words[i + 1], &is_known))
+        if (is_events ? channels_read_events(run_word(run, i + 1), &events)
+                      : changes_nothing(name, run_word(run, i + 1), &is_known))
             continue;
         if (is_events)
             resp_write_error(
-                answer, "ERR CONFIG SET failed (possibly related to argument '" CHANNELS_SETTING
-                        "') - madkv-redis takes " CHANNELS_EVENTS_EXPECTED);
+                run->answer,
+                "ERR CONFIG SET failed (possibly related to argument '" CHANNELS_SETTING
+                "') - madkv-redis takes " CHANNELS_EVENTS_EXPECTED);
         else if (is_known)
-            resp_write_error(answer,
+            resp_write_error(run->answer,
                              "ERR CONFIG SET failed (possibly related to argument '%.*s') - "
                              "madkv-redis cannot change it",
-                             size, (const char *)name.data);
+                             RESP_SHOWN(name, 64));
         else
-            resp_write_error(answer,
+            resp_write_error(run->answer,
                              "ERR Unknown option or number of arguments for CONFIG SET - '%.*s'",
-                             size, (const char *)name.data);
+                             RESP_SHOWN(name, 64));
         return;
     }
-    session->host->channels->events = events;
-    resp_write_simple(answer, "OK");
+    run->session->host->channels->events = events;
+    run_answer_ok(run);
 }
 
-void talk_config(struct session *session, const struct statement *said,
-                 const struct resp_answer *answer)
+void talk_config(const struct run *run)
 {
     static const struct branch all[] = {
         {"get", -3, " <pattern> [<pattern> ...]", "Returns settings that fit a pattern.",
@@ -291,7 +279,7 @@ void talk_config(struct session *session, const struct statement *said,
         {"set", -4, " <name> <value> [<name> <value> ...]",
          "Sets " CHANNELS_SETTING ", and takes settings that change nothing here.", set_settings},
     };
-    talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+    talk_branch(run, all, sizeof all / sizeof all[0]);
 }
 
 /* --- COMMAND ---------------------------------------------------------------------------------- */
@@ -331,19 +319,6 @@ static size_t count_kinds(void)
     return count;
 }
 
-static void write_all_docs(const struct statement *said, const struct resp_answer *answer)
-{
-    size_t known = 0;
-    for (size_t i = 2; i < said->count; i++)
-        known += kind_find(said->words[i]) != NULL;
-    resp_write_map(answer, said->count == 2 ? count_kinds() : known);
-    for (size_t i = 0; said->count == 2 && i < count_kinds(); i++)
-        write_docs(kind_at(i), answer);
-    for (size_t i = 2; i < said->count; i++)
-        if (kind_find(said->words[i]) != NULL)
-            write_docs(kind_find(said->words[i]), answer);
-}
-
 static void write_all_commands(const struct resp_answer *answer)
 {
     resp_write_array(answer, count_kinds());
@@ -351,83 +326,81 @@ static void write_all_commands(const struct resp_answer *answer)
         write_command(kind_at(i), answer);
 }
 
-static void say_command_info(struct session *session, const struct statement *said,
-                             const struct resp_answer *answer)
+static void say_command_info(const struct run *run)
 {
-    (void)session;
-    if (said->count == 2) {
-        write_all_commands(answer);
+    if (run->said->count == 2) {
+        write_all_commands(run->answer);
         return;
     }
-    resp_write_array(answer, said->count - 2);
+    resp_write_array(run->answer, run->said->count - 2);
+    for (size_t i = 2; i < run->said->count; i++)
+        write_command(kind_find(run_word(run, i)), run->answer);
+}
+
+static void say_command_count(const struct run *run)
+{
+    resp_write_number(run->answer, (int64_t)count_kinds());
+}
+
+static void say_command_docs(const struct run *run)
+{
+    const struct statement *said = run->said;
+    size_t known = 0;
     for (size_t i = 2; i < said->count; i++)
-        write_command(kind_find(said->words[i]), answer);
-}
-
-static void say_command_count(struct session *session, const struct statement *said,
-                              const struct resp_answer *answer)
-{
-    (void)session;
-    (void)said;
-    resp_write_number(answer, (int64_t)count_kinds());
-}
-
-static void say_command_docs(struct session *session, const struct statement *said,
-                             const struct resp_answer *answer)
-{
-    (void)session;
-    write_all_docs(said, answer);
+        known += kind_find(said->words[i]) != NULL;
+    resp_write_map(run->answer, said->count == 2 ? count_kinds() : known);
+    for (size_t i = 0; said->count == 2 && i < count_kinds(); i++)
+        write_docs(kind_at(i), run->answer);
+    for (size_t i = 2; i < said->count; i++)
+        if (kind_find(said->words[i]) != NULL)
+            write_docs(kind_find(said->words[i]), run->answer);
 }
 
 /* By pattern, or those of a module, of which there is none. */
-static void list_commands(struct session *session, const struct statement *said,
-                          const struct resp_answer *answer)
+static void list_commands(const struct run *run)
 {
     struct span pattern = span_text("*");
     size_t count = 0;
-    (void)session;
-    if (said->count > 2) {
-        bool has_filter = said->count == 5 && kind_word_is(said->words[2], "FILTERBY");
-        bool is_pattern = has_filter && kind_word_is(said->words[3], "PATTERN");
-        if (has_filter && kind_word_is(said->words[3], "ACLCAT")) {
-            resp_write_error(answer, "ERR madkv-redis has no categories of commands");
+    if (run->said->count > 2) {
+        bool has_filter = run->said->count == 5 && kind_word_is(run_word(run, 2), "FILTERBY");
+        bool is_pattern = has_filter && kind_word_is(run_word(run, 3), "PATTERN");
+        if (has_filter && kind_word_is(run_word(run, 3), "ACLCAT")) {
+            resp_write_error(run->answer, "ERR madkv-redis has no categories of commands");
             return;
         }
-        if (!is_pattern && !(has_filter && kind_word_is(said->words[3], "MODULE"))) {
-            resp_write_error(answer, "ERR syntax error");
+        if (!is_pattern && !(has_filter && kind_word_is(run_word(run, 3), "MODULE"))) {
+            resp_write_error(run->answer, SYNTAX_ERROR);
             return;
         }
-        pattern = is_pattern ? said->words[4] : span_text("");
+        pattern = is_pattern ? run_word(run, 4) : span_text("");
     }
     for (size_t i = 0; i < count_kinds(); i++)
         count += glob_fits(pattern, span_text(kind_at(i)->name));
-    resp_write_array(answer, count);
+    resp_write_array(run->answer, count);
     for (size_t i = 0; i < count_kinds(); i++)
         if (glob_fits(pattern, span_text(kind_at(i)->name)))
-            resp_write_text(answer, kind_at(i)->name);
+            resp_write_text(run->answer, kind_at(i)->name);
 }
 
-static void say_keys(struct session *session, const struct statement *said,
-                     const struct resp_answer *answer)
+static void say_keys(const struct run *run)
 {
-    const struct statement inner = {
-        .kind = kind_find(said->words[2]), .words = said->words + 2, .count = said->count - 2};
-    (void)session;
+    const struct statement inner = {.kind = kind_find(run_word(run, 2)),
+                                    .words = run->said->words + 2,
+                                    .count = run->said->count - 2};
     if (inner.kind == NULL) {
-        resp_write_error(answer, "ERR Invalid command specified");
+        resp_write_error(run->answer, "ERR Invalid command specified");
     } else if (inner.kind->first == 0) {
-        resp_write_error(answer, "ERR The command has no key arguments");
+        resp_write_error(run->answer, "ERR The command has no key arguments");
     } else if (!kind_takes(inner.kind, inner.count)) {
-        resp_write_error(answer, "ERR Invalid number of arguments specified for command");
+        resp_write_error(run->answer, "ERR Invalid number of arguments specified for command");
     } else {
-        resp_write_array(answer, statement_key_count(&inner));
+        resp_write_array(run->answer, statement_key_count(&inner));
         for (size_t i = 0; i < statement_key_count(&inner); i++)
-            resp_write_string(answer, statement_key(&inner, i));
+            resp_write_string(run->answer, statement_key(&inner, i));
     }
 }
 
-void talk_command(struct session *session, const struct statement *said,
-                  const struct resp_answer *answer)
+void talk_command(const struct run *run)
 {
     static const struct branch all[] = {
         {"count", 2, "", "Returns how many commands there are.", say_command_count},
@@ -438,8 +411,8 @@ void talk_command(struct session *session, const struct statement *said,
         {"getkeys", -4, " <command> [<arg> ...]", "Returns which words of a command are keys.",
          say_keys},
     };
-    if (said->count == 1)
-        write_all_commands(answer);
+    if (run->said->count == 1)
+        write_all_commands(run->answer);
     else
-        talk_branch(&(struct branches){all, sizeof all / sizeof all[0]}, session, said, answer);
+        talk_branch(run, all, sizeof all / sizeof all[0]);
 }

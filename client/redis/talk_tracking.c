@@ -21,7 +21,7 @@ static const char *read_target(const struct session *session, struct span word,
     if (options->target != NULL)
         return "ERR A client can only redirect to a single other client";
     if (!kind_take_number(word, &number))
-        return "ERR value is not an integer or out of range";
+        return NOT_A_NUMBER;
     options->target = session_find(session->host, (uint64_t)number);
     return options->target == NULL ? "ERR The client ID you want redirect to does not exist" : NULL;
 }
@@ -45,7 +45,7 @@ static const char *read_options(const struct session *session, const struct stat
         else if (kind_word_is(word, "REDIRECT") && has_more)
             error = read_target(session, said->words[++i], options);
         else if (!kind_word_is(word, "PREFIX") || !has_more)
-            error = "ERR syntax error";
+            error = SYNTAX_ERROR;
         else if (options->prefix_count + session->tracker.prefixes.count >= TRACKING_PREFIXES_MAX)
             error = "ERR too many prefixes: a client has at most 1024";
         else
@@ -80,8 +80,7 @@ static bool overlap(struct span one, const char *which, struct span other,
     resp_write_error(answer,
                      "ERR Prefix '%.*s' overlaps with %s prefix '%.*s'. Prefixes for a single "
                      "client must not overlap.",
-                     one.size < 64 ? (int)one.size : 64, (const char *)one.data, which,
-                     other.size < 64 ? (int)other.size : 64, (const char *)other.data);
+                     RESP_SHOWN(one, 64), which, RESP_SHOWN(other, 64));
     return true;
 }
 
@@ -120,45 +119,44 @@ static void turn_on(struct session *session, const struct options *options)
         roster_add(prefixes, &tracker->prefixes, options->prefixes[i]);
 }
 
-void talk_tracking(struct session *session, const struct statement *said,
-                   const struct resp_answer *answer)
+void talk_tracking(const struct run *run)
 {
+    struct session *session = run->session;
     struct options options = {0};
-    bool is_on = kind_word_is(said->words[2], "ON");
-    const char *error = read_options(session, said, &options);
+    bool is_on = kind_word_is(run_word(run, 2), "ON");
+    const char *error = read_options(session, run->said, &options);
     if (error == NULL && is_on)
         error = judge_options(&options, session->tracker.mode);
-    else if (error == NULL && !kind_word_is(said->words[2], "OFF"))
-        error = "ERR syntax error";
+    else if (error == NULL && !kind_word_is(run_word(run, 2), "OFF"))
+        error = SYNTAX_ERROR;
     if (error != NULL) {
-        resp_write_error(answer, "%s", error);
+        resp_write_error(run->answer, "%s", error);
     } else if (!is_on) {
         tracker_leave(&session->tracker);
-        resp_write_simple(answer, "OK");
-    } else if (!any_overlap(&session->tracker, &options, answer) &&
-               session_has_watch(session, answer)) {
+        run_answer_ok(run);
+    } else if (!any_overlap(&session->tracker, &options, run->answer) &&
+               session_has_watch(session, run->answer)) {
         turn_on(session, &options);
-        resp_write_simple(answer, "OK");
+        run_answer_ok(run);
     }
 }
 
-void talk_caching(struct session *session, const struct statement *said,
-                  const struct resp_answer *answer)
+void talk_caching(const struct run *run)
 {
-    struct tracker *tracker = &session->tracker;
-    bool is_yes = kind_word_is(said->words[2], "YES");
+    struct tracker *tracker = &run->session->tracker;
+    bool is_yes = kind_word_is(run_word(run, 2), "YES");
     if (tracker->mode == TRACKING_OFF) {
-        resp_write_error(answer, "ERR CLIENT CACHING can be called only when the client is in "
-                                 "tracking mode with OPTIN or OPTOUT mode enabled");
-    } else if (!is_yes && !kind_word_is(said->words[2], "NO")) {
-        resp_write_error(answer, "ERR syntax error");
+        resp_write_error(run->answer, "ERR CLIENT CACHING can be called only when the client is in "
+                                      "tracking mode with OPTIN or OPTOUT mode enabled");
+    } else if (!is_yes && !kind_word_is(run_word(run, 2), "NO")) {
+        resp_write_error(run->answer, SYNTAX_ERROR);
     } else if (tracker->mode != (is_yes ? TRACKING_OPTIN : TRACKING_OPTOUT)) {
-        resp_write_error(answer,
+        resp_write_error(run->answer,
                          "ERR CLIENT CACHING %s is only valid when tracking is enabled in %s mode.",
                          is_yes ? "YES" : "NO", is_yes ? "OPTIN" : "OPTOUT");
     } else {
         tracker->said_caching = true;
-        resp_write_simple(answer, "OK");
+        run_answer_ok(run);
     }
 }
 
@@ -167,11 +165,9 @@ int64_t talk_redirect_of(const struct session *session)
     return session->tracker.mode == TRACKING_OFF ? -1 : (int64_t)session->tracker.redirect;
 }
 
-void talk_getredir(struct session *session, const struct statement *said,
-                   const struct resp_answer *answer)
+void talk_getredir(const struct run *run)
 {
-    (void)said;
-    resp_write_number(answer, talk_redirect_of(session));
+    resp_write_number(run->answer, talk_redirect_of(run->session));
 }
 
 static void write_flags(const struct tracker *tracker, const struct resp_answer *answer)
@@ -195,18 +191,17 @@ static void write_flags(const struct tracker *tracker, const struct resp_answer 
             resp_write_text(answer, flags[i]);
 }
 
-void talk_trackinginfo(struct session *session, const struct statement *said,
-                       const struct resp_answer *answer)
+void talk_trackinginfo(const struct run *run)
 {
+    struct session *session = run->session;
     const struct roster_seat *seat;
-    (void)said;
-    resp_write_map(answer, 3);
-    resp_write_text(answer, "flags");
-    write_flags(&session->tracker, answer);
-    resp_write_text(answer, "redirect");
-    resp_write_number(answer, talk_redirect_of(session));
-    resp_write_text(answer, "prefixes");
-    resp_write_array(answer, session->tracker.prefixes.count);
+    resp_write_map(run->answer, 3);
+    resp_write_text(run->answer, "flags");
+    write_flags(&session->tracker, run->answer);
+    resp_write_text(run->answer, "redirect");
+    resp_write_number(run->answer, talk_redirect_of(session));
+    resp_write_text(run->answer, "prefixes");
+    resp_write_array(run->answer, session->tracker.prefixes.count);
     TAILQ_FOREACH(seat, &session->tracker.prefixes.seats, of_member)
-    resp_write_string(answer, seat->name->text);
+    resp_write_string(run->answer, seat->name->text);
 }

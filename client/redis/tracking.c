@@ -176,8 +176,8 @@ void tracking_note(struct tracking *self, struct session *reader, const struct w
 
 void tracking_write(const struct session *to, const struct span *key, struct wire_writer *out)
 {
-    const struct resp_answer answer = {.out = out, .is_3 = to->is_3};
-    if (to->is_3) {
+    const struct resp_answer answer = {.out = out, .is_3 = to->chosen.is_3};
+    if (to->chosen.is_3) {
         resp_write_push(&answer, 2);
         resp_write_text(&answer, "invalidate");
     } else if (subscriber_count(&to->subscriber) > 0) {
@@ -209,7 +209,7 @@ void tracking_write_own(const struct session *to, const struct work *work, struc
 void tracking_write_broken(const struct session *to, struct wire_writer *out)
 {
     const struct resp_answer answer = {.out = out, .is_3 = true};
-    if (!to->is_3)
+    if (!to->chosen.is_3)
         return;
     resp_write_push(&answer, 2);
     resp_write_text(&answer, "tracking-redir-broken");

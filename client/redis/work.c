@@ -86,13 +86,13 @@ static void begin_write(struct work *self, const struct work_place *place)
 static void run_one(struct work *self, size_t index, const struct resp_answer *answer)
 {
     const struct statement *said = self->said[index];
-    const struct run run = {.work = self, .said = said, .answer = answer};
+    const struct run run = {.work = self, .session = self->session, .said = said, .answer = answer};
     if (self->walks != NULL && self->walks[index] != NULL)
         walk_write(self->walks[index], self, answer);
     else if (said->kind->run != NULL)
         said->kind->run(&run);
     else
-        said->kind->talk(self->session, said, answer);
+        said->kind->talk(&run);
 }
 
 static void run_all(struct work *self, struct wire_writer *out)
@@ -111,7 +111,7 @@ static void run_all(struct work *self, struct wire_writer *out)
     session_try(self->session);
     for (size_t i = 0; i < self->said_count; i++) {
         run_one(self, i, &answer);
-        answer.is_3 = self->session->is_3;
+        answer.is_3 = self->session->chosen.is_3;
     }
     session_end_try(self->session);
 }

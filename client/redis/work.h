@@ -226,7 +226,8 @@ size_t work_bytes(const struct work *self);
 
 /* A statement being run. */
 struct run {
-    struct work *work;                /* of which */
+    struct work *work;                /* of which; a command without keys may have none */
+    struct session *session;          /* the client of a command without keys; NULL in a script */
     const struct statement *said;     /* the statement */
     const struct resp_answer *answer; /* where its answer goes */
 };

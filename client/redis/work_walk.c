@@ -78,8 +78,9 @@ bool work_step_walk(struct work *self, const struct work_place *place,
         return false;
     }
     if (walk_is_over(self->walk)) {
-        if (self->said[0]->kind->talk != NULL)
-            self->said[0]->kind->talk(self->session, self->said[0], answer);
+        const struct run run = {.session = self->session, .said = self->said[0], .answer = answer};
+        if (run.said->kind->talk != NULL)
+            run.said->kind->talk(&run);
         else
             walk_write(self->walk, self, answer);
         return true;
