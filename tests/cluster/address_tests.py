@@ -7,7 +7,7 @@ import socket
 import time
 
 import recipes
-from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, nobody, test
+from harness import EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, Skip, nobody
 from nodes import come_back, restart, run_node
 from lab import cluster as local
 from lab.checks import figure, followers, judged, kill, require, wait_level, wait_until
@@ -18,7 +18,6 @@ WAIT_S = 30
 SILENT_MS = 5000  # a peer that is heard speaks more often
 
 
-@test
 def test_recipes_take_lists_as_people_type_them(_place):
     """With blanks at the commas, and one at the end; but no empty address."""
     for given, status in (("127.0.0.1:1, 127.0.0.1:2 ,[::1]:3,", EXIT_OK), ("127.0.0.1:1,,127.0.0.1:2", EXIT_USAGE)):
@@ -26,7 +25,6 @@ def test_recipes_take_lists_as_people_type_them(_place):
         require(ended.status == status, f"{given}: {ended.stderr}")
 
 
-@test
 def test_server_finds_its_peers_although_its_list_is_wrong(place):
     """In the wrong order, with a port for clients, the own address, or another group's. It names the flag, and a peer
     may die all the same."""
@@ -52,7 +50,6 @@ def test_server_finds_its_peers_although_its_list_is_wrong(place):
             come_back(cluster, victim)
 
 
-@test
 def test_wrong_peer_is_refused_while_the_right_one_is_down(place):
     """Then nobody tells where it is."""
     with place.cluster(strangers=True) as cluster:
@@ -66,7 +63,6 @@ def test_wrong_peer_is_refused_while_the_right_one_is_down(place):
         come_back(cluster, "s0.0", "s0.2")
 
 
-@test
 def test_server_that_clients_would_not_find_is_refused(place):
     """It listens on another port than the managers' list has, or in the place of another one."""
     with place.cluster() as cluster:
@@ -113,7 +109,6 @@ def named(place, names):
     return place.cluster(hosts=hosts, env=names.env)
 
 
-@test
 def test_two_of_three_go_on_while_names_cannot_be_looked_up(place):
     """One machine is dead, and the name server with it."""
     names = Names(place)
@@ -132,7 +127,6 @@ def test_two_of_three_go_on_while_names_cannot_be_looked_up(place):
         come_back(cluster, "m." + victim[-1], victim)
 
 
-@test
 def test_all_numbers_of_a_machine_are_tried(place):
     """By clients, servers and managers, though nobody can be connected to the first one."""
     names = Names(place)
@@ -148,7 +142,6 @@ def test_all_numbers_of_a_machine_are_tried(place):
         cluster.wait_healthy()
 
 
-@test
 def test_machine_is_replaced_behind_its_name(place):
     """Its nodes come back under another number, and all others find them there."""
     names = Names(place)
@@ -162,7 +155,6 @@ def test_machine_is_replaced_behind_its_name(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_machines_that_took_each_others_numbers_are_found_again(place):
     """The name server tells it late. Until then each name leads to the other machine, and no flag is wrong for that."""
     names = Names(place)
@@ -188,7 +180,6 @@ def test_machines_that_took_each_others_numbers_are_found_again(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_manager_that_a_new_cluster_waits_for_is_named(place):
     """By servers and by clients: only with all of its managers can it begin."""
     cluster = local.Cluster(3, 1, 3, directory=place.path("cluster"), ports=local.Topology(3, 1, 3).choose_ports())
@@ -220,7 +211,6 @@ def greet_wrongly(address, count):
                     pass
 
 
-@test
 def test_replica_is_found_again_where_another_program_answered(place):
     """For a moment, while it was down: two connections of each peer and one of a client."""
     with place.cluster() as cluster:

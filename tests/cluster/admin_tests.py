@@ -5,14 +5,13 @@ import os
 
 import releases
 from backup_tests import admin
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
 from nodes import restart
 from lab import cluster as local
 from lab.checks import Place, figure, followers, kill, require, wait_until
 from lab.processes import Ended
 
 
-@test
 def test_admin_names_its_commands_and_refuses_others(_place: Place) -> None:
     """With one line each."""
     run("madkv-admin", []).refused(EXIT_USAGE, "given nothing, expected a command: ")
@@ -22,7 +21,6 @@ def test_admin_names_its_commands_and_refuses_others(_place: Place) -> None:
     run("madkv-admin", ["checkpoint", "now"]).refused(EXIT_USAGE, "given 'now', expected nothing")
 
 
-@test
 def test_checkpoint_saves_what_every_server_has_applied(place: Place) -> None:
     """But servers that take no orders refuse it."""
     with place.cluster(1, 2, 1, server_args=["--allow_admin"]) as cluster:
@@ -37,7 +35,6 @@ def test_checkpoint_saves_what_every_server_has_applied(place: Place) -> None:
         run("madkv-admin", flags).refused(EXIT_FAILED, "--allow_admin")
 
 
-@test
 def test_transfer_has_another_replica_lead(place: Place) -> None:
     """Of servers and managers; repeated, it changes nothing. Who takes no orders refuses it."""
     orders = ["--allow_admin"]
@@ -65,7 +62,6 @@ def wait_preferred(cluster: local.Cluster, replica: int) -> None:
                    lambda name=name: figure(cluster, name, "proposer.preferred_replica") == replica)
 
 
-@test
 def test_preferred_leader_is_known_to_all_servers_and_outlives_their_processes(place: Place) -> None:
     """Until it is taken back. (When leadership goes there is up to unit tests and the simulator.)"""
     with place.cluster(managers=1, server_args=["--allow_admin"]) as cluster:
@@ -91,7 +87,6 @@ def test_preferred_leader_is_known_to_all_servers_and_outlives_their_processes(p
         prefer(cluster, "s0.1").refused(EXIT_FAILED, "s0: a chain has no leader to prefer")
 
 
-@test
 def test_leader_is_preferred_once_all_replicas_are_of_this_version(place: Place) -> None:
     """Until then nothing changes for the others."""
     released = releases.programs(releases.FORMAT_4)

@@ -9,7 +9,7 @@ import subprocess
 import threading
 
 import releases
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, nobody, run, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, nobody, run
 from nodes import SERVERS, come_back, restart
 from lab import cluster as local
 from lab.checks import Place, at_work, kill, require, wait_until
@@ -85,7 +85,6 @@ def back_up_at_work(place: Place, protocol: str) -> Counters:
     return counters
 
 
-@test
 def test_counters_written_in_turn_are_never_reversed_in_a_backup(place: Place) -> None:
     """And all other pairs are there, in clusters of other shapes."""
     for protocol in BOTH:
@@ -101,7 +100,6 @@ def test_counters_written_in_turn_are_never_reversed_in_a_backup(place: Place) -
             before = first
 
 
-@test
 def test_restore_leaves_a_cluster_with_data_as_it_is(place: Place) -> None:
     """And a damaged backup, one that was cut and none at all are refused with one line."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
@@ -130,7 +128,6 @@ def test_restore_leaves_a_cluster_with_data_as_it_is(place: Place) -> None:
         run("madkv-admin", command).refused(EXIT_FAILED, "holds other data")
 
 
-@test
 def test_backup_writes_into_no_directory_that_is_in_use_or_not_empty(place: Place) -> None:
     """With one line each, and what is there stays."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -147,7 +144,6 @@ def test_backup_writes_into_no_directory_that_is_in_use_or_not_empty(place: Plac
         run("madkv-admin", [*flags, place.path("new")]).refused(EXIT_IDENTITY, "holds a backup already")
 
 
-@test
 def test_interrupted_commands_are_repeated(place: Place) -> None:
     """The backup into the same directory; the restore into the same cluster, where it goes on."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
@@ -191,7 +187,6 @@ def numbers(text: str) -> set[int]:
     return {int(line.split()[2]) for line in text.splitlines() if line.startswith("PUT n")}
 
 
-@test
 def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
     """Nothing that it calls known is wrong: the three together have it, too."""
     said = {}
@@ -218,7 +213,6 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
             require(len(saved) > 0.9 * answered, f"{protocol} {name}: {len(saved)} of {answered} changes were saved")
 
 
-@test
 def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -> None:
     """With one line each, and without making a backup."""
     into = ["salvage", "--into", place.path("new")]
@@ -243,7 +237,6 @@ def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -
         require(cluster.client().call("GET k") == ["GET k v"], "the servers do not go on")
 
 
-@test
 def test_backup_begins_again_when_the_replica_that_gives_it_dies(place: Place) -> None:
     """With the state of another one, into the same directory."""
     with place.cluster(managers=1, partitions=1, rf=3) as cluster:
@@ -269,7 +262,6 @@ def upgrade(cluster: local.Cluster, build: str, *names: str) -> None:
         cluster.wait_healthy()
 
 
-@test
 def test_backup_waits_for_replicas_of_an_older_version(place: Place) -> None:
     """One line says so; after the upgrade it is made."""
     new = os.environ.get("MADKV_BUILD") or "rel"
@@ -291,7 +283,6 @@ def shell_line(unit: str, name: str) -> str:
     return found[1].replace("$$", "$").replace("%%", "%") if found else ""
 
 
-@test
 def test_nightly_backups_are_made_and_the_oldest_go(place: Place) -> None:
     """As the lines of the unit say. What is no whole backup does not count."""
     unit = read(os.path.join(local.build_directory(), "tools", "systemd", "madkv-backup.service"))

@@ -6,7 +6,7 @@ import contextlib
 import json
 import subprocess
 
-from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, test
+from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
 from nodes import come_back
 from lab import cluster as local
 from lab.checks import kill, replicas, require
@@ -41,7 +41,6 @@ def check_sums(result):
         require(order == sorted(order), f"percentiles out of order: {part}")
 
 
-@test
 def test_bench_refuses_bad_flags_with_one_line(place):
     """And bad property files."""
     path = place.path("properties")
@@ -71,7 +70,6 @@ def test_bench_refuses_bad_flags_with_one_line(place):
         run(BENCH, flags).refused(EXIT_USAGE, BENCH, *words)
 
 
-@test
 def test_bench_says_that_nobody_answers(_place):
     """After a while, and fails."""
     ended = run(BENCH, ["--manager_addrs", NOBODY, "--workload", "c"])
@@ -80,7 +78,6 @@ def test_bench_says_that_nobody_answers(_place):
             f"said {ended.stderr!r}")
 
 
-@test
 def test_bench_ends_when_some_clients_get_no_sockets(place):
     """Counting never begins without them, though the others are answered."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -91,7 +88,6 @@ def test_bench_ends_when_some_clients_get_no_sockets(place):
         require(done.stderr.count("\n") == 1 and "Too many open files" in done.stderr, f"said {done.stderr!r}")
 
 
-@test
 def test_bench_runs_every_workload(place):
     """Without an error, and every read finds its record."""
     expected = {"a": {"READ", "UPDATE"}, "b": {"READ", "UPDATE"}, "c": {"READ"},
@@ -111,7 +107,6 @@ def test_bench_runs_every_workload(place):
                     and not result["partial"], f"workload {letter}: {result}")
 
 
-@test
 def test_bench_loads_what_ycsb_loads(place):
     """The records are there afterwards under YCSB's keys, with values of the size asked for."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -126,7 +121,6 @@ def test_bench_loads_what_ycsb_loads(place):
         require({len(value) for value in words.values()} == {77}, "values of another size")
 
 
-@test
 def test_bench_takes_0_for_what_help_says(place):
     """As if the flags were not there, so that scripts can pass on what they were not given."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -136,7 +130,6 @@ def test_bench_takes_0_for_what_help_says(place):
         require(result["records"] == 1000 and result["value_size"] == 1000, f"{result}")
 
 
-@test
 def test_bench_reads_a_property_file_as_ycsb_does(place):
     """Its counts hold where no flag says otherwise; a name that nobody knows is told."""
     path = place.path("properties")
@@ -155,7 +148,6 @@ def test_bench_reads_a_property_file_as_ycsb_does(place):
         require((result["ops"], result["clients"]) == (40, 2), f"{result}")
 
 
-@test
 def test_bench_open_loop_keeps_its_rate(place):
     """As many operations as the rate makes of the time, each counted once."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -181,7 +173,6 @@ def running_bench(cluster, *more):
         yield process
 
 
-@test
 def test_bench_outlives_a_failover(place):
     """Its calls are sent again, none is lost."""
     with place.cluster() as cluster:
@@ -194,7 +185,6 @@ def test_bench_outlives_a_failover(place):
         require(result["retries"] > 0, f"nothing was sent again: {result}")
 
 
-@test
 def test_bench_keeps_partial_results_of_a_dead_service(place):
     """Marked so, with one line that says why."""
     with place.cluster() as cluster:

@@ -7,7 +7,7 @@ import re
 import signal
 
 from course_logs import bench_results
-from harness import EXIT_FAILED, EXIT_USAGE, output_of, run_tool, running_tool, test, wait_gone
+from harness import EXIT_FAILED, EXIT_USAGE, output_of, run_tool, running_tool, wait_gone
 from nodes import come_back
 from lab.checks import figure, kill, require, wait_until
 from lab.processes import children, read
@@ -23,7 +23,6 @@ def log_of(name):
     return read(f"/tmp/madkv-p3/bench/{name}.log")
 
 
-@test
 def test_benchmark_logs_what_scripts_parse(place):
     """Every workload; the log holds what stdout did, and the real replication factor; the service runs on."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
@@ -63,7 +62,6 @@ def under_way(cluster, clients):
         yield process, children(bench, "madkv-client")
 
 
-@test
 def test_benchmark_keeps_partial_figures_of_a_dead_service(place):
     """Marked so, with one line that says why; no client stays behind."""
     with place.cluster(managers=1, rf=3) as cluster:
@@ -78,7 +76,6 @@ def test_benchmark_keeps_partial_figures_of_a_dead_service(place):
         come_back(cluster, *cluster.names)
 
 
-@test
 def test_benchmark_ends_when_a_client_does(place):
     """Whose calls nobody can count."""
     with place.cluster(managers=1, rf=3) as cluster:
@@ -89,7 +86,6 @@ def test_benchmark_ends_when_a_client_does(place):
         wait_gone(clients)
 
 
-@test
 def test_benchmark_leaves_no_client_behind(place):
     """Interrupted in the middle; the figures so far are said."""
     with place.cluster(managers=1, rf=3) as cluster:
@@ -101,7 +97,6 @@ def test_benchmark_leaves_no_client_behind(place):
         wait_gone(clients)
 
 
-@test
 def test_benchmark_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
     one = "127.0.0.1:1"

@@ -7,7 +7,7 @@ import json
 import subprocess
 
 import releases
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, service_flags, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, service_flags
 from nodes import upgrade
 from shell_tests import at_prompt
 from lab import cluster as local
@@ -24,7 +24,6 @@ def once(flags: list[str], *words: str, value: bytes = b"", status: int = EXIT_O
     return done.stdout
 
 
-@test
 def test_one_call_stores_and_reads_any_bytes(_place: Place) -> None:
     """From a word or standard input, and back raw, as JSON and with escapes."""
     with service_flags() as flags:
@@ -43,7 +42,6 @@ def test_one_call_stores_and_reads_any_bytes(_place: Place) -> None:
         once(flags, "put", "", "v", status=EXIT_USAGE)
 
 
-@test
 def test_lines_hold_any_bytes_where_escapes_are_asked_for(_place: Place) -> None:
     """Else what would break a line is one ERROR, and the lines around it are as ever."""
     calls = "\n".join((r"PUT a\x20b x\\y", r"GET a\x20b", r"PUT c \e", r"SWAP c \x0a", "SCAN a z", r"GET \q", "STOP\n"))
@@ -63,7 +61,6 @@ def test_lines_hold_any_bytes_where_escapes_are_asked_for(_place: Place) -> None
         require(done.status == EXIT_FAILED, f"status {done.status}")
 
 
-@test
 def test_shell_quotes_as_shells_do(place: Place) -> None:
     """And shows in quotes what is not one word."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster, at_prompt(place, cluster) as shell:
@@ -74,7 +71,6 @@ def test_shell_quotes_as_shells_do(place: Place) -> None:
         shell.ask("get 'open", "not closed")
 
 
-@test
 def test_any_bytes_wait_for_the_last_replica_of_the_released_version(place: Place) -> None:
     """Until then such a call fails and changes nothing; from then on it works at once, and no state parts."""
     value = base64.b64decode("AAEgCg==")

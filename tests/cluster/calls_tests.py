@@ -4,13 +4,12 @@ import json
 
 import releases
 from bytes_tests import once
-from harness import EXIT_FAILED, EXIT_USAGE, run, service_flags, test
+from harness import EXIT_FAILED, EXIT_USAGE, run, service_flags
 from nodes import upgrade
 from shell_tests import ABSENT, at_prompt
 from lab.checks import Place, require
 
 
-@test
 def test_one_call_changes_only_what_it_expects(_place: Place) -> None:
     """The exit status says whether it did, and JSON what is there."""
     with service_flags() as flags:
@@ -28,7 +27,6 @@ def test_one_call_changes_only_what_it_expects(_place: Place) -> None:
         require(told["version"] == version, "create")
 
 
-@test
 def test_one_call_counts(_place: Place) -> None:
     """Up and down; what is no number is left as it is."""
     with service_flags() as flags:
@@ -44,7 +42,6 @@ def test_one_call_counts(_place: Place) -> None:
         require(once(flags, "get", "n") == b"many\n", "it was changed")
 
 
-@test
 def test_lines_and_the_shell_have_these_calls_too(place: Place) -> None:
     """Their answers are like those of the others."""
     calls = "CREATE k 1\nCREATE k 2\nCAS k 1 5\nCAS k 1 6\nINCR k\nINCR k -8\ncas k 1 2\nPUT k x\nINCR k 1\nSTOP\n"
@@ -63,7 +60,6 @@ def test_lines_and_the_shell_have_these_calls_too(place: Place) -> None:
             shell.ask("help", "sets k to new if its value is old")
 
 
-@test
 def test_looking_does_not_begin_the_use_of_versions(place: Place) -> None:
     """`get -w json` answers whatever the versions of the replicas, and one of them may still be taken back."""
     with place.cluster(managers=1, partitions=1, build=releases.programs()) as cluster:
@@ -80,7 +76,6 @@ def test_looking_does_not_begin_the_use_of_versions(place: Place) -> None:
         require(json.loads(once(flags, "-w", "json", "get", "k"))["version"] > 0, "there is no version")
 
 
-@test
 def test_scans_show_as_much_as_is_asked_for(place: Place) -> None:
     """By prefix, up to a limit, without values; from a command line, as JSON and in the shell."""
     pairs = [(f"{name}:{number:04}", "v" * 100) for name in ("item", "user") for number in range(3000)]
@@ -107,7 +102,6 @@ def test_scans_show_as_much_as_is_asked_for(place: Place) -> None:
             shell.ask("scan --size 2", "SCAN takes two keys or none")
 
 
-@test
 def test_scans_of_the_released_version_are_the_same(place: Place) -> None:
     """Its servers know neither limits nor scans without values."""
     with place.cluster(managers=1, partitions=2, rf=1, build=releases.programs()) as cluster:

@@ -8,7 +8,7 @@ calls is judged, and afterwards the chain has to be whole again.
 import json
 import time
 
-from harness import run, say, test
+from harness import run, say
 from nodes import come_back, report_gap
 from lab import cluster as local
 from lab.checks import WAIT_TIMEOUT_S, end, figure, hold, kill, replicas, require, wait_level
@@ -72,25 +72,21 @@ def kill_and_bring_back(place, at):
         wait_level(cluster, "s0")
 
 
-@test
 def test_chain_whose_head_is_killed_goes_on(place):
     """The second becomes the head."""
     kill_and_bring_back(place, 0)
 
 
-@test
 def test_chain_whose_middle_is_killed_goes_on(place):
     """The head passes on to the tail what the middle had and had not passed on."""
     kill_and_bring_back(place, 1)
 
 
-@test
 def test_chain_whose_tail_is_killed_goes_on(place):
     """Its predecessor is the tail, and acknowledges what it holds."""
     kill_and_bring_back(place, -1)
 
 
-@test
 def test_chain_of_three_survives_all_but_one(place):
     """Two are killed at once, whoever is left; then they return one after the other."""
     with place.cluster(protocol=local.CHAIN) as cluster:
@@ -111,7 +107,6 @@ def test_chain_of_three_survives_all_but_one(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_tail_of_a_chain_that_wakes_up_answers_nothing_stale(place):
     """SIGSTOP; the others go on without it; SIGCONT, and it is asked at once, and alone."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
@@ -139,7 +134,6 @@ def cuts(cluster):
             for why in ("left", "ended")}
 
 
-@test
 def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
     """SIGTERM of each in turn. The managers cut it out because it says that it leaves, while it still runs: so no
     client waits for its lease."""
@@ -165,7 +159,6 @@ def test_member_of_a_chain_that_is_ended_is_hardly_missed(place):
         report_gap(load, began_ns)
 
 
-@test
 def test_chain_that_was_killed_whole_loses_nothing(place):
     """Everybody at once, managers too; then all return."""
     with place.cluster(protocol=local.CHAIN) as cluster:
@@ -179,7 +172,6 @@ def test_chain_that_was_killed_whole_loses_nothing(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_directory_of_a_chain_says_so(place):
     """madkv-inspect, of one that nobody uses."""
     with place.cluster(managers=1, rf=1, protocol=local.CHAIN) as cluster:
@@ -191,7 +183,6 @@ def test_directory_of_a_chain_says_so(place):
         require(json.loads(told.stdout)["protocol"] == "chain", told.stdout)
 
 
-@test
 def test_links_of_a_chain_are_never_taken_for_dead(place):
     """Idle or busy: what a forwarder says to another replica is answered over the same connection."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
@@ -206,7 +197,6 @@ def test_links_of_a_chain_are_never_taken_for_dead(place):
         load.judge()
 
 
-@test
 def test_reads_are_answered_by_every_member_of_a_chain(place):
     """STATUS tells where they went."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:

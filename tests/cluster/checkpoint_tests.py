@@ -9,7 +9,7 @@ import os
 import shutil
 import time
 
-from harness import EXIT_STORAGE, say, test
+from harness import EXIT_STORAGE, say
 from nodes import SERVERS, come_back, wait_end
 from lab.checks import figure, followers, kill, poll, replicas, require, wait_level, wait_until
 from lab.load import judged_load
@@ -56,7 +56,8 @@ def each(found, figure_name):
 def wait_cut(cluster, names, limit_s):
     """Until these replicas have cut their logs behind all that is chosen by now."""
     beyond = max(each(figures(cluster, names), "acceptor.chosen_slot").values())
-    wait_until("the log cut", lambda: min(each(figures(cluster, names), "acceptor.cut_slot").values()) > beyond, limit_s)
+    wait_until("the log cut", lambda: min(each(figures(cluster, names), "acceptor.cut_slot").values()) > beyond,
+               limit_s)
 
 
 def require_same_state(cluster):
@@ -79,7 +80,6 @@ def require_tail_only(before, after):
                 f"what {name} had cut is back")
 
 
-@test
 def test_log_is_cut_behind_checkpoints_and_a_restart_replays_its_tail(place):
     """Several hundred megabytes through logs that stay small; then everything dies at once."""
     with place.cluster(managers=1) as cluster:
@@ -128,7 +128,6 @@ def disk_share(cluster, found, name, tail_mb=SMALL_MB, times=CHECKPOINT_TIMES):
     return disk_bytes(cluster, name) / bound
 
 
-@test
 def test_directory_takes_no_more_than_is_said_however_much_is_written(place):
     """Many small records, and more of larger ones than may stay, written again and again at random."""
     for value_bytes, records, written_bytes in ((100, 50000, 20e6), (1000, 5000, 100e6)):
@@ -148,7 +147,6 @@ def test_directory_takes_no_more_than_is_said_however_much_is_written(place):
                 f"over {least} checkpoints")
 
 
-@test
 def test_directory_of_a_replica_that_catches_up_takes_no_more_than_is_said(place):
     """By log, while as much is written as before; and then as little as the others."""
     flags = ["--checkpoint_mb", str(SMALL_MB), "--log_tail_mb", str(TAIL_MB)]
@@ -189,7 +187,6 @@ def wait_for_checkpoint(cluster, name):
     poll(lambda: os.stat(path).st_mtime_ns != before, 60.0, f"{name} made no checkpoint", 0.001)
 
 
-@test
 def test_kill_in_the_middle_of_a_checkpoint_loses_nothing(place):
     """All servers die the moment one of them begins to write its state down; again and again."""
     with place.cluster(managers=1) as cluster:
@@ -209,7 +206,6 @@ def test_kill_in_the_middle_of_a_checkpoint_loses_nothing(place):
         require(max(restored.values()) == 1, "nobody began from a checkpoint")
 
 
-@test
 def test_state_that_is_older_than_its_log_is_refused(place):
     """A directory put together from two times: the log is cut, and what it led to is gone."""
     with place.cluster(managers=1, rf=1) as cluster:

@@ -6,7 +6,7 @@ import os
 import subprocess
 
 import releases
-from harness import in_own_network, test
+from harness import in_own_network
 from nodes import come_back, lose_disk
 from lab import zmtp
 from lab.checks import figure, kill, wait_until
@@ -39,7 +39,6 @@ def wait_back(cluster, name):
     cluster.wait_healthy()
 
 
-@test
 @in_own_network
 def test_no_message_alone_puts_a_disk_out_of_date(place):
     """Neither of a server that runs, nor, from another machine, of one that is down. A server that shows its new disk
@@ -60,7 +59,6 @@ def test_no_message_alone_puts_a_disk_out_of_date(place):
             until_refused(cluster, [REGISTER, 0, 1, 0, 99, 1], f"s1.0, claimed from {NEAR}, is not registered: no")
 
 
-@test
 @in_own_network
 def test_released_servers_that_lose_a_disk_return_to_new_managers(place):
     """They show no disk: so they return if their call comes from the listed machine, or if the managers trust them."""

@@ -3,7 +3,7 @@
 import os
 import subprocess
 
-from harness import EXIT_FAILED, EXIT_OK, Skip, nobody, run, service, test
+from harness import EXIT_FAILED, EXIT_OK, Skip, nobody, run, service
 from nodes import restart
 from lab import cluster as local
 from lab.checks import hold, kill, require
@@ -13,7 +13,6 @@ from lab.processes import execute, read, running, write
 STOP_LIMIT_S = 10.0
 
 
-@test
 def test_client_answers_every_kind_of_call(_place):
     """What a line gets for an answer, word by word, through real processes."""
     address = nobody()
@@ -33,7 +32,6 @@ def test_client_answers_every_kind_of_call(_place):
     require(done.status == EXIT_FAILED, f"with ERRORs the status is 1, not {done.status}")
 
 
-@test
 def test_client_takes_any_byte_and_the_largest_key_and_value(_place):
     """Bytes that are no text, 511 bytes of key, 1 MiB of value; one more of each is an ERROR."""
     address = nobody()
@@ -54,7 +52,6 @@ def test_client_takes_any_byte_and_the_largest_key_and_value(_place):
             lines[8:] == [b"GET big null", b"STOP", b""], f"answered {lines[6:]}"[:500])
 
 
-@test
 def test_client_waits_for_a_service_that_appears_late(place):
     """It was started first; not a byte until the service is there, then the answer."""
     address = nobody()
@@ -75,7 +72,6 @@ def test_client_waits_for_a_service_that_appears_late(place):
     require(len(said) == 2, f"it says once that it waits and once that it goes on: {said}")
 
 
-@test
 def test_client_outlives_a_dead_cluster(place):
     """All nodes are dead for three seconds; the call under way is answered by their successors."""
     with place.cluster() as cluster:
@@ -90,7 +86,6 @@ def test_client_outlives_a_dead_cluster(place):
         require(client.close() == EXIT_OK, "STOP did not end it well")
 
 
-@test
 def test_timeout_says_whether_the_call_may_still_take_effect(place):
     """Never sent: it took no effect. Sent to a leader without a majority: it may."""
     with place.cluster() as cluster:
@@ -116,7 +111,6 @@ def test_timeout_says_whether_the_call_may_still_take_effect(place):
         cluster.kill_all()
 
 
-@test
 def test_stop_and_end_of_input_never_wait_for_the_service(_place):
     """Nobody is there, and no call needs anybody."""
     for text, answer in (("STOP\n", "STOP\n"), ("", ""), ("\n \n", "")):
@@ -128,7 +122,6 @@ def test_stop_and_end_of_input_never_wait_for_the_service(_place):
             done.stdout.endswith("\nSTOP\n"), f"{done.stdout!r}, status {done.status}")
 
 
-@test
 def test_client_tells_input_that_cannot_be_read_from_its_end(place):
     """A directory, say: whatever the calls were, they were not made."""
     directory = os.open(place.directory, os.O_RDONLY)
@@ -139,7 +132,6 @@ def test_client_tells_input_that_cannot_be_read_from_its_end(place):
     require(done.stderr.count(b"\n") == 1 and b"Is a directory" in done.stderr, f"said {done.stderr}")
 
 
-@test
 def test_names_mean_to_clients_what_they_mean_to_servers(place):
     """localhost is ::1, too, on most machines; servers take a name for its IPv4 address."""
     if os.geteuid() != 0:
@@ -150,10 +142,10 @@ def test_names_mean_to_clients_what_they_mean_to_servers(place):
     with service(address):
         for words in (["madkv-client", "--timeout", "5", "put", "k", "v"],
                       ["madkv-bench", "--workload", "c", "--records", "1", "--ops", "1"]):
-            execute([*there, local.program_path(words[0]), "--server_addrs", address, *words[1:]], timeout=60).succeeded()
+            command = [*there, local.program_path(words[0]), "--server_addrs", address, *words[1:]]
+            execute(command, timeout=60).succeeded()
 
 
-@test
 def test_retrying_client_ends_once_its_reader_is_gone(_place):
     """A driver that was killed leaks no client."""
     with running([local.program_path("madkv-client"), "--manager_addrs", nobody()], stdin=subprocess.PIPE,

@@ -14,7 +14,7 @@ import time
 
 import recipes
 from course_logs import bench_results, fuzz_verdict
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, need_network, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, Skip, need_network, say
 from recipes import EXAMPLE, Pipe, Recipes
 from lab import cluster as local, network
 from lab.checks import at_once, require, wait_until
@@ -85,7 +85,6 @@ def describe(pid):
         return str(pid)
 
 
-@test
 def test_drivers_run_five_and_ten_clients_through_just(place):
     """Of the replicated service; after SIGKILL to each `just` nothing is left."""
     with place.cluster(managers=3, partitions=2, rf=3) as cluster:
@@ -94,7 +93,6 @@ def test_drivers_run_five_and_ten_clients_through_just(place):
                    cluster.manager_addrs)
 
 
-@test
 def test_clients_of_killed_drivers_end(place):
     """SIGKILL to `just` before a call, in the middle of one that nobody answers, and at once."""
     mark = os.path.basename(place.directory)
@@ -109,7 +107,6 @@ def test_clients_of_killed_drivers_end(place):
         require_gone(mark)
 
 
-@test
 def test_stop_is_answered_within_ten_seconds_by_ten_clients_of_nobody(place):
     """All started at once, nobody listens, no call was made."""
     mark = os.path.basename(place.directory)
@@ -127,7 +124,6 @@ def test_stop_is_answered_within_ten_seconds_by_ten_clients_of_nobody(place):
 
 # -- the projects by their recipes
 
-@test
 def test_project_1_by_its_recipes(place):
     """Server, client, testcases, fuzzer and its log; SIGTERM ends it well."""
     with Recipes(place) as service:
@@ -165,7 +161,6 @@ def check_fuzz(done, path):
     require(fuzz_verdict(read(path)) == "PASSED", f"{path} says otherwise")
 
 
-@test
 def test_testcases_fail_without_a_server(_place):
     """And say what is missing."""
     done = recipes.run("p1::testcase", "1", NOBODY)
@@ -173,7 +168,6 @@ def test_testcases_fail_without_a_server(_place):
             and "FAILED" in done.stdout.splitlines()[-1], f"{done.status}: {done.stdout}")
 
 
-@test
 def test_project_2_by_its_recipes(place):
     """Manager and servers by both kinds of recipes; kill -9 of each; the data outlive them."""
     manager, *servers = addresses(4)
@@ -206,7 +200,6 @@ def test_project_2_by_its_recipes(place):
         require(not service.left(), f"left running: {service.left()}")
 
 
-@test
 def test_project_2_servers_refuse_managers_of_another_list(place):
     """The memory-only manager's cluster is made of its list."""
     manager, one, two = addresses(3)
@@ -222,14 +215,12 @@ def test_project_2_servers_refuse_managers_of_another_list(place):
         done.refused(EXIT_IDENTITY, prefix + ".s0", "belongs to cluster")
 
 
-@test
 def test_project_2_testcase_passes(_place):
     """The scripted one."""
     done = recipes.run("p2::testcase", timeout_s=RUN_LIMIT_S)
     require(done.succeeded().endswith("Testcase 1: PASSED\n"), done.stdout[-1000:])
 
 
-@test
 def test_project_3_by_its_recipes(place):
     """Nine components started at once from one tree, clients while the leader is killed."""
     managers, manager_p2ps, servers, server_p2ps = (addresses(count) for count in (3, 3, 6, 6))
@@ -316,7 +307,6 @@ REFUSED = [
 ]
 
 
-@test
 def test_recipes_refuse_wrong_parameters_with_an_example(_place):
     """One line: what was given, what is expected, and parameters that work."""
     for words, said in REFUSED:
@@ -324,7 +314,6 @@ def test_recipes_refuse_wrong_parameters_with_an_example(_place):
         done.refused(EXIT_USAGE, "madkv: ", said, EXAMPLE)
 
 
-@test
 def test_utils_build_takes_the_modes_of_the_course(place):
     """It gets as far as its tools, which are missing here, so that nothing is built."""
     bare = place.path("bin")
@@ -335,7 +324,6 @@ def test_utils_build_takes_the_modes_of_the_course(place):
         recipes.run("utils::build", *mode, PATH=bare).refused(EXIT_NO_TOOL, "meson is missing")
 
 
-@test
 def test_module_alone_lists_its_recipes(_place):
     """As the course's own template does; nothing is started."""
     for module, recipe in (("p1", "testcase"), ("p2", "bench"), ("p3", "demo1"), ("cluster", "plan"), ("utils", "ycsb")):
@@ -343,7 +331,6 @@ def test_module_alone_lists_its_recipes(_place):
         require(done.status == EXIT_OK and re.search(rf"^ +{recipe}\b", done.stdout, re.M), f"{module}: {done.stdout}")
 
 
-@test
 def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):
     """What it noted would be in the way of the next try."""
     state = os.path.join(local.ROOT, ".run", "cluster.json")
@@ -353,7 +340,6 @@ def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):
     require(os.path.exists(state) == there_was, "it noted a cluster that cannot be")
 
 
-@test
 def test_extra_flags_reach_the_program(place):
     """Appended to a recipe."""
     address, = addresses(1)
@@ -364,7 +350,6 @@ def test_extra_flags_reach_the_program(place):
         done.refused(EXIT_USAGE, "--no_such_flag" if "no_such" in done.stderr else "no-such-flag")
 
 
-@test
 def test_a_client_recipe_takes_a_call_in_place_of_its_address(_place):
     """Then it is that of the recipe's default, where nothing listens here."""
     need_network()
@@ -373,7 +358,6 @@ def test_a_client_recipe_takes_a_call_in_place_of_its_address(_place):
         require(done.status == EXIT_FAILED and "timeout" in done.stderr, f"{recipe} {words}: {done.stderr}")
 
 
-@test
 def test_a_client_recipe_takes_one_call(place):
     """With flags before it and without; in a pipe that holds other calls."""
     address, = addresses(1)
@@ -399,7 +383,6 @@ def recipes_there_are():
     return names
 
 
-@test
 def test_texts_name_only_recipes_that_there_are(_place):
     """After `just`, or with a module's name before them."""
     known = recipes_there_are()
@@ -430,7 +413,6 @@ kill -0 "$decoy"
 """
 
 
-@test
 def test_kill_knows_every_program_that_is_installed(_place):
     """So that a new one is not forgotten. A script is none: its process is its interpreter's."""
     listed = execute(["meson", "introspect", "--installed", local.build_directory()]).succeeded()
@@ -441,7 +423,6 @@ def test_kill_knows_every_program_that_is_installed(_place):
     require(programs <= known, f"tools/kill does not know {sorted(programs - known)}")
 
 
-@test
 def test_kill_ends_every_component_and_nothing_else(place):
     """In a process namespace of its own: a stopped server goes, a program of another name stays."""
     probe = execute(["unshare", "-pf", "--mount-proc", "true"])

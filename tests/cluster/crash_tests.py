@@ -9,7 +9,7 @@ import subprocess
 import time
 
 from checkpoint_tests import SMALL, STEADY, volume
-from harness import EXIT_USAGE, nobody, run, say, test
+from harness import EXIT_USAGE, nobody, run, say
 from nodes import come_back, flags_of, wait_end, wipe
 from lab import cluster as local
 from lab.checks import Failure, figure, followers, kill, require, wait_level, wait_until
@@ -79,7 +79,6 @@ def walk(place, chosen, counts):
         wait_level(cluster, "s0")
 
 
-@test
 def test_death_at_every_place_loses_no_answered_write(place):
     """Of commits, sends and applied batches."""
     chosen = [name for name in places()
@@ -89,7 +88,6 @@ def test_death_at_every_place_loses_no_answered_write(place):
     say(f"died at {', '.join(chosen)}")
 
 
-@test
 def test_death_around_checkpoints_and_cuts_loses_no_answered_write(place):
     """With enough written that there are some."""
     chosen = [name for name in places() if kind_of(name) in VOLUME_PLACES]
@@ -98,7 +96,6 @@ def test_death_around_checkpoints_and_cuts_loses_no_answered_write(place):
     say(f"died at {', '.join(chosen)}")
 
 
-@test
 def test_death_amid_a_snapshot_loses_no_answered_write(place):
     """Of a replica that lost its disk, when the others have cut what it would need."""
     victim = "s0.2"
@@ -124,7 +121,6 @@ def test_death_amid_a_snapshot_loses_no_answered_write(place):
     say(f"died at {', '.join(chosen)}; {taken} snapshots were taken afterwards")
 
 
-@test
 def test_death_at_any_place_of_a_first_start_leaves_a_directory_to_start_on(place):
     """Founding a cluster of one manager and one server, with deaths wherever they can come."""
     for place_name in [name for name in places() if kind_of(name) in OTHER_PLACES + ("commit",)]:
@@ -150,7 +146,6 @@ def die_fresh(cluster, directory, place_name):
         require(any("elected" in line for line in process.stderr), f"after {place_name} it does not serve")
 
 
-@test
 def test_bad_place_is_refused_in_one_line(place):
     """No such name, no such count; the good ones are listed by --help_testing."""
     with place.cluster(managers=1, rf=1) as cluster:

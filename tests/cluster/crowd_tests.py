@@ -6,7 +6,7 @@ import socket
 import struct
 import time
 
-from harness import nobody, run, say, service, test
+from harness import nobody, run, say, service
 from lab import cluster as local, zmtp
 from lab.checks import followers, hold, kill, require, wait_level, wait_until
 from lab.processes import cpu_s, resident_bytes
@@ -38,7 +38,6 @@ def connect_many(held, address, count):
             connection.sendall(zmtp.GREETING + zmtp.ready())
 
 
-@test
 def test_service_with_more_idle_clients_than_open_files_serves_on(_place):
     """Whoever was there before has its answers, the processor rests, and new clients get in when others leave."""
     address = nobody()
@@ -59,7 +58,6 @@ def test_service_with_more_idle_clients_than_open_files_serves_on(_place):
         require(process.poll() is None, "the service ended")
 
 
-@test
 def test_idle_clients_leave_replicas_what_they_need_to_hear_each_other(place):
     """A follower that starts again has to reach a leader whose clients are more than its open files."""
     with place.cluster(managers=1, before=files(CLUSTER_FILES)) as cluster, contextlib.ExitStack() as held:
@@ -76,7 +74,6 @@ def test_idle_clients_leave_replicas_what_they_need_to_hear_each_other(place):
             client.call(f"PUT b{number} 1", 2 * CALL_S)
 
 
-@test
 def test_small_messages_and_pings_before_a_reset_end_no_server(place):
     """libzmq's ROUTER has an assertion that this combination meets."""
     ping = zmtp.frame(b"\x04PING\0\0", zmtp.COMMAND)
@@ -91,7 +88,6 @@ def test_small_messages_and_pings_before_a_reset_end_no_server(place):
         cluster.client().call("PUT a 1", CALL_S)   # and the cluster's end requires that no process ended
 
 
-@test
 def test_values_that_clients_do_not_read_use_bounded_memory(_place):
     """As clients that were paused with many reads in flight: each may be owed much, all together not."""
     address = nobody()

@@ -6,7 +6,7 @@ import shutil
 
 from backup_tests import admin, dump, restored
 from deal_tests import ACCOUNTS, Worker, kept_transfer
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.disks import Disks
 from lab.processes import read
@@ -26,7 +26,6 @@ def dump_at_once(managers: str, *words: str) -> str:
     return run("madkv-client", ["--manager_addrs", managers, "dump", "--at_once", *words], timeout_s=120).succeeded()
 
 
-@test
 def test_backups_and_dumps_under_steady_transfers_have_the_right_sum(place: Place) -> None:
     """Some partition keeps a part of a transfer at nearly every moment."""
     with place.cluster(managers=1, partitions=3, rf=1) as cluster:
@@ -41,7 +40,6 @@ def test_backups_and_dumps_under_steady_transfers_have_the_right_sum(place: Plac
         require_sum(restored(place, place.path(f"backup{turn}")), "a backup")
 
 
-@test
 def test_salvage_completes_a_transfer_only_if_it_was_decided(place: Place) -> None:
     """The second partition dies while it keeps its part; the home's directory is of before or after the decision."""
     disks = Disks(place.path("disks"))
@@ -61,7 +59,6 @@ def test_salvage_completes_a_transfer_only_if_it_was_decided(place: Place) -> No
         require(text == expected, f"{name}: {text}")
 
 
-@test
 def test_dump_at_once_is_the_text_of_any_dump(place: Place) -> None:
     """Over several blocks and partitions, with a prefix, with lives, and into a file."""
     text = "".join(f"PUT key{number:04} {'x' * 1000}\\x00\n" for number in range(3000)) + "PUT seat \\e\nSTOP\n"

@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from disk_tests import on_small_disks
-from harness import EXIT_OK, Skip, run, test
+from harness import EXIT_OK, Skip, run
 from library_tests import library_environment, python
 from lab import cluster as local
 from lab.checks import Failure, Place, figure, followers, kill, require, wait_until
@@ -140,7 +140,6 @@ def kept_transfer(cluster: local.Cluster, disks: Disks) -> Iterator[tuple[str, s
         finish()
 
 
-@test
 def test_check_takes_keys_of_any_partitions(place: Place) -> None:
     """As one over keys of a single partition: versions, sums and what guards found are in the client's order."""
     with place.cluster(1, 3, 3) as cluster:
@@ -170,7 +169,6 @@ def test_check_takes_keys_of_any_partitions(place: Place) -> None:
                         "[None, b'x', None, b'3']\n", f"it said {said}")
 
 
-@test
 def test_examples_move_money_that_is_there(place: Place) -> None:
     """In C and in Python, between accounts of different partitions, too."""
     programs = ([local.program_path("example-transfer")],
@@ -185,7 +183,6 @@ def test_examples_move_money_that_is_there(place: Place) -> None:
             require(done.status == 1 and "bank has only 200" in done.stderr, f"it said {done}")
 
 
-@test
 def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
     """At no moment is there more or less of it."""
     with place.cluster(3, 2, 3) as cluster:
@@ -209,7 +206,6 @@ def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
         require(count("deals.decided") > 0, "none was decided")
 
 
-@test
 def test_monitor_tells_of_transfers_and_of_keys_that_wait(place: Place) -> None:
     """How many there were, and for which partition a key is kept, although no client writes meanwhile."""
     disks = Disks(place.path("disks"))
@@ -224,7 +220,6 @@ def test_monitor_tells_of_transfers_and_of_keys_that_wait(place: Place) -> None:
         cluster.wait_healthy()
 
 
-@test
 def test_followers_that_answer_reads_give_no_value_of_a_kept_key(place: Place) -> None:
     """With --reads spread: the transfer may be decided and answered before a follower hears of its end."""
     disks = Disks(place.path("disks"))
@@ -250,7 +245,6 @@ def test_followers_that_answer_reads_give_no_value_of_a_kept_key(place: Place) -
             require(reader.call("GET b") == ["GET b 2"], "the transfer is not seen after its answer")
 
 
-@test
 def test_transfer_ends_although_the_disk_that_keeps_its_part_is_full(place: Place) -> None:
     """Writes are refused there by then; END is not, or the key would stay kept."""
     disks = Disks(place.path("disks"))

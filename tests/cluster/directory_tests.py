@@ -10,7 +10,7 @@ import shutil
 import socket
 import time
 
-from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, test
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY
 from nodes import come_back, run_node, wipe
 from lab import cluster as local
 from lab.checks import followers, kill, require, wait_level
@@ -19,7 +19,6 @@ from lab.load import judged_load
 CALLS = 1000
 
 
-@test
 def test_directory_of_another_replica_is_refused(place):
     """Replica 0's for replica 1, a server's for a manager, and the other way round."""
     with place.cluster() as cluster:
@@ -32,7 +31,6 @@ def test_directory_of_another_replica_is_refused(place):
         require(cluster.client().call("GET k") == ["GET k v"], "the value is gone")
 
 
-@test
 def test_directory_of_another_cluster_is_refused(place):
     """The same replica of the same partition, but of a cluster with other managers."""
     with place.cluster(managers=1, rf=1) as other:
@@ -48,7 +46,6 @@ def test_directory_of_another_cluster_is_refused(place):
         require(cluster.client().call("GET k") == ["GET k null"], "a value of another cluster")
 
 
-@test
 def test_two_processes_on_one_directory_are_refused(place):
     """The second is told who has it; the first goes on under load."""
     with place.cluster() as cluster:
@@ -61,7 +58,6 @@ def test_two_processes_on_one_directory_are_refused(place):
         cluster.wait_healthy()
 
 
-@test
 def test_port_taken_while_a_server_was_down_is_told(place):
     """On the clients' and on the peers' side of a replica that comes back."""
     with place.cluster(managers=1) as cluster:
@@ -76,7 +72,6 @@ def test_port_taken_while_a_server_was_down_is_told(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_managers_refuse_other_flags_than_they_were_founded_with(place):
     """Another server list, another rf, another number of managers: both are named."""
     with place.cluster() as cluster:
@@ -98,7 +93,6 @@ def test_managers_refuse_other_flags_than_they_were_founded_with(place):
         wait_level(cluster, "m")
 
 
-@test
 def test_servers_refuse_flags_that_contradict_the_managers(place):
     """A fresh directory: the managers know how many replicas and partitions there are."""
     with place.cluster(managers=1, partitions=2, rf=3) as cluster:
@@ -115,7 +109,6 @@ def test_servers_refuse_flags_that_contradict_the_managers(place):
         come_back(cluster, "s0.0")
 
 
-@test
 def test_directory_and_managers_of_the_other_protocol_are_refused(place):
     """By servers, on a directory that was written and on a fresh one, and by managers."""
     for there, other in ((local.CHAIN, local.MULTIPAXOS), (local.MULTIPAXOS, local.CHAIN),
@@ -134,7 +127,6 @@ def test_directory_and_managers_of_the_other_protocol_are_refused(place):
             require(cluster.client().call("GET k") == ["GET k v"], "the value is gone")
 
 
-@test
 def test_wiped_manager_alone_founds_a_cluster_that_the_servers_refuse(place):
     """At one manager nobody remembers; the servers do: they keep to the cluster they are of."""
     with place.cluster(managers=1, rf=1) as cluster:

@@ -12,7 +12,7 @@ import subprocess
 import time
 
 from checkpoint_tests import SMALL, volume
-from harness import EXIT_STORAGE, Skip, say, test
+from harness import EXIT_STORAGE, Skip, say
 from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
 from resp import Said, Speaker, madkv_redis
@@ -63,7 +63,6 @@ def start_again(cluster, disks, victim):
     come_back(cluster, victim)
 
 
-@test
 def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
     """Of votes and of a promise; at leaders and followers; then the power goes too. A promise takes two flushes,
     and the second one fails: the leader is paused, so that nobody votes, and another one comes."""
@@ -88,7 +87,6 @@ def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
                 start_again(cluster, disks, victim)
 
 
-@test
 def test_manager_whose_promise_cannot_be_synced_ends_and_comes_back(place):
     """Managers write when one of them campaigns: the leader dies, and a promise is due."""
     with on_bad_disks(place) as (cluster, disks, load):
@@ -102,7 +100,6 @@ def test_manager_whose_promise_cannot_be_synced_ends_and_comes_back(place):
         start_again(cluster, disks, victim)
 
 
-@test
 def test_start_on_a_disk_that_cannot_sync_is_refused(place):
     """The first commit of a life fails: nothing was served, and the directory is as it was."""
     with on_bad_disks(place) as (cluster, disks, _):
@@ -123,7 +120,6 @@ def lose_power(cluster, disks, names, torn=None):
     return sum(disks.lose_power(name, torn)[0] for name in names)
 
 
-@test
 def test_power_loss_of_one_replica_loses_no_answered_write(place):
     """A leader, a follower, a manager, in turns; every second time some sectors did get written."""
     with on_bad_disks(place) as (cluster, disks, load):
@@ -139,7 +135,6 @@ def test_power_loss_of_one_replica_loses_no_answered_write(place):
         say(f"{lost} bytes were lost")
 
 
-@test
 def test_power_loss_of_everything_loses_no_answered_write(place):
     """What one machine room knows. Managers and servers at once, at any moment of their commits."""
     with on_bad_disks(place, partitions=2) as (cluster, disks, load):
@@ -157,7 +152,6 @@ def test_power_loss_of_everything_loses_no_answered_write(place):
         say(f"{lost} bytes were lost, {replayed} commits were in journals")
 
 
-@test
 def test_full_disk_of_the_leader_is_waited_out(place):
     """Writes find no room in the middle of a commit; whoever leads then, it goes on by itself."""
     with on_bad_disks(place) as (cluster, disks, load):
@@ -197,7 +191,6 @@ def require_no_room(client):
             f"a write without room was answered {answer}")
 
 
-@test
 def test_small_disks_fill_up_and_are_freed(place):
     """All servers at once: nothing is written then, reads go on, and so does all once there is room."""
     with place.cluster(managers=1) as cluster:
@@ -245,7 +238,6 @@ def fill_with_keys_that_expire(cache, value):
     raise AssertionError("the disks never filled up")
 
 
-@test
 def test_cache_that_fills_small_disks_makes_room_by_itself(place):
     """Deletes, shorter lives and time go on while every write is refused, through a restart, too; and what they free is
     room for new keys."""
@@ -269,7 +261,6 @@ def test_cache_that_fills_small_disks_makes_room_by_itself(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place):
     """A log is held for it and pages of a state are kept, while clients write at full speed; and the sender is
     needed for every write, since only two of three are up."""
@@ -290,7 +281,6 @@ def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place
             load.require_after(killed_ns, CALLS)
 
 
-@test
 def test_checkpoints_that_fall_behind_fill_no_small_disk_for_good(place):
     """The state's file is slow to sync while the log's is quick, so the log grows until writes are refused; once the
     disks are well, room comes back by itself."""
@@ -312,7 +302,6 @@ def test_checkpoints_that_fall_behind_fill_no_small_disk_for_good(place):
             load.require_after(full_ns, CALLS)
 
 
-@test
 def test_stalled_disk_of_a_follower_holds_nobody_up(place):
     """Not one of its syncs ends for a while; the others go on, and it catches up when they do."""
     with on_bad_disks(place) as (cluster, disks, load):
@@ -327,7 +316,6 @@ def test_stalled_disk_of_a_follower_holds_nobody_up(place):
         require(cluster.is_running(victim), f"{victim} ended")
 
 
-@test
 def test_stalled_disk_of_the_leader_moves_the_leadership(place):
     """Within three election timeouts; its log and STATUS say why, and it catches up when it can."""
     with on_bad_disks(place, managers=1) as (cluster, disks, load):
@@ -346,7 +334,6 @@ def test_stalled_disk_of_the_leader_moves_the_leadership(place):
         require(gap_s < 6.0, f"a client went {gap_s:.1f} s without an answer")
 
 
-@test
 def test_slow_disks_everywhere_are_lived_with(place):
     """Every sync of every server takes 100 ms longer."""
     with on_bad_disks(place) as (cluster, disks, load):

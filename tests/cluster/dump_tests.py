@@ -5,7 +5,7 @@ import signal
 import subprocess
 
 from bytes_tests import once
-from harness import EXIT_FAILED, EXIT_OK, run, service_flags, test
+from harness import EXIT_FAILED, EXIT_OK, run, service_flags
 from lab import cluster as local
 from lab.checks import Place, require, wait_until
 from lab.processes import write
@@ -18,7 +18,6 @@ def lines_of(count: int) -> str:
     return "".join(f"PUT key{number:06} {number}\n" for number in range(count))
 
 
-@test
 def test_dump_is_loaded_again_byte_by_byte(place: Place) -> None:
     """Over several pages and partitions; the text is one that people can read."""
     odd = bytes(range(256)) * 2000
@@ -41,7 +40,6 @@ def test_dump_is_loaded_again_byte_by_byte(place: Place) -> None:
         require(once(flags, "dump") == text, "the second dump is another one")
 
 
-@test
 def test_load_stops_at_the_first_wrong_line_and_goes_on_there(_place: Place) -> None:
     """One message with its number; all before it is stored."""
     text = lines_of(500)
@@ -65,7 +63,6 @@ def test_load_stops_at_the_first_wrong_line_and_goes_on_there(_place: Place) -> 
         require(once(flags, "get", "n\u00e4me") == b"v\n", "a value of Windows")
 
 
-@test
 def test_load_survives_the_death_of_a_leader(place: Place) -> None:
     """Every pair is stored, however many calls were in flight."""
     write(place.path("text"), lines_of(PAIRS) + "STOP\n")
@@ -80,7 +77,6 @@ def test_load_survives_the_death_of_a_leader(place: Place) -> None:
         require(once(flags, "dump") == (lines_of(PAIRS) + "STOP\n").encode(), "not all of it is there")
 
 
-@test
 def test_load_says_where_it_was_interrupted(_place: Place) -> None:
     """Ctrl-C while it waits for more."""
     with service_flags() as flags:
@@ -96,7 +92,6 @@ def test_load_says_where_it_was_interrupted(_place: Place) -> None:
         require(loader.returncode == EXIT_FAILED and found is not None, f"it ended with {loader.returncode}: {said}")
 
 
-@test
 def test_dump_keeps_the_lives_of_keys_if_asked_to(place: Place) -> None:
     """And load gives them back; the other lines are as always."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:

@@ -3,7 +3,7 @@
 import functools
 import time
 
-from harness import EXIT_OK, run, say, test
+from harness import EXIT_OK, run, say
 from nodes import come_back
 from lab import cluster as local
 from lab.checks import Place, figure, hold, kill, replicas, require, wait_level, wait_until
@@ -36,7 +36,6 @@ def expiring(cluster: local.Cluster) -> list[int]:
     return [figure(cluster, name, "kv.expiring_records") for name in cluster.names if name.startswith("s")]
 
 
-@test
 def test_pair_with_a_life_goes_in_time_and_leaves_an_idle_cluster(place: Place) -> None:
     """On every replica. Then nothing is ordered any more, and nothing written."""
     with place.cluster(managers=1) as cluster:
@@ -69,13 +68,11 @@ def lose_leader_amid_a_life(place: Place, protocol: str) -> None:
         require(all(replica["up"] for replica in replicas(cluster.status(), "s0")), "a replica is down")
 
 
-@test
 def test_pair_with_a_life_goes_though_its_leader_dies(place: Place) -> None:
     """Nobody writes meanwhile."""
     lose_leader_amid_a_life(place, local.MULTIPAXOS)
 
 
-@test
 def test_pair_with_a_life_goes_though_the_head_of_its_chain_dies(place: Place) -> None:
     """Likewise."""
     lose_leader_amid_a_life(place, local.CHAIN)
@@ -104,13 +101,11 @@ def see_ends(place: Place, protocol: str, server_args: list[str]) -> None:
                        LATE_S)
 
 
-@test
 def test_reader_finds_a_pair_gone_as_soon_as_its_life_is_over(place: Place) -> None:
     """Though nothing else is ordered."""
     see_ends(place, local.MULTIPAXOS, [])
 
 
-@test
 def test_reader_at_any_replica_finds_a_pair_gone_as_soon_as_its_life_is_over(place: Place) -> None:
     """Followers and members of a chain can have nothing ordered themselves."""
     see_ends(place, local.RAFT, ["--reads", "spread"])

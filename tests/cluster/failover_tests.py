@@ -6,7 +6,7 @@ by its wait status after; and at least a thousand calls have to be answered afte
 
 import time
 
-from harness import say, test
+from harness import say
 from nodes import come_back, report_gap
 from lab import cluster as local
 from lab.checks import Failure, figure, followers, hold, kill, replicas, require, require_still_leads, wait_level
@@ -16,7 +16,6 @@ CALLS = 1000
 PAUSE_S = 3.0
 
 
-@test
 def test_leader_killed_under_load_is_replaced_and_catches_up(place):
     """kill -9 of a partition's leader; later it comes back on its directory."""
     with place.cluster(partitions=2) as cluster:
@@ -53,19 +52,16 @@ def kill_leaders_in_a_row(place, protocol):
         wait_level(cluster, "s0")
 
 
-@test
 def test_leader_killed_again_and_again_loses_nothing(place):
     """Of MultiPaxos, where a new leader proposes again what it finds."""
     kill_leaders_in_a_row(place, local.MULTIPAXOS)
 
 
-@test
 def test_leader_of_raft_killed_again_and_again_loses_nothing(place):
     """There it keeps what it finds, and others drop what differs."""
     kill_leaders_in_a_row(place, local.RAFT)
 
 
-@test
 def test_five_writers_on_five_keys_at_rf_5_survive_two_kills(place):
     """The leader is among the two. Not one wrong, not one missing answer."""
     with place.cluster(rf=5) as cluster:
@@ -82,7 +78,6 @@ def test_five_writers_on_five_keys_at_rf_5_survive_two_kills(place):
         report_gap(load, killed_ns)
 
 
-@test
 def test_f_followers_killed_are_not_missed(place):
     """At rf 5, both followers that may go; the leader stays the same one."""
     with place.cluster(rf=5, managers=1) as cluster:
@@ -100,7 +95,6 @@ def test_f_followers_killed_are_not_missed(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_leading_manager_killed_while_clients_join(place):
     """New clients, each asking for the map, before, during and after the managers' failover."""
     with place.cluster() as cluster:
@@ -125,7 +119,6 @@ def test_leading_manager_killed_while_clients_join(place):
         wait_level(cluster, "m")
 
 
-@test
 def test_paused_leader_is_replaced_and_does_no_harm_when_it_wakes(place):
     """SIGSTOP for three seconds: it wakes up believing that it leads."""
     with place.cluster() as cluster:
@@ -147,7 +140,6 @@ def test_paused_leader_is_replaced_and_does_no_harm_when_it_wakes(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_every_follower_paused_in_turn_does_no_harm(place):
     """One at a time and each a second, so that the leader's window to it fills and drains."""
     with place.cluster(managers=1) as cluster:
@@ -164,7 +156,6 @@ def test_every_follower_paused_in_turn_does_no_harm(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_leader_says_its_election_on_stderr(place):
     """One line with the group, the replica and the ballot; and only one leader a ballot."""
     with place.cluster(managers=1) as cluster:

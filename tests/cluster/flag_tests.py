@@ -4,13 +4,12 @@ import os
 from time import monotonic
 from unittest.mock import patch
 
-from harness import EXIT_FAILED, EXIT_USAGE, nobody, run, test
+from harness import EXIT_FAILED, EXIT_USAGE, nobody, run
 from lab.checks import Place, require
 
 MANAGERS = "MADKV_MANAGER_ADDRS"
 
 
-@test
 def test_environment_names_the_managers_to_all_clients(place: Place) -> None:
     """But where a flag names them, or another service."""
     with place.cluster(1, 1, 1) as cluster:
@@ -28,7 +27,6 @@ def test_environment_names_the_managers_to_all_clients(place: Place) -> None:
         run("madkv-client", ["get", "k"]).refused(EXIT_USAGE, MANAGERS + ": given 'nowhere'")
 
 
-@test
 def test_timeout_takes_fractions_of_a_second(_place: Place) -> None:
     """None of them counts as 0, which is for ever."""
     for given in ("0.5", "0.0001"):

@@ -4,7 +4,7 @@ import os
 import signal
 
 from course_logs import fuzz_verdict
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, output_of, run_tool, running_tool, test, wait_gone
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, output_of, run_tool, running_tool, wait_gone
 from nodes import come_back
 from lab.checks import figure, require, wait_until
 from lab.processes import children, read
@@ -18,7 +18,6 @@ def log_of(rf, crashing):
     return f"/tmp/madkv-p3/fuzz/fuzz-{rf}-{crashing}.log"
 
 
-@test
 def test_fuzz_passes_twice_while_a_leader_dies(place):
     """The second run finds what the first one left behind. The log holds what stdout did."""
     with place.cluster(rf=3) as cluster:
@@ -42,7 +41,6 @@ def clients_of(process):
     return wait_until("at five clients", lambda: len(found := children(process.pid, "madkv-client")) == 5 and found)
 
 
-@test
 def test_fuzz_fails_when_a_client_dies(place):
     """Whose calls nobody can judge. The log says which replication factor the service has, not which was given."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -54,7 +52,6 @@ def test_fuzz_fails_when_a_client_dies(place):
         require("; server_rf 1, crashing no" in output and "has server_rf 1; 3 was given" in output, output)
 
 
-@test
 def test_fuzz_leaves_no_client_behind(place):
     """Interrupted in the middle, while no call is answered; it says nothing more."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -70,7 +67,6 @@ def test_fuzz_leaves_no_client_behind(place):
         wait_gone(clients)
 
 
-@test
 def test_fuzz_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
     for words, named in ((("p3", "4", "no", "127.0.0.1:1"), "'4'"),

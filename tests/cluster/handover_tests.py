@@ -9,7 +9,7 @@ import os
 import re
 import time
 
-from harness import say, test
+from harness import say
 from nodes import come_back, report_gap
 from lab import cluster as local
 from lab.checks import end, require, wait_level
@@ -32,7 +32,6 @@ def report_pause(load, since_ns):
     report_gap(load, since_ns, pause_limit_s(load.cluster.topology.protocol))
 
 
-@test
 def test_leader_told_to_end_hands_over(place):
     """Another one leads at once, though nobody was silent; what it said says why."""
     with place.cluster(managers=1) as cluster:
@@ -71,25 +70,21 @@ def roll(place, rf, protocol=None):
             wait_level(cluster, group)
 
 
-@test
 def test_rolling_restart_of_three_replicas_under_load(place):
     """Managers, then servers, one at a time: no answer is lost, and no call takes over a second."""
     roll(place, 3)
 
 
-@test
 def test_rolling_restart_of_five_replicas_under_load(place):
     """The same with partitions of five."""
     roll(place, 5)
 
 
-@test
 def test_rolling_restart_of_raft_under_load(place):
     """The same with Raft."""
     roll(place, 3, local.RAFT)
 
 
-@test
 def test_rolling_restart_of_chains_under_load(place):
     """The same with chains, where a call may take two seconds."""
     roll(place, 3, local.CHAIN)

@@ -1,8 +1,9 @@
-"""What the cluster tests have in common beside the lab (tools/lab): a registry, and the programs that they run.
+"""What the cluster tests share beside the lab (tools/lab): how they are found, and the programs that they run.
 nodes.py has what they do to the nodes of a cluster.
 
-A test is a function `test_<behaviour>(place)` marked with @test. `place` is its lab.checks.Place: a directory
-of its own, which goes when the test passes and stays, with all data, logs and histories, when it fails.
+A test is a function `test_<behaviour>(place)` in a module that tests/cluster/run lists. `place` is its
+lab.checks.Place: a directory of its own, which goes when the test passes and stays, with all data, logs and
+histories, when it fails.
 """
 
 import contextlib
@@ -49,13 +50,10 @@ class Skip(Exception):
     """The test cannot be run here; the text says why."""
 
 
-TESTS = []
-
-
-def test(function):
-    """Registers a test, in the order of the file."""
-    TESTS.append(function)
-    return function
+def tests_of(module):
+    """The tests of a module, in the order of its file."""
+    return [value for key, value in vars(module).items()
+            if key.startswith("test_") and value.__module__ == module.__name__]
 
 
 def full_name(function):

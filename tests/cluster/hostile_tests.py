@@ -6,7 +6,7 @@ import random
 import struct
 import time
 
-from harness import say, test
+from harness import say
 from lab import cluster as local, zmtp
 from lab.checks import replicas, require, require_still_leads, wait_level, wait_until
 from lab.load import judged_load
@@ -96,7 +96,6 @@ def under_attack(place):
         say(f"longest time a client went without an answer: {load.longest_gap_s(began_ns):.2f} s")
 
 
-@test
 def test_garbage_on_every_port_disturbs_nothing(place):
     """Bytes that are no ZMTP, and handshakes that stop being one half-way."""
     source = random.Random(1)
@@ -112,7 +111,6 @@ def test_garbage_on_every_port_disturbs_nothing(place):
             load.wait(100)
 
 
-@test
 def test_half_open_connections_on_every_port_are_closed(place):
     """Connections on which nothing, or the half of a frame, is ever said."""
     with contextlib.ExitStack() as held, under_attack(place) as (cluster, load, _):
@@ -128,7 +126,6 @@ def test_half_open_connections_on_every_port_are_closed(place):
         load.wait(CALLS)
 
 
-@test
 def test_oversized_frames_on_every_port_cut_their_sender(place):
     """Announced and sent; the connection ends before the frame does."""
     def oversize(_node, _to_clients, address):
@@ -148,7 +145,6 @@ def test_oversized_frames_on_every_port_cut_their_sender(place):
         load.wait(100)
 
 
-@test
 def test_malformed_messages_on_every_port_are_counted(place):
     """Frames that pass ZeroMQ and are no messages, in great number."""
     source = random.Random(2)
@@ -175,7 +171,6 @@ def test_malformed_messages_on_every_port_are_counted(place):
         counted("acceptor.dropped_payload_messages")   # the clients' port calls that malformed, too
 
 
-@test
 def test_calls_with_numbers_that_no_session_has_are_refused(place):
     """Of all kinds; in a batch one of them would keep its slot from ever being chosen."""
     def beyond_all_numbers(node, to_clients, address):
@@ -192,7 +187,6 @@ def test_calls_with_numbers_that_no_session_has_are_refused(place):
         counted("api.requests_refused")
 
 
-@test
 def test_messages_in_a_wrong_name_are_counted(place):
     """A client that says it is a replica, a peer whose routing id is another's, or far too long."""
     def impostor(node, to_clients, address):
@@ -211,7 +205,6 @@ def test_messages_in_a_wrong_name_are_counted(place):
         counted("acceptor.dropped_routing_id_messages")   # the clients' port gives ids of its own
 
 
-@test
 def test_messages_of_another_cluster_are_counted_and_change_nothing(place):
     """A replica of another cluster, rightly named, that found the peers' port; clients likewise."""
     def stranger(node, to_clients, address):
@@ -248,7 +241,6 @@ def test_messages_of_another_cluster_are_counted_and_change_nothing(place):
         require(max(promised) < 1000, f"promised to a stranger: {promised}")
 
 
-@test
 def test_strangers_that_do_not_read_their_answers_use_bounded_memory(place):
     """Thousands of STATUS asked for on connections that are never read."""
     ask = zmtp.message(zmtp.head("STATUS_ASK", {"tag": 1}))

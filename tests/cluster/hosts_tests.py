@@ -11,7 +11,7 @@ import shlex
 import sys
 
 import recipes
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, HERE, Skip, need_network, say, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, HERE, Skip, need_network, say
 from recipes import EXAMPLE
 from lab import cluster as local
 from lab.checks import WAIT_TIMEOUT_S, require
@@ -63,7 +63,6 @@ def hosts_file(place, text):
     return write(place.path("cluster.hosts"), text)
 
 
-@test
 def test_bad_files_of_hosts_are_told(place):
     """With the line, where it is one, before anything is started; for every command alike."""
     for text, said in BAD:
@@ -79,7 +78,6 @@ def test_bad_files_of_hosts_are_told(place):
         EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos, chain or raft", EXAMPLE)
 
 
-@test
 def test_plan_prints_lines_that_start_every_node(place):
     """Each line is one that p3::service takes: it refuses nothing but the flag we add."""
     path = hosts_file(place, f"data = {place.path('data')}\nfar_ms = 80\n" + GOOD)
@@ -98,7 +96,6 @@ def test_plan_prints_lines_that_start_every_node(place):
         require(words + "\n" in units.stdout, f"no {words} in {units.stdout}")
 
 
-@test
 def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers(place):
     """Three replicas became one, and two partitions three."""
     write(place.path("first.hosts"), "a m.0 s0.0 s1.0\nb s0.1 s1.1\nc s0.2 s1.2\n")
@@ -113,7 +110,6 @@ def test_plan_of_a_resized_cluster_keeps_the_ports_and_the_flags_of_the_managers
         require(done.status == EXIT_USAGE and problem in done.stderr, done.stderr)
 
 
-@test
 def test_rules_that_cannot_be_right_are_not_planned(place):
     """Clients that are no network, and hosts whose address others cannot use."""
     path = hosts_file(place, GOOD)
@@ -126,7 +122,6 @@ def test_rules_that_cannot_be_right_are_not_planned(place):
         recipes.run("cluster::plan", path, "firewall").refused(EXIT_USAGE, f"{path}:2: host {host} ", said)
 
 
-@test
 def test_rules_of_a_host_with_two_logins_close_all_its_ports(place):
     """It has one file of rules, whichever of the two is written last."""
     planned = recipes.run("cluster::plan", hosts_file(place, "a@[fd00::1] m.0\nb@[fd00::1] s0.0\n"), "firewall", "fd00::/8")
@@ -135,7 +130,6 @@ def test_rules_of_a_host_with_two_logins_close_all_its_ports(place):
         require(planned.stdout.count(f" {rule}\n") == 2, f"not twice {rule!r} in {planned.stdout}{planned.stderr}")
 
 
-@test
 def test_files_of_hosts_are_read_as_editors_save_them(place):
     """With a mark, in UTF-16, and with Windows' ends of lines."""
     path = hosts_file(place, GOOD)
@@ -151,7 +145,6 @@ def test_files_of_hosts_are_read_as_editors_save_them(place):
         recipes.run("cluster::plan", path).refused(EXIT_USAGE, path + said)
 
 
-@test
 def test_nodes_with_ipv6_addresses_hear_each_other(place):
     """They listen on the same kind of address that the others are given."""
     ports = [f"{port}/{peers}" for port, peers in zip(*[iter(local.free_ports(12))] * 2)]
@@ -168,7 +161,6 @@ def test_nodes_with_ipv6_addresses_hear_each_other(place):
         require(client.call("PUT k v", timeout_s=WAIT_TIMEOUT_S) == ["PUT k not_found"], "a wrong answer")
 
 
-@test
 def test_unreachable_host_is_told_before_anything_starts(place):
     """An ssh that reaches nobody; and one that reaches a host without the tree."""
     directory = place.path("bin")
@@ -184,7 +176,6 @@ def test_unreachable_host_is_told_before_anything_starts(place):
         done.refused(EXIT_FAILED, said, "nothing was started")
 
 
-@test
 def test_cluster_runs_on_several_machines(place):
     """Start, calls, a machine cut off, one slowed down, one unplugged; collect and stop."""
     if os.geteuid() != 0:

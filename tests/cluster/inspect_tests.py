@@ -9,7 +9,7 @@ import os
 import random
 import shutil
 
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, say
 from nodes import come_back, flags_of, run_node, wait_end
 from lab import cluster as local
 from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
@@ -46,7 +46,6 @@ def with_victims(place):
         wait_level(cluster, "m")
 
 
-@test
 def test_inspect_tells_what_status_told(place):
     """Whose directory, what was promised, how far the log goes; and it changes no byte."""
     with place.cluster() as cluster:
@@ -89,7 +88,6 @@ def tree_of(directory):
     return found
 
 
-@test
 def test_inspect_refuses_what_it_cannot_look_at(place):
     """No directory, no argument, another program's files."""
     other = place.path("other")
@@ -118,7 +116,6 @@ def cut_files(cluster, place, name, part):
         yield cut, path
 
 
-@test
 def test_truncated_files_are_told_by_start_and_inspect(place):
     """Servers and managers; the log's file and the state's; cut at several places. Without its log nobody
     starts; the state is taken from the log and the others."""
@@ -178,7 +175,6 @@ def try_to_live(cluster, name):
     return outcome
 
 
-@test
 def test_flipped_bits_end_in_service_or_in_one_line(place):
     """One bit at a time, in the file of a server's and a manager's log."""
     rng, outcomes = random.Random(5), []
@@ -203,7 +199,6 @@ def test_flipped_bits_end_in_service_or_in_one_line(place):
     say(f"{outcomes.count('served')} of {len(outcomes)} starts served, the others were refused")
 
 
-@test
 def test_directory_without_write_permission_is_told(place):
     """By a server and a manager, which change nothing; madkv-inspect only needs to read."""
     with with_victims(place) as (cluster, victims):
@@ -244,7 +239,6 @@ def flip_value(path, value):
     return count
 
 
-@test
 def test_checkpoint_can_be_written_as_calls(place):
     """Which a client then makes at another service."""
     run("madkv-inspect", ["--calls", "--json", place.directory]).refused(EXIT_USAGE, "--calls")
@@ -260,7 +254,6 @@ def test_checkpoint_can_be_written_as_calls(place):
         require("2 pairs" in done.stderr, f"it reported {done.stderr!r}")
 
 
-@test
 def test_checkpoint_with_any_bytes_is_written_with_escapes(place):
     """Without them the pairs that need some are left out, and that is said."""
     with place.cluster(managers=1, rf=1, server_args=["--allow_admin"]) as cluster:
@@ -277,7 +270,6 @@ def test_checkpoint_with_any_bytes_is_written_with_escapes(place):
                 f"it wrote {done.stdout!r} and {done.stderr!r}")
 
 
-@test
 def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
     """A bit of a value flips in the log of a follower; it takes the slot from the others."""
     with place.cluster() as cluster:
@@ -311,7 +303,6 @@ def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
         say(f"slot {slot} was damaged, found, and taken from the others")
 
 
-@test
 def test_file_cut_short_under_a_running_process_ends_it_with_one_line(place):
     """A page that LMDB has mapped is gone; the replica comes back on an empty directory."""
     with place.cluster() as cluster:

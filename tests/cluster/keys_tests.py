@@ -12,7 +12,7 @@ import unittest.mock
 
 import releases
 from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, in_own_network, require_ends_well,
-                     run, test)
+                     run)
 from library_tests import python
 from nodes import lose_disk
 from resp import Speaker, madkv_redis
@@ -87,7 +87,6 @@ def nodes_of(cluster):
     return json.loads(told.stdout)["nodes"]
 
 
-@test
 def test_keys_are_made_private_and_never_overwritten(place):
     """Under any umask; each command can be repeated, and each mistake gets one line."""
     umask = os.umask(0)
@@ -117,7 +116,6 @@ def test_keys_are_made_private_and_never_overwritten(place):
     require(read(f"{directory}/clients") != listed, "a lost key is still listed")
 
 
-@test
 def test_bad_key_files_are_named_with_the_remedy(place):
     """By clients and nodes, before they connect or listen, and without a secret in the line."""
     good, bad = make_keys(place), place.path("bad")
@@ -201,7 +199,6 @@ def require_no_secret(place, cluster, directory):
         require(int(read(f"/proc/{cluster.pid(name)}/coredump_filter"), 16) == 0, f"{name} would dump its memory")
 
 
-@test
 def test_keys_decide_who_may_do_what(place):
     """In a cluster of two partitions that is founded with keys."""
     directory = make_keys(place)
@@ -211,7 +208,6 @@ def test_keys_decide_who_may_do_what(place):
         require_no_secret(place, cluster, directory)
 
 
-@test
 def test_python_clients_have_a_key_each(place):
     """Two in one process."""
     directory = make_keys(place)
@@ -222,7 +218,6 @@ def test_python_clients_have_a_key_each(place):
                 said)
 
 
-@test
 def test_redis_clients_have_the_right_of_madkv_redis(place):
     """Its key may only read."""
     directory = make_keys(place)
@@ -234,7 +229,6 @@ def test_redis_clients_have_the_right_of_madkv_redis(place):
         require(speaker.call("GET", "k") == b"v", "a wrong value")
 
 
-@test
 @in_own_network
 def test_node_says_once_that_it_is_open_to_the_network(place):
     """Only without keys, and only beyond loopback."""
@@ -247,7 +241,6 @@ def test_node_says_once_that_it_is_open_to_the_network(place):
         require(read(place.path("log")).count("open to the network") == count, read(place.path("log")))
 
 
-@test
 def test_new_list_of_keys_is_followed_and_a_bad_one_is_not(place):
     """A connected client loses its right, then its key; a half-copied list changes nothing."""
     directory = make_keys(place)
@@ -292,7 +285,6 @@ def load_goes_on(place, cluster, name):
         load.wait_each(20)
 
 
-@test
 def test_running_cluster_gets_rotates_and_loses_keys(place):
     """The three ways of tools/keys/README.md, under load."""
     directory = make_keys(place)
@@ -322,7 +314,6 @@ def test_running_cluster_gets_rotates_and_loses_keys(place):
         call(cluster, f"{directory}/admin.key", "get", "k").refused(EXIT_FAILED, "has no keys")
 
 
-@test
 def test_chain_with_keys_loses_a_disk_and_returns(place):
     """The courier and a reborn replica are clients with the cluster's key. The key is a credential of systemd."""
     directory, credentials = make_keys(place), place.path("credentials")

@@ -5,7 +5,7 @@ import sys
 import textwrap
 
 from address_tests import Names
-from harness import END_TIMEOUT_S, in_own_network, nobody, run, service, test
+from harness import END_TIMEOUT_S, in_own_network, nobody, run, service
 from nodes import come_back
 from lab import cluster as local
 from lab.checks import require
@@ -29,7 +29,6 @@ def python(program, *words, **environment):
     return done.succeeded(), done.stderr
 
 
-@test
 def test_threads_share_a_client(place):
     """None waits for another one's call, though a partition is dead; closing the client ends the calls there."""
     with place.cluster(1, 2, 1) as cluster:
@@ -55,7 +54,6 @@ def test_threads_share_a_client(place):
         come_back(cluster, "s1.0")
 
 
-@test
 def test_scan_comes_page_by_page(_place):
     """The first pairs are there before the last ones are asked for; each comes once, while other threads call."""
     address = nobody()
@@ -82,7 +80,6 @@ def test_scan_comes_page_by_page(_place):
     require(said == "True 1000 [b'k1999', b'k9']\n", f"it said {said!r}")
 
 
-@test
 def test_child_of_a_program_with_threads_finds_the_service(place):
     """Other threads call, begin calls and look up the host's name, whose server is silent until the fork."""
     names = Names(place)
@@ -122,7 +119,6 @@ def test_child_of_a_program_with_threads_finds_the_service(place):
     require(said == "timeout: nothing was read or changed\nTrue True\n", f"it said {said!r}")
 
 
-@test
 def test_program_is_told_that_an_address_leads_nowhere(place):
     """Once, however many threads and calls, unless it does not want to know."""
     names = Names(place)
@@ -144,7 +140,6 @@ def test_program_is_told_that_an_address_leads_nowhere(place):
         require(said == f"madkv: waiting for partition 0 at {given}: no replica answers{why}\n", f"it said {said!r}")
 
 
-@test
 @in_own_network
 def test_program_is_told_that_no_local_ports_are_left(_place):
     """Not that the service is down."""

@@ -1,6 +1,6 @@
 """Nothing breaks: concurrent clients on shared keys, at replication factors 1, 3 and 5."""
 
-from harness import say, test
+from harness import say
 from lab.checks import require, wait_level
 from lab.load import Load, judged_load
 
@@ -20,25 +20,21 @@ def run_plain_load(place, rf, managers):
         say(f"{load.answered} calls, {load.rate():.0f} a second, linearizable")
 
 
-@test
 def test_history_is_linearizable_at_rf_1(place):
     """One replica a partition."""
     run_plain_load(place, 1, 1)
 
 
-@test
 def test_history_is_linearizable_at_rf_3(place):
     """Three."""
     run_plain_load(place, 3, 3)
 
 
-@test
 def test_history_is_linearizable_at_rf_5(place):
     """Five."""
     run_plain_load(place, 5, 3)
 
 
-@test
 def test_history_is_linearizable_with_reads_through_the_log(place):
     """--reads log: every read is a command of its own."""
     with place.cluster(managers=1, rf=3, server_args=["--reads", "log"]) as cluster:

@@ -3,7 +3,6 @@
 import json
 from datetime import datetime, timezone
 
-from harness import test
 from lab.checks import Place, require
 
 
@@ -12,7 +11,6 @@ def lines(text: str) -> list[dict[str, str]]:
     return [json.loads(line) for line in text.splitlines()]
 
 
-@test
 def test_log_of_a_node_is_an_object_a_line(place: Place) -> None:
     """By a flag and by the environment; a crash of the leader and a new one are in it."""
     begun = datetime.now(timezone.utc)

@@ -8,7 +8,7 @@ import signal
 import subprocess
 import sys
 
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run, run_tool, running_tool, test, tool_module
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run, run_tool, running_tool, tool_module
 from lab import cluster as local, measured, profiling
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
 from lab.processes import children
@@ -45,7 +45,6 @@ def library():
     return path
 
 
-@test
 def test_flushes_are_counted_exactly(place):
     """Each kind by itself, of a process that is killed in the end; nothing that failed."""
     with subprocess.Popen([sys.executable, "-c", FLUSH], env={
@@ -58,7 +57,6 @@ def test_flushes_are_counted_exactly(place):
     require(counts == (5, 7, 2, 11 + 13 + 1), f"fdatasync, fsync, msync, durable writes: {counts}")
 
 
-@test
 def test_a_measured_run_asks_the_disk_for_every_commit(_place):
     """A flush a commit (two where something is promised); none for reads."""
     library()
@@ -71,7 +69,6 @@ def test_a_measured_run_asks_the_disk_for_every_commit(_place):
     require(writes["cpu_us_per_op"] > 0 and writes["rss_bytes"] > 2**20, f"{writes}")
 
 
-@test
 def test_measured_transfers_span_partitions_and_keep_the_sum(_place):
     """Many clients on few accounts; each transfer is a command over both partitions."""
     with local.Cluster(1, 2, 1, env=SANITIZER_ENV) as cluster:
@@ -84,7 +81,6 @@ def test_measured_transfers_span_partitions_and_keep_the_sum(_place):
         run("madkv-bench", [*flags, "--records", "1"]).refused(EXIT_USAGE, "at least 2 accounts")
 
 
-@test
 def test_limits_are_measured_and_leave_nothing(place):
     """Every one of them, and the directory is as it was."""
     lines = run("madkv-limits", [place.directory], LIMIT_S).succeeded().splitlines()
@@ -92,7 +88,6 @@ def test_limits_are_measured_and_leave_nothing(place):
     require(os.listdir(place.directory) == [], f"left {os.listdir(place.directory)}")
 
 
-@test
 def test_protocols_are_compared_in_every_cell(_place):
     """A figure in each, and whoever sends least for a write sends far less than the busiest."""
     library()
@@ -107,7 +102,6 @@ def test_protocols_are_compared_in_every_cell(_place):
             require(len(sent) == int(row[0][-1]) and sent[0] > 2 * sent[-1] > 0, f"{row}")
 
 
-@test
 def test_regress_compares_a_build_with_itself(_place):
     """A line for each point, and a ratio."""
     library()
@@ -117,7 +111,6 @@ def test_regress_compares_a_build_with_itself(_place):
     require(len(points) == 9 and all(float(words[4]) > 0 for words in points), output)
 
 
-@test
 def test_measuring_leaves_nothing_behind(_place):
     """Interrupted in the middle."""
     with running_tool("measure", "quick") as process:
@@ -138,7 +131,6 @@ def files_of(pid):
     return paths
 
 
-@test
 def test_limits_interrupted_leave_nothing(_place):
     """Whoever asked for them removes the directory, as the program itself is killed."""
     found = []
@@ -164,7 +156,6 @@ def loads_of(process):
     return found
 
 
-@test
 def test_profile_ends_when_its_load_does(_place):
     """In one line."""
     if not shutil.which("perf"):
@@ -176,7 +167,6 @@ def test_profile_ends_when_its_load_does(_place):
     require(output.count("\n") == 1 and "madkv-bench" in output, output)
 
 
-@test
 def test_measure_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
     for words, named in (((), "''"), (("fast",), "'fast'"), (("quick", "x"), "too many: 'x'"),
@@ -187,7 +177,6 @@ def test_measure_refuses_wrong_parameters(_place):
     run_tool("measure", "regress", "no-such-thing", "rel").refused(EXIT_FAILED, "no-such-thing")
 
 
-@test
 def test_stacks_are_folded_caller_first(_place):
     """By thread; the same stack is one line with a count."""
     script = ("api 123 \n\t    ffff81 inner+0x3 ([kernel.kallsyms])\n\t    5581 outer (/x/madkv-server)\n\n"
@@ -196,7 +185,6 @@ def test_stacks_are_folded_caller_first(_place):
     require(folded == {"api;outer;inner": 2, "ZMQbg/IO/0;[unknown]": 2}, f"{folded}")
 
 
-@test
 def test_another_store_is_measured_like_this_one(_place):
     """The smallest of them, whose library the tests' packages have; three replicas of it."""
     try:

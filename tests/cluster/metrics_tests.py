@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from harness import END_TIMEOUT_S, HERE, nobody, require_ends_well, say, test
+from harness import END_TIMEOUT_S, HERE, nobody, require_ends_well, say
 from monitor_tests import scrape
 from service_tests import unit
 from lab import cluster as local
@@ -94,7 +94,6 @@ def check_grammar(place: Place, queries: list[str]) -> None:
     execute(["promtool", "check", "rules", write(place.path("rules.yml"), text)], timeout=END_TIMEOUT_S).succeeded()
 
 
-@test
 def test_dashboard_asks_for_metrics_that_are_served(place: Place) -> None:
     """By each query of each panel, in the form that Grafana loads."""
     dashboard = json.loads(read(DASHBOARD))

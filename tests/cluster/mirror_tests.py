@@ -1,6 +1,6 @@
 """Watches and mirrors of the module for Python, and through it those of the library."""
 
-from harness import nobody, service, test
+from harness import nobody, service
 from library_tests import python
 from lab import cluster as local
 from lab.checks import require
@@ -13,7 +13,6 @@ def run_alone(program):
         return python("import madkv, sys\nkv = madkv.Client(server_addrs=sys.argv[1])\nif True:" + program, address)[0]
 
 
-@test
 def test_python_watch_tells_each_change_once_from_any_place(_place):
     """A watch that goes on behind any event, also amid a command, tells exactly the rest."""
     said = run_alone("""
@@ -50,7 +49,6 @@ def test_python_watch_tells_each_change_once_from_any_place(_place):
         "True", "None True True current removed", "INVALID INVALID INVALID INVALID "], said)
 
 
-@test
 def test_python_watch_works_in_event_loops_threads_and_forks(_place):
     """Closing ends the iteration, from another thread and from a signal's handler. A child gets a mirror of its own."""
     said = run_alone("""
@@ -97,7 +95,6 @@ def test_python_watch_works_in_event_loops_threads_and_forks(_place):
                                   "True True None b'k'", "the mirror is closed 1"], said)
 
 
-@test
 def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
     """One command gives five pairs of a MiB another life: its events still say that they belong together."""
     said = run_alone("""
@@ -113,7 +110,6 @@ def test_python_watch_gets_a_command_that_no_answer_can_hold(_place):
     require(said == "[True, True, True, True, False] True\n", said)
 
 
-@test
 def test_steady_commands_over_partitions_do_not_hold_up_a_mirror(place):
     """Some of them keep its keys at all times; it waits only for those from before its question."""
     with place.cluster(1, 2, 3) as cluster:
@@ -166,7 +162,6 @@ UNDER_FIRE = """
     """
 
 
-@test
 def test_mirror_stays_right_while_leaders_die(place):
     """With each protocol, and each way to read."""
     for protocol, reads in (("multipaxos", "spread"), ("raft", "log"), (local.CHAIN, "lease")):

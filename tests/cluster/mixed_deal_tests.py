@@ -5,7 +5,7 @@ import subprocess
 import sys
 
 import releases
-from harness import EXIT_IDENTITY, EXIT_OK, run, test
+from harness import EXIT_IDENTITY, EXIT_OK, run
 from nodes import flags_of, upgrade
 from resp import Said, Speaker, madkv_redis
 from lab import cluster as local
@@ -89,19 +89,16 @@ def refuse_until_upgraded(place: Place, replicas: int) -> None:
         require(answer == [2, 2], f"after the upgrade EXEC said {answer!r}")
 
 
-@test
 def test_check_over_partitions_is_refused_until_a_released_server_is_upgraded(place: Place) -> None:
     """Nobody else serves its partition."""
     refuse_until_upgraded(place, 1)
 
 
-@test
 def test_check_over_partitions_is_refused_until_a_released_follower_is_upgraded(place: Place) -> None:
     """Two servers of its partition know such checks."""
     refuse_until_upgraded(place, 3)
 
 
-@test
 def test_released_clients_check_keys_of_two_partitions(place: Place) -> None:
     """The library with its module, and madkv-redis."""
     released = releases.programs(releases.FORMAT_4)
@@ -133,13 +130,11 @@ def leave_directories(place: Place, replicas: int) -> None:
         require((said := adder.add(OTHER, ONE)) == "2 2\n", f"after the released server a check said {said!r}")
 
 
-@test
 def test_released_server_leaves_a_directory_with_checks_over_partitions_as_it_is(place: Place) -> None:
     """It would take the note of such checks for damage, and a server that has no peers loses all by that."""
     leave_directories(place, 1)
 
 
-@test
 def test_released_servers_leave_all_directories_with_checks_over_partitions_as_they_are(place: Place) -> None:
     """Where there are peers it would empty its own, and each of them as well."""
     leave_directories(place, 3)

@@ -7,7 +7,7 @@ import os
 import releases
 from bytes_tests import once
 from checkpoint_tests import SMALL, STEADY, require_same_state, volume, wait_cut
-from harness import say, test
+from harness import say
 from nodes import upgrade, wipe
 from rolling_tests import upgrade_all
 from lab import cluster as local
@@ -19,19 +19,16 @@ LIMIT_S = 120.0   # for a snapshot, on a slow machine
 RECORDS = 3000    # of 4 KB each, behind that snapshot
 
 
-@test
 def test_released_cluster_of_format_4_is_upgraded_under_load(place):
     """Servers first."""
     upgrade_all(place, releases.FORMAT_4, local.MULTIPAXOS, False, is_small=True)
 
 
-@test
 def test_released_raft_replicas_are_upgraded_under_load(place):
     """Managers first."""
     upgrade_all(place, releases.FORMAT_4, local.RAFT, True, is_small=True)
 
 
-@test
 def test_released_chain_of_format_3_is_upgraded_under_load(place):
     """Managers first."""
     upgrade_all(place, releases.FORMAT_3, local.CHAIN, True, is_small=True)
@@ -55,13 +52,11 @@ def upgrade_after_a_kill(place, protocol):
         require_same_state(cluster)
 
 
-@test
 def test_released_cluster_that_is_killed_under_load_goes_on_as_this_version(place):
     """What was answered last stands in the released version's journals alone."""
     upgrade_after_a_kill(place, local.MULTIPAXOS)
 
 
-@test
 def test_released_chain_that_is_killed_under_load_goes_on_as_this_version(place):
     """Likewise."""
     upgrade_after_a_kill(place, local.CHAIN)
@@ -72,7 +67,6 @@ def wait_back(cluster, away):
     wait_until("back by a snapshot", lambda: figure(cluster, away, "applier.takeovers") > 0, LIMIT_S)
 
 
-@test
 def test_snapshots_pass_between_versions(place):
     """From two released replicas to one of this version; then from two of this version to a released one."""
     with place.cluster(managers=1, server_args=SMALL, build=releases.programs()) as cluster:
@@ -103,7 +97,6 @@ def wait_features(cluster):
         wait_until(f"{name} used features", lambda name=name: figure(cluster, name, "applier.features") > 0)
 
 
-@test
 def test_first_counter_of_a_new_cluster_works_while_a_replica_is_down(place):
     """All replicas were up when the cluster was new, so nobody has to be asked any more."""
     for protocol in (local.MULTIPAXOS, local.CHAIN):
@@ -113,7 +106,6 @@ def test_first_counter_of_a_new_cluster_works_while_a_replica_is_down(place):
             require(once(["--manager_addrs", cluster.manager_addrs], "incr", "visits") == b"1\n", "another sum")
 
 
-@test
 def test_released_replica_takes_no_part_in_a_new_cluster(place):
     """It has neither a vote nor a state of its own making, and the others go on; as this version it is one of them."""
     released = releases.programs()

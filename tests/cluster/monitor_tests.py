@@ -12,7 +12,7 @@ import subprocess
 import sys
 import urllib.request
 
-from harness import EXIT_OK, EXIT_UNHEALTHY, Skip, nobody, require_ends_well, run, say, test
+from harness import EXIT_OK, EXIT_UNHEALTHY, Skip, nobody, require_ends_well, run, say
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.load import Load, judged_load
@@ -75,7 +75,6 @@ def monitor(place, cluster, *flags, **size):
         terminal.close()
 
 
-@test
 def test_monitor_shows_a_leader_die_and_its_group_recover(place):
     """What somebody who looks at it learns: who failed, that another one leads, that a second failure
     would be the end, and that all is well again."""
@@ -101,7 +100,6 @@ def test_monitor_shows_a_leader_die_and_its_group_recover(place):
             load.wait(200)
 
 
-@test
 def test_monitor_goes_on_without_managers_and_in_another_size(place):
     """Servers that were learned of once are asked although no manager lives; a resize is followed."""
     with place.cluster(managers=1, partitions=1) as cluster:
@@ -120,7 +118,6 @@ def test_monitor_goes_on_without_managers_and_in_another_size(place):
             terminal.wait_for(r"HEALTHY: every group")
 
 
-@test
 def test_monitor_follows_a_cluster_that_is_founded_anew(place):
     """On the same addresses, with empty disks, while somebody watches for weeks."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -153,7 +150,6 @@ def act(terminal, node, number):
     terminal.keys("Enter")
 
 
-@test
 def test_monitor_acts_where_the_server_allows_it_too(place):
     """Leadership is moved to the node that was chosen; a server without the flag refuses."""
     with place.cluster(managers=1, server_args=["--allow_admin"]) as cluster:
@@ -181,7 +177,6 @@ def test_monitor_acts_where_the_server_allows_it_too(place):
             require(cluster.leader("s0") == leader, "leadership moved nevertheless")
 
 
-@test
 def test_json_follows_its_schema_whatever_is_down(place):
     """A whole cluster, and one without a manager majority and a leader."""
     def picture():
@@ -207,7 +202,6 @@ def test_json_follows_its_schema_whatever_is_down(place):
                 f"without managers it says {known.stdout}")
 
 
-@test
 def test_metrics_are_what_prometheus_reads(place):
     """A scrape while calls are made: by the grammar, and by promtool where it is installed."""
     with place.cluster() as cluster:

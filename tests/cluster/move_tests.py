@@ -4,7 +4,7 @@ import subprocess
 
 from backup_tests import dump
 from disk_tests import LARGE_DISK, on_small_disks
-from harness import EXIT_OK, run, test
+from harness import EXIT_OK, run
 from partition_tests import fill
 from refusal_tests import mounted
 from lab import cluster as local, partitioning
@@ -25,7 +25,6 @@ def is_taken(cluster: local.Cluster, keys: list[str]) -> bool:
     return bool(done.status == EXIT_OK)
 
 
-@test
 def test_move_waits_for_room_at_its_target_and_says_so(place: Place) -> None:
     """Clients go on at the source meanwhile."""
     with place.cluster(1, 1, 1) as cluster:
@@ -45,7 +44,6 @@ def test_move_waits_for_room_at_its_target_and_says_so(place: Place) -> None:
                 kill(cluster, "s1.0")
 
 
-@test
 def test_move_takes_slots_from_a_full_partition(place: Place) -> None:
     """The steps of a move and the purge need no room, so a partition that refuses writes can get some."""
     with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]):

@@ -2,7 +2,7 @@
 
 import time
 
-from harness import say, test
+from harness import say
 from nodes import come_back, restart
 from lab import cluster as local
 from lab.checks import followers, hold, kill, replicas, require, wait_level
@@ -17,7 +17,6 @@ def require_no_answer(client, what):
     require(client.received_bytes(0) == 0, f"{what} got an answer from a minority")
 
 
-@test
 def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
     """At rf 3 both followers die. The leader that is left must not answer a write, nor, once its
     lease is over (it steps down then, at the latest), a read; before, only with what was there. A chain
@@ -61,7 +60,6 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
         wait_level(cluster, "s0")
 
 
-@test
 def test_kill_of_everything_under_load_loses_no_answered_write(place):
     """Managers and servers die at once; all come back on their directories."""
     with place.cluster(partitions=2) as cluster:
@@ -80,7 +78,6 @@ def test_kill_of_everything_under_load_loses_no_answered_write(place):
             f"{load.longest_gap_s(killed_ns):.2f} s")
 
 
-@test
 def test_servers_restart_without_any_manager(place):
     """Once founded, a partition needs no manager to come back, nor a client that knows the map."""
     with place.cluster() as cluster:
@@ -95,7 +92,6 @@ def test_servers_restart_without_any_manager(place):
         load.require_after(killed_ns)
 
 
-@test
 def test_everything_can_be_killed_thrice_at_rf_1(place):
     """The smallest cluster, whose only disk holds everything."""
     with place.cluster(managers=1, rf=1) as cluster:

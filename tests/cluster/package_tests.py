@@ -10,7 +10,7 @@ import signal
 import subprocess
 import sys
 
-from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip, test
+from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip
 from resp import Speaker
 from lab import cluster as local
 from lab.checks import require, wait_until
@@ -59,7 +59,6 @@ class Installed:
         self.run("cc", "-Wall", "-Wextra", "-Werror", source, *flags, "-o", program)
 
 
-@test
 def test_shared_library_shows_its_own_names_only(place):
     """And has a soname, so that programs keep the one that they were built for."""
     library = Installed(place).find("libmadkv.so")
@@ -73,7 +72,6 @@ def test_shared_library_shows_its_own_names_only(place):
     require("NODELETE" in section, "it can be unloaded while one of its threads looks up a host")
 
 
-@test
 def test_installed_library_serves_programs_in_c(place):
     """The examples, built through pkg-config, with the shared library and with the archive."""
     installed = Installed(place)
@@ -149,7 +147,6 @@ def together(commands, environment, status=EXIT_OK):
     return lines
 
 
-@test
 def test_counter_counts_each_addition_once(place):
     """Of programs that add at the same time, on a key that is not there yet."""
     (counter,), environment = build_examples(place, "counter")
@@ -162,7 +159,6 @@ def test_counter_counts_each_addition_once(place):
         require(said.status == 1 and "no whole number" in said.stderr, f"it said {said.stderr!r}")
 
 
-@test
 def test_lock_lets_one_command_run_at_a_time(place):
     """Each reads a file, waits for the others to begin, and writes one more: so none may come between."""
     (lock,), environment = build_examples(place, "lock")
@@ -178,7 +174,6 @@ def test_lock_lets_one_command_run_at_a_time(place):
     require(numbers == sorted(set(numbers)) and len(numbers) == 8, f"the numbers do not rise: {numbers}")
 
 
-@test
 def test_queue_gives_each_task_to_one(place):
     """In order to one that is alone, and each once to several."""
     (queue,), environment = build_examples(place, "queue")
@@ -196,7 +191,6 @@ def test_queue_gives_each_task_to_one(place):
         require(call("pop").status == 8, "the queue is not empty")
 
 
-@test
 def test_links_in_installed_texts_lead_somewhere(place):
     """To another installed text."""
     installed = Installed(place)
@@ -214,7 +208,6 @@ def test_links_in_installed_texts_lead_somewhere(place):
     require(len(looked_at) > 10, f"there are few: {looked_at}")
 
 
-@test
 def test_every_installed_program_is_described(place):
     """By a manual page and completions that hold each of its flags."""
     installed = Installed(place)
@@ -241,7 +234,6 @@ printf '%s\n' "${{COMPREPLY[@]}}"
         require(all(f"'--{flag}[" in text for flag in flags), f"{name}: zsh lacks one")
 
 
-@test
 def test_what_watches_a_cluster_is_installed(place):
     """For systemd, Prometheus and Grafana."""
     installed = Installed(place)
@@ -287,7 +279,6 @@ def run_a_cluster(place, programs, root=""):
     require(said == "down, data removed\n", f"down said {said!r}")
 
 
-@test
 def test_installed_programs_run_a_cluster(place):
     """As `meson install` puts them."""
     run_a_cluster(place, Installed(place).programs())
@@ -357,7 +348,6 @@ def programs_in(place, root):
     return programs
 
 
-@test
 def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     """lintian finds no error; they work where there is nothing but what they say they need. Programs say the version of
     their package, which is that of the tree."""
@@ -437,7 +427,6 @@ def package_of_scripts(place, version):
     return top + ".deb"
 
 
-@test
 def test_package_stops_and_disables_what_it_removes_and_restarts_nothing(place):
     """Its scripts, run by dpkg: first installation, upgrade, removal and purge; then where systemd does not run."""
     if os.geteuid() != 0 or shutil.which("dpkg-deb") is None:
@@ -466,7 +455,6 @@ def test_package_stops_and_disables_what_it_removes_and_restarts_nothing(place):
     require(host.enabled() == ["ssh.service"], f"without systemd {host.enabled()} are left")
 
 
-@test
 def test_installed_module_serves_programs_in_python(place):
     """The examples, and what the module says of calls that cannot be made."""
     installed = Installed(place)
@@ -496,7 +484,6 @@ for call in (lambda: kv.get("k"), lambda: kv.put("", "v"), lambda: madkv.Client(
     require(said == "FAILED True\nINVALID False\nINVALID False\n", f"it said {said!r}")
 
 
-@test
 def test_ctrl_c_ends_a_call_in_python(place):
     """One that waits for a service that is not there, which the program is told; also while it is being told."""
     installed = Installed(place)

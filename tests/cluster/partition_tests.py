@@ -13,7 +13,7 @@ from typing import Any
 import releases
 from backup_tests import admin, dump, restored
 from disk_tests import on_small_disks
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed, run, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed, run, say
 from keys_tests import keyed_cluster, make_keys
 from nodes import come_back
 from resp import Speaker, madkv_redis
@@ -109,7 +109,6 @@ def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
             mirrored(cluster.manager_addrs)[0].close()
 
 
-@test
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
     """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
     with place.cluster(3, 1, 3) as cluster:
@@ -127,7 +126,6 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                 load.wait(CALLS)
 
 
-@test
 def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place: Place) -> None:
     """The second partition of the founders is emptied and begins anew; its old directories are refused then."""
     for protocol in (local.RAFT, local.CHAIN):
@@ -145,7 +143,6 @@ def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place
             run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
 
 
-@test
 def test_partitions_of_one_replica_do_not_forget_which_slots_have_moved(place: Place) -> None:
     """A new server needs a directory, and after a move neither the source nor the target starts on an empty one."""
     with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
@@ -163,7 +160,6 @@ def test_partitions_of_one_replica_do_not_forget_which_slots_have_moved(place: P
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
-@test
 def test_partitions_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -> None:
     """Nothing changes by a refused command, or by one whose servers never start."""
     with place.cluster(1, 1, 3) as cluster:
@@ -200,7 +196,6 @@ def test_partitions_refuses_what_cannot_work_and_can_be_taken_back(place: Place)
         require(shares(cluster) == [4096] and dump(cluster.manager_addrs) == before, "the change was not taken back")
 
 
-@test
 def test_partitions_refuses_a_target_without_room(place: Place) -> None:
     """And goes on once there is some."""
     with place.cluster(1, 2, 1) as cluster, on_small_disks(cluster, ["s0.0"], "size=200m"):
@@ -215,7 +210,6 @@ def test_partitions_refuses_a_target_without_room(place: Place) -> None:
         wait_until("moved", lambda: figure(cluster, "s0.0", "kv.records") == BALLAST)
 
 
-@test
 def test_partitions_change_in_a_cluster_with_keys(place: Place) -> None:
     """By an administrator's order only."""
     keys = make_keys(place)
@@ -227,7 +221,6 @@ def test_partitions_change_in_a_cluster_with_keys(place: Place) -> None:
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
 
 
-@test
 def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Place) -> None:
     """The target holds copies, and after the move the source holds pairs that it has given away."""
     with place.cluster(1, 1, 1) as cluster:
@@ -262,7 +255,6 @@ def test_partitions_amid_a_move_are_backed_up_salvaged_and_moved_back(place: Pla
         require(restored(place, place.path(backup)) == expected, f"the backup '{backup}' differs")
 
 
-@test
 def test_partitions_that_start_late_hold_up_neither_backups_nor_the_others(place: Place) -> None:
     """The last one has its slots while the one before it is not started. A monitor runs all the time."""
     events = pathlib.Path(place.path("events"))
@@ -291,7 +283,6 @@ def partitions_of(cluster: local.Cluster, keys: list[str]) -> set[str]:
     return found
 
 
-@test
 def test_partitions_keep_keys_with_one_tag_together(place: Place) -> None:
     """In a cluster that took tags on while it had one partition, and in one that was founded with them."""
     tagged, plain = [f"{{user7}}/{number}" for number in range(12)], [f"user7/{number}" for number in range(12)]
@@ -316,7 +307,6 @@ def test_partitions_keep_keys_with_one_tag_together(place: Place) -> None:
         operate(cluster, "tags", "on").refused(EXIT_FAILED, "one partition")
 
 
-@test
 def test_partitions_change_behind_the_redis_door(place: Place) -> None:
     """The door has the table of before, and its first command afterwards counts the keys."""
     keys = [f"key{number}" for number in range(40)]
@@ -337,7 +327,6 @@ def test_partitions_change_behind_the_redis_door(place: Place) -> None:
             require(sorted(speaker.call("KEYS", "*")) == sorted(key.encode() for key in keys), "KEYS is wrong")
 
 
-@test
 def test_partitions_never_answer_a_released_client_wrongly(place: Place) -> None:
     """Its calls for keys that stayed go on; the others, and its scans, wait. A released server prevents the change."""
     old = releases.programs(releases.FORMAT_4)
@@ -365,7 +354,6 @@ def test_partitions_never_answer_a_released_client_wrongly(place: Place) -> None
         require(dump(cluster.manager_addrs) == before, "a released client has changed a key that moved")
 
 
-@test
 def test_partitions_of_released_directories_and_backups_grow(place: Place) -> None:
     """Directories of the first release, and a restored backup of the second."""
     made = releases.Directories("multipaxos-1")

@@ -5,7 +5,7 @@ import os
 import subprocess
 import time
 
-from harness import nobody, require_ends_well, run, say, test
+from harness import nobody, require_ends_well, run, say
 from nodes import restart
 from resp import Speaker, madkv_redis
 from lab import cluster as local
@@ -23,7 +23,6 @@ def own_programs():
     return {f"{name} {pid}": pid for pid in children(os.getpid()) if (name := program_of(pid)).startswith("madkv-")}
 
 
-@test
 def test_idle_programs_use_under_2_percent_of_a_core_each(place):
     """3 managers, 2 x 3 servers and clients that stay connected, for five seconds, after some calls. The sentence is
     about a stretch of time, so this is one of the few tests that let one pass."""
@@ -51,7 +50,6 @@ def test_idle_programs_use_under_2_percent_of_a_core_each(place):
         require(not greedy, f"idle programs use more than {100 * limit:.0f} % of a core: {greedy}")
 
 
-@test
 def test_sigterm_ends_every_program_under_load(place):
     """With status 0, in time, without a process left in any of their groups."""
     with place.cluster() as cluster:
@@ -72,7 +70,6 @@ def test_sigterm_ends_every_program_under_load(place):
                 require(False, f"{name} left a process behind")
 
 
-@test
 def test_sigterm_ends_a_server_that_waits_for_its_managers(place):
     """And a manager that waits for the others."""
     topology = local.Topology(3, 1, 3)
@@ -96,7 +93,6 @@ def written_files(pid):
     return paths
 
 
-@test
 def test_no_file_appears_outside_backer_path(place):
     """Not in the working directory, the home, or the temporary directory; none open elsewhere."""
     empty = [place.path("home"), place.path("tmp")]
@@ -125,7 +121,6 @@ def test_no_file_appears_outside_backer_path(place):
             require(not os.listdir(path), f"{path} holds {os.listdir(path)}")
 
 
-@test
 def test_memory_only_service_writes_no_file(place):
     """--backer_path none."""
     address, empty = nobody(), place.path("empty")

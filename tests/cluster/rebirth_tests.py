@@ -9,7 +9,7 @@ import shutil
 import time
 
 from chain_tests import chain_of, wait_chain
-from harness import EXIT_IDENTITY, EXIT_STORAGE, nobody, run, say, service, test
+from harness import EXIT_IDENTITY, EXIT_STORAGE, nobody, run, say, service
 from inspect_tests import inspect
 from nodes import come_back, die_at, restart, run_node, wipe
 from lab import cluster as local
@@ -93,37 +93,31 @@ def lose_and_return(place, group, pick, rf=3):
         wait_level(cluster, group)
 
 
-@test
 def test_wiped_follower_comes_back_and_its_vote_counts(place):
     """The same command on an empty directory."""
     lose_and_return(place, "s0", lambda cluster: followers(cluster, "s0")[0])
 
 
-@test
 def test_wiped_leader_comes_back_and_its_vote_counts(place):
     """It led when it died."""
     lose_and_return(place, "s0", lambda cluster: cluster.leader("s0"))
 
 
-@test
 def test_wiped_leader_of_five_comes_back_and_its_vote_counts(place):
     """Then two others die."""
     lose_and_return(place, "s0", lambda cluster: cluster.leader("s0"), rf=5)
 
 
-@test
 def test_wiped_manager_comes_back_and_its_vote_counts(place):
     """Managers learn from each other which disk is new."""
     lose_and_return(place, "m", lambda cluster: followers(cluster, "m")[0])
 
 
-@test
 def test_wiped_leading_manager_comes_back_and_its_vote_counts(place):
     """The one that answered the servers."""
     lose_and_return(place, "m", lambda cluster: cluster.leader("m"))
 
 
-@test
 def test_replica_wiped_again_and_again_comes_back(place):
     """Three disks in a row, the last two killed as soon as they say that they are reborn."""
     with place.cluster(managers=1) as cluster:
@@ -159,7 +153,6 @@ def die_at_each(cluster, name, steps):
         die_at(cluster, name, step)
 
 
-@test
 def test_replica_that_dies_at_any_step_of_its_rebirth_comes_back(place):
     """Half of the deaths find it half reborn, the others on an empty directory."""
     with place.cluster(managers=1) as cluster:
@@ -177,7 +170,6 @@ def test_replica_that_dies_at_any_step_of_its_rebirth_comes_back(place):
         load.require_after(killed_ns)
 
 
-@test
 def test_manager_that_dies_at_any_step_of_its_rebirth_comes_back(place):
     """The same, where peers say which disk is new; it gets no birth from anybody."""
     with place.cluster() as cluster:
@@ -208,13 +200,11 @@ def lose_promises(place, name_of, group):
         wait_level(cluster, group)
 
 
-@test
 def test_server_with_damaged_promises_is_reborn(place):
     """One flipped bit in data.mdb."""
     lose_promises(place, lambda cluster: cluster.leader("s0"), "s0")
 
 
-@test
 def test_manager_with_damaged_promises_is_reborn(place):
     """The same of a manager."""
     lose_promises(place, lambda cluster: followers(cluster, "m")[0], "m")
@@ -259,19 +249,16 @@ def wiped_majority(place, group):
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k v"], "the value is gone")
 
 
-@test
 def test_majority_wiped_at_once_waits_and_goes_on_with_its_disks(place):
     """Servers: they are not even registered. Of a chain they come back one by one."""
     wiped_majority(place, "s0")
 
 
-@test
 def test_majority_of_managers_wiped_at_once_waits_and_goes_on_with_its_disks(place):
     """Managers: the third one has nothing newer written down."""
     wiped_majority(place, "m")
 
 
-@test
 def test_replica_that_is_up_is_not_reborn_elsewhere(place):
     """A second process, on a directory of its own: the first one goes on, and comes back."""
     with place.cluster(managers=1) as cluster:
@@ -282,7 +269,6 @@ def test_replica_that_is_up_is_not_reborn_elsewhere(place):
         come_back(cluster, victim)
 
 
-@test
 def test_directory_that_was_replaced_is_refused(place):
     """The old disk turns up after its replica has come back on a new one."""
     with place.cluster() as cluster:
@@ -304,7 +290,6 @@ def test_directory_that_was_replaced_is_refused(place):
             come_back(cluster, victim)
 
 
-@test
 def test_replica_alone_is_reborn_only_if_told_so(place):
     """At rf 1 nobody else has the data: its loss takes a person's word."""
     with place.cluster(managers=1, rf=1) as cluster:
@@ -323,7 +308,6 @@ def test_replica_alone_is_reborn_only_if_told_so(place):
         cluster.wait_healthy()
 
 
-@test
 def test_service_of_one_without_its_log_is_not_begun_anew(place):
     """Its state's file shows that it served, and what was answered since the last checkpoint would be denied."""
     directory, address = place.path("one"), nobody()
@@ -339,7 +323,6 @@ def test_service_of_one_without_its_log_is_not_begun_anew(place):
     require(not os.path.exists(log), "it made a new log")
 
 
-@test
 def test_service_of_one_with_an_older_log_is_not_begun(place):
     """Put back beside a newer state, it would choose slots that count as applied."""
     directory, address = place.path("one"), nobody()
@@ -399,19 +382,16 @@ def lose_in_chain(place, at, lose, generation=2):
         wait_level(cluster, "s0")
 
 
-@test
 def test_wiped_head_of_a_chain_comes_back_and_holds_everything(place):
     """The same command on an empty directory."""
     lose_in_chain(place, 0, wipe)
 
 
-@test
 def test_wiped_tail_of_a_chain_comes_back_and_holds_everything(place):
     """The one that acknowledged."""
     lose_in_chain(place, -1, wipe)
 
 
-@test
 def test_member_of_a_chain_with_a_damaged_epoch_comes_back(place):
     """One flipped bit in data.mdb: it no longer knows which epochs it may refuse."""
     def damage(cluster, name):
@@ -420,7 +400,6 @@ def test_member_of_a_chain_with_a_damaged_epoch_comes_back(place):
     lose_in_chain(place, 1, damage)
 
 
-@test
 def test_member_of_a_chain_that_dies_at_any_step_of_its_rebirth_comes_back(place):
     """Half of the deaths find it half reborn, the others on an empty directory."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
@@ -440,7 +419,6 @@ def test_member_of_a_chain_that_dies_at_any_step_of_its_rebirth_comes_back(place
         load.require_after(alone_ns)
 
 
-@test
 def test_chain_wiped_whole_waits_and_goes_on_with_its_disks(place):
     """All three start on wrong directories: none of them takes the place of its own."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
@@ -461,7 +439,6 @@ def test_chain_wiped_whole_waits_and_goes_on_with_its_disks(place):
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k v"], "the value is gone")
 
 
-@test
 def test_chain_of_one_begins_anew_only_if_told_so(place):
     """At rf 1 nobody else has the data: its loss takes a person's word."""
     with place.cluster(managers=1, rf=1, protocol=local.CHAIN) as cluster:

@@ -2,13 +2,12 @@
 
 import json
 
-from harness import EXIT_USAGE, need_network, run_tool, test
+from harness import EXIT_USAGE, need_network, run_tool
 from lab.checks import require
 
 RECORDS = 2000
 
 
-@test
 def test_torment_refuses_what_it_cannot_take(place):
     """In one line, with an example; a plan is the same for the same seed."""
     for given in (["many"], ["10", "4"], ["10", "3", "3"], ["--seed"], ["kill-loop", "0"]):
@@ -17,7 +16,6 @@ def test_torment_refuses_what_it_cannot_take(place):
     require(len(plans) == 1 and len(plans.pop().splitlines()) > 10, "the plan of a seed is not one")
 
 
-@test
 def test_recovery_measures_every_number(place):
     """On few records; and it refuses what it cannot take."""
     done = run_tool("recovery", str(RECORDS), "--seconds", "2", "--rounds", "1", cwd=place.directory)
@@ -30,7 +28,6 @@ def test_recovery_measures_every_number(place):
         run_tool("recovery", *given).refused(EXIT_USAGE)
 
 
-@test
 def test_failover_measures_how_long_clients_wait(place):
     """Each life replaces a leader that is cut off, and gives one wait. The tool refuses bad parameters."""
     for given, named in (("0", "lives is '0'"), ("1 fall", "case is 'fall'"), ("1 cut paxos", "protocol is 'paxos'"),
@@ -43,7 +40,6 @@ def test_failover_measures_how_long_clients_wait(place):
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
 
 
-@test
 def test_watchers_refuses_what_it_cannot_take(place):
     """In one line that names the parameter."""
     for given, named in (("0", "seconds is '0'"), ("1 often", "runs is 'often'"), ("1 1 1", "too many: '1'")):

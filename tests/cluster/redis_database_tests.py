@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import Skip, run, test
+from harness import Skip, run
 from redis_tests import alone, python_with_redis
 from resp import Said, Speaker, madkv_redis
 from lab import cluster as local
@@ -24,7 +24,6 @@ def found(cluster: local.Cluster, key: str) -> str:
     return str(run("madkv-client", flags, stdin=f"GET {key}\nSTOP\n").stdout.splitlines()[0].split()[-1])
 
 
-@test
 def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
     """With the clients that people have; and what other programs see of it."""
     if shutil.which("redis-cli") is None:
@@ -54,7 +53,6 @@ def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
         require(call("FLUSHALL") == "OK" and call("DBSIZE") == 0, "FLUSHALL left some")
 
 
-@test
 def test_redis_exec_lists_no_more_keys_than_memory_is_for(place: Place) -> None:
     """Forty lists of 2 MB each are more than one of 64 MiB."""
     with alone(place) as port, Speaker(port) as speaker:

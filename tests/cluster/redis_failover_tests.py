@@ -5,7 +5,7 @@ import os
 import shutil
 import subprocess
 
-from harness import EXIT_OK, HERE, test
+from harness import EXIT_OK, HERE
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import Speaker, madkv_redis
@@ -36,7 +36,6 @@ def contend_while_leaders_die(place: Place, command: list[str]) -> None:
         require(program.returncode == EXIT_OK and said == "all held\n", f"in the end the program said {said}")
 
 
-@test
 def test_redis_locks_and_rate_limits_for_node_hold_while_leaders_die(place: Place) -> None:
     """redlock and redis-semaphore have one holder at a time; rate-limiter-flexible and rate-limit-redis count each
     request once."""
@@ -45,13 +44,11 @@ def test_redis_locks_and_rate_limits_for_node_hold_while_leaders_die(place: Plac
     contend_while_leaders_die(place, ["node", shutil.copy(os.path.join(HERE, "redis_contenders.js"), place.directory)])
 
 
-@test
 def test_redis_locks_and_pipelines_for_python_hold_while_leaders_die(place: Place) -> None:
     """redis-py's lock has one holder at a time, its transactions happen wholly and once, its pipelines in order."""
     contend_while_leaders_die(place, [python_with_redis(), os.path.join(HERE, "redis_contenders.py")])
 
 
-@test
 def test_redis_first_burst_of_writes_needs_no_manager(place: Place) -> None:
     """Under load madkv-redis takes further clients of the store, which cannot learn the cluster map now."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster, contextlib.ExitStack() as stack, \

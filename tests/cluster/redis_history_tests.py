@@ -2,7 +2,7 @@
 
 import shutil
 
-from harness import EXIT_OK, Skip, test
+from harness import EXIT_OK, Skip
 from nodes import come_back
 from resp import Speaker, madkv_redis
 from lab import cluster as local
@@ -96,13 +96,11 @@ class Door:
         return self.kind(self.port)
 
 
-@test
 def test_redis_calls_are_linearizable_while_leaders_die_and_stop(place):
     """The history that the clients saw passes the checker."""
     judge_calls(place, Lines)
 
 
-@test
 def test_redis_scripts_are_linearizable_while_leaders_die_and_stop(place):
     """Likewise; many run together."""
     judge_calls(place, Scripts)
@@ -136,7 +134,6 @@ def install_node_clients(place, *more):
         raise Skip(f"npm cannot install them: {installed.stdout.strip()[-200:]}")
 
 
-@test
 def test_redis_clients_for_node_work_while_a_leader_dies(place):
     """Each addition counts once."""
     install_node_clients(place)

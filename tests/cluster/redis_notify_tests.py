@@ -10,7 +10,7 @@ import socket
 import subprocess
 
 import releases
-from harness import EXIT_OK, EXIT_USAGE, HERE, nobody, run, service, test
+from harness import EXIT_OK, EXIT_USAGE, HERE, nobody, run, service
 from redis_history_tests import install_node_clients
 from redis_tests import alone, python_with_redis
 from resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis
@@ -106,7 +106,6 @@ def tracking(port: int, *options):
         yield speaker
 
 
-@test
 def test_redis_subscribers_and_caches_hear_what_a_real_redis_tells(place: Place) -> None:
     """Message by message, in both versions of the protocol."""
     for version in (2, 3):
@@ -116,7 +115,6 @@ def test_redis_subscribers_and_caches_hear_what_a_real_redis_tells(place: Place)
             require(not found, f"version {version}:\n" + "\n".join(found))
 
 
-@test
 def test_redis_notifications_name_three_events_and_refuse_other_channels(place: Place) -> None:
     """A life that ends is told and invalidates, also in another database."""
     with alone(place) as port, Speaker(port) as listener, Speaker(port) as writer, tracking(port) as cache:
@@ -160,7 +158,6 @@ def keys_that_answer(port: int, keys: list[str], count: int) -> list[str]:
         return found[:count]
 
 
-@test
 def test_redis_invalidation_follows_the_answer_with_the_older_value(place: Place) -> None:
     """The answer waits behind a command for a partition that sleeps, while the key changes."""
     keys = [f"k{i}" for i in range(20)]
@@ -187,7 +184,6 @@ def test_redis_invalidation_follows_the_answer_with_the_older_value(place: Place
         expect(listener, [b"message", b"__redis__:invalidate", [key.encode()]])
 
 
-@test
 def test_redis_cache_hears_of_keys_that_scripts_find_and_of_its_own_writes_at_once(place: Place) -> None:
     """And of a connection that has left with its invalidations."""
     with alone(place) as port, tracking(port) as cache, Speaker(port) as writer:
@@ -224,7 +220,6 @@ def next_answer(cache: Speaker, kept: dict):
     return message
 
 
-@test
 def test_redis_cache_keeps_no_old_value_whatever_way_it_reads(place: Place) -> None:
     """Pipelines, transactions and scripts race with writes through another madkv-redis. The cache is a naive one: it
     keeps each answer until an invalidation comes."""
@@ -251,7 +246,6 @@ def test_redis_cache_keeps_no_old_value_whatever_way_it_reads(place: Place) -> N
                     f"seed {seed}: the cache has an old value among {kept}")
 
 
-@test
 def test_redis_lost_changes_close_subscribers_and_empty_caches(place: Place) -> None:
     """A server in memory begins anew."""
     address = nobody()
@@ -272,7 +266,6 @@ def test_redis_lost_changes_close_subscribers_and_empty_caches(place: Place) -> 
             expect(cache, (b"invalidate", [b"d"]))
 
 
-@test
 def test_redis_caches_are_emptied_while_a_server_is_silent(place: Place) -> None:
     """Other programs may still reach it. New subscribers are refused meanwhile."""
     address = nobody()
@@ -287,7 +280,6 @@ def test_redis_caches_are_emptied_while_a_server_is_silent(place: Place) -> None
         expect(cache, DROP_ALL)
 
 
-@test
 def test_redis_subscriptions_are_refused_by_a_released_server(place: Place) -> None:
     """It knows no watches. The connection goes on."""
     with place.cluster(1, 1, 1, build=releases.programs(releases.FORMAT_4)) as cluster, \
@@ -298,7 +290,6 @@ def test_redis_subscriptions_are_refused_by_a_released_server(place: Place) -> N
         require(speaker.call("GET", "a") is None and log_of(place, port).count("cannot watch") == 1, "afterwards")
 
 
-@test
 def test_redis_subscriber_that_does_not_read_is_closed(place: Place) -> None:
     """Each change is some 100 KB of messages for it; another subscriber gets all of its own."""
     key = "k" * 500
@@ -344,13 +335,11 @@ def follow_while_leaders_die(place: Place, command: list[str]) -> None:
         require("no longer have" not in log_of(place, port), log_of(place, port))
 
 
-@test
 def test_redis_subscriber_for_python_misses_nothing_while_leaders_die(place: Place) -> None:
     """redis-py's pubsub gets each change once."""
     follow_while_leaders_die(place, [python_with_redis(), os.path.join(HERE, "redis_subscriber.py")])
 
 
-@test
 def test_redis_cache_for_node_stays_current_while_leaders_die(place: Place) -> None:
     """The client-side cache of node-redis."""
     install_node_clients(place)

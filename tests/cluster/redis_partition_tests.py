@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 
-from harness import EXIT_OK, HERE, in_own_network, say, test
+from harness import EXIT_OK, HERE, in_own_network, say
 from redis_history_tests import install_node_clients
 from redis_tests import python_with_redis
 from resp import madkv_redis
@@ -155,7 +155,6 @@ def be_on_both_sides(place, command):
         judge(place, cluster, near, far)
 
 
-@test
 @in_own_network
 def test_redis_clients_on_both_sides_of_a_cut_get_no_wrong_answer(place):
     """The majority's side goes on, the other gets errors until the network is whole; nothing written is lost."""
@@ -172,7 +171,6 @@ def with_node_clients(function):
     return run_with_them
 
 
-@test
 @with_node_clients
 @in_own_network
 def test_redis_clients_for_node_on_both_sides_of_a_cut_get_no_wrong_answer(place):

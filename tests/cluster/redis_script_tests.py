@@ -10,7 +10,7 @@ import signal
 import subprocess
 import time
 
-from harness import EXIT_OK, HERE, nobody, service, test, wait_gone
+from harness import EXIT_OK, HERE, nobody, service, wait_gone
 from redis_history_tests import install_node_clients
 from redis_tests import KEYS, alone, any_call, both, compare, python_with_redis
 from resp import Said, Speaker, madkv_redis, real_redis, started
@@ -215,7 +215,6 @@ FLUSHALL|SELECT 0
 """
 
 
-@test
 def test_redis_scripts_answer_as_a_real_redis_does(place):
     """Conversions, errors with their line, commands, libraries, and what a script cannot reach."""
     calls = [["EVAL", line, 2, "a", "b", "x", 5] for line in SCRIPTS.strip().splitlines()]
@@ -249,7 +248,6 @@ def any_script(chance, names):
     return ["EVAL", SEVERAL, len(names), *names, *words]
 
 
-@test
 def test_redis_scripts_by_chance_answer_as_a_real_redis_does(place):
     """Thousands of calls on a few keys, some of them without a script, so that each meets what others left. In a
     pipeline a script names all keys that it may use, or none."""
@@ -264,7 +262,6 @@ def test_redis_scripts_by_chance_answer_as_a_real_redis_does(place):
             require(not found, f"seed {seed}, {depth} at a time: {len(found)} differ, first " + "\n".join(found[:5]))
 
 
-@test
 def test_redis_script_sees_all_that_its_client_said_before(place):
     """Also under keys that it does not name, and that the connection cannot know before it runs."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -280,7 +277,6 @@ def test_redis_script_sees_all_that_its_client_said_before(place):
                 speaker.read()
 
 
-@test
 def test_redis_log_names_once_each_command_that_scripts_miss(place):
     """Also where the script hides the error, and between MULTI and EXEC."""
     hider = "for _, name in ipairs(ARGV) do redis.pcall(name, KEYS[1]) end return 1"
@@ -320,7 +316,6 @@ return table.concat({made, string.format('%d', 1), ('x'):rep(2), tostring(rawget
 """
 
 
-@test
 def test_redis_scripts_leave_nothing_behind(place):
     """Whatever one does to Lua, the next one finds it as it was."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -350,7 +345,6 @@ LIMITS = (
 LONG = "return ('a'):rep(300000):find(('.-'):rep(10) .. 'b')"
 
 
-@test
 def test_redis_scripts_end_at_their_limits(place):
     """With an error that names the limit, and nobody else has to wait for it."""
     with alone(place) as port, Speaker(port) as speaker, Speaker(port) as other:
@@ -373,7 +367,6 @@ def process_of(speaker):
     return int(re.search(rb"process_id:(\d+)", speaker.call("INFO", "server"))[1])
 
 
-@test
 def test_redis_script_process_holds_nothing_and_ends_with_its_parent(place):
     """Beside many connections, and where standard input is closed."""
     address, port = nobody(), local.free_ports(1)[0]
@@ -392,7 +385,6 @@ def test_redis_script_process_holds_nothing_and_ends_with_its_parent(place):
     wait_gone(found)
 
 
-@test
 def test_redis_script_process_ends_when_its_parent_is_killed(place):
     """Also in the middle of a script."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -411,7 +403,6 @@ def test_redis_script_process_ends_when_its_parent_is_killed(place):
         require(speaker.call("EVAL", "return 1", 0) == 1, "another madkv-redis lost its own")
 
 
-@test
 def test_redis_client_gets_an_error_when_the_script_process_is_killed(place):
     """Never an empty answer; the next script finds a new process."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -430,7 +421,6 @@ def test_redis_client_gets_an_error_when_the_script_process_is_killed(place):
             require(speaker.call("EVAL", "return 'new'", 0) == b"new", f"none after one that was {state}")
 
 
-@test
 def test_redis_scripts_count_right_while_a_leader_and_their_process_die(place):
     """redis-py's registered scripts and its locks, also those of others, and a counter that several threads add to."""
     script = os.path.join(HERE, "redis_scripts.py")
@@ -449,7 +439,6 @@ def test_redis_scripts_count_right_while_a_leader_and_their_process_die(place):
         require(calls.wait() == EXIT_OK and "all counted" in said[-1], "".join(said))
 
 
-@test
 def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place):
     """Locks and rate limiters."""
     install_node_clients(place, "redlock@4", "rate-limiter-flexible@11", "rate-limit-redis@6", "express-rate-limit@8",
@@ -461,7 +450,6 @@ def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place)
     require(said[0] == said[1] and said[0].count("\n") == 6, f"on a real Redis:\n{said[0]}\nhere:\n{said[1]}")
 
 
-@test
 def test_redis_caches_for_node_are_cleared_while_a_leader_dies(place):
     """Each one as a whole, and no other."""
     install_node_clients(place, "keyv@5", "@keyv/redis@5", "unstorage@1")

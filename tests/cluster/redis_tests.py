@@ -9,7 +9,7 @@ import subprocess
 import sys
 import threading
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, HERE, Skip, nobody, run, service, test
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, HERE, Skip, nobody, run, service
 from resp import Said, Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import kill, require, wait_until
@@ -151,7 +151,6 @@ def typed(speaker, line):
         return other.read()
 
 
-@test
 def test_redis_commands_answer_as_a_real_redis_does(place):
     """Word by word, also what is wrong, in both versions of the protocol."""
     calls = [call.split() for line in CALLS.strip().splitlines() for call in line.split("|")]
@@ -212,7 +211,6 @@ def calls_by_chance(chance, count):
         yield words
 
 
-@test
 def test_redis_commands_by_chance_answer_as_a_real_redis_does(place):
     """Thousands of them on a few keys, so that each meets what others left; one at a time, and many."""
     seed = random.randrange(1 << 32)
@@ -231,7 +229,6 @@ def python_with_redis():
     raise Skip("python3-redis is missing: run tools/deps test")
 
 
-@test
 def test_redis_clients_lose_nothing_when_a_leader_dies(place):
     """10,000 calls of redis-py, among them additions to one counter, while a partition's leader is killed."""
     script = os.path.join(HERE, "redis_calls.py")
@@ -245,7 +242,6 @@ def test_redis_clients_lose_nothing_when_a_leader_dies(place):
         require(calls.wait() == EXIT_OK and "all there after 10000 calls" in said[-1], "".join(said))
 
 
-@test
 def test_redis_tools_of_the_distribution_work(place):
     """redis-benchmark and redis-cli, which bring hiredis with them."""
     if shutil.which("redis-benchmark") is None:
@@ -260,7 +256,6 @@ def test_redis_tools_of_the_distribution_work(place):
         require(done.stdout.startswith("OK\napple\nget "), done.stdout)
 
 
-@test
 def test_redis_monitors_find_what_they_read(place):
     """redis-cli --stat, lists of clients and figures; what would mislead is refused, and what is missing is logged."""
     if shutil.which("redis-cli") is None:
@@ -292,7 +287,6 @@ def test_redis_monitors_find_what_they_read(place):
                 f"the log says {missing}")
 
 
-@test
 def test_redis_commands_reach_every_partition(place):
     """Keys of one command may lie apart, also where all is to happen at once."""
     keys = [f"k{i}" for i in range(200)]
@@ -330,7 +324,6 @@ def test_redis_commands_reach_every_partition(place):
             require(str(call(*words)).startswith(start), f"{words[0]} without servers was not refused")
 
 
-@test
 def test_redis_clients_of_every_kind_are_bounded(place):
     """What is too large is refused, rubbish ends its connection, and who does not read is not served for ever."""
     big = b"v" * (1 << 20)
@@ -356,7 +349,6 @@ def test_redis_clients_of_every_kind_are_bounded(place):
             require(speaker.call("PING") == "PONG", "one client that does not read stops others")
 
 
-@test
 def test_redis_pipelines_of_any_depth_are_answered(place):
     """Also where the answers to many commands are more than a connection may have unread at a time."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -371,7 +363,6 @@ def test_redis_pipelines_of_any_depth_are_answered(place):
                 sender.join()
 
 
-@test
 def test_redis_exec_refuses_more_keys_than_can_change_at_once(place):
     """Programs send such pipelines unasked, as redis-py does: they have to hear what helps."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -385,7 +376,6 @@ def test_redis_exec_refuses_more_keys_than_can_change_at_once(place):
         require(speaker.call("MGET", "k0", "k64") == [b"64", None], "the EXEC that was refused changed something")
 
 
-@test
 def test_redis_commands_take_as_many_keys_as_they_have_words(place):
     """Programs clear a cache that way. Those that come while a server sleeps are more than all connections may take."""
     keys = [f"{i:0200}" for i in range(65_535)]
@@ -403,7 +393,6 @@ def test_redis_commands_take_as_many_keys_as_they_have_words(place):
         require(speaker.call("DEL", *keys) == 2 and speaker.call("DBSIZE") == 0, "DEL left some")
 
 
-@test
 def test_redis_client_is_not_read_from_while_a_command_waits(place):
     """DBSIZE waits for the commands before it, and they for a server that sleeps. What follows is more than all
     connections may take."""
@@ -423,7 +412,6 @@ def test_redis_client_is_not_read_from_while_a_command_waits(place):
         sender.join()
 
 
-@test
 def test_redis_password_comes_before_everything(place):
     """From a file or the environment, never from a flag."""
     path = place.path("password")
@@ -440,7 +428,6 @@ def test_redis_password_comes_before_everything(place):
             require(refused == ("--no_flush" in flags), "FLUSHALL does not go by --no_flush")
 
 
-@test
 def test_redis_pairs_are_gone_when_their_life_is_over(place):
     """For every command, and for EXEC of a client that watches."""
     with alone(place) as port, Speaker(port) as speaker:
@@ -450,14 +437,12 @@ def test_redis_pairs_are_gone_when_their_life_is_over(place):
         require(speaker.call("SET", "a", "2", "NX") == "OK", "it is in the way")
 
 
-@test
 def test_redis_door_ends_well_while_commands_wait(place):
     """For a service that is not there."""
     with madkv_redis(place, "--server_addrs", nobody(), "--timeout", "0") as port, Speaker(port) as speaker:
         speaker.send("GET", "a")
 
 
-@test
 def test_redis_door_listens_on_both_loopback_addresses(place):
     """Clients that look up localhost may try one only. And on all that are listed."""
     ports = local.free_ports(2)
@@ -469,7 +454,6 @@ def test_redis_door_listens_on_both_loopback_addresses(place):
         require(speaker.call("PING") == "PONG", "no answer")
 
 
-@test
 def test_redis_port_in_use_is_one_line(place):
     """And so is any other flag that is wrong."""
     with alone(place) as port:

@@ -8,7 +8,7 @@ import os
 import socket
 import subprocess
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, changed, nobody, run, say, test
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, changed, nobody, run, say
 from lab import cluster as local
 from lab.checks import require
 from lab.processes import execute, write
@@ -34,7 +34,6 @@ def alone_flags(place):
     return local.alone_command(nobody(), place.path("alone"))[1:]
 
 
-@test
 def test_help_and_version_go_to_stdout(_place):
     """And --help lists every exit status."""
     for name, statuses in ((MANAGER, "0123467"), (SERVER, "0123467"), (CLIENT, "012")):
@@ -48,7 +47,6 @@ def test_help_and_version_go_to_stdout(_place):
                 f"{name} --version: {done.stdout!r} {done.stderr!r}")
 
 
-@test
 def test_missing_flags_are_named(place):
     """Each required flag in turn."""
     flags = manager_flags(place)
@@ -62,7 +60,6 @@ def test_missing_flags_are_named(place):
     run(CLIENT, []).refused(EXIT_USAGE, "--manager_addrs")
 
 
-@test
 def test_wrong_flags_are_told_with_what_was_given(place):
     """Numbers, addresses, words and flags that there are not."""
     manager, server = manager_flags(place), server_flags(place)
@@ -97,14 +94,12 @@ def test_wrong_flags_are_told_with_what_was_given(place):
                                                                               "--timeout", "x")
 
 
-@test
 def test_managers_of_replicated_servers_need_a_memory(place):
     """Of which disks those have had."""
     run(MANAGER, changed(manager_flags(place), backer_path="none")).refused(
         EXIT_USAGE, "--backer_path", "'none'", "--server_rf above 1")
 
 
-@test
 def test_replicas_need_a_memory(place):
     """What all of them have is cut from their logs, and of a state in memory there are no snapshots: who was started
     again would never vote again."""
@@ -112,7 +107,6 @@ def test_replicas_need_a_memory(place):
         EXIT_USAGE, "--backer_path", "'none'", "--peer_addrs")
 
 
-@test
 def test_chains_are_refused_what_they_cannot_do_without(place):
     """Managers, and a memory for all of them; and there is no index to read by."""
     manager, server = manager_flags(place), server_flags(place)
@@ -126,13 +120,11 @@ def test_chains_are_refused_what_they_cannot_do_without(place):
         EXIT_USAGE, "--backer_path", "'none'", "chain")
 
 
-@test
 def test_hyphens_are_taken_for_underscores(_place):
     """--replica-id x is refused for its x, not for its name."""
     run(MANAGER, ["--replica-id", "x"]).refused(EXIT_USAGE, "'x'")
 
 
-@test
 def test_lists_of_a_wrong_length_or_with_a_double_are_refused(place):
     """Peers make a group of 1, 3, 5, 7 or 9; servers are whole partitions."""
     manager, server = manager_flags(place), server_flags(place)
@@ -153,7 +145,6 @@ def test_lists_of_a_wrong_length_or_with_a_double_are_refused(place):
     run(SERVER, changed(server, manager_addrs="none")).refused(EXIT_USAGE, "--peer_addrs")
 
 
-@test
 def test_port_in_use_is_told(place):
     """The clients' and the peers', by somebody who is no MadKV."""
     with contextlib.closing(socket.create_server((local.HOST, 0))) as other:
@@ -165,7 +156,6 @@ def test_port_in_use_is_told(place):
         run(MANAGER, changed(flags, p2p_listen=taken)).refused(EXIT_ADDRESS, "--p2p_listen", taken)
 
 
-@test
 def test_address_of_another_machine_is_told(place):
     """192.0.2.0/24 is for documentation, so it is nobody's; a name that there is not, likewise."""
     flags = alone_flags(place)
@@ -173,7 +163,6 @@ def test_address_of_another_machine_is_told(place):
         run(SERVER, changed(flags, api_listen=given)).refused(EXIT_ADDRESS, "--api_listen", given)
 
 
-@test
 def test_unwritable_directory_is_told(place):
     """A file in its place, a place where nobody can make one."""
     write(place.path("file"), "")
@@ -197,7 +186,6 @@ def mounted(path, options):
         subprocess.run(["umount", path], check=True)
 
 
-@test
 def test_full_disk_at_start_is_told(place):
     """A disk of 1 MiB that is full, one that is only too small, and one that is read-only."""
     disk = place.path("disk")

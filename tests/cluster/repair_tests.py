@@ -11,7 +11,7 @@ import shutil
 
 from chain_tests import chain_of
 from checkpoint_tests import each, figures, require_same_state, volume
-from harness import EXIT_STORAGE, say, test
+from harness import EXIT_STORAGE, say
 from inspect_tests import flip_value, inspect
 from nodes import come_back, wait_end
 from lab import cluster as local
@@ -100,37 +100,31 @@ def repair(place, pick, protocol=local.MULTIPAXOS, protocol_rf=3):
         come_back(cluster, victim)
 
 
-@test
 def test_leader_with_a_damaged_state_is_repaired_from_the_others(place):
     """It is asked for what is damaged."""
     repair(place, lambda cluster: cluster.leader("s0"))
 
 
-@test
 def test_follower_with_a_damaged_state_is_repaired_from_the_others(place):
     """It applies a change of what is damaged."""
     repair(place, lambda cluster: followers(cluster, "s0")[0])
 
 
-@test
 def test_follower_of_five_with_a_damaged_state_is_repaired_from_the_others(place):
     """Among five."""
     repair(place, lambda cluster: followers(cluster, "s0")[0], protocol_rf=5)
 
 
-@test
 def test_head_with_a_damaged_state_is_repaired_from_the_others(place):
     """Of a chain: it is cut out, and is back at the tail."""
     repair(place, lambda cluster: chain_of(cluster)[0], protocol=local.CHAIN)
 
 
-@test
 def test_tail_with_a_damaged_state_is_repaired_from_the_others(place):
     """Of a chain: the one that knows what is acknowledged."""
     repair(place, lambda cluster: chain_of(cluster)[-1], protocol=local.CHAIN)
 
 
-@test
 def test_manager_with_a_damaged_state_is_repaired_from_the_others(place):
     """It begins from its checkpoint, so it finds the damage when it starts; its log has all there is."""
     with place.cluster(rf=1, manager_args=["--allow_admin"]) as cluster:
@@ -147,7 +141,6 @@ def test_manager_with_a_damaged_state_is_repaired_from_the_others(place):
         require(figure(cluster, victim, "map.servers_registered") == 1, "the map is not whole")
 
 
-@test
 def test_damaged_state_of_a_replica_alone_ends_it_with_one_line(place):
     """Nobody has another one: nothing is served, and nothing is touched."""
     with place.cluster(managers=1, rf=1, server_args=SMALL) as cluster:
@@ -192,7 +185,6 @@ def free_many_pages(cluster, client, name):
         order_checkpoint(cluster, name)
 
 
-@test
 def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
     """A child process finds it before anything is read: no loop of ends, but one line and a new state."""
     with place.cluster(managers=1, server_args=["--allow_admin"]) as cluster:
@@ -217,7 +209,6 @@ def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
         require(client.call(f"GET {KEY}") == [f"GET {KEY} {VALUE}"], "a wrong answer")
 
 
-@test
 def test_replica_whose_log_is_cut_short_begins_anew(place):
     """What it promised may be in what is gone: its disk counts as a new one."""
     with place.cluster(managers=1, server_args=["--allow_admin", "--log_tail_mb", "0"]) as cluster:
@@ -243,7 +234,6 @@ def lose_page(path):
         file.truncate(os.path.getsize(path) + 2 * PAGE)
 
 
-@test
 def test_files_with_a_lost_page_are_written_anew_at_the_start(place):
     """Alone in its group a replica goes on with both of its files, and soon compares its state with its totals."""
     with place.cluster(managers=1, rf=1, server_args=["--allow_admin"]) as cluster:

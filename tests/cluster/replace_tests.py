@@ -8,7 +8,7 @@ from collections.abc import Iterator
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, require_ends_well, run, say, test
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, require_ends_well, run, say
 from nodes import come_back, wait_end
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
@@ -67,7 +67,6 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
         say(f"{protocol}: longest time a client went without an answer: {load.longest_gap_s(0):.2f} s")
 
 
-@test
 @in_own_network
 def test_every_node_but_one_manager_is_replaced_under_load(place: Place) -> None:
     """One after the other, and each new vote counts."""
@@ -75,7 +74,6 @@ def test_every_node_but_one_manager_is_replaced_under_load(place: Place) -> None
         replace_all_but_one(place, protocol)
 
 
-@test
 def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
     """The peers' logs do not reach back. Killed as a guest, it leaves the lost disk good, and goes on later."""
     with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
@@ -147,14 +145,12 @@ def wake_too_late(place: Place, protocol: str) -> None:
             make_leader(cluster, asleep)
 
 
-@test
 def test_node_that_only_slept_ends_when_it_wakes(place: Place) -> None:
     """It says why, and the others go on with its successor."""
     for protocol in local.PROTOCOLS:
         wake_too_late(place, protocol)
 
 
-@test
 def test_replace_refuses_what_would_do_harm(place: Place) -> None:
     """A node that lives, a node that there is not, an address that is taken: a line each."""
     with place.cluster(1, 1, 3) as cluster:

@@ -12,7 +12,7 @@ import subprocess
 import sys
 import tarfile
 
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run_tool, test, tool, wait_gone
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run_tool, tool, wait_gone
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import JOINED, children, execute, read, running, write
@@ -82,7 +82,6 @@ def report(place, *words, status=EXIT_OK, project="p3", **env):
     return done.ended_with(status), read(place.path(f"report/proj{project[1:]}.md"))
 
 
-@test
 def test_report_of_all_logs_is_complete(place):
     """The course's headings in order, every figure in a table, every verdict, nothing missing."""
     can(place)
@@ -109,7 +108,6 @@ def in_columns(text):
     return re.sub(r"(ops|min|max|p99) (\d+)", lambda found: f"{found[1]} {found[2]:>6}", text.replace(OUTSIDE, ""))
 
 
-@test
 def test_report_reads_logs_of_the_course_s_own_tools(place):
     """Each figure is the one of a log that recipes write."""
     can(place)
@@ -125,7 +123,6 @@ def test_report_reads_logs_of_the_course_s_own_tools(place):
     require(rows.findall(text) == rows.findall(expected) and "| b | 10,024 |" in text, f"{rows.findall(text)}")
 
 
-@test
 def test_report_names_the_bonus_parts_in_few_words(place):
     """Each with what this store does; and no paragraph, point or cell of any report rambles."""
     can(place)
@@ -141,7 +138,6 @@ def test_report_names_the_bonus_parts_in_few_words(place):
                 require(count <= 4, f"{project}/{file} has {count} sentences: {point}")
 
 
-@test
 def test_report_has_a_place_for_the_members_names(place):
     """Below the title, in a file that no report overwrites; asked for until they are there."""
     can(place)
@@ -151,7 +147,6 @@ def test_report_has_a_place_for_the_members_names(place):
     require((document.MEMBERS_WANTED in names) == ("tools/report/members.md" in said), said)
 
 
-@test
 def test_report_says_of_figures_what_they_show(place):
     """The sentences about a plot are made of its runs, and change with them."""
     can(place)
@@ -174,7 +169,6 @@ RECORDED = {("a", "1"): {"1": 4126, "10": 15872, "30": 28279}, ("c", "1"): {"10"
             ("a", "5"): {"1": 1854, "10": 8232, "30": 14609}, ("c", "5"): {"10": 36018}}
 
 
-@test
 def test_time_left_is_right_within_a_third(place):
     """From the second run on, on a machine that is as fast as in tools/bench/README.md and on a slower one; then as measured."""
     runs = [run for run in Spec("p3").runs
@@ -196,7 +190,6 @@ def test_time_left_is_right_within_a_third(place):
             "about 3 min" if slowness == 3 else "about 58 s"), f"{again.left(runs[:1])}, {again.left(runs)}")
 
 
-@test
 def test_archive_for_handing_in_holds_no_data(place):
     """The command of tools/just/README.md, in a small tree with all that a group's work leaves there."""
     with open(os.path.join(local.ROOT, "tools/just/README.md"), encoding="utf-8") as file:
@@ -216,7 +209,6 @@ def test_archive_for_handing_in_holds_no_data(place):
     require(sorted(files) == sorted(kept), f"packed {files}")
 
 
-@test
 def test_report_names_what_is_missing(place):
     """With the recipe that makes it, and why a log that is there is none."""
     can(place)
@@ -240,7 +232,6 @@ def test_report_names_what_is_missing(place):
     require("| 3 | yes | UNFAIR |" in text, text)
 
 
-@test
 def test_report_of_nothing_is_a_report(place):
     """All is missing; the texts are there."""
     said, text = report(place, status=EXIT_FAILED)
@@ -248,7 +239,6 @@ def test_report_of_nothing_is_a_report(place):
     require("No picture" in text and "Nothing was counted" in text, text)
 
 
-@test
 def test_report_draws_pictures(place):
     """Of the size asked for, and not of one colour."""
     if not shutil.which("gnuplot"):
@@ -265,7 +255,6 @@ def test_report_draws_pictures(place):
         require(len(data) > 10000, f"{name} has {len(data)} bytes")
 
 
-@test
 def test_report_draws_what_there_is(place):
     """A series without runs is left out, a place without one is a gap."""
     if not shutil.which("gnuplot"):
@@ -276,7 +265,6 @@ def test_report_draws_what_there_is(place):
     require(len(re.findall(r"!\[", text)) == 2, text)
 
 
-@test
 def test_report_says_in_one_line_that_there_is_no_gnuplot(place):
     """And is complete without."""
     can(place)
@@ -301,7 +289,6 @@ def can_all(place, project):
     return len(runs)
 
 
-@test
 def test_reports_of_the_other_projects(place):
     """Of nothing, and of all logs; the runs that each project's text lists."""
     for project, count, recipes, heading in (
@@ -325,7 +312,6 @@ def test_reports_of_the_other_projects(place):
                 f"words: {[len(section.split()) for section in sections]}")
 
 
-@test
 def test_crashes_of_servers_without_replicas_are_in_turn(_place):
     """One of three, and the next one after it; what was written is there afterwards."""
     run = next(run for run in Spec("p2").runs if run.words == ("3", "yes"))
@@ -339,7 +325,6 @@ def test_crashes_of_servers_without_replicas_are_in_turn(_place):
         cluster.wait_healthy()
 
 
-@test
 def test_report_refuses_wrong_parameters(_place):
     """One line, exit status 2."""
     for words, named in ((["p9"], "'p9'"), (["p3", "some"], "'some'"), (["p3", "--fast"], "--fast"),
@@ -347,7 +332,6 @@ def test_report_refuses_wrong_parameters(_place):
         run_tool("report/report", *words).refused(EXIT_USAGE, named)
 
 
-@test
 def test_report_offers_the_runs_on_a_terminal(place):
     """Whoever says no gets the report of what there is."""
     can(place)
@@ -366,7 +350,6 @@ def test_report_offers_the_runs_on_a_terminal(place):
     require(os.path.isfile(place.path("report/proj3.md")), "no report")
 
 
-@test
 def test_report_makes_runs_for_real(_place):
     """A benchmark of each project, on a service of its own; flushes are counted where there is a disk."""
     group = {"kind": "bench", "calls": 60, "seconds": 1}
@@ -386,7 +369,6 @@ def test_report_makes_runs_for_real(_place):
             require(outside["commits"] > 0 and outside["flushes"] >= 0.95 * outside["commits"], f"{result}")
 
 
-@test
 def test_crashes_of_a_fuzzed_service_are_mended(place):
     """Whoever dies comes back, and a majority is always there."""
     with place.cluster(managers=1, rf=5) as cluster:
@@ -396,7 +378,6 @@ def test_crashes_of_a_fuzzed_service_are_mended(place):
         require(all(cluster.is_running(name) for name in cluster.names), "somebody stayed dead")
 
 
-@test
 def test_report_all_stops_and_leaves_nothing_behind(place):
     """Interrupted in the middle of a run; what is said names the run and the time that is left."""
     with running(command(place, "all"), env={"MADKV_TEST_MARK": place.directory}, **JOINED) as process:

@@ -3,13 +3,11 @@
 import replace_tests
 import resize_tests
 from backup_tests import dump
-from harness import test
 from partition_tests import fill, shares
 from lab import partitioning
 from lab.checks import Place, kill, require
 
 
-@test
 def test_partitions_and_replicas_change_in_turn(place: Place) -> None:
     """A new partition has the present number of replicas, and its machines can be replaced."""
     with place.cluster(1, 1, 1) as cluster:

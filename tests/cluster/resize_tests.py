@@ -10,7 +10,7 @@ import releases
 from backup_tests import admin, dump
 from checkpoint_tests import SMALL, volume
 from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_TOPOLOGY, EXIT_USAGE, changed, in_own_network, run,
-                     say, test)
+                     say)
 from nodes import come_back, lose_disk, upgrade, wipe
 from partition_tests import fill, guests, kill_leader, operate, torment
 from lab import cluster as local, network
@@ -81,7 +81,6 @@ def require_survives(cluster: local.Cluster, load: Load, *victims: str) -> None:
     come_back(cluster, *victims)
 
 
-@test
 @in_own_network
 def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> None:
     """Amid faults no client stops, and a counter, a lock, a queue, transfers and a mirror keep their invariants."""
@@ -98,7 +97,6 @@ def test_one_replica_becomes_five_on_five_hosts_and_then_three(place: Place) -> 
                 require_survives(cluster, load, *victims)
 
 
-@test
 def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
     """After the order, once the new electorate is known, and once it is settled."""
     for protocol in (local.RAFT, local.CHAIN):
@@ -116,7 +114,6 @@ def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
                 require_survives(cluster, load, "s0.0")
 
 
-@test
 def test_replicas_change_while_disks_are_lost_and_new_ones_fetch_snapshots(place: Place) -> None:
     """A founder's disk amid the growth, a new one's after it, and that of a seat that is to go."""
     with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
@@ -136,7 +133,6 @@ def test_replicas_change_while_disks_are_lost_and_new_ones_fetch_snapshots(place
             require_survives(cluster, load, "s0.2")
 
 
-@test
 def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directories(place: Place) -> None:
     """Then all are stopped, and start without the managers."""
     with place.cluster(1, 2, 3) as cluster:
@@ -161,7 +157,6 @@ def test_two_partitions_go_to_nine_replicas_to_one_and_back_on_their_old_directo
         require(dump(cluster.manager_addrs) == before.replace("STOP\n", "PUT zz 1\nSTOP\n"), "pairs have changed")
 
 
-@test
 def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(place: Place) -> None:
     """They hold a history that the group has given up."""
     with place.cluster(1, 1, 3) as cluster:
@@ -178,7 +173,6 @@ def test_only_voter_that_begins_anew_puts_the_other_directories_out_of_date(plac
         run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
 
 
-@test
 def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -> None:
     """Nothing changes by a refused command, or by one whose servers never start."""
     with place.cluster(1, 1, 3) as cluster:
@@ -218,7 +212,6 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         run("madkv-server", new["s0.4"][1]).refused(EXIT_TOPOLOGY, "--replica_id: 4 is not one of the 3")
 
 
-@test
 def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> None:
     """Also at each start after it has grown."""
     with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
@@ -237,7 +230,6 @@ def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> No
         run("madkv-server", changed(flags, p2p_listen=None)).refused(EXIT_USAGE, "--p2p_listen", "grown to 3")
 
 
-@test
 def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_port(place: Place) -> None:
     """Then an added server starts on an empty disk with the flags of an earlier size; `transfer` refuses it."""
     with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
@@ -264,7 +256,6 @@ def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_
         operate(cluster, "transfer", "s0.1").refused(EXIT_FAILED, "added later", "prefer")
 
 
-@test
 def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: Place) -> None:
     """They die after the order, while the last new server is stopped."""
     with place.cluster(1, 1, 3, protocol=local.RAFT) as cluster:
@@ -284,7 +275,6 @@ def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: P
             load.wait(CALLS)
 
 
-@test
 def test_released_cluster_is_upgraded_and_grown_and_its_programs_do_no_harm(place: Place) -> None:
     """Its clients go on, also when only one founder is left. Its server opens no directory of the grown group,
     and gets no vote on an empty one."""

@@ -9,7 +9,7 @@ import time
 
 import releases
 from handover_tests import report_pause
-from harness import run, test
+from harness import run
 from nodes import upgrade
 from package_tests import CHECKED, CHECKS
 from lab import cluster as local
@@ -91,13 +91,11 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
                 require_backup(cluster, build, place.path(build))
 
 
-@test
 def test_released_cluster_is_upgraded_process_by_process_under_load(place):
     """Managers first. No answered write is lost, and no call takes longer than at a rolling restart."""
     upgrade_all(place, releases.FORMAT_3, local.MULTIPAXOS, True)
 
 
-@test
 def test_released_chain_is_upgraded_process_by_process_under_load(place):
     """Servers first."""
     upgrade_all(place, releases.FORMAT_4, local.CHAIN, False)

@@ -11,7 +11,7 @@ import sys
 
 import recipes
 from harness import (END_TIMEOUT_S, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, HERE, Skip, nobody,
-                     require_ends_well, test)
+                     require_ends_well)
 from lab import cluster as local
 from lab.checks import WAIT_TIMEOUT_S, check_logs, require, wait_until
 from lab.processes import execute, read, running, write
@@ -74,7 +74,6 @@ def planned_variables(place, topology):
             for name in topology.names}
 
 
-@test
 def test_units_start_nodes_that_tell_when_they_serve(place):
     """Each ExecStart as it stands, with the variables that `cluster::plan` writes; by a socket with a
     path, and by an abstract one."""
@@ -93,7 +92,6 @@ def test_units_start_nodes_that_tell_when_they_serve(place):
     check_logs(place.path("logs"))
 
 
-@test
 def test_server_is_process_1_of_a_container(place):
     """The kernel gives such a process only the signals that it asks for. Its directory is kept from other containers,
     though they have a process 1 as well."""
@@ -110,7 +108,6 @@ def test_server_is_process_1_of_a_container(place):
         require(process.wait(END_TIMEOUT_S) == EXIT_OK, f"SIGTERM ended it with {process.returncode}")
 
 
-@test
 def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
     """What its lines forbid, the kernel refuses here as under systemd."""
     if (os.environ.get("MADKV_BUILD") or "rel") != "rel":
@@ -132,7 +129,6 @@ def serve(place, address, closed="", streams=subprocess.DEVNULL):
                     *local.alone_command(address, place.path("data"))], stdin=streams, stdout=streams, stderr=streams)
 
 
-@test
 def test_server_runs_without_standard_streams(place):
     """What it says goes nowhere then, and into none of its files."""
     address = nobody()
@@ -144,7 +140,6 @@ def test_server_runs_without_standard_streams(place):
             require_ends_well(process)
 
 
-@test
 def test_hangup_ends_a_server_at_a_terminal_alone(place):
     """Elsewhere it comes from those who rotate logs."""
     address = nobody()
@@ -162,7 +157,6 @@ def test_hangup_ends_a_server_at_a_terminal_alone(place):
     os.close(terminal)
 
 
-@test
 def test_server_is_not_ready_before_its_managers(place):
     """It waits for them as long as it takes, tells nothing meanwhile, and can be ended."""
     flags = local.Topology(1, 1, 1).flags("s0.0", place.path("s0.0"))
@@ -175,7 +169,6 @@ def test_server_is_not_ready_before_its_managers(place):
         require_ends_well(process)
 
 
-@test
 def test_node_serves_though_nobody_hears_that_it_does(place):
     """A socket that is gone is said, once, and no reason to end."""
     address = nobody()
@@ -185,7 +178,6 @@ def test_node_serves_though_nobody_hears_that_it_does(place):
         require(read(process.log).count("cannot be told READY=1") == 1, "it did not say so once")
 
 
-@test
 def test_units_are_well_formed_and_give_up_on_what_restarts_cannot_mend(place):
     """By systemd's own check; and the statuses are those of the programs."""
     for name in UNITS:

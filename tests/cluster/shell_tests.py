@@ -12,7 +12,7 @@ import subprocess
 import termios
 import time
 
-from harness import EXIT_OK, run, test
+from harness import EXIT_OK, run
 from nodes import come_back
 from lab import cluster as local
 from lab.checks import Failure, require, wait_until
@@ -85,7 +85,6 @@ def at_prompt(place, cluster):
     require(shell.end() == EXIT_OK, "exit does not end it well")
 
 
-@test
 def test_shell_edits_completes_remembers_and_shows_values_safely(place):
     """On a terminal: a prompt that says how the cluster is, help, completion, timings, history."""
     state = place.path("state")
@@ -134,7 +133,6 @@ def test_shell_edits_completes_remembers_and_shows_values_safely(place):
         require(dumb.end() == EXIT_OK, "quit does not end it well")
 
 
-@test
 def test_lines_on_a_terminal_are_answered_as_in_a_pipe(place):
     """Where they are asked for, without a prompt; no value controls the terminal."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -148,7 +146,6 @@ def test_lines_on_a_terminal_are_answered_as_in_a_pipe(place):
             require(shell.end() == status, f"-w {form} ended otherwise")
 
 
-@test
 def test_shell_knows_that_a_chain_goes_on_without_a_majority(place):
     """One of three is left and answers; the prompt says who is missing, not that it stopped."""
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster, at_prompt(place, cluster) as shell:
@@ -158,7 +155,6 @@ def test_shell_knows_that_a_chain_goes_on_without_a_majority(place):
         shell.prompt("2 down")
 
 
-@test
 def test_shell_gives_a_call_up_at_ctrl_c_and_goes_on(place):
     """A call on a service that stopped waits; Ctrl-C says what is known of it, and the next one works."""
     with place.cluster(managers=1, partitions=1, rf=3) as cluster, at_prompt(place, cluster) as shell:
@@ -176,7 +172,6 @@ def test_shell_gives_a_call_up_at_ctrl_c_and_goes_on(place):
         shell.ask("get k", r"\r\n[vw]  \(")
 
 
-@test
 def test_shell_says_that_a_scan_was_cut_short(place):
     """Ctrl-C while it is printed: what was seen is not all there is."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -189,7 +184,6 @@ def test_shell_says_that_a_scan_was_cut_short(place):
             shell.wait_for(r"\d pairs?, then given up")
 
 
-@test
 def test_shell_ends_at_ctrl_d_that_comes_before_its_prompt(place):
     """Typed while it still asks how the cluster is, for as long as a prompt waits for a node."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -202,7 +196,6 @@ def test_shell_ends_at_ctrl_d_that_comes_before_its_prompt(place):
         cluster.resume("s0.0")
 
 
-@test
 def test_shell_that_is_told_to_end_gives_the_terminal_back(place):
     """SIGTERM at the prompt: what is typed is seen again, and the lines so far are remembered."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
@@ -221,7 +214,6 @@ def test_shell_that_is_told_to_end_gives_the_terminal_back(place):
                 require(f"before{number}" in kept.read(), "its lines are forgotten")
 
 
-@test
 def test_one_call_from_a_command_line(place):
     """Plain and JSON, and a fixed exit status for each end."""
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
@@ -274,7 +266,6 @@ def test_one_call_from_a_command_line(place):
             cluster.resume(name)
 
 
-@test
 def test_shell_and_calls_of_a_service_without_managers(place):
     """--server_addrs, as the first of the course's projects runs it."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:

@@ -7,7 +7,7 @@ With small checkpoints and a short tail of the log, so that little must be writt
 import time
 
 from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume, wait_cut
-from harness import say, test
+from harness import say
 from nodes import come_back, die_at
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
@@ -72,25 +72,21 @@ def come_back_by_a_snapshot(place, protocol):
             f"under load; it said: {fetched[0].split(': ', 1)[-1]}")
 
 
-@test
 def test_replica_comes_back_by_a_snapshot_under_load(place):
     """While the other two choose what is written."""
     come_back_by_a_snapshot(place, local.MULTIPAXOS)
 
 
-@test
 def test_replica_of_a_chain_comes_back_by_a_snapshot_under_load(place):
     """The other two are the chain meanwhile."""
     come_back_by_a_snapshot(place, local.CHAIN)
 
 
-@test
 def test_replica_of_raft_comes_back_by_a_snapshot_under_load(place):
     """Its log goes on behind a state of which nobody tells the term."""
     come_back_by_a_snapshot(place, local.RAFT)
 
 
-@test
 def test_replica_that_was_down_for_many_checkpoints_comes_back(place):
     """With checkpoints and a tail as large as they are by default; then its vote is needed."""
     with place.cluster(managers=1) as cluster:
@@ -139,19 +135,16 @@ def die_amid_a_snapshot(place, protocol):
         require_same_state(cluster)
 
 
-@test
 def test_death_of_receiver_or_server_amid_a_snapshot_is_made_up_for(place):
     """Among replicas that vote."""
     die_amid_a_snapshot(place, local.MULTIPAXOS)
 
 
-@test
 def test_death_of_receiver_or_server_amid_a_snapshot_for_a_chain_is_made_up_for(place):
     """The server is a member of it, and the other one holds everything too."""
     die_amid_a_snapshot(place, local.CHAIN)
 
 
-@test
 def test_manager_comes_back_by_a_snapshot(place):
     """The managers' log is as short as the servers', and what they hold comes as a snapshot too."""
     flags = ["--allow_admin", "--log_tail_mb", "0"]

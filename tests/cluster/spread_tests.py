@@ -1,7 +1,7 @@
 """--reads spread: every replica answers reads, and they are as current as the leader's."""
 
 import releases
-from harness import say, test
+from harness import say
 from nodes import SERVERS, come_back
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require
@@ -16,7 +16,6 @@ def answered_by_followers(cluster: local.Cluster) -> dict[str, int]:
     return {name: figure(cluster, name, "proposer.spread_reads") for name in SERVERS}
 
 
-@test
 def test_reads_are_answered_by_every_replica_while_leaders_are_killed(place: Place) -> None:
     """Under MultiPaxos and Raft."""
     for protocol in (local.MULTIPAXOS, local.RAFT):
@@ -34,7 +33,6 @@ def test_reads_are_answered_by_every_replica_while_leaders_are_killed(place: Pla
                     load.wait(CALLS // 10)
 
 
-@test
 def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
     """Servers get the flag one after the other. Whoever has it meanwhile, no answer is old."""
     with place.cluster(managers=1) as cluster:
@@ -50,7 +48,6 @@ def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
             require(sum(count > 0 for count in counts.values()) >= 2, "not all followers answer reads")
 
 
-@test
 def test_released_client_reads_where_others_spread_reads(place: Place) -> None:
     """It asks the leader, as ever, and passes over what it does not know in the answers."""
     with place.cluster(managers=1, server_args=SPREAD) as cluster:

@@ -8,7 +8,7 @@ import socket
 from collections.abc import Iterator
 from typing import Any
 
-from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, nobody, run, service, test
+from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, nobody, run, service
 from nodes import come_back, flags_of, run_node
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
@@ -113,7 +113,6 @@ def require_nobodys(directory: str) -> None:
         run("madkv-client", ["--server_addrs", address, "put", "k", "v"]).succeeded()
 
 
-@test
 def test_refused_start_changes_nothing(place: Place) -> None:
     """Whatever is wrong: the replica comes back on its disk, which is no more out of date than before."""
     with place.cluster(managers=3, rf=5, protocol=local.MULTIPAXOS) as cluster:

@@ -19,7 +19,7 @@ import time
 
 import recipes
 from course_tests import TEXTS
-from harness import EXIT_OK, need_network, say, test
+from harness import EXIT_OK, need_network, say
 from lab import cluster as local, network
 from lab.checks import require
 from lab.processes import read
@@ -70,7 +70,6 @@ def run_page(place, tree, commands):
         return done.returncode, file.read()
 
 
-@test
 def test_commands_in_texts_do_what_the_texts_say(place):
     """Page by page."""
     need_network()

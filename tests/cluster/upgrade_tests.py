@@ -11,7 +11,7 @@ import shutil
 import subprocess
 
 import releases
-from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run, test
+from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from nodes import come_back, die_at, flags_of, run_node
 from lab.checks import require, wait_level
 from lab.load import judged_load
@@ -47,49 +47,42 @@ def serve(place, name, release=releases.FORMAT_3, lives=2):
     return logs
 
 
-@test
 @in_own_network
 def test_released_partitions_that_ended_in_order_are_served(place):
     """Two of them, a replica each."""
     serve(place, "multipaxos-1")
 
 
-@test
 @in_own_network
 def test_released_chain_that_ended_in_order_is_served(place):
     """Of one replica."""
     serve(place, "chain-1")
 
 
-@test
 @in_own_network
 def test_released_replicas_that_were_killed_under_load_are_served(place):
     """Answered writes are in the old journals alone."""
     serve(place, "multipaxos-3")
 
 
-@test
 @in_own_network
 def test_released_chain_that_was_killed_under_load_is_served(place):
     """Likewise."""
     serve(place, "chain-3")
 
 
-@test
 @in_own_network
 def test_released_log_of_several_segments_is_served(place):
     """With slots cut, some segments half in use, and a checkpoint."""
     serve(place, "segments")
 
 
-@test
 @in_own_network
 def test_released_log_of_large_values_is_served(place):
     """Their commits went past the journal."""
     serve(place, "large")
 
 
-@test
 @in_own_network
 def test_snapshot_that_a_released_replica_began_to_fetch_is_continued(place):
     """By this version, from where the other one left it."""
@@ -97,14 +90,12 @@ def test_snapshot_that_a_released_replica_began_to_fetch_is_continued(place):
     require("from where it was left" in logs, "the part that was there was fetched again")
 
 
-@test
 @in_own_network
 def test_released_servers_without_a_birth_are_founded(place):
     """They were started once, and never reached the managers."""
     serve(place, "fresh")
 
 
-@test
 def test_released_service_without_managers_is_served(place):
     """A server by itself, which was killed."""
     made = releases.Directories("alone")
@@ -118,28 +109,24 @@ def test_released_service_without_managers_is_served(place):
 
 # -- of format 4, in which nothing is converted
 
-@test
 @in_own_network
 def test_released_chain_of_format_4_that_was_killed_under_load_is_served(place):
     """Three replicas."""
     serve(place, "chain-3", releases.FORMAT_4, lives=1)
 
 
-@test
 @in_own_network
 def test_released_raft_replicas_of_format_4_that_were_killed_under_load_are_served(place):
     """Likewise."""
     serve(place, "raft-3", releases.FORMAT_4, lives=1)
 
 
-@test
 @in_own_network
 def test_released_log_of_format_4_with_several_segments_is_served(place):
     """With slots cut, and a checkpoint."""
     serve(place, "segments", releases.FORMAT_4, lives=1)
 
 
-@test
 @in_own_network
 def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continued(place):
     """By this version, from where the other one left it."""
@@ -147,7 +134,6 @@ def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continue
     require("from where it was left" in logs, "the part that was there was fetched again")
 
 
-@test
 def test_backup_of_a_released_version_is_restored(place):
     """Of two partitions into one."""
     made = releases.Directories("backup", releases.FORMAT_4)
@@ -188,21 +174,18 @@ def convert_with_deaths(place, name):
     require(left <= {"LOCK", "data.mdb", "lock.mdb", "journal", "state"}, f"the directories hold {sorted(left)}")
 
 
-@test
 @in_own_network
 def test_conversion_that_is_killed_begins_again(place):
     """Of every replica, managers too."""
     convert_with_deaths(place, "multipaxos-3")
 
 
-@test
 @in_own_network
 def test_conversion_of_several_segments_that_is_killed_begins_again(place):
     """With a checkpoint beside the log."""
     convert_with_deaths(place, "segments")
 
 
-@test
 @in_own_network
 def test_released_program_opens_a_directory_until_its_conversion_is_complete(place):
     """After a death on the way it serves as before; afterwards it refuses the directory, and says why."""
@@ -221,7 +204,6 @@ def test_released_program_opens_a_directory_until_its_conversion_is_complete(pla
             made.require_pairs(cluster.client())
 
 
-@test
 @in_own_network
 def test_damage_in_a_released_directory_is_made_up_for_by_the_other_replicas(place):
     """A flipped bit in a value that one replica has only in its old journal."""
@@ -249,7 +231,6 @@ def mount_small(directory, spare_bytes=None):
     subprocess.run(["mount", "-t", "tmpfs", "-o", options, "tmpfs", directory], check=True)
 
 
-@test
 @in_own_network
 def test_conversion_without_room_is_refused_until_there_is_some(place):
     """Nothing was changed then."""
@@ -267,7 +248,6 @@ def test_conversion_without_room_is_refused_until_there_is_some(place):
         made.require_pairs(cluster.client())
 
 
-@test
 @in_own_network
 def test_refused_start_converts_nothing(place):
     """The directory of another replica, one in use, and flags that contradict it."""

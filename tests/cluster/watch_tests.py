@@ -8,7 +8,7 @@ import subprocess
 import threading
 
 import releases
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags, test
+from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags
 from shell_tests import Shell
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, WAIT_TIMEOUT_S, Failure, figure, require, wait_until
@@ -74,7 +74,6 @@ def calls(flags, text):
     run("madkv-client", [*flags, "-w", "escaped"], stdin=text).succeeded()
 
 
-@test
 def test_watch_prints_pairs_then_changes_in_every_form(_place):
     """A key, a prefix and all keys; what is removed and what expires; bytes that a plain line cannot hold."""
     with service_flags() as flags:
@@ -102,7 +101,6 @@ def test_watch_prints_pairs_then_changes_in_every_form(_place):
         require((limited.status, limited.stdout) == (EXIT_OK, "PAIR nut hazel\nCURRENT\n"), limited.stdout)
 
 
-@test
 def test_watch_refuses_what_it_cannot_take(place):
     """One line each. A place file that is refused stays as it is."""
     kept, other = place.path("place"), place.path("other")
@@ -137,7 +135,6 @@ def test_watch_refuses_what_it_cannot_take(place):
     run("madkv-client", ["--server_addrs", nobody(), "--timeout", "0.2", "watch"]).refused(EXIT_FAILED, "timeout")
 
 
-@test
 def test_watch_goes_on_at_its_place_across_runs_and_dead_leaders(place):
     """Runs that end amid the list and amid changes print each once; so does one whose leaders are killed."""
     keys = [f"k{number:04}" for number in range(2500)]
@@ -167,7 +164,6 @@ def test_watch_goes_on_at_its_place_across_runs_and_dead_leaders(place):
         cluster.wait_healthy()
 
 
-@test
 def test_watcher_that_was_away_too_long_is_told_and_gets_a_new_list(place):
     """Large writes of other keys push out no place; more keys do. And a server in memory that began anew is noticed."""
     address = nobody()
@@ -194,7 +190,6 @@ def test_watcher_that_was_away_too_long_is_told_and_gets_a_new_list(place):
         watcher.expect("RESET", "CURRENT")
 
 
-@test
 def test_watch_says_that_a_released_server_cannot_do_it(place):
     """It does not poll behind its user's back."""
     with place.cluster(1, 1, 1, build=releases.programs(releases.FORMAT_4)) as cluster:
@@ -202,7 +197,6 @@ def test_watch_says_that_a_released_server_cannot_do_it(place):
         require(done.status == EXIT_FAILED and "does not know watches" in done.stderr and not done.stdout, done.stderr)
 
 
-@test
 def test_shell_watches_until_ctrl_c(place):
     """Values cannot control the terminal, and the shell goes on afterwards."""
     with place.cluster(1, 1, 1) as cluster:
@@ -220,7 +214,6 @@ def test_shell_watches_until_ctrl_c(place):
         require(shell.end() == EXIT_OK, "Ctrl-D does not end it well")
 
 
-@test
 def test_examples_wait_by_watching(place):
     """A lock and a queue wait with one question each; a file follows its key."""
     with place.cluster(1, 1, 1) as cluster:

@@ -1,7 +1,7 @@
 """tools/ycsb, with lines as the real YCSB's `basic` binding prints them."""
 
 from course_logs import TYPE_LINE
-from harness import EXIT_FAILED, EXIT_USAGE, run_tool, test, tool_module
+from harness import EXIT_FAILED, EXIT_USAGE, run_tool, tool_module
 from lab.checks import require
 
 PRINTABLE = bytes(range(0x21, 0x7f))
@@ -27,7 +27,6 @@ READ usertable user40 [ <all fields>]
 """
 
 
-@test
 def test_ycsb_lines_become_calls(_place):
     """Keys, values without blanks, ends of scans; what is no call is passed over."""
     keys = ycsb.Keys()
@@ -45,7 +44,6 @@ def test_ycsb_lines_become_calls(_place):
     require(ycsb.call_of(b"", keys) is None and ycsb.call_of(b"INSERTED t k [ x ]", keys) is None, "calls")
 
 
-@test
 def test_ycsb_feeds_a_client(place):
     """Load, then run with the keys of the load; the figures stand in the known layout."""
     keys = ["--keys", place.path("keys")]
@@ -63,7 +61,6 @@ def test_ycsb_feeds_a_client(place):
         require(file.read() == b"usertable_user10\nusertable_user20\nusertable_user30\n", "other keys")
 
 
-@test
 def test_ycsb_says_what_is_wrong(place):
     """In one line."""
     run_tool("ycsb", "nowhere").refused(EXIT_USAGE, "'nowhere'")
