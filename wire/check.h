@@ -107,7 +107,7 @@ void wire_checked_add(struct wire_writer *out, const struct wire_item *item);
  * false at the end or when bad. */
 struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome *outcome,
                                      size_t *which);
-bool wire_checked_next(struct wire_reader *items, struct wire_item *item);
+bool wire_checked_next(struct wire_reader *list, struct wire_item *item);
 
 /* The number that a value is: digits, maybe a minus sign before them. False: it is none of 64 bits.
  */

@@ -141,33 +141,34 @@ void wire_code_skip(struct wire_codec codec, uint32_t count);
 
 /* --- the functions that a header declares, made of a layout `code` for `struct tag` ----------- */
 
+/* The name of the parameter ends as it does in the header, which clang-tidy checks. */
 #define WIRE_ENCODER(name, tag, code)                                                              \
-    void name(const struct tag *self, struct wire_writer *out)                                     \
+    void name(const struct tag *the_##tag, struct wire_writer *out)                                \
     {                                                                                              \
-        code(wire_writing(out), (struct tag *)self);                                               \
+        code(wire_writing(out), (struct tag *)the_##tag);                                          \
     }
 
-/* WIRE_MALFORMED leaves *self untouched. */
+/* WIRE_MALFORMED leaves the struct untouched. */
 #define WIRE_DECODER(name, tag, code)                                                              \
-    enum wire_error name(struct span bytes, struct tag *self)                                      \
+    enum wire_error name(struct span bytes, struct tag *the_##tag)                                 \
     {                                                                                              \
         struct wire_reader in = wire_reader_of(bytes);                                             \
         struct tag read = {0};                                                                     \
         code(wire_reading(&in), &read);                                                            \
         if (wire_read_end(&in) != WIRE_OK)                                                         \
             return WIRE_MALFORMED;                                                                 \
-        *self = read;                                                                              \
+        *the_##tag = read;                                                                         \
         return WIRE_OK;                                                                            \
     }
 
 /* Reads the next one of a list. False: the list has ended, or is bad. */
 #define WIRE_ITERATOR(name, tag, code)                                                             \
-    bool name(struct wire_reader *list, struct tag *self)                                          \
+    bool name(struct wire_reader *list, struct tag *the_##tag)                                     \
     {                                                                                              \
         if (!wire_read_more(list))                                                                 \
             return false;                                                                          \
-        *self = (struct tag){0};                                                                   \
-        code(wire_reading(list), self);                                                            \
+        *the_##tag = (struct tag){0};                                                              \
+        code(wire_reading(list), the_##tag);                                                       \
         return !list->bad;                                                                         \
     }
 

@@ -45,9 +45,9 @@ enum wire_fill_outcome {
     WIRE_FILL_OUTCOMES
 };
 
-void wire_fill_add(const struct wire_fill_pair *pair, struct wire_writer *pairs);
+void wire_fill_add(const struct wire_fill_pair *pair, struct wire_writer *out);
 /* The next pair; false at the end or when the list is bad. */
-bool wire_fill_next(struct wire_reader *pairs, struct wire_fill_pair *pair);
+bool wire_fill_next(struct wire_reader *list, struct wire_fill_pair *pair);
 
 void wire_fill_encode(const struct wire_fill *fill, struct wire_writer *out);
 /* WIRE_OK: the pairs are right, too. Else WIRE_MALFORMED. Spans point into bytes. */

@@ -146,7 +146,7 @@ struct wire_share {
 };
 
 /* One value. The reader goes bad on anything else. */
-void wire_share_write(const struct wire_share *self, struct wire_writer *out);
+void wire_share_write(const struct wire_share *share, struct wire_writer *out);
 void wire_share_read(struct wire_reader *in, struct wire_share *self);
 /* The answer of MOVE, COPY and SHARE. WIRE_OK or WIRE_MALFORMED. */
 enum wire_error wire_share_decode(struct span bytes, struct wire_share *share);
@@ -201,9 +201,9 @@ struct wire_page {
     struct span pairs;           /* wire_moved_pair_add */
 };
 
-void wire_moved_pair_add(const struct wire_moved_pair *pair, struct wire_writer *pairs);
+void wire_moved_pair_add(const struct wire_moved_pair *pair, struct wire_writer *out);
 /* The next pair; false at the end or when the list is bad. */
-bool wire_moved_pair_next(struct wire_reader *pairs, struct wire_moved_pair *pair);
+bool wire_moved_pair_next(struct wire_reader *list, struct wire_moved_pair *pair);
 
 /* The body of PAGE. */
 struct wire_page_ask {

@@ -119,6 +119,6 @@ void wire_news_end(enum wire_watch_outcome outcome, const struct wire_progress *
 /* WIRE_OK: all events are sound, too. Else WIRE_MALFORMED. Spans point into bytes. */
 enum wire_error wire_news_decode(struct span bytes, struct wire_news *news);
 /* The next event; false at the end or when the list is bad. */
-bool wire_event_next(struct wire_reader *events, struct wire_event *event);
+bool wire_event_next(struct wire_reader *list, struct wire_event *event);
 
 #endif
