@@ -47,14 +47,6 @@ bool base_is_sound(const char *table, struct span key, struct span record);
 /* From now on damage that is met is set aside, and then this is called, by whichever thread met it; it
  * never returns. Without it the process ends. */
 void base_on_damage(void (*start_again)(void));
-/* A checkpoint rests after so many changes, which take some 300 us, so that who answers calls gets the core; but
- * only up to so many. With the usual amount of changed bytes it has that many only if they are small, and then as
- * many may come while it is written as are in it, or more: with rests to its end each would be larger than
- * the one before, until writes had to wait. */
-#define BASE_REST_EVERY 100
-#define BASE_REST_UPTO 100000
-/* Whether one rests when it has made so many. */
-bool base_rests_at(uint64_t changes);
 /* Has the memory map show what the system has of the state in its cache, in large steps: each page that is first looked
  * at by itself stops the applier for longer. To be called while others work; it ends after a fifth of a second. */
 void base_map_ahead(const struct base *self);

@@ -1,7 +1,6 @@
 /* Checkpoints, snapshots, and the room that they need: the checkpointer's thread. */
 #include <assert.h>
 #include <errno.h>
-#include <time.h>
 
 #include "actors/base_private.h"
 #include "actors/crash.h"
@@ -9,7 +8,6 @@
 #include "actors/store.h"
 
 enum {
-    REST_NS = 1000 * 1000, /* the threads that answer calls get the core for at least so long */
     ROOM_EVERY = 16384,    /* changes between two looks at the room on the disk: LMDB writes some of
                               very many changes before the commit */
 };
@@ -62,19 +60,12 @@ void base_begin(void *base)
     begin_writing(base, false);
 }
 
-bool base_rests_at(uint64_t changes)
-{
-    return changes % BASE_REST_EVERY == 0 && changes <= BASE_REST_UPTO;
-}
-
 void base_put(void *base, struct span key, struct span value)
 {
     struct base *self = base;
     if (self->code != 0)
         return;
     base_room_note_change(&self->room, key, value);
-    if (!self->room.ascending && base_rests_at(self->room.changes))
-        nanosleep(&(struct timespec){.tv_nsec = REST_NS}, NULL);
     MDB_dbi table = self->tables[self->target];
     self->code = value.size == 0 ? delete_record(self, table, key)
                                  : base_put_record(self, table, key, value,

@@ -660,18 +660,3 @@ TEST(test_base_that_is_wiped_is_empty)
     base_assert_value(base_interface(lmdb), "k1", NULL);
     base_close(&lmdb);
 }
-
-/* What it is told while it is written must not outgrow it. */
-TEST(test_base_rests_in_the_first_part_of_a_checkpoint_only)
-{
-    uint64_t rests = 0, first = 0, last = 0;
-    for (uint64_t changes = 1; changes <= 1000000; changes++) {
-        if (!base_rests_at(changes))
-            continue;
-        first = rests++ == 0 ? changes : first;
-        last = changes;
-    }
-    ck_assert_uint_eq(first, BASE_REST_EVERY);
-    ck_assert_uint_eq(last, BASE_REST_UPTO);
-    ck_assert_uint_eq(rests, BASE_REST_UPTO / BASE_REST_EVERY);
-}
