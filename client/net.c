@@ -397,7 +397,8 @@ static void name_problems(const struct client_net *self, uint32_t group, char *t
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
         const struct peer *peer = self->peers[i];
-        const char *problem = peer->link == NULL ? "no descriptors left" : client_link_problem(peer->link);
+        bool is_starved = peer->link == NULL || client_link_is_starved(peer->link);
+        const char *problem = is_starved ? "no descriptors left" : client_link_problem(peer->link);
         if (peer->endpoint.group == group && peer->state == PEER_DOWN && problem != NULL && used < size)
             used += (size_t)snprintf(text + used, size - used, "; %s: %s", peer->address, problem);
     }
@@ -506,20 +507,15 @@ void client_net_work(struct client_net *self)
         continue;
 }
 
-static wire_time earlier(wire_time one, wire_time other)
-{
-    return one < other ? one : other;
-}
-
 wire_time client_net_deadline(const struct client_net *self)
 {
     wire_time deadline = client_core_deadline(self->core);
     for (size_t i = 0; i < self->peer_count; i++) {
         const struct peer *peer = self->peers[i];
         if (peer->link != NULL)
-            deadline = earlier(deadline, client_link_deadline(peer->link));
+            deadline = wire_time_min(deadline, client_link_deadline(peer->link));
         if (peer->state == PEER_OPENING)
-            deadline = earlier(deadline, peer->opened + OPENING_TIME);
+            deadline = wire_time_min(deadline, peer->opened + OPENING_TIME);
     }
     return deadline;
 }
@@ -582,7 +578,7 @@ enum client_net_event client_net_wait(struct client_net *self, wire_time until,
             return CLIENT_NET_DONE;
         if (now >= until)
             return CLIENT_NET_LATE;
-        if (!self->more && !sleep_for(self, poll_time(now, earlier(until, client_net_deadline(self)))))
+        if (!self->more && !sleep_for(self, poll_time(now, wire_time_min(until, client_net_deadline(self)))))
             return CLIENT_NET_HUNG;
     }
 }

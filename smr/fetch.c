@@ -448,7 +448,8 @@ static bool is_wanted(const struct smr_fetch *self, const struct wire_message *m
 {
     const struct wire_snapshot_body *piece = &m->snapshot;
     bool begins = self->at.snapshot == 0 && piece->snapshot >= self->from;
-    return is_awaited(self, piece->peer) && (begins || piece->snapshot == self->at.snapshot) &&
+    bool goes_on = self->at.snapshot != 0 && piece->snapshot == self->at.snapshot;
+    return is_awaited(self, piece->peer) && (begins || goes_on) &&
            piece->image == self->at.whole && piece->place == place_of(self);
 }
 

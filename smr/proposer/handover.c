@@ -361,7 +361,8 @@ void hand_over_receive_released(struct proposer *self, wire_time now, const stru
                                 struct smr_out *out)
 {
     wire_replica from = m->sender.replica;
-    if (self->state != PROPOSER_YIELDING || !ballot_equal(m->released.ballot, self->ballot)) {
+    if (self->state != PROPOSER_YIELDING || !self->hand.unleased ||
+        !ballot_equal(m->released.ballot, self->ballot)) {
         self->counters.stale_votes++;
         return;
     }

@@ -76,7 +76,7 @@ void spread_receive_tell(struct proposer *self, wire_time now, const struct wire
         self->counters.stale_votes++;
         return;
     }
-    if (m->index_tell.lent == 0) {
+    if (m->index_tell.lent == 0 || m->index_tell.lent > (uint64_t)SMR_LEASE_MAX) {
         spread_give_up(self, now, out);
         return;
     }

@@ -176,7 +176,9 @@ def run(name, flags, timeout_s=END_TIMEOUT_S, stdin="", build=None, env=None):
 
 def tool(name, *words):
     """The command of a program in Python below tools/."""
-    return [sys.executable, os.path.join(local.ROOT, "tools", name), *words]
+    path = os.path.join(local.ROOT, "tools", name)
+    require(os.access(path, os.X_OK), f"tools/{name} is not executable")
+    return [sys.executable, path, *words]
 
 
 def run_tool(name, *words, timeout_s=TOOL_TIMEOUT_S, **options):

@@ -27,6 +27,11 @@ READ usertable user40 [ <all fields>]
 """
 
 
+def drive(*words, **options):
+    """Runs the driver."""
+    return run_tool("ycsb", *words, timeout_s=120, **options)
+
+
 def test_ycsb_lines_become_calls(_place):
     """Keys, values without blanks, ends of scans; what is no call is passed over."""
     keys = ycsb.Keys()
@@ -49,7 +54,7 @@ def test_ycsb_feeds_a_client(place):
     keys = ["--keys", place.path("keys")]
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
         for lines, phase in ((LOAD, "[Load]"), (RUN, "[Run]")):
-            done = run_tool("ycsb", cluster.manager_addrs, *keys, stdin=lines)
+            done = drive(cluster.manager_addrs, *keys, stdin=lines)
             figures = done.succeeded()
             require(phase in figures and not done.stderr, f"{done}")
         counts = {found[1]: int(found[2]) for line in figures.splitlines()
@@ -63,14 +68,14 @@ def test_ycsb_feeds_a_client(place):
 
 def test_ycsb_says_what_is_wrong(place):
     """In one line."""
-    run_tool("ycsb", "nowhere").refused(EXIT_USAGE, "'nowhere'")
-    text = run_tool("ycsb", "--get").succeeded()
+    drive("nowhere").refused(EXIT_USAGE, "'nowhere'")
+    text = drive("--get").succeeded()
     require("github.com/brianfrankcooper/YCSB" in text, text)
     with place.cluster(managers=1, rf=1) as cluster:
         for line, why in ((b"INSERT usertable user1 x\n", "no value in brackets"), (b"READ\n", "no table"),
                           (b"SCAN usertable user1 many [ ]\n", "no count"),
                           (b"READ t " + b"k" * 600 + b" [ ]\n", "the client says ERROR")):
-            done = run_tool("ycsb", cluster.manager_addrs, stdin=b"READ t k [ ]\n" + line)
+            done = drive(cluster.manager_addrs, stdin=b"READ t k [ ]\n" + line)
             figures, said = done.ended_with(EXIT_FAILED), done.stderr
             require(said.count("\n") == 1 and "line 2" in said and why in said, f"{line[:40]}: {said}")
             require("READ  ops 1 " in figures and "PARTIAL" in figures, f"what was done is lost: {figures}")

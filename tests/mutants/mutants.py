@@ -523,7 +523,7 @@ MUTANTS = [
     ("snapshot that spares others until its log is cut", "smr/pace.c",
      "return 4 * self->held > 3 * done;", "return 4 * self->held > 400 * (done + 1);", "unit-smr"),
     ("second snapshot goes on where the first left off", "smr/fetch.c",
-     "(begins || piece->snapshot == self->at.snapshot)", "true", "unit-smr"),
+     "(begins || goes_on)", "true", "unit-smr"),
 
     # --- handing over ------------------------------------------------------------------------
     ("lease kept across a hand-over", "smr/proposer/reads.c",
@@ -778,8 +778,7 @@ MUTANTS = [
     ("heartbeat that was forgotten renews a lease", "smr/proposer/leading.c",
      "    if (round->number == number) {\n", "    {\n", "unit-smr or simulator"),
     ("lease of an earlier ballot let go of, and the successor told", "smr/proposer/handover.c",
-     "self->state != PROPOSER_YIELDING || !ballot_equal(m->released.ballot, self->ballot)",
-     "self->state != PROPOSER_YIELDING", "unit-smr or simulator"),
+     "!ballot_equal(m->released.ballot, self->ballot)", "false", "unit-smr or simulator"),
     ("snapshot given up for a denial of another one", "smr/fetch.c",
      "!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot", "!is_awaited(self, denied->peer)",
      "unit-smr"),

@@ -666,3 +666,12 @@ TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
     ck_assert_uint_eq(next->snapshot_ask.peer, ask.peer);
     ck_assert_uint_eq(next->snapshot_ask.snapshot, 0);
 }
+
+TEST(test_piece_of_no_snapshot_is_misplaced)
+{
+    struct wire_message piece = first_piece();
+    piece.snapshot.snapshot = 0;
+    stand_feed(fetcher, piece);
+    ck_assert_uint_eq(smr_checkpointer_counters(fetcher->role)->pieces_misplaced, 1);
+    ck_assert_uint_eq(smr_checkpointer_counters(fetcher->role)->pieces_staged, 0);
+}

@@ -94,6 +94,15 @@ TEST(test_follower_asks_once_for_all_reads_that_wait)
     ck_assert_uint_gt(ask(), round);
 }
 
+TEST(test_follower_borrows_no_more_time_than_a_lease_has)
+{
+    follow();
+    campaign_read(stand, 1);
+    tell(ask(), 8, -stand->now);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_READ_AT), 0);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_REFUSED)->refused.tag, 1);
+}
+
 /* The leader may have been slow to answer, and a later write is not in what it said. */
 TEST(test_follower_takes_no_answer_to_its_last_process)
 {

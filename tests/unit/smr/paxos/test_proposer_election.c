@@ -199,6 +199,15 @@ TEST(test_proposer_tells_nobody_its_ballot_before_it_is_durable)
     stand_nothing(stand);
 }
 
+/* The answer to an earlier life, whose disk was put back from a copy, may bear the same ballot. */
+TEST(test_proposer_takes_no_promise_of_a_peer_before_its_claim_is_durable)
+{
+    struct wire_ballot ballot = campaign_claim(stand, 0, 0);
+    campaign_promise(stand, 1, ballot, 1, 0, true, NULL);
+    stand_nothing(stand);
+    ck_assert_uint_eq(smr_proposer_promises(stand->role), 0);
+}
+
 TEST(test_proposer_sends_prepare_again_to_those_that_did_not_promise)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 0, 0);
