@@ -8,7 +8,7 @@
 #include "actors/store.h"
 
 enum {
-    ROOM_EVERY = 16384,    /* changes between two looks at the room on the disk: LMDB writes some of
+    ROOM_EVERY = 16384, /* changes between two looks at the room on the disk: LMDB writes some of
                               very many changes before the commit */
 };
 
