@@ -1,8 +1,7 @@
 #include "smr/fetch.h"
 
 #include <inttypes.h>
-#include "smr/image.h"
-#include "smr/session.h"
+#include "smr/receiver.h"
 #include "wire/figures.h"
 
 #define WANTED_FOR (5 * WIRE_SECOND)  /* unless it is said again */
@@ -133,9 +132,10 @@ void smr_fetch_note_saved(struct smr_fetch *self, wire_slot saved)
 
 /* --- asking ----------------------------------------------------------------------------------------- */
 
-static uint64_t place_of(const struct smr_fetch *self)
+/* The image comes last; NULL: pairs are wanted. */
+static struct wire_writer *wanted_image(struct smr_fetch *self)
 {
-    return self->at.whole ? self->image.size : smr_snapshot_place(smr_mark_key(&self->at));
+    return self->at.whole ? &self->image : NULL;
 }
 
 /* The first question is soon lost: this process may be so young that the peer has not found the way to it. */
@@ -152,10 +152,7 @@ static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_ACCEPTOR);
     m->snapshot_ask.peer = self->peer;
     m->snapshot_ask.from = self->from;
-    m->snapshot_ask.snapshot = self->at.snapshot;
-    m->snapshot_ask.image = self->at.whole;
-    m->snapshot_ask.place = place_of(self);
-    m->payload = buf_copy(self->at.whole ? span_of(NULL, 0) : smr_mark_key(&self->at));
+    smr_receiver_ask(&self->at, wanted_image(self), m);
     self->deadline = now + patience(self);
 }
 
@@ -328,40 +325,13 @@ static void show(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static void put_pairs(struct smr_fetch *self, struct span pairs)
 {
-    assert(self->at.snapshot != 0 && !self->at.whole);
+    assert(self->at.snapshot != 0);
     struct wire_reader in = wire_reader_of(pairs);
-    struct span key, value, last = {0};
+    struct span key, value;
     begin_stage(self);
-    while (smr_snapshot_next(&in, &key, &value)) {
+    while (smr_snapshot_next(&in, &key, &value))
         base_of(self)->ops->put(base_of(self)->self, key, value);
-        self->at.totals.pairs++;
-        self->at.totals.bytes += key.size + value.size;
-        self->at.totals.hash_sum += smr_pair_hash(key, value);
-        last = key;
-    }
-    if (last.size > 0)
-        memcpy(self->at.key, last.data, last.size);
-    self->at.key_size = last.size > 0 ? last.size : self->at.key_size;
     self->staged_bytes += pairs.size;
-}
-
-/* Why the image does not belong to what is staged, or NULL: it does. */
-static const char *find_fault(const struct smr_fetch *self)
-{
-    struct smr_image image;
-    if (smr_image_decode(wire_writer_span(&self->image), &image) != WIRE_OK)
-        return "its image is malformed";
-    if (image.cluster != self->self.cluster || image.group != self->self.group)
-        return "it is of another group or cluster";
-    if (image.applied != self->at.snapshot)
-        return "its image is of another slot";
-    struct smr_sessions *sessions = smr_sessions_decode(image.sessions);
-    if (sessions == NULL)
-        return "its sessions are malformed";
-    smr_sessions_free(sessions);
-    if (!self->machine.ops->fits(image.part, &self->at.totals))
-        return "its pairs are not those of its image";
-    return NULL;
 }
 
 static void ask_applier(struct smr_fetch *self, wire_time now, struct smr_out *out)
@@ -376,7 +346,7 @@ static void ask_applier(struct smr_fetch *self, wire_time now, struct smr_out *o
 static void become_whole(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     assert(self->at.whole && !self->staging); /* all pairs are durable */
-    const char *fault = find_fault(self);
+    const char *fault = smr_receiver_find_fault(&self->at, wire_writer_span(&self->image), self->machine.ops);
     if (fault != NULL) {
         refuse(self, now, fault, out);
         return;
@@ -428,7 +398,6 @@ static void take_pairs(struct smr_fetch *self, wire_time now, const struct wire_
                        struct smr_out *out)
 {
     put_pairs(self, buf_span(m->payload));
-    self->at.whole = m->snapshot.last;
     bool enough = self->staged_bytes >= self->stage_bytes || self->at.whole || self->pace.busy;
     go_on(self, now, enough ? end_stage(self) : WIRE_OK, out);
 }
@@ -436,38 +405,25 @@ static void take_pairs(struct smr_fetch *self, wire_time now, const struct wire_
 static void take_image(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                        struct smr_out *out)
 {
-    wire_write_raw(&self->image, buf_span(m->payload));
     if (m->snapshot.last)
         become_whole(self, now, out);
     else
         rest_or_ask(self, now, out);
 }
 
-/* Is it the piece that is wanted? The first of a snapshot decides which one that is. */
-static bool is_wanted(const struct smr_fetch *self, const struct wire_message *m)
-{
-    const struct wire_snapshot_body *piece = &m->snapshot;
-    bool begins = self->at.snapshot == 0 && piece->snapshot >= self->from;
-    bool goes_on = self->at.snapshot != 0 && piece->snapshot == self->at.snapshot;
-    return is_awaited(self, piece->peer) && (begins || goes_on) &&
-           piece->image == self->at.whole && piece->place == place_of(self);
-}
-
 void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_message *m,
                     struct smr_out *out)
 {
     const struct wire_snapshot_body *piece = &m->snapshot;
-    if (!is_wanted(self, m)) {
+    if (!is_awaited(self, piece->peer) || !smr_receiver_is_next(&self->at, wanted_image(self), self->from, piece)) {
         self->counters->pieces_misplaced++;
         if (is_awaited(self, piece->peer)) /* it answers an older question, and the newest later */
             self->deadline = now + patience(self);
         return;
     }
-    self->at.snapshot = piece->snapshot;
+    self->at.snapshot = piece->snapshot; /* the first piece decides which one it is */
     struct span payload = buf_span(m->payload);
-    bool good = piece->image ? self->image.size + payload.size <= WIRE_IMAGE_BYTES_MAX
-                             : smr_snapshot_check(payload, smr_mark_key(&self->at)) == WIRE_OK;
-    if (!good || (payload.size == 0 && !piece->last)) {
+    if (!smr_receiver_take(&self->at, wanted_image(self), m)) {
         refuse(self, now, "a piece of it is malformed", out);
         return;
     }

@@ -498,15 +498,15 @@ MUTANTS = [
      "    self->hard.cut = slot;\n    if (slot > self->hard.chosen)",
      "    self->hard.cut = slot;\n    self->hard.promised = (struct wire_ballot){0};\n"
      "    if (slot > self->hard.chosen)"),
-    ("pairs of a snapshot not compared with its image", "smr/fetch.c",
-     "    if (!self->machine.ops->fits(image.part, &self->at.totals))\n", "    if (false)\n"),
+    ("pairs of a snapshot not compared with its image", "smr/receiver.c",
+     "    if (at->whole && !machine->fits(parts.part, &at->totals))\n", "    if (false)\n"),
     ("applier goes on while a snapshot is installed", "smr/applier_slots.c",
      "    if (slot <= self->applied || self->installing != 0)\n",
      "    if (slot <= self->applied)\n", "unit-smr"),
     ("checkpoint of what is gone written a second time", "smr/checkpointer.c",
      "    if (slot > self->saved) {\n", "    if (true) {\n", "unit-smr"),
-    ("snapshot of another group taken", "smr/fetch.c",
-     "    if (image.cluster != self->self.cluster || image.group != self->self.group)\n",
+    ("snapshot of another group taken", "smr/receiver.c",
+     "    if (parts.cluster != at->cluster || parts.group != at->group)\n",
      "    if (false)\n", "unit-smr"),
     ("calls in skipped slots never answered", "smr/applier_restore.c",
      "        tell_skipped(self, out);\n", "        (void)tell_skipped;\n", "unit-smr"),
@@ -522,8 +522,8 @@ MUTANTS = [
      "wire_time rest = WIRE_PACE_REST * took;", "wire_time rest = 0 * took;", "unit-smr"),
     ("snapshot that spares others until its log is cut", "smr/pace.c",
      "return 4 * self->held > 3 * done;", "return 4 * self->held > 400 * (done + 1);", "unit-smr"),
-    ("second snapshot goes on where the first left off", "smr/fetch.c",
-     "(begins || goes_on)", "true", "unit-smr"),
+    ("second snapshot goes on where the first left off", "smr/receiver.c",
+     "return is_wanted && ", "return ", "unit-smr"),
 
     # --- handing over ------------------------------------------------------------------------
     ("lease kept across a hand-over", "smr/proposer/reads.c",
@@ -824,8 +824,8 @@ MUTANTS = [
     # --- long keys -------------------------------------------------------------------------------
     ("key of more than 255 bytes sent to another partition", "client/core_route.c",
      "wire_shape_owner(&core->shape, key)", "wire_shape_owner(&core->shape, span_of(key.data, (uint8_t)key.size))"),
-    ("snapshot goes on behind the first 255 bytes of a key", "smr/fetch.c",
-     "self->at.key_size = last.size > 0 ? last.size :", "self->at.key_size = last.size > 0 ? (uint8_t)last.size :"),
+    ("snapshot goes on behind the first 255 bytes of a key", "smr/receiver.c",
+     "at->key_size = last.size;", "at->key_size = (uint8_t)last.size;"),
 
     # --- what operators are told -------------------------------------------------------------------
     ("order done though the wanted one led only before", "smr/proposer/proposer.c",

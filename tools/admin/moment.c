@@ -148,9 +148,10 @@ static uint64_t bytes_so_far(const struct taking *self)
 static int begin_stream(struct taking *self, uint32_t partition)
 {
     size_t giver = (size_t)partition * self->map->server_rf + self->givers[partition];
-    self->streams[partition] = (struct stream){.cluster = self->map->cluster,
+    self->streams[partition] = (struct stream){.at = {.cluster = self->map->cluster,
+                                                      .group = partition,
+                                                      .snapshot = self->slots[partition]},
                                                .giver = (wire_replica)self->givers[partition],
-                                               .slot = self->slots[partition],
                                                .file = &self->moment->files[partition],
                                                .settle = self->moment->settle};
     int status = archive_file_create(self->place, partition, &self->moment->files[partition]);

@@ -3,7 +3,7 @@
 #include "server/kv_machine.h"
 #include "server/kv_store.h"
 #include "smr/image.h"
-#include "smr/snapshot.h"
+#include "smr/receiver.h"
 #include "wire/error.h"
 #include "wire/figures.h"
 #include "wire/say.h"
@@ -17,7 +17,6 @@
 int stream_begin(struct stream *self, const char *address)
 {
     wire_time now = client_clock();
-    smr_sum_begin(&self->sum);
     smr_pace_init(&self->pace, 0);
     self->heard_at = self->ask_at = now;
     self->link = client_link_open(address);
@@ -33,92 +32,71 @@ void stream_end(struct stream *self)
     wire_writer_free(&self->image);
 }
 
+/* The image comes first; NULL: pairs are wanted. */
+static struct wire_writer *wanted_image(struct stream *self)
+{
+    return self->state == STREAM_IMAGE ? &self->image : NULL;
+}
+
 static void ask(struct stream *self, wire_time now)
 {
-    bool image = self->state == STREAM_IMAGE;
-    struct wire_message m = {.type = WIRE_MESSAGE_SNAPSHOT_ASK,
-                             .sender = {.role = WIRE_ROLE_CLIENT,
-                                        .cluster = self->cluster,
-                                        .group = self->file->partition}};
-    m.snapshot_ask = (struct wire_snapshot_ask_body){.peer = self->giver,
-                                                     .from = self->slot,
-                                                     .snapshot = self->slot,
-                                                     .image = image,
-                                                     .place = image ? self->image.size : 0};
-    m.payload = buf_copy(image ? span_of(NULL, 0) : smr_sum_key(&self->sum));
+    struct wire_message m = {
+        .type = WIRE_MESSAGE_SNAPSHOT_ASK,
+        .sender = {.role = WIRE_ROLE_CLIENT, .cluster = self->at.cluster, .group = self->at.group},
+        .snapshot_ask = {.peer = self->giver, .from = self->at.snapshot}};
+    smr_receiver_ask(&self->at, wanted_image(self), &m);
     if (client_link_send(self->link, &m))
         self->asked_at = now;
     wire_message_clear(&m);
 }
 
-/* Whether it is the piece that was asked for, as it was sent. */
-static bool is_next(const struct stream *self, const struct wire_message *m)
+/* Whether it is the piece that was asked for, as it was sent. If so, the stream has moved on behind it. */
+static bool receive_piece(struct stream *self, const struct wire_message *m)
 {
-    const struct wire_snapshot_body *piece = &m->snapshot;
-    struct span after = smr_sum_key(&self->sum);
-    bool image = self->state == STREAM_IMAGE;
-    uint64_t place = image ? self->image.size : smr_snapshot_place(after);
-    return piece->snapshot == self->slot && piece->image == image && piece->place == place &&
-           piece->checksum == smr_snapshot_checksum(m) &&
-           (image || smr_snapshot_check(buf_span(m->payload), after) == WIRE_OK);
+    return smr_receiver_is_next(&self->at, wanted_image(self), self->at.snapshot, &m->snapshot) &&
+           m->snapshot.checksum == smr_snapshot_checksum(m) &&
+           smr_receiver_take(&self->at, wanted_image(self), m);
 }
 
-static void refuse(struct stream *self)
-{
-    self->state = STREAM_LOST;
-    wire_say("partition %u: the pairs that replica %u gave are not those of its checkpoint",
-             self->file->partition, self->giver);
-}
-
-/* All pairs are there: are they those of the image? */
-static void judge_pairs(struct stream *self)
+/* Whether the image is of the state that was to be given; and the pairs, once all are there. */
+static bool fits(const struct stream *self)
 {
     struct smr_machine machine = kv_machine_new(0, 1);
-    if (smr_sum_fits(&self->sum, &machine, wire_writer_span(&self->image)))
-        self->state = STREAM_DONE;
-    else
-        refuse(self);
+    const char *fault =
+        smr_receiver_find_fault(&self->at, wire_writer_span(&self->image), machine.ops);
     machine.ops->destroy(machine.self);
+    return fault == NULL;
 }
 
-static void take_pairs(struct stream *self, const struct wire_message *m)
-{
-    struct wire_reader in = wire_reader_of(buf_span(m->payload));
-    struct span key, value;
-    while (smr_snapshot_next(&in, &key, &value))
-        smr_sum_add(&self->sum, key, value);
-    if (settle_write(self->settle, self->file, buf_span(m->payload)) != WIRE_EXIT_OK)
-        self->state = STREAM_FAILED;
-    else if (m->snapshot.last)
-        judge_pairs(self);
-}
-
-/* All of the image is there: is it of the state that was to be given? */
-static void judge_image(struct stream *self)
+static bool take_image(struct stream *self)
 {
     struct smr_image image;
     struct archive_part *part = &self->file->part;
     if (smr_image_decode(wire_writer_span(&self->image), &image) != WIRE_OK ||
-        image.applied != self->slot || image.cluster != self->cluster ||
-        image.group != self->file->partition || !settle_take_image(self->settle, &image)) {
-        refuse(self);
-        return;
-    }
-    self->state = STREAM_PAIRS;
-    part->slot = part->known = self->slot;
+        !settle_take_image(self->settle, &image))
+        return false;
+    part->slot = part->known = self->at.snapshot;
     part->log_time_ms = image.log_time_ms;
     part->era = kv_store_era(image.part);
+    return true;
 }
 
 static void take_piece(struct stream *self, const struct wire_message *m)
 {
-    if (self->state == STREAM_PAIRS) {
-        take_pairs(self, m);
+    bool is_image = self->state == STREAM_IMAGE;
+    if (!is_image && settle_write(self->settle, self->file, buf_span(m->payload)) != WIRE_EXIT_OK) {
+        self->state = STREAM_FAILED;
         return;
     }
-    wire_write_raw(&self->image, buf_span(m->payload));
-    if (m->snapshot.last)
-        judge_image(self);
+    if (!m->snapshot.last)
+        return;
+    if (fits(self) && (!is_image || take_image(self))) {
+        self->state = is_image ? STREAM_PAIRS : STREAM_DONE;
+        return;
+    }
+    self->state = STREAM_LOST;
+    wire_say("partition %u: the pairs that replica %u gave are not those of its checkpoint",
+             self->at.group, self->giver);
 }
 
 /* While clients are at work the giver is left to them for most of the time. */
@@ -138,7 +116,7 @@ static void take_denial(struct stream *self, wire_time now,
                         const struct wire_snapshot_denied_body *denied)
 {
     bool begun = self->image.size > 0;
-    if (!denied->busy && (begun || denied->newest > self->slot))
+    if (!denied->busy && (begun || denied->newest > self->at.snapshot))
         self->state = STREAM_LOST;
     self->asked_at = 0;
     self->ask_at = now + LOOK_AGAIN;
@@ -148,7 +126,7 @@ static void take(struct stream *self, const struct wire_message *m, wire_time *n
                  uint64_t rate)
 {
     wire_time now = client_clock();
-    if (m->type == WIRE_MESSAGE_SNAPSHOT && is_next(self, m)) {
+    if (m->type == WIRE_MESSAGE_SNAPSHOT && receive_piece(self, m)) {
         size_t bytes = buf_span(m->payload).size;
         wire_time rested_at = now + rest_after(self, now - self->asked_at, bytes);
         wire_time since = *next_at > self->asked_at ? *next_at : self->asked_at;
@@ -158,7 +136,7 @@ static void take(struct stream *self, const struct wire_message *m, wire_time *n
         self->asked_at = 0;
         take_piece(self, m);
     } else if (m->type == WIRE_MESSAGE_SNAPSHOT_DENIED &&
-               m->snapshot_denied.snapshot == self->slot) {
+               m->snapshot_denied.snapshot == self->at.snapshot) {
         take_denial(self, now, &m->snapshot_denied);
     } else if (m->type == WIRE_MESSAGE_STATUS) {
         take_status(self, now, buf_span(m->payload));

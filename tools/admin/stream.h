@@ -1,12 +1,12 @@
 /* The state of one partition on its way from the replica that gives it into a file: pieces of a
- * snapshot (smr/snapshot.h), asked for one after the other. The image comes first: it names the
+ * snapshot (smr/receiver.h), asked for one after the other. The image comes first: it names the
  * keys that deals keep. One thread. */
 #ifndef MADKV_TOOLS_ADMIN_STREAM_H
 #define MADKV_TOOLS_ADMIN_STREAM_H
 
 #include "client/link.h"
 #include "smr/pace.h"
-#include "smr/scrub.h"
+#include "smr/snapshot.h"
 #include "tools/admin/settle.h"
 
 enum stream_state {
@@ -19,13 +19,11 @@ enum stream_state {
 
 struct stream {
     enum stream_state state;   /* how far it is */
-    uint64_t cluster;          /* whose state */
+    struct smr_mark at;        /* which state, and how far its pairs have come */
     wire_replica giver;        /* who has it */
-    wire_slot slot;            /* after which slot */
     struct client_link *link;  /* to the giver */
     struct archive_file *file; /* where the pairs go, ... */
     struct settle *settle;     /* ... but for those of deals under way */
-    struct smr_sum sum;        /* of them */
     struct wire_writer image;  /* as far as it has come */
     wire_time asked_at;        /* the last question was sent; 0: none is open */
     wire_time heard_at;        /* the last piece came, or this was begun */
@@ -34,7 +32,7 @@ struct stream {
     wire_time look_at;         /* that is asked then */
 };
 
-/* The caller has filled in cluster, giver, slot, file and settle. address: of the giver's clients.
+/* The caller has filled in giver, file, settle and which state it is. address: of the giver's clients.
  * Returns an exit status; anything but 0: a line said why, and there is nothing to free. */
 int stream_begin(struct stream *self, const char *address);
 /* Takes what has come, and asks for more. next_at: of all streams together, when the next question
