@@ -48,8 +48,8 @@ static bool has_room(const struct api *self, size_t bytes, enum smr_reach reach)
         return self->deal_count < WIRE_API_DEALS_MAX &&
                self->open_bytes + bytes <= 2 * (size_t)WIRE_API_BYTES_MAX;
     return self->open_count - self->deal_count < self->open_count_max &&
-           self->open_bytes + bytes <= WIRE_API_BYTES_MAX &&
-           self->open_count * self->answer_size <= WIRE_API_ANSWER_BYTES_MAX;
+           self->open_bytes + bytes <= (size_t)WIRE_API_BYTES_MAX &&
+           self->open_count * self->answer_size <= (size_t)WIRE_API_ANSWER_BYTES_MAX;
 }
 
 /* WIRE_STATUS_OK: it may be handed on. */

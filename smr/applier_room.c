@@ -3,10 +3,10 @@
 #include "smr/applier_state.h"
 
 #define PRESSURE_EVERY (WIRE_PRESSURE_MS * WIRE_MS / 3)
-#define LOOK_EVERY_BYTES (1024 * 1024) /* changes between two looks at the disk, or ... */
-#define LOOK_SHARE 256                 /* ... so much of what it has left, if that is less */
+#define LOOK_EVERY_BYTES ((size_t)1024 * 1024) /* changes between two looks at the disk, or ... */
+#define LOOK_SHARE 256 /* ... so much of what it has left, if that is less */
 #define SAVED_BYTES_MIN                                                                            \
-    (64 * 1024) /* changes that a checkpoint is tried with, however little room there is */
+    ((size_t)64 * 1024) /* changes that a checkpoint is tried with, however little room there is */
 /* Make a checkpoint at once if it needs, or would free, more than this part of the free disk. */
 #define HURRY_SHARE 4
 

@@ -24,8 +24,9 @@ static wire_time round_due(const struct proposer *self)
         return 0;
     if (self->rounds == 0)
         return self->submits.count >= self->tricks.expected ? 0 : self->tricks.expected_until;
-    if (flight + waiting > WIRE_SMALL_ROUNDS_BYTES)
-        return self->rounds < WIRE_LARGE_ROUNDS_MAX && waiting + WIRE_ROUND_SLACK_BYTES >= flight
+    if (flight + waiting > (size_t)WIRE_SMALL_ROUNDS_BYTES)
+        return self->rounds < WIRE_LARGE_ROUNDS_MAX &&
+                       waiting + (size_t)WIRE_ROUND_SLACK_BYTES >= flight
                    ? 0
                    : WIRE_NEVER;
     wire_time since = self->submits.calls[self->submits.first].since;
@@ -38,6 +39,52 @@ bool rounds_may_begin(struct proposer *self, wire_time now)
     wire_time due = round_due(self);
     self->tricks.gather_due = due > now ? due : WIRE_NEVER;
     return due <= now;
+}
+
+/* --- the own log, fed later ------------------------------------------------------------------- */
+
+/* The own acceptor was not asked for its vote: see below. */
+static bool is_held_back(const struct proposer *self, const struct proposal *p)
+{
+    return p->sent_at[self->self.replica] == 0;
+}
+
+/* No call waits for these messages. So the own acceptor is not woken for each, and writes many slots in one commit
+ * beside the round that is in flight. */
+static struct wire_message *tell_own_log(struct proposer *self, struct smr_out *out,
+                                         enum wire_type type)
+{
+    return smr_out_send(out, SMR_SEND_LAZY, &self->self, type, WIRE_ROLE_ACCEPTOR,
+                        self->self.replica);
+}
+
+/* The own acceptor gets the value as a chosen one. If that gets lost, it asks a peer for the slot. */
+static void hand_to_own(struct proposer *self, const struct proposal *p, struct smr_out *out)
+{
+    assert(p->chosen);
+    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_HAND);
+    m->hand.ballot = self->ballot;
+    m->hand.slot = p->slot;
+    m->hand.entry = p->entry;
+    m->payload = buf_ref(p->batch);
+    self->counters.handed_slots++;
+}
+
+/* An acceptor that was asked for its vote has the value, and hears of the bar when this step settles. */
+void rounds_feed_own_log(struct proposer *self, const struct proposal *p, struct smr_out *out)
+{
+    assert(p->slot == self->chosen);
+    self->tricks.bar_moved = !is_held_back(self, p);
+    if (!self->tricks.bar_moved)
+        hand_to_own(self, p, out);
+}
+
+static void tell_bar(struct proposer *self, struct smr_out *out)
+{
+    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_CHOOSE);
+    m->choose.ballot = self->ballot;
+    m->choose.chosen = self->chosen;
+    self->tricks.bar_moved = false;
 }
 
 /* --- the own vote, held back ------------------------------------------------------------------ */
@@ -54,11 +101,6 @@ bool rounds_hold_own_back(struct proposer *self, wire_time now)
     if (self->tricks.own_due == WIRE_NEVER)
         self->tricks.own_due = now + self->timing.own_vote;
     return true;
-}
-
-static bool is_held_back(const struct proposer *self, const struct proposal *p)
-{
-    return p->sent_at[self->self.replica] == 0;
 }
 
 /* If the own vote is all that the slot lacks, the others have as long again as they took so far. */
@@ -106,40 +148,6 @@ static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *o
     self->counters.own_votes_late++;
     self->tricks.own_due = WIRE_NEVER;
     be_eager(self, now);
-}
-
-/* --- the own log, fed later ------------------------------------------------------------------- */
-
-/* No call waits for these messages. So the own acceptor is not woken for each, and writes many slots in one commit
- * beside the round that is in flight. */
-static struct wire_message *tell_own_log(struct proposer *self, struct smr_out *out,
-                                         enum wire_type type)
-{
-    return smr_out_send(out, SMR_SEND_LAZY, &self->self, type, WIRE_ROLE_ACCEPTOR,
-                        self->self.replica);
-}
-
-/* If HAND gets lost, the acceptor asks a peer for the slot. */
-void rounds_feed_own_log(struct proposer *self, const struct proposal *p, struct smr_out *out)
-{
-    assert(p->chosen && p->slot == self->chosen);
-    self->tricks.bar_moved = !is_held_back(self, p);
-    if (self->tricks.bar_moved)
-        return; /* it has the value, and hears of the bar when this step settles */
-    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_HAND);
-    m->hand.ballot = self->ballot;
-    m->hand.slot = p->slot;
-    m->hand.entry = p->entry;
-    m->payload = buf_ref(p->batch);
-    self->counters.handed_slots++;
-}
-
-static void tell_bar(struct proposer *self, struct smr_out *out)
-{
-    struct wire_message *m = tell_own_log(self, out, WIRE_MESSAGE_CHOOSE);
-    m->choose.ballot = self->ballot;
-    m->choose.chosen = self->chosen;
-    self->tricks.bar_moved = false;
 }
 
 /* --- the steps of the leader ------------------------------------------------------------------ */
