@@ -71,7 +71,7 @@ static void begin(struct client_link *self, wire_time now)
         return;
     }
     if (!wire_connection_open(&self->connection, self->set, self->owner, &ends)) {
-        self->is_starved = errno == EMFILE || errno == ENFILE || errno == ENOBUFS || errno == ENOMEM;
+        self->is_starved = wire_stream_is_shortage(errno);
         /* A host with several numbers may have IPv6 ones, and this machine no IPv6: that is no trouble. */
         if (self->dial.count == 1 || ends.to.ss_family != AF_INET6)
             self->problem = problem_of(errno, &ends);

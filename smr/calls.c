@@ -88,7 +88,8 @@ struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct bu
     return wire_batch_build(&head, entries, count);
 }
 
-struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue)
+struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue,
+                             struct wire_histogram *waited)
 {
     size_t bytes = 0;
     uint32_t count = 0;
@@ -98,7 +99,8 @@ struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr
         if (count > 0 && bytes + oldest->body->size > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
             break;
         bytes += oldest->body->size;
-        wire_histogram_add(&self->waited, now - oldest->since);
+        if (waited != NULL)
+            wire_histogram_add(waited, now - oldest->since);
         self->entries[count++] = smr_calls_pop(queue).body;
     }
     struct buf *batch = smr_batcher_build(self, now, self->entries, count);

@@ -40,14 +40,14 @@ struct smr_batcher {
     wire_replica origin;           /* the replica that signs them ... */
     uint64_t life;                 /* ... and its smr_life as it began, as its applier knows it */
     struct smr_counters *counters; /* of the role */
-    struct wire_histogram waited;  /* by calls, for their batch */
     wire_time batched_at;          /* log time is measured from here */
     struct buf *entries[WIRE_BATCH_COMMANDS_MAX]; /* scratch, while a batch is put together */
 };
 
 void smr_batcher_init(struct smr_batcher *self, const struct wire_sender *born, struct smr_counters *counters);
-/* A batch of the oldest calls, as many as fit; at least one must wait. */
-struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue);
+/* A batch of the oldest calls, as many as fit; at least one must wait. waited: gets how long each did; may be NULL. */
+struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue,
+                             struct wire_histogram *waited);
 /* A batch of the entries given. */
 struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct buf *const *entries, uint32_t count);
 

@@ -32,9 +32,7 @@ static void add_pairs(struct smr_mark *at, struct span pairs)
     struct span value;
     struct span last = {0};
     while (smr_snapshot_next(&in, &key, &value)) {
-        at->totals.pairs++;
-        at->totals.bytes += key.size + value.size;
-        at->totals.hash_sum += smr_pair_hash(key, value);
+        smr_totals_add(&at->totals, key, value);
         last = key;
     }
     if (last.size > 0) {

@@ -17,9 +17,7 @@ void smr_sum_add(struct smr_sum *self, struct span key, struct span value)
 {
     self->ascends =
         self->ascends && key.size <= sizeof self->key && span_compare(smr_sum_key(self), key) < 0;
-    self->totals.pairs++;
-    self->totals.bytes += key.size + value.size;
-    self->totals.hash_sum += smr_pair_hash(key, value);
+    smr_totals_add(&self->totals, key, value);
     self->key_size = key.size < sizeof self->key ? key.size : sizeof self->key;
     memcpy(self->key, key.data, self->key_size);
 }

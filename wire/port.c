@@ -55,12 +55,6 @@ void wire_port_listen(struct wire_port *self, bool yes)
     assert(is_set);
 }
 
-/* Other errors of accept concern a single connection. */
-static bool lacks_room(int error)
-{
-    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
-}
-
 bool wire_port_accept(struct wire_port *self, void (*admit)(void *server, int file, wire_time now),
                       void *server, wire_time now)
 {
@@ -71,7 +65,7 @@ bool wire_port_accept(struct wire_port *self, void (*admit)(void *server, int fi
                 admit(server, file, now);
             } else if (errno == EAGAIN) {
                 break;
-            } else if (lacks_room(errno)) {
+            } else if (wire_stream_is_shortage(errno)) {
                 wire_port_listen(self, false); /* else the set would report it on and on */
                 return false;
             }

@@ -53,6 +53,11 @@ int wire_stream_outcome(int descriptor, int timeout_ms)
     return getsockopt(descriptor, SOL_SOCKET, SO_ERROR, &error, &size) == 0 ? error : errno;
 }
 
+bool wire_stream_is_shortage(int error)
+{
+    return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM;
+}
+
 bool wire_stream_adopt(struct wire_stream *self, int epoll, void *owner, int descriptor, uint32_t events)
 {
     struct epoll_event event = {.events = events, .data.ptr = owner};

@@ -19,6 +19,8 @@ struct wire_ends {
 int wire_stream_connect(const struct wire_ends *ends);
 /* 0: it is connected; EINPROGRESS: it is not within that time; else why there is no connection. */
 int wire_stream_outcome(int descriptor, int timeout_ms);
+/* Whether that errno means a lack of descriptors or memory. Others concern a single connection. */
+bool wire_stream_is_shortage(int error);
 
 struct wire_stream {
     int descriptor;  /* of the socket; -1: closed */

@@ -169,7 +169,7 @@ static void order(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     assert(forwarder_is_head(self) && self->state == FORWARDER_ACTIVE);
     assert(self->next > self->acked);
-    struct buf *batch = smr_batcher_next(&self->batcher, now, &self->submits);
+    struct buf *batch = smr_batcher_next(&self->batcher, now, &self->submits, NULL);
     bool kept = chain_slots_keep(self, self->next, batch, false);
     assert(kept);
     store(self, now, find(self, self->next), out);

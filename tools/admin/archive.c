@@ -348,9 +348,7 @@ static void count(struct archive_file *file, struct span pairs)
     struct wire_reader in = wire_reader_of(pairs);
     struct span key, value;
     while (smr_snapshot_next(&in, &key, &value)) {
-        file->part.totals.pairs++;
-        file->part.totals.bytes += key.size + value.size;
-        file->part.totals.hash_sum += smr_pair_hash(key, value);
+        smr_totals_add(&file->part.totals, key, value);
     }
     file->part.blocks++;
     file->part.bytes += HEAD_BYTES + pairs.size;

@@ -207,9 +207,7 @@ static void write_pair(struct writing *self, struct span key, struct span value)
     if (value.size == 0)
         return;
     smr_snapshot_put(&self->block, key, value);
-    self->totals->pairs++;
-    self->totals->bytes += key.size + value.size;
-    self->totals->hash_sum += smr_pair_hash(key, value);
+    smr_totals_add(self->totals, key, value);
     if (self->block.size < (size_t)WIRE_PIECE_BYTES)
         return;
     self->status = settle_write(self->settle, self->file, wire_writer_span(&self->block));
