@@ -323,9 +323,9 @@ static void carry_out(struct client_net *self, wire_time now)
     client_out_clear(&self->out);
 }
 
-uint64_t client_net_submit(struct client_net *self, const struct client_call *call)
+uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call)
 {
-    return client_core_submit(self->core, client_clock(), call, &self->out);
+    return client_core_submit(self->core, now, call, &self->out);
 }
 
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
@@ -501,9 +501,9 @@ void client_net_rouse(struct client_source *source)
     ((struct peer *)source)->is_quiet = false;
 }
 
-void client_net_work(struct client_net *self)
+void client_net_work(struct client_net *self, wire_time now)
 {
-    while (work(self, client_clock()))
+    while (work(self, now))
         continue;
 }
 

@@ -33,8 +33,8 @@ struct client_net *client_net_new(const struct client_net_config *config);
 /* Ends sessions, as far as that needs no waiting; drops unfinished calls. */
 void client_net_destroy(struct client_net **self);
 
-/* See client_core_submit and client_core_ask; nothing leaves before client_net_wait. */
-uint64_t client_net_submit(struct client_net *self, const struct client_call *call);
+/* See client_core_submit and client_core_ask; nothing leaves before client_net_wait. now: of client_clock. */
+uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call);
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask);
 
 /* Likewise for watches (core_watch.h). A DONE of one that was ended may still come. */
@@ -76,8 +76,8 @@ struct client_net *client_net_new_in(const struct client_net_config *config, int
 /* The set has reported that socket: the next client_net_work reads it. */
 void client_net_rouse(struct client_source *source);
 /* Receives, sends, and does all else that is due; never waits. client_net_take gives the calls that ended. */
-void client_net_work(struct client_net *self);
-/* Of that only the sending, which is all that a new call needs. now: of client_clock, after the last submit. */
+void client_net_work(struct client_net *self, wire_time now);
+/* Of that only the sending, which is all that a new call needs. */
 void client_net_send(struct client_net *self, wire_time now);
 /* When client_net_work is due, even if the set reports nothing; WIRE_NEVER: it is not. */
 wire_time client_net_deadline(const struct client_net *self);

@@ -95,7 +95,7 @@ void lanes_submit(struct lanes *self, const struct client_call *call)
     bool writes = !wire_kv_is_read(call->op);
     struct lane *lane = choose(self, writes);
     assert(lane != NULL);
-    uint64_t id = client_net_submit(lane->net, call);
+    uint64_t id = client_net_submit(lane->net, client_clock(), call);
     assert(id != 0);
     self->calls++;
     lane->calls++;
@@ -148,7 +148,7 @@ static bool widen(struct lanes *self)
                                       .timeout = PROBE_TIME,
                                       .unordered = true,
                                       .context = next};
-    uint64_t id = client_net_submit(next->net, &probe);
+    uint64_t id = client_net_submit(next->net, client_clock(), &probe);
     assert(id != 0);
     next->is_probing = next->is_due = true;
     return true;

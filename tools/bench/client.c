@@ -16,8 +16,7 @@ static struct client_net *net_of(const struct bench_caller *caller)
 
 static uint64_t submit(struct bench_caller *caller, wire_time now, const struct client_call *call)
 {
-    (void)now;
-    return client_net_submit(net_of(caller), call);
+    return client_net_submit(net_of(caller), now, call);
 }
 
 /* Reports the calls that have ended. False: there were none. */
@@ -38,9 +37,9 @@ static bool report(const struct bench_caller *self, wire_time now)
 /* The end of a call begins the next one, which has to be sent. */
 static void work(struct bench_caller *caller, wire_time now)
 {
-    client_net_work(net_of(caller));
+    client_net_work(net_of(caller), now);
     while (report(caller, now))
-        client_net_send(net_of(caller), client_clock());
+        client_net_send(net_of(caller), now);
     caller->trouble = client_net_shortage(net_of(caller));
 }
 

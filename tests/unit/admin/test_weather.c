@@ -160,7 +160,7 @@ static void call(const struct world *world, const struct client_call *what)
     struct client_net_config config = {.core = {.managers = managers, .manager_count = 1}};
     struct client_net *net = client_net_new(&config);
     struct client_done done;
-    ck_assert_uint_ne(client_net_submit(net, what), 0);
+    ck_assert_uint_ne(client_net_submit(net, client_clock(), what), 0);
     ck_assert_int_eq(client_net_wait(net, WIRE_NEVER, &done), CLIENT_NET_DONE);
     ck_assert_int_eq(done.outcome, CLIENT_OK);
     buf_unref(&done.result);
