@@ -508,6 +508,8 @@ MUTANTS = [
     ("snapshot of another group taken", "smr/receiver.c",
      "    if (parts.cluster != at->cluster || parts.group != at->group)\n",
      "    if (false)\n", "unit-smr"),
+    ("snapshot with malformed sessions taken", "smr/receiver.c",
+     "    if (sessions == NULL)\n", "    if (false)\n", "unit-smr"),
     ("calls in skipped slots never answered", "smr/applier_restore.c",
      "        tell_skipped(self, out);\n", "        (void)tell_skipped;\n", "unit-smr"),
     ("overseer waits for ever for a wish in skipped slots", "smr/api_own.c",

@@ -38,6 +38,8 @@ void snapshot_fill(const struct smr_base *base, const struct snapshot_state *sta
     wire_write_uint(&part, totals.pairs + state->more);
     wire_write_uint(&part, totals.hash_sum);
     smr_sessions_encode(table, &sessions);
+    if (state->has_bad_sessions)
+        wire_write_uint(&sessions, 7);
     smr_sessions_free(table);
     struct smr_image head = {.cluster = state->of.cluster, .group = state->of.group,
                              .applied = state->applied, .sessions = wire_writer_span(&sessions),

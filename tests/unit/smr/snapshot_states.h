@@ -16,6 +16,7 @@ struct snapshot_state {
     struct wire_sender of; /* whose image it has */
     wire_slot applied;     /* which slot it says */
     uint64_t more;         /* added to the count of pairs in the part */
+    bool has_bad_sessions; /* a number stands where a session belongs */
 };
 
 /* Of a machine that knows which totals belong to its part of an image. */

@@ -556,6 +556,14 @@ TEST(test_snapshot_of_another_cluster_is_refused)
     assert_refused("another group or cluster");
 }
 
+TEST(test_snapshot_with_malformed_sessions_is_refused)
+{
+    struct snapshot_state state = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT};
+    state.has_bad_sessions = true;
+    give_both(state);
+    assert_refused("its sessions are malformed");
+}
+
 TEST(test_snapshot_with_other_pairs_than_its_image_says_is_refused)
 {
     give_both((struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT, .more = 1});
