@@ -20,6 +20,8 @@ from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
 FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
+# Begins the name of their builds. These are less optimized, and `tools/measure regress c9a539e` would take .build/c9a539e.
+RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
             "tools/monitor/madkv-monitor")
@@ -32,19 +34,19 @@ MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: ("client/libmadkv.so.0.1.0", "client/re
 def programs(release=FORMAT_3):
     """The build of a release's programs, as lab.cluster names builds. The first caller builds them, which takes some
     twenty seconds; others wait. Where git cannot give the source, the test is skipped."""
-    directory = os.path.join(local.ROOT, ".build", release)
+    directory = local.build_directory(RELEASED + release)
     os.makedirs(os.path.dirname(directory), exist_ok=True)
     with open(directory + ".lock", "a", encoding="ascii") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not _is_complete(release, directory):
             _build(release, directory)
-    return release
+    return RELEASED + release
 
 
 def python(build):
     """What Python needs in its environment for the module and the library of a build."""
-    top = os.path.join(local.ROOT, ".build", build)
-    return {"PYTHONPATH": os.path.join(top + ".source" if build in MORE_PROGRAMS else local.ROOT, "client"),
+    top = local.build_directory(build)
+    return {"PYTHONPATH": os.path.join(top + ".source" if build.startswith(RELEASED) else local.ROOT, "client"),
             "LD_LIBRARY_PATH": os.path.join(top, "client"), "PYTHONDONTWRITEBYTECODE": "1"}
 
 
