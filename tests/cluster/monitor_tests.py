@@ -46,6 +46,13 @@ class Terminal:
         """Presses keys, by tmux's names."""
         self.run("send-keys", *keys)
 
+    def resize(self, columns, rows):
+        """Returns once the program's terminal device has that size, too."""
+        self.run("resize-window", "-x", str(columns), "-y", str(rows))
+        device = self.run("display-message", "-p", "#{pane_tty}").strip()
+        wait_until(f"{columns}x{rows}, the device of tmux,",
+                   lambda: execute(["stty", "-F", device, "size"]).stdout.split() == [str(rows), str(columns)])
+
     def wait_for(self, pattern):
         """Polls until the screen shows that regular expression; the match."""
         try:
@@ -110,9 +117,9 @@ def test_monitor_goes_on_without_managers_and_in_another_size(place):
             terminal.wait_for(r"s0 +s0\.\d +3/3 +1 more")
             terminal.keys("2")
             terminal.wait_for(r"NODE +STATE +ROLE")
-            terminal.run("resize-window", "-x", "140", "-y", "40")
+            terminal.resize(140, 40)
             terminal.wait_for(r"VERSION +.*ADDRESS")
-            terminal.run("resize-window", "-x", "30", "-y", "5")
+            terminal.resize(30, 5)
             terminal.wait_for(r"at least 40x10 for more")
             cluster.restart("m.0")
             terminal.wait_for(r"HEALTHY: every group")
