@@ -68,6 +68,7 @@ static uint32_t *places, count;
 static struct state now;      /* from which the search goes on ... */
 static bool goes_on;          /* ... to another one */
 static struct kv_store store; /* of the partition at hand */
+static struct kv_store empty; /* `store` as kv_store_init left it: to copy that is much faster */
 static struct kv_check_room room;
 static struct wire_check part;
 static struct wire_writer body, inner, answer;
@@ -102,7 +103,7 @@ static void enter(const struct state *s, int p)
 {
     char text[8];
     kv_store_clear(&store);
-    kv_store_init(&store, NULL);
+    store = empty;
     snprintf(text, sizeof text, "%d", s->value[p]);
     if (s->value[p] != ABSENT)
         kv_store_set(&store, key, span_text(text));
@@ -145,7 +146,9 @@ static int amount(int p)
 /* The part of a call, in `inner`. */
 static void write_part(int call, int p)
 {
-    struct wire_check check = {.effect_count = 1};
+    struct wire_check check; /* too large to clear millions of times */
+    check.guard_count = 0;
+    check.effect_count = 1;
     check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_ADD, .key = key};
     check.effects[0].amount = amount(p);
     if ((scene->guards[call] >> p & 1) != 0)
@@ -484,6 +487,7 @@ int main(void)
     states = wire_alloc(STATES_MAX * sizeof *states);
     places = wire_alloc(PLACES * sizeof *places);
     kv_store_init(&store, NULL);
+    empty = store;
     for (size_t i = 0; i < sizeof scenes / sizeof scenes[0]; i++) {
         scene = &scenes[i];
         search();

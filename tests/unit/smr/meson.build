@@ -9,6 +9,6 @@ unit_smr = executable('unit-smr', files(
 test('unit-smr', unit_smr, timeout: 120)
 
 # Every order of events while the number of replicas changes. It shares no code with the product, so one build runs it.
-if get_option('buildtype') == 'release' and not meson.is_cross_build()
+if get_option('buildtype') == 'release' and get_option('b_sanitize') == 'none' and not meson.is_cross_build()
   test('electorate-model', executable('electorate-model', 'electorate_model.c'), timeout: 600)
 endif

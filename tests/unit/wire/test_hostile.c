@@ -55,7 +55,8 @@ static enum wire_error run_both(enum decoder_kind kind, struct span input)
     if (input.size > 0)
         memcpy(sealed, input.data, input.size);
     decoder_seal(kind, sealed, input.size);
-    run_bounded(kind, span_of(sealed, input.size));
+    if (!span_equal(span_of(sealed, input.size), input))
+        run_bounded(kind, span_of(sealed, input.size));
     free(sealed);
     return error;
 }
