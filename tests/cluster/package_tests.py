@@ -10,11 +10,11 @@ import signal
 import subprocess
 import sys
 
-from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip
+from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip, tool_module
 from resp import Speaker
 from lab import cluster as local
 from lab.checks import require, wait_until
-from lab.processes import execute, read, running, write
+from lab.processes import execute, read, running, stat, write
 
 PACKAGES_TIMEOUT_S = 1800.0  # the whole tree is compiled, and others may be busy
 EXAMPLES = os.path.join(local.ROOT, "client", "examples")
@@ -274,14 +274,32 @@ def run_a_cluster(place, programs, root=""):
         os.rename(data + ".away", data)
         said = Installed.run(programs["madkv-cluster"], "up", **home)
         require(said.startswith("up again, after a start of s1.0: "), f"up said {said!r}")
-    finally:
-        said = Installed.run(programs["madkv-cluster"], "down", "--wipe", **home)
+    except BaseException:
+        Installed.run(programs["madkv-cluster"], "down", **home)   # its logs stay
+        raise
+    said = Installed.run(programs["madkv-cluster"], "down", "--wipe", **home)
     require(said == "down, data removed\n", f"down said {said!r}")
 
 
 def test_installed_programs_run_a_cluster(place):
     """As `meson install` puts them."""
     run_a_cluster(place, Installed(place).programs())
+
+
+def test_node_that_ends_before_it_is_noted_is_not_taken_for_running(place):
+    """On a busy machine a node with a bad directory ends that soon. The next `up` has to start it again."""
+    tool = tool_module("cluster")
+    tool.RUN = tool.LOGS = place.directory
+    tool.STATE = place.path("cluster.json")
+    write(place.path("data"), "")   # where the directories belong
+    start_time = tool.start_time
+
+    def late_start_time(pid):
+        wait_until("ended", lambda: not stat(pid))
+        return start_time(pid)
+    tool.start_time = late_start_time
+    require(tool.Local(local.Topology(1, 1, 1)).start("m.0").wait() != EXIT_OK, "it started in a file")
+    require(tool.Local.load().running() == [], "a node that has ended is said to run")
 
 
 def needed_by(packages):

@@ -20,7 +20,7 @@ from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
 FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
-# Begins the name of their builds. These are less optimized, and `tools/measure regress c9a539e` would take .build/c9a539e.
+# Begins the names of their builds, which are less optimized: `tools/measure regress c9a539e` must not find one.
 RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
