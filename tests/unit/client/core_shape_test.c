@@ -146,6 +146,16 @@ TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner
     finish_put(world_call(world, WIRE_KV_PUT, key_in(0), "v"), 0, 9, 2); /* the session was kept */
 }
 
+TEST(test_shape_with_a_second_partition_takes_a_read_there_before_any_refusal)
+{
+    world_call(world, WIRE_KV_GET, key_in(1), NULL);
+    give_shape(0, 1, 3);
+    expect(WIRE_CALL_READ, 0);
+    doubt_shape();
+    give_shape(1, 2, 3);
+    expect(WIRE_CALL_READ, 1);
+}
+
 TEST_LOOP(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers, 0, 3)
 {
     uint64_t call = put_in_doubt(1);
