@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <errno.h>
 #include <linux/ioprio.h>
-#include <poll.h>
 #include <pthread.h>
 #include <sched.h>
 #include <stdatomic.h>
@@ -11,12 +10,13 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "actors/clock.h"
+#include "actors/poller.h"
 #include "actors/socket.h"
 #include "actors/thread.h"
+#include "wire/say.h"
 
 enum {
     ITEMS_MAX = 1 + RUNTIME_THREAD_ACTORS_MAX * ACTOR_SOCKETS_MAX,
@@ -34,6 +34,7 @@ struct runtime_thread {
     size_t actor_count;                              /* how many */
     void *inside;                                    /* the thread's end of the control pair */
     void *outside;                                   /* main's end */
+    struct poller poller;                            /* has the descriptors of all its sockets */
     pthread_t thread;                                /* while it runs */
     bool runs;                                       /* started and not joined */
     bool background;                                 /* others go first */
@@ -81,14 +82,18 @@ void runtime_host(struct runtime *self, struct actor *actor, unsigned thread)
 
 /* --- the loop --------------------------------------------------------------------------------- */
 
-/* Until something is due; 0: it is. */
-static wire_time poll_timeout(const struct runtime_thread *self)
+/* When something is due. Only a round changes that. */
+static wire_time next_deadline(const struct runtime_thread *self)
 {
     wire_time deadline = WIRE_NEVER;
-    for (size_t i = 0; i < self->actor_count; i++) {
-        wire_time wish = actor_deadline(self->actors[i]);
-        deadline = wish < deadline ? wish : deadline;
-    }
+    for (size_t i = 0; i < self->actor_count; i++)
+        deadline = wire_time_min(deadline, actor_deadline(self->actors[i]));
+    return deadline;
+}
+
+/* 0: it is due. */
+static wire_time time_until(wire_time deadline)
+{
     wire_time now = clock_now();
     if (deadline <= now)
         return 0;
@@ -96,7 +101,7 @@ static wire_time poll_timeout(const struct runtime_thread *self)
 }
 
 /* Item 0 is the control pair; the sockets of each actor follow in order. */
-static nfds_t fill_items(const struct runtime_thread *self, struct pollfd items[ITEMS_MAX])
+static nfds_t fill_items(struct runtime_thread *self, struct pollfd items[ITEMS_MAX])
 {
     nfds_t count = 1;
     items[0] = (struct pollfd){.fd = socket_descriptor(self->inside), .events = POLLIN};
@@ -104,11 +109,14 @@ static nfds_t fill_items(const struct runtime_thread *self, struct pollfd items[
         actor_poll_items(self->actors[i], items + count);
         count += actor_socket_count(self->actors[i]);
     }
+    if (!poller_add(&self->poller, items, count))
+        wire_say_die(WIRE_EXIT_FAILED, "%s: cannot wait for its sockets: %s", actor_name(self->actors[0]),
+                     strerror(errno));
     return count;
 }
 
 /* An actor connects to new peers while it runs. */
-static nfds_t refill_items(const struct runtime_thread *self, struct pollfd items[ITEMS_MAX], nfds_t count)
+static nfds_t refill_items(struct runtime_thread *self, struct pollfd items[ITEMS_MAX], nfds_t count)
 {
     nfds_t now = 1;
     for (size_t i = 0; i < self->actor_count; i++)
@@ -134,15 +142,15 @@ static wire_time spin_time(const struct runtime_thread *self)
 }
 
 /* Looks again and again, giving way to others in between, until something is there. */
-static int spin(const struct runtime_thread *self, struct pollfd *items, nfds_t count)
+static bool spin(const struct runtime_thread *self, struct pollfd *items, nfds_t count, wire_time deadline)
 {
-    wire_time until = self->last_event + spin_time(self);
-    int ready = 0;
-    while (ready == 0 && clock_now() < until && poll_timeout(self) > 0) {
+    wire_time until = wire_time_min(deadline, self->last_event + spin_time(self));
+    while (clock_now() < until) {
         sched_yield();
-        ready = poll(items, count, 0);
+        if (poller_wait(&self->poller, items, count, 0))
+            return true;
     }
-    return ready;
+    return false;
 }
 
 static void note_event(struct runtime_thread *self)
@@ -152,23 +160,15 @@ static void note_event(struct runtime_thread *self)
     self->last_event = now;
 }
 
-static int sleep_until_event(const struct runtime_thread *self, struct pollfd *items, nfds_t count)
+/* A thread whose events come further apart than it would spin sleeps at once, so that an idle replica
+ * costs nothing. */
+static void wait_for_events(struct runtime_thread *self, struct pollfd *items, nfds_t count)
 {
-    wire_time time = poll_timeout(self);
-    struct timespec limit = {.tv_sec = time / WIRE_SECOND, .tv_nsec = time % WIRE_SECOND * 1000};
-    return ppoll(items, count, &limit, NULL);
-}
-
-/* As poll answers. A thread whose events come further apart than it would spin sleeps at once, so
- * that an idle replica costs nothing. */
-static int wait_for_events(struct runtime_thread *self, struct pollfd *items, nfds_t count)
-{
-    int ready = self->is_busy ? spin(self, items, count) : 0;
-    if (ready == 0)
-        ready = sleep_until_event(self, items, count);
-    if (ready > 0 && spin_time(self) > 0)
+    wire_time deadline = next_deadline(self);
+    bool ready = (self->is_busy && spin(self, items, count, deadline)) ||
+                 poller_wait(&self->poller, items, count, time_until(deadline));
+    if (ready && spin_time(self) > 0)
         note_event(self);
-    return ready;
 }
 
 /* What main says, word by word until there is none left: only then does the descriptor tell of the next
@@ -214,11 +214,8 @@ static void run_loop(struct runtime_thread *self)
         run_rounds(self, items + 1);
         count = refill_items(self, items, count);
         look = say_left(self);
-        int ready = look ? 0 : wait_for_events(self, items, count);
-        assert(ready >= 0 || errno == EINTR);
-        if (ready <= 0)
-            for (nfds_t i = 0; i < count; i++)
-                items[i].revents = 0;
+        if (!look)
+            wait_for_events(self, items, count);
     }
 }
 
@@ -253,12 +250,15 @@ static void close_control(struct runtime_thread *self)
     if (self->outside != NULL)
         zmq_close(self->outside);
     self->inside = self->outside = NULL;
+    poller_close(&self->poller);
 }
 
 static bool open_control(struct runtime_thread *self, void *context)
 {
     char endpoint[64];
     int linger = 0;
+    if (!poller_open(&self->poller))
+        return false;
     snprintf(endpoint, sizeof endpoint, "inproc://control.%p", (void *)self);
     self->inside = zmq_socket(context, ZMQ_PAIR);
     self->outside = zmq_socket(context, ZMQ_PAIR);

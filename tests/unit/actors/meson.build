@@ -20,6 +20,7 @@ actors_test_exe = executable(
   'notify_test.c',
   'page_test.c',
   'places_test.c',
+  'poller_test.c',
   'renew_test.c',
   'replica_test.c',
   'runtime_test.c',

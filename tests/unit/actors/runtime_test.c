@@ -7,6 +7,7 @@
 #include "actors/runtime.h"
 #include "actors/socket.h"
 #include "tests/unit/actors/toy.h"
+#include "tests/unit/support/files.h"
 #include "tests/unit/support/test.h"
 
 static void *context;
@@ -205,4 +206,34 @@ TEST(test_runtime_stops_when_nothing_ever_happens)
     ck_assert(runtime_start(runtime));
     runtime_stop(runtime);
     runtime_stop(runtime);
+}
+
+/* Each thread needs three: its poller and the two ends of its control pair. */
+TEST_LOOP(test_runtime_does_not_start_without_descriptors, 0, 6)
+{
+    struct toy api = {0}, proposer = {0};
+    host_two(&api, &proposer, 0, 1);
+    struct rlimit before = files_leave(_i);
+    bool started = runtime_start(runtime);
+    ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &before), 0);
+    ck_assert(!started);
+}
+
+static int no_descriptor(const void *outlet)
+{
+    (void)outlet;
+    return -1;
+}
+
+/* It would never hear of that socket. */
+TEST_EXIT(test_runtime_ends_the_process_when_it_cannot_wait_for_a_socket, WIRE_EXIT_FAILED)
+{
+    static const struct actor_outlet_ops refused = {.descriptor = no_descriptor};
+    struct toy conductor = {.sender = toy_sender(WIRE_ROLE_CONDUCTOR, 0)};
+    struct actor_config config = {.role = toy_role(&conductor), .self = conductor.sender, .replica_count = 1};
+    struct actor *actor = actor_new(&config);
+    actor_add_outlet(actor, &(struct actor_outlet){.ops = &refused});
+    runtime_host(runtime, actor, 0);
+    runtime_start(runtime);
+    pause(); /* a failed assertion would end with the same status */
 }
