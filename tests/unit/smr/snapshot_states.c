@@ -23,8 +23,7 @@ static void put_pair(const struct smr_base *base, struct smr_totals *totals, int
     snprintf(key, sizeof key, "key%03d", number);
     snprintf(value, sizeof value, "value%d", number);
     base->ops->put(base->self, span_text(key), span_text(value));
-    totals->pairs++;
-    totals->hash_sum += smr_pair_hash(span_text(key), span_text(value));
+    smr_totals_add(totals, span_text(key), span_text(value));
 }
 
 void snapshot_fill(const struct smr_base *base, const struct snapshot_state *state)
