@@ -9,7 +9,7 @@ import subprocess
 import sys
 
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run, run_tool, running_tool, tool_module
-from lab import cluster as local, measured, profiling
+from lab import cluster as local, measured, profiling, slices
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
 from lab.processes import children
 
@@ -100,6 +100,37 @@ def test_protocols_are_compared_in_every_cell(_place):
         for cell in row[1:]:
             sent = [int(word.replace(",", "")) for word in cell.split(", ")]
             require(len(sent) == int(row[0][-1]) and sent[0] > 2 * sent[-1] > 0, f"{row}")
+
+
+class Scripted:
+    """Stands for a cluster. Each slice takes 0.2 s and 3,300 us of processor time, and has the next histogram."""
+
+    def __init__(self, name, turns, histograms):
+        self.name, self.turns, self.histograms = name, turns, iter(histograms)
+
+    def bench(self, workload, clients, seconds, flag, path):
+        """As Measured.bench."""
+        require((workload, clients, seconds, flag) == ("a", 10, 0.2, "--histogram"), f"{workload} {clients} {seconds}")
+        self.turns.append(self.name)
+        lines = next(self.histograms)
+        with open(path, "w", encoding="utf-8") as file:
+            file.write("# madkv-histogram 1\n" + "".join(f"{kind} {us} {count}\n" for kind, us, count in lines))
+        ops = sum(count for _, _, count in lines)
+        return {"seconds": seconds, "ops": ops, "clients": clients, "cpu_us_per_op": 3300 / ops}
+
+
+def test_slices_take_turns_and_add_up_to_one_run(_place):
+    """A stall in one slice of five shows in the 99th percentile, if it holds more than 1 % of all calls."""
+    even = [("READ", 90, 100), ("UPDATE", 90, 50), ("UPDATE", 700, 50)]
+    for number, order in ((0, "ABBAABBAAB"), (1, "BAABBAABBA")):
+        turns = []
+        clusters = [Scripted(name, turns, [even, even, [("READ", 90, 100 - late), ("READ", 5000, late)], even, even])
+                    for name, late in (("A", 9), ("B", 10))]
+        found = [{name: round(value, 3) for name, value in figures.items()}
+                 for figures in slices.take_turns(clusters, "a", 10, 1, number)]
+        require("".join(turns) == order, f"{turns}")
+        cpu = round(5 * 3300 / (900 + 5 * 160), 3)
+        require(found == [{"tput": 900, "p99_us": p99, "cpu_us_per_op": cpu} for p99 in (700, 5000)], f"{found}")
 
 
 def test_regress_compares_a_build_with_itself(_place):

@@ -1,9 +1,9 @@
 """Two builds side by side: `tools/measure regress A B`.
 
 Both clusters are up all the time, each under its own build, and take turns: every round runs every point
-once on A and once on B, and who is first changes from round to round, so that whatever the machine does
-meanwhile strikes both alike. Each is driven by the madkv-bench of its own build, so that a change of the
-protocol between client and server can be compared too, and counts.
+on A and on B in short slices (tools/lab/slices.py), so that whatever the machine does meanwhile strikes
+both alike. Each is driven by the madkv-bench of its own build, so that a change of the protocol between
+client and server can be compared too, and counts.
 
 What is said of a point is the ratio of the medians, B to A, and how far apart the rounds were.
 """
@@ -11,7 +11,7 @@ What is said of a point is the ratio of the medians, B to A, and how far apart t
 import os
 import subprocess
 
-from lab import cluster as local, measured
+from lab import cluster as local, measured, slices
 from lab.processes import execute
 from lab.story import say, show_progress
 
@@ -65,11 +65,10 @@ def regress(first, second, rounds=ROUNDS, seconds=SECONDS):
     taken = {(point, which): [] for point in POINTS for which in (0, 1)}
     with measured.Measured(rf=FACTOR, build=builds[0]) as cluster_a, \
             measured.Measured(rf=FACTOR, build=builds[1]) as cluster_b:
-        clusters = (cluster_a, cluster_b)
         for number in range(rounds):
             for point in POINTS:
-                for which in (0, 1) if number % 2 == 0 else (1, 0):
-                    taken[point, which].append(clusters[which].bench(*point, seconds))
+                for which, run in enumerate(slices.take_turns((cluster_a, cluster_b), *point, seconds, number)):
+                    taken[point, which].append(run)
             show_progress(f"round {number + 1} of {rounds}")
     show_progress("")
     say(f"A is {first}, B is {second}; rf {FACTOR}, medians of {rounds} rounds of {seconds} s; "
