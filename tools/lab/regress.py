@@ -1,13 +1,14 @@
 """Two builds side by side: `tools/measure regress A B`.
 
-Both clusters are up all the time, each under its own build, and take turns: every round runs every point
-on A and on B in short slices (tools/lab/slices.py), so that whatever the machine does meanwhile strikes
-both alike. Each is driven by the madkv-bench of its own build, so that a change of the protocol between
-client and server can be compared too, and counts.
+Every round starts a new cluster of each build, since two clusters of one build can differ by some percent
+for as long as they live. The two take turns at every point in short slices (tools/lab/slices.py), so that
+whatever the machine does meanwhile strikes both alike. Each is driven by the madkv-bench of its own build,
+so that a change of the protocol between client and server can be compared too, and counts.
 
 What is said of a point is the ratio of the medians, B to A, and how far apart the rounds were.
 """
 
+import contextlib
 import os
 import subprocess
 
@@ -19,6 +20,8 @@ POINTS = [(workload, clients) for workload in "acw" for clients in (1, 10, 100)]
 FACTOR = 3
 ROUNDS = 5
 SECONDS = 2
+WARM_WRITES = 60000  # until then a replica takes new memory for its recent changes and its history
+WARM_LIMIT_S = 10
 REVISIONS = os.path.join(local.ROOT, ".build", "revisions")
 
 
@@ -59,17 +62,27 @@ def unpack(revision, target):
     os.rename(partial, target)
 
 
+@contextlib.contextmanager
+def warm_clusters(builds, round_number):
+    """A cluster of each of the two builds. Which one starts first changes from round to round."""
+    clusters = [None, None]
+    with contextlib.ExitStack() as running:
+        for which in (0, 1) if round_number % 2 == 0 else (1, 0):
+            clusters[which] = running.enter_context(measured.Measured(rf=FACTOR, build=builds[which]))
+            clusters[which].bench("w", 100, WARM_LIMIT_S, "--ops", str(WARM_WRITES))
+        yield clusters
+
+
 def regress(first, second, rounds=ROUNDS, seconds=SECONDS):
     """Compares; returns the exit status."""
     builds = [build_of(first), build_of(second)]
     taken = {(point, which): [] for point in POINTS for which in (0, 1)}
-    with measured.Measured(rf=FACTOR, build=builds[0]) as cluster_a, \
-            measured.Measured(rf=FACTOR, build=builds[1]) as cluster_b:
-        for number in range(rounds):
+    for number in range(rounds):
+        show_progress(f"round {number + 1} of {rounds}")
+        with warm_clusters(builds, number) as clusters:
             for point in POINTS:
-                for which, run in enumerate(slices.take_turns((cluster_a, cluster_b), *point, seconds, number)):
+                for which, run in enumerate(slices.take_turns(clusters, *point, seconds, number)):
                     taken[point, which].append(run)
-            show_progress(f"round {number + 1} of {rounds}")
     show_progress("")
     say(f"A is {first}, B is {second}; rf {FACTOR}, medians of {rounds} rounds of {seconds} s; "
         "B/A above 1 means that B is faster (ops/s) or slower (p99)")
