@@ -1,12 +1,11 @@
 /* A poller over eventfds, as libzmq's sockets have them. */
 #include <errno.h>
-#include <signal.h>
 #include <sys/eventfd.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "actors/clock.h"
 #include "actors/poller.h"
+#include "tests/unit/support/signals.h"
 #include "tests/unit/support/test.h"
 
 enum { ITEMS = 100 }; /* more than one wait reports */
@@ -92,21 +91,13 @@ TEST(test_poller_starves_none_of_many_busy_descriptors)
         ck_assert(was_reported[i] || items[i].revents != 0);
 }
 
-static void take_signal(int number)
-{
-    (void)number;
-}
-
 /* epoll_wait ends so, too, when a stopped process goes on. */
 TEST(test_poller_reports_no_input_after_a_signal)
 {
-    struct sigaction action = {.sa_handler = take_signal};
-    struct itimerval often = {.it_interval.tv_usec = 1000, .it_value.tv_usec = 1000};
-    ck_assert_int_eq(sigaction(SIGALRM, &action, NULL), 0);
-    ck_assert_int_eq(setitimer(ITIMER_REAL, &often, NULL), 0);
+    signals_every(1000);
     items[3].revents = POLLIN;
     bool ready = poller_wait(&poller, items, ITEMS, 3600 * WIRE_SECOND);
-    ck_assert_int_eq(setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL), 0);
+    signals_every(0);
     ck_assert(!ready);
     expect_input_only_at(-1);
 }
