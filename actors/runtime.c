@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "actors/clock.h"
-#include "actors/poller.h"
+#include "actors/selector.h"
 #include "actors/socket.h"
 #include "actors/thread.h"
 #include "wire/say.h"
@@ -34,7 +34,7 @@ struct runtime_thread {
     size_t actor_count;                              /* how many */
     void *inside;                                    /* the thread's end of the control pair */
     void *outside;                                   /* main's end */
-    struct poller poller;                            /* has the descriptors of all its sockets */
+    struct selector selector;                        /* has the descriptors of all its sockets */
     pthread_t thread;                                /* while it runs */
     bool runs;                                       /* started and not joined */
     bool background;                                 /* others go first */
@@ -109,7 +109,7 @@ static nfds_t fill_items(struct runtime_thread *self, struct pollfd items[ITEMS_
         actor_poll_items(self->actors[i], items + count);
         count += actor_socket_count(self->actors[i]);
     }
-    if (!poller_add(&self->poller, items, count))
+    if (!selector_add(&self->selector, items, count))
         wire_say_die(WIRE_EXIT_FAILED, "%s: cannot wait for its sockets: %s", actor_name(self->actors[0]),
                      strerror(errno));
     return count;
@@ -147,7 +147,7 @@ static bool spin(const struct runtime_thread *self, struct pollfd *items, nfds_t
     wire_time until = wire_time_min(deadline, self->last_event + spin_time(self));
     while (clock_now() < until) {
         sched_yield();
-        if (poller_wait(&self->poller, items, count, 0))
+        if (selector_wait(&self->selector, items, count, 0))
             return true;
     }
     return false;
@@ -160,13 +160,13 @@ static void note_event(struct runtime_thread *self)
     self->last_event = now;
 }
 
-/* A thread whose events come further apart than it would spin sleeps at once, so that an idle replica
- * costs nothing. */
+/* A thread spins only if its last two events came close together. Otherwise it sleeps at once, so that an
+ * idle replica costs nothing. */
 static void wait_for_events(struct runtime_thread *self, struct pollfd *items, nfds_t count)
 {
     wire_time deadline = next_deadline(self);
     bool ready = (self->is_busy && spin(self, items, count, deadline)) ||
-                 poller_wait(&self->poller, items, count, time_until(deadline));
+                 selector_wait(&self->selector, items, count, time_until(deadline));
     if (ready && spin_time(self) > 0)
         note_event(self);
 }
@@ -250,14 +250,14 @@ static void close_control(struct runtime_thread *self)
     if (self->outside != NULL)
         zmq_close(self->outside);
     self->inside = self->outside = NULL;
-    poller_close(&self->poller);
+    selector_close(&self->selector);
 }
 
 static bool open_control(struct runtime_thread *self, void *context)
 {
     char endpoint[64];
     int linger = 0;
-    if (!poller_open(&self->poller))
+    if (!selector_open(&self->selector))
         return false;
     snprintf(endpoint, sizeof endpoint, "inproc://control.%p", (void *)self);
     self->inside = zmq_socket(context, ZMQ_PAIR);

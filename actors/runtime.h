@@ -1,6 +1,6 @@
 /* The runtime: threads that run actors.
  *
- * Each thread runs one loop: wait for the descriptors of all sockets of the actors it hosts (actors/poller.h) until
+ * Each thread runs one loop: wait for the descriptors of all sockets of the actors it hosts (actors/selector.h) until
  * something arrives, a deadline passes or it is told to stop; then one round of each actor. (zmq_poll would ask every
  * socket twice per call, two system calls each, however many are silent.) Deadlines are
  * computed from the clock anew each time; no tick is counted, nothing sleeps to wait for anybody.

@@ -2,8 +2,8 @@
 
 Every round starts a new cluster of each build, since two clusters of one build can differ by some percent
 for as long as they live. The two take turns at every point in short slices (tools/lab/slices.py), so that
-whatever the machine does meanwhile strikes both alike. Each is driven by the madkv-bench of its own build,
-so that a change of the protocol between client and server can be compared too, and counts.
+other work on the machine slows both alike. Each build's own madkv-bench loads its cluster, so the
+comparison includes changes of the client and of its protocol.
 
 What is said of a point is the ratio of the medians, B to A, and how far apart the rounds were.
 """

@@ -208,7 +208,7 @@ TEST(test_runtime_stops_when_nothing_ever_happens)
     runtime_stop(runtime);
 }
 
-/* Each thread needs three: its poller and the two ends of its control pair. */
+/* Each thread needs three: its selector and the two ends of its control pair. */
 TEST_LOOP(test_runtime_does_not_start_without_descriptors, 0, 6)
 {
     struct toy api = {0}, proposer = {0};

@@ -1,8 +1,9 @@
 /* Waits for input on descriptors and answers as poll does. poll looks at each descriptor in each
- * call; a poller tells the kernel of them once (epoll), so silent ones cost nothing. Of one thread.
- */
-#ifndef MADKV_ACTORS_POLLER_H
-#define MADKV_ACTORS_POLLER_H
+ * call; a selector tells the kernel of them once (epoll), so silent ones cost nothing.
+ *
+ * Thread: one at a time. */
+#ifndef MADKV_ACTORS_SELECTOR_H
+#define MADKV_ACTORS_SELECTOR_H
 
 #include <poll.h>
 #include <stddef.h>
@@ -10,22 +11,23 @@
 #include "wire/types.h"
 
 /* A wait of so long or longer may end up to a millisecond late, which saves a system call. */
-#define POLLER_LONG_WAIT (10 * WIRE_MS)
+#define SELECTOR_LONG_WAIT (10 * WIRE_MS)
 
-struct poller {
+struct selector {
     int set; /* of epoll */
 };
 
 /* False: the system refuses; errno says why. */
-bool poller_open(struct poller *self);
-void poller_close(struct poller *self);
+bool selector_open(struct selector *self);
+void selector_close(struct selector *self);
 
 /* Adds those descriptors that it does not have yet. They stay open as long as it waits for them.
  * False: the system refuses; errno says why. */
-bool poller_add(struct poller *self, const struct pollfd *items, size_t count);
+bool selector_add(struct selector *self, const struct pollfd *items, size_t count);
 
 /* Waits until a descriptor has input, a signal comes or `timeout` is over; 0: only looks. items:
  * all that were added, in any order; each gets its revents. True: there is input. */
-bool poller_wait(const struct poller *self, struct pollfd *items, size_t count, wire_time timeout);
+bool selector_wait(const struct selector *self, struct pollfd *items, size_t count,
+                   wire_time timeout);
 
 #endif

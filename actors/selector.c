@@ -1,4 +1,4 @@
-#include "actors/poller.h"
+#include "actors/selector.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -8,20 +8,20 @@
 
 enum { EVENTS_MAX = 64 }; /* of one wait; the kernel reports further ones first in the next */
 
-bool poller_open(struct poller *self)
+bool selector_open(struct selector *self)
 {
     self->set = epoll_create1(EPOLL_CLOEXEC);
     return self->set >= 0;
 }
 
-void poller_close(struct poller *self)
+void selector_close(struct selector *self)
 {
     if (self->set >= 0)
         close(self->set);
     self->set = -1;
 }
 
-bool poller_add(struct poller *self, const struct pollfd *items, size_t count)
+bool selector_add(struct selector *self, const struct pollfd *items, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.fd = items[i].fd};
@@ -33,16 +33,17 @@ bool poller_add(struct poller *self, const struct pollfd *items, size_t count)
 
 /* epoll_wait counts in milliseconds, and epoll_pwait2 needs Linux 5.11. So ppoll times a short
  * wait. Answers as epoll_wait does. */
-static int take_events(const struct poller *self, struct epoll_event *events, wire_time timeout)
+static int take_events(const struct selector *self, struct epoll_event *events, wire_time timeout)
 {
-    if (timeout == 0 || timeout >= POLLER_LONG_WAIT)
+    if (timeout == 0 || timeout >= SELECTOR_LONG_WAIT)
         return epoll_wait(self->set, events, EVENTS_MAX, (int)((timeout + WIRE_MS - 1) / WIRE_MS));
     struct pollfd set = {.fd = self->set, .events = POLLIN};
     int ready = ppoll(&set, 1, &(struct timespec){.tv_nsec = timeout * 1000}, NULL);
     return ready > 0 ? epoll_wait(self->set, events, EVENTS_MAX, 0) : ready;
 }
 
-bool poller_wait(const struct poller *self, struct pollfd *items, size_t count, wire_time timeout)
+bool selector_wait(const struct selector *self, struct pollfd *items, size_t count,
+                   wire_time timeout)
 {
     assert(timeout >= 0 && timeout / WIRE_MS < INT_MAX);
     struct epoll_event events[EVENTS_MAX];
