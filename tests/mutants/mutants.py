@@ -990,6 +990,8 @@ MUTANTS = [
      "    if (now >= self->lent_until)\n        release(self, now, out);\n"
      "    else if (self->lent_until < self->hand.deadline)\n        self->hand.deadline = self->lent_until;\n",
      "    self->lent_until = now;\n    release(self, now, out);\n"),
+    ("follower that one leader refused sends reads away under the next", "smr/proposer/proposer.c",
+     "        self->spread_rest = now; /* this leader may answer what the last one refused */\n", "", "unit-smr"),
     ("follower reads without waiting for the leader's bar", "smr/proposer/spread.c",
      "smr_calls_pop(&self->confirming), m->index_tell.chosen, until,",
      "smr_calls_pop(&self->confirming), 0, until,"),

@@ -131,6 +131,17 @@ TEST(test_follower_sends_reads_elsewhere_if_the_leader_lends_nothing)
     stand_nothing(stand);
 }
 
+/* The acceptor reports a leader once, so the API must hear of the reads with that report. */
+TEST(test_follower_that_was_refused_reads_again_with_the_next_leader)
+{
+    follow();
+    campaign_read(stand, 1);
+    tell(ask(), 8, 0);
+    stand_forget(stand);
+    campaign_heard(stand, BALLOT(4, 2), 4);
+    ck_assert(stand_find(stand, WIRE_MESSAGE_LEADERSHIP)->leadership.reads);
+}
+
 TEST(test_follower_sends_reads_elsewhere_if_the_leader_is_silent_or_another_one)
 {
     follow();
