@@ -75,8 +75,10 @@ void rounds_feed_own_log(struct proposer *self, const struct proposal *p, struct
 {
     assert(p->slot == self->chosen);
     self->tricks.bar_moved = !is_held_back(self, p);
-    if (!self->tricks.bar_moved)
-        hand_to_own(self, p, out);
+    if (self->tricks.bar_moved)
+        return;
+    hand_to_own(self, p, out);
+    self->tricks.eager_time = 0; /* the others were in time */
 }
 
 static void tell_bar(struct proposer *self, struct smr_out *out)
@@ -89,13 +91,16 @@ static void tell_bar(struct proposer *self, struct smr_out *out)
 
 /* --- the own vote, held back ------------------------------------------------------------------ */
 
-/* A leader need not wait for its own disk: with r >= 3 the others are a majority. So its own acceptor
- * is not asked at once. Where the others are no majority in time, or one of them takes more than twice as long as
- * the rest, its vote is asked for after all, and for a while at once: twice as long each time that they are late
- * again soon after, so that a hiccup costs little and a peer that is slow or down little more. */
-bool rounds_hold_own_back(struct proposer *self, wire_time now)
+/* A leader need not vote: with r >= 3 the others are a majority. That saves it a commit and the wake-ups around it,
+ * but the round then waits for one more follower. Several calls share that cost, so the leader holds its vote back
+ * only in a round of one call.
+ *
+ * Where the others are no majority in time, or one of them takes more than twice as long as the rest, the leader
+ * votes after all, and for a while at once. That while doubles each time that they are late again at the next try,
+ * so that a hiccup costs little and a peer that is slow or down little more. */
+bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct proposal *p)
 {
-    if (self->electorate.voters == 1 || self->timing.own_vote == 0 ||
+    if (self->electorate.voters == 1 || self->timing.own_vote == 0 || p->commands > 1 ||
         now < self->tricks.eager_until)
         return false;
     if (self->tricks.own_due == WIRE_NEVER)
@@ -131,9 +136,7 @@ static void renew_own_due(struct proposer *self)
 static void be_eager(struct proposer *self, wire_time now)
 {
     struct round_tricks *tricks = &self->tricks;
-    wire_time again = 2 * tricks->eager_time;
-    bool soon = tricks->eager_time > 0 && now - tricks->eager_until <= again;
-    tricks->eager_time = wire_time_min(soon ? again : self->timing.own_vote,
+    tricks->eager_time = wire_time_min(wire_time_max(2 * tricks->eager_time, self->timing.own_vote),
                                        EAGER_TIME_HEARTBEATS * self->timing.heartbeat);
     tricks->eager_until = now + tricks->eager_time;
 }

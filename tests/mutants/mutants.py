@@ -56,7 +56,7 @@ MUTANTS = [
      "            leading_send_accept(self, now, p, self->self.replica, out);",
      "        if (is_held_back(self, p))\n            hand_to_own(self, p, out);"),
     ("own acceptor never handed what the others chose", "smr/proposer/rounds.c",
-     "    if (!self->tricks.bar_moved)\n        hand_to_own(self, p, out);", "    ;", "unit-smr"),
+     "        return;\n    hand_to_own(self, p, out);\n", "        return;\n", "unit-smr"),
     ("log that takes the room of the next checkpoint", "smr/keeper/learner.c",
      "    self->log.ops->leave(self->log.self, m->applied.need, m->applied.spare);\n", "", "unit-smr"),
     ("checkpoint that waits until there is no room for it", "smr/applier_checkpoint.c",

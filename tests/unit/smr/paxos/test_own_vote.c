@@ -166,6 +166,34 @@ TEST(test_own_vote_is_asked_for_at_once_after_the_others_were_late)
     ck_assert(!asks_at_once());
 }
 
+/* A hiccup now and then must not keep the leader voting for good. */
+TEST(test_own_vote_is_held_back_soon_again_if_the_others_were_in_time_meanwhile)
+{
+    wire_slot slot = 2;
+    for (int i = 0; i < 4; i++) {
+        ck_assert(!asks_at_once());
+        choose(slot++);
+        ck_assert(!asks_at_once());
+        stand_pass(stand, OWN_VOTE);
+        choose(slot++);
+        ck_assert(asks_at_once());
+        choose(slot++);
+        stand_pass(stand, OWN_VOTE);
+    }
+}
+
+TEST(test_own_vote_is_asked_for_at_once_in_a_round_of_several_calls)
+{
+    campaign_submit(stand, 2, "a");
+    ck_assert(asks_at_once());
+    campaign_accepted(stand, 0, ballot, 2);
+    campaign_accepted(stand, 2, ballot, 2);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_figure(stand, "proposer.chosen_slot"), 2);
+    ck_assert_uint_eq(counters()->own_votes_late, 0);
+    ck_assert(!asks_at_once());
+}
+
 TEST(test_own_vote_is_nobody_elses_business_when_alone)
 {
     stand_free(stand);
