@@ -622,7 +622,7 @@ static bool is_connected(struct actor_socket *socket)
 bool actor_watch_lines(struct actor *self, wire_time now)
 {
     bool news = false, goes_on = false;
-    if (now < self->lines_due)
+    if (now + LINE_EARLY < self->lines_due)
         return false;
     self->lines_due = WIRE_NEVER;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {

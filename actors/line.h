@@ -17,6 +17,8 @@
 #include "wire/stream.h"
 
 #define LINE_LOOK (5 * WIRE_MS) /* between two looks while something is going on */
+/* A round that runs anyway looks so much sooner: then no timer has to wake a busy thread. */
+#define LINE_EARLY (2 * WIRE_MS)
 
 /* Zero-initialised: never connected. */
 struct line {
