@@ -91,6 +91,17 @@ static void tell_bar(struct proposer *self, struct smr_out *out)
 
 /* --- the own vote, held back ------------------------------------------------------------------ */
 
+/* For every slot in flight that was held back. */
+static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *out)
+{
+    for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
+        struct proposal *p = proposer_place(self, slot);
+        if (is_held_back(self, p))
+            leading_send_accept(self, now, p, self->self.replica, out);
+    }
+    self->tricks.own_due = WIRE_NEVER;
+}
+
 /* A leader need not vote: with r >= 3 the others are a majority. That saves it a commit and the wake-ups around it,
  * but the round then waits for one more follower. Several calls share that cost, so the leader holds its vote back
  * only in a round of one call.
@@ -98,11 +109,15 @@ static void tell_bar(struct proposer *self, struct smr_out *out)
  * Where the others are no majority in time, or one of them takes more than twice as long as the rest, the leader
  * votes after all, and for a while at once. That while doubles each time that they are late again at the next try,
  * so that a hiccup costs little and a peer that is slow or down little more. */
-bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct proposal *p)
+bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct proposal *p,
+                          struct smr_out *out)
 {
     if (self->electorate.voters == 1 || self->timing.own_vote == 0 || p->commands > 1 ||
-        now < self->tricks.eager_until)
+        now < self->tricks.eager_until) {
+        if (self->tricks.own_due != WIRE_NEVER)
+            ask_own_vote(self, now, out); /* Raft gives no vote behind a gap */
         return false;
+    }
     if (self->tricks.own_due == WIRE_NEVER)
         self->tricks.own_due = now + self->timing.own_vote;
     return true;
@@ -136,21 +151,10 @@ static void renew_own_due(struct proposer *self)
 static void be_eager(struct proposer *self, wire_time now)
 {
     struct round_tricks *tricks = &self->tricks;
+    self->counters.own_votes_late++;
     tricks->eager_time = wire_time_min(wire_time_max(2 * tricks->eager_time, self->timing.own_vote),
                                        EAGER_TIME_HEARTBEATS * self->timing.heartbeat);
     tricks->eager_until = now + tricks->eager_time;
-}
-
-static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *out)
-{
-    for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
-        struct proposal *p = proposer_place(self, slot);
-        if (is_held_back(self, p))
-            leading_send_accept(self, now, p, self->self.replica, out);
-    }
-    self->counters.own_votes_late++;
-    self->tricks.own_due = WIRE_NEVER;
-    be_eager(self, now);
 }
 
 /* --- the steps of the leader ------------------------------------------------------------------ */
@@ -185,8 +189,10 @@ wire_time rounds_deadline(const struct proposer *self)
 
 void rounds_wake(struct proposer *self, wire_time now, struct smr_out *out)
 {
-    if (now >= self->tricks.own_due)
+    if (now >= self->tricks.own_due) {
         ask_own_vote(self, now, out);
+        be_eager(self, now);
+    }
     if (now >= self->tricks.gather_due)
         self->tricks.gather_due = WIRE_NEVER; /* the round begins when this step settles */
 }

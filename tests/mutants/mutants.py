@@ -57,6 +57,8 @@ MUTANTS = [
      "        if (is_held_back(self, p))\n            hand_to_own(self, p, out);"),
     ("own acceptor never handed what the others chose", "smr/proposer/rounds.c",
      "        return;\n    hand_to_own(self, p, out);\n", "        return;\n", "unit-smr"),
+    ("own acceptor asked for a slot before the one that was held back", "smr/proposer/rounds.c",
+     "ask_own_vote(self, now, out); /* Raft gives no vote behind a gap */", "(void)out;", "unit-smr"),
     ("log that takes the room of the next checkpoint", "smr/keeper/learner.c",
      "    self->log.ops->leave(self->log.self, m->applied.need, m->applied.spare);\n", "", "unit-smr"),
     ("checkpoint that waits until there is no room for it", "smr/applier_checkpoint.c",

@@ -194,6 +194,21 @@ TEST(test_own_vote_is_asked_for_at_once_in_a_round_of_several_calls)
     ck_assert(!asks_at_once());
 }
 
+/* Raft's acceptor gives no vote for an entry behind a gap. */
+TEST(test_own_vote_is_asked_for_in_the_order_of_slots)
+{
+    submit("a");
+    stand_forget(stand);
+    campaign_submit(stand, 2, "b");
+    submit("c");
+    assert_asked(0, 2, 1);
+    for (wire_replica i = 0; i < 3; i++)
+        assert_asked(i, 3, 1);
+    stand_pass(stand, OWN_VOTE);
+    stand_nothing(stand);
+    ck_assert_uint_eq(counters()->own_votes_late, 0);
+}
+
 TEST(test_own_vote_is_nobody_elses_business_when_alone)
 {
     stand_free(stand);
