@@ -49,7 +49,7 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
      "unit-smr"),
     ("electorate is not stored", KEEPER, "        keeper_put_state(self, out);\n", "", "unit-smr"),
     ("seat that was down never hears of the change", KEEPER, "m->sender.stamp != self->self.stamp && !has_value",
-     "false"),
+     "false", "unit-smr"),
     ("new disk asks by an electorate that is over", KEEPER,
      "wire_electorate_of_stamp(m->sender.stamp) >= self->electorate.number)", "true)", "unit-smr"),
     ("seats without a vote are witnesses", "smr/keeper/birth.c", "i < witnesses(self); i++)",

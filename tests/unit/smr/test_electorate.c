@@ -350,6 +350,17 @@ TEST_LOOP(test_electorate_before_gets_promises_until_the_change_is_settled, 0, 2
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ELECTORATE), 1);
 }
 
+/* The leader's ballot is from before the change, so the acceptor answers it. The leader must
+ * still learn that this seat lacks the record. */
+TEST(test_acceptor_that_missed_a_change_shows_its_record_to_the_leader)
+{
+    begin_acceptor(&three, 1);
+    stamp = wire_electorate_stamp(&growing);
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(7, 1), .round = 1}));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_HEARTBEAT_ACK), 1);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ELECTORATE)->electorate.known.number, 0);
+}
+
 TEST(test_new_disk_that_knows_an_older_electorate_is_told_and_not_answered)
 {
     begin_acceptor(&grown, 1);

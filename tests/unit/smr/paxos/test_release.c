@@ -1,6 +1,7 @@
 /* Leadership changes hands on purpose: the acceptor's side, which lets go of a lease (the leader's
  * and the successor's: test_handover.c). */
 #include "smr/keeper/keeper.h"
+#include "smr/round.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 
@@ -55,6 +56,19 @@ TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
     stand_forget(stand);
     release(3, 1);
     stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 1);
+}
+
+/* The leader counts on the lease that it asked for, whatever flags the acceptor has. */
+TEST(test_acceptor_grants_the_lease_that_the_leader_wants)
+{
+    wire_time wanted = 2 * stand->config.timing.lease;
+    ck_assert_int_le(wanted, SMR_LEASE_MAX);
+    stand_feed(stand, FROM(PROPOSER, 1, HEARTBEAT,
+                           .heartbeat = {.ballot = BALLOT(3, 1), .round = smr_round(1, wanted)}));
+    stand->now += smr_lease_granted(wanted) - 1;
+    ck_assert_uint_eq(promises(4, 2), 0);
+    stand->now++;
+    ck_assert_uint_eq(promises(4, 2), 1);
 }
 
 TEST(test_acceptor_keeps_the_lease_of_another_ballot)
