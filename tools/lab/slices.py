@@ -1,8 +1,7 @@
 """Measures clusters in short slices, turn by turn, and adds up the slices of each.
 
-Where cores are few, speed depends on which threads share one. The kernel leaves busy threads where they are for
-seconds, and places them anew for each run of madkv-bench. So one long run measures one placement, and many short
-ones measure their average (tools/bench/README.md has figures).
+Where cores are few, speed depends on which threads share one. Runs of madkv-bench differ about as much as
+placements of pinned threads do, so many short runs tell more than a long one (tools/bench/README.md has figures).
 
 Work that a cluster puts off until after its slice is not counted, and may slow the next slice of the other one.
 """
