@@ -4,8 +4,8 @@ import releases
 from harness import say
 from nodes import SERVERS, come_back
 from lab import cluster as local
-from lab.checks import Place, figure, kill, require, wait_until
-from lab.load import Load, judged_load
+from lab.checks import Place, figure, kill, require
+from lab.load import judged_load
 
 CALLS = 3000
 SPREAD = ["--reads", "spread"]
@@ -16,24 +16,15 @@ def answered_by_followers(cluster: local.Cluster) -> dict[str, int]:
     return {name: figure(cluster, name, "proposer.spread_reads") for name in SERVERS}
 
 
-def wait_for_followers(cluster: local.Cluster, load: Load) -> dict[str, int]:
-    """Until both followers have answered reads. A client lets a replica rest that was late or down, so a fixed
-    count of calls may be over before that."""
-    def both_answered() -> dict[str, int] | None:
-        load.check()
-        counts = answered_by_followers(cluster)
-        return counts if sum(count > 0 for count in counts.values()) >= 2 else None
-    counts: dict[str, int] = wait_until("read at both followers", both_answered)
-    return counts
-
-
 def test_reads_are_answered_by_every_replica_while_leaders_are_killed(place: Place) -> None:
     """Under MultiPaxos and Raft."""
     for protocol in (local.MULTIPAXOS, local.RAFT):
         with place.cluster(managers=1, protocol=protocol, server_args=SPREAD) as cluster:
             with judged_load(place, cluster, f"history.{protocol}") as load:
                 load.wait(CALLS)
-                say(f"{protocol}: {wait_for_followers(cluster, load)}")
+                counts = answered_by_followers(cluster)
+                say(f"{protocol}: {counts}")
+                require(sum(count > 0 for count in counts.values()) >= 2, "not all followers answered reads")
                 for _ in range(2):
                     victim = cluster.leader("s0")
                     kill(cluster, victim)
@@ -52,7 +43,9 @@ def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
                 cluster.restart(name, SPREAD)
                 cluster.wait_healthy()
             load.wait(CALLS)
-            say(f"{wait_for_followers(cluster, load)}")
+            counts = answered_by_followers(cluster)
+            say(f"{counts}")
+            require(sum(count > 0 for count in counts.values()) >= 2, "not all followers answer reads")
 
 
 def test_released_client_reads_where_others_spread_reads(place: Place) -> None:
