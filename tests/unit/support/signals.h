@@ -1,4 +1,4 @@
-/* A process whose system calls signals interrupt. */
+/* Sends a test's process signals that interrupt its system calls. */
 #ifndef MADKV_TESTS_SUPPORT_SIGNALS_H
 #define MADKV_TESTS_SUPPORT_SIGNALS_H
 

@@ -58,7 +58,7 @@ TEST(test_acceptor_lets_go_of_the_lease_and_helps_at_once)
     stand_sent(stand, WIRE_MESSAGE_NACK, WIRE_ROLE_PROPOSER, 1);
 }
 
-/* The leader counts on the lease that it asked for, whatever flags the acceptor has. */
+/* The acceptor's own setting must not shorten the lease: the leader relies on all of it. */
 TEST(test_acceptor_grants_the_lease_that_the_leader_wants)
 {
     wire_time wanted = 2 * stand->config.timing.lease;
