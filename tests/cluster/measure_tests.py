@@ -133,6 +133,16 @@ def test_slices_take_turns_and_add_up_to_one_run(_place):
         require(found == [{"tput": 900, "p99_us": p99, "cpu_us_per_op": cpu} for p99 in (700, 5000)], f"{found}")
 
 
+def test_slices_know_how_many_calls_the_benchmark_does_not_count(_place):
+    """A lone writer makes its first calls, and then exactly those that count."""
+    with measured.Measured(rf=1, env=SANITIZER_ENV) as cluster:
+        cluster.bench("c", 1, LIMIT_S, "--ops", "1")  # loads the records
+        before = figure(cluster, "s0.0", "applier.applied_commands")
+        counted = cluster.bench("w", 1, LIMIT_S, "--ops", "50")["ops"]
+        applied = figure(cluster, "s0.0", "applier.applied_commands") - before
+    require((counted, applied) == (50, 50 + slices.FIRST_CALLS), f"{counted} calls counted, {applied} applied")
+
+
 def test_regress_compares_a_build_with_itself(_place):
     """A line for each point, and a ratio."""
     library()
