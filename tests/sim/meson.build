@@ -1,6 +1,6 @@
 sim_exe = executable('madkv-sim', files(
   'main.c', 'sim.c', 'sim_backup.c', 'sim_chain.c', 'sim_check.c', 'sim_client.c', 'sim_damage.c', 'sim_events.c', 'sim_electorates.c', 'sim_far.c', 'sim_grow.c', 'sim_faults.c', 'sim_fill.c',
-  'sim_guarded.c', 'sim_inbox.c', 'sim_lines.c', 'sim_mirror.c', 'sim_move.c', 'sim_network.c', 'sim_shares.c', 'sim_node.c', 'sim_peek.c', 'sim_prefer.c', 'sim_raft.c', 'sim_rest.c', 'sim_return.c', 'sim_roles.c', 'sim_stage.c', 'sim_truth.c', 'sim_values.c',
+  'sim_guarded.c', 'sim_inbox.c', 'sim_leases.c', 'sim_lines.c', 'sim_mirror.c', 'sim_move.c', 'sim_network.c', 'sim_shares.c', 'sim_node.c', 'sim_peek.c', 'sim_prefer.c', 'sim_raft.c', 'sim_rest.c', 'sim_return.c', 'sim_roles.c', 'sim_stage.c', 'sim_truth.c', 'sim_values.c',
   'sim_versions.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
 ), include_directories: root_inc,
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, madkv_check_dep])

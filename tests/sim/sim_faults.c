@@ -355,8 +355,7 @@ static void clock_jump(struct sim *sim)
 {
     wire_time ahead = WIRE_MS << sim_below(sim, 15); /* up to 16 s */
     sim->happenings->clock_jumps++;
-    bool leases = sim->weather.reads == SMR_READS_LEASE || sim->weather.reads == SMR_READS_SPREAD;
-    if (sim->chain || leases || sim_chance(sim, 200)) {
+    if (sim->chain || sim_reads_by_lease(sim) || sim_chance(sim, 200)) {
         struct sim_client *client = any_client(sim);
         sim_note(sim, "c%-3d ******** its clock leaps %.3f s ahead", client->index,
                  (double)ahead / WIRE_SECOND);

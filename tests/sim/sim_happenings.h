@@ -144,6 +144,7 @@ struct sim_happenings {
     X(oracle_kept)                                                                                 \
     X(oracle_all_silent)                                                                           \
     X(reads_by_lease)                                                                              \
+    X(candidates_refused_for_a_lease)                                                              \
     X(reads_by_followers)                                                                          \
     X(reads_by_head)                                                                               \
     X(reads_by_middle)                                                                             \
