@@ -14,11 +14,12 @@
  * asked goes by its bar for its own reads as well: its API may not take its short way to the
  * applier (reads_tell_lease), or who read a write here would miss it there.
  *
- * What was lent must be over before the leader lets go of its lease (handover.c). */
+ * What was lent must be over before the leader lets go of its lease (handover.c). A group's only
+ * voter lends nothing to seats without a vote: after a restart it waits for no lease. */
 #include "smr/proposer/proposer_state.h"
 
 /* So long this replica sends its clients elsewhere after a question in vain: the leader's program
- * may not know it, or have another --reads. */
+ * may not know it, or the leader lends nothing. */
 #define REST (10 * WIRE_SECOND)
 
 /* How long an answer may be used: enough for slow links and disks, and no hand-over waits longer
@@ -117,10 +118,11 @@ static void tell(struct proposer *self, wire_replica to, wire_time lent, struct 
 void spread_answer(struct proposer *self, wire_time now, struct smr_out *out)
 {
     assert(self->state >= PROPOSER_LEADING);
-    wire_time left = self->spreads ? reads_lease_end(self) - now : 0;
+    bool may_lend = self->spreads && !electorate_is_alone(self);
+    wire_time left = may_lend ? reads_lease_end(self) - now : 0;
     bool lends =
         left > 0 && self->chosen >= self->opening_slot && self->hand.step < HAND_OVER_DRAINING;
-    if (self->spreads && !lends)
+    if (may_lend && !lends)
         return; /* it will soon, or somebody else */
     if (left > time_to_lend(self))
         left = time_to_lend(self);

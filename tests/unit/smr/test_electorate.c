@@ -37,14 +37,20 @@ static void know(const struct wire_electorate *electorate)
     stand_forget(stand);
 }
 
-static void begin_proposer(wire_replica replica, const struct wire_electorate *electorate)
+static void begin_reading(enum smr_reads reads, wire_replica replica,
+                          const struct wire_electorate *electorate)
 {
     struct smr_config config = stand_config(5);
     config.self.replica = replica;
     config.is_elastic = true;
-    config.reads = SMR_READS_LEASE;
+    config.reads = reads;
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     know(electorate);
+}
+
+static void begin_proposer(wire_replica replica, const struct wire_electorate *electorate)
+{
+    begin_reading(SMR_READS_LEASE, replica, electorate);
 }
 
 static void await_ask(void)
@@ -235,6 +241,23 @@ TEST(test_seats_without_a_vote_choose_nothing_and_give_no_lease)
         acknowledge(031);
     stand_pass(stand, WIRE_SECOND / 2);
     ck_assert(!smr_proposer_leads(stand->role));
+}
+
+/* After a restart the only voter leads again at once, so it could not wait for what it lent. */
+TEST_LOOP(test_only_voter_lends_no_lease_to_seats_without_a_vote, 0, 2)
+{
+    const struct wire_electorate electorate = {.voters = _i == 0 ? 1 : 3};
+    begin_reading(SMR_READS_SPREAD, 0, &electorate);
+    plan(&electorate, 5, 5);
+    campaign();
+    ck_assert(smr_proposer_leads(stand->role) || promise(1));
+    accepted(0, 1, 0);
+    accepted(1, 1, 0);
+    acknowledge(03);
+    feed(FROM(ACCEPTOR, 4, INDEX_ASK, .index_ask = {.ballot = ballot, .round = 9}));
+    stand_settle(stand);
+    uint64_t lent = stand_find(stand, WIRE_MESSAGE_INDEX_TELL)->index_tell.lent;
+    ck_assert_int_eq(lent > 0, electorate.voters > 1);
 }
 
 TEST_LOOP(test_change_begins_once_each_new_voter_has_caught_up_and_knows_electorates, 0, 2)
