@@ -198,7 +198,8 @@ static void give_up_begun(struct smr_fetch *self)
 {
     bool loses = self->at.snapshot != 0;
     self->counters->fetches_restarted += loses;
-    self->lost += loses && self->lost < LOST_MAX;
+    self->lost += loses && self->left_silent && self->lost < LOST_MAX;
+    self->left_silent = false;
     start_over(self);
 }
 
@@ -460,6 +461,7 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     }
     self->counters->servers_given_up++;
     wire_replica silent = self->peer;
+    self->left_silent = true;
     shun(self, now, self->timing.silence);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
     ask_somebody(self, now, out);
@@ -509,6 +511,7 @@ enum wire_error smr_fetch_install(struct smr_fetch *self, wire_time now, struct 
     }
     self->counters->snapshots_installed++;
     self->lost = 0;
+    self->left_silent = false;
     smr_out_say(out, false,
                 "installed the snapshot of slot %" PRIu64 " from replica %u: %" PRIu64 " pairs; %" PRIu64
                 " MB fetched in %.1f s",

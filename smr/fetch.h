@@ -53,7 +53,8 @@ struct smr_fetch {
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */
-    unsigned lost;              /* times that what had come was of no use, since the last install */
+    bool left_silent;           /* it left a silent peer since it last gave up a snapshot */
+    unsigned lost;              /* times that this made what had come useless, since the last install */
     wire_time deadline;         /* the next thing to do; WIRE_NEVER: none */
 
     struct smr_mark at;         /* how far it has come */

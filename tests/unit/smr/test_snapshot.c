@@ -675,6 +675,23 @@ TEST(test_snapshot_is_left_for_a_newer_one_while_little_of_it_is_here)
     ck_assert_uint_eq(next->snapshot_ask.snapshot, 0);
 }
 
+/* More patience helps only with slow peers. The group may have no majority until this fetch ends. */
+TEST(test_snapshot_left_for_a_newer_one_gives_a_dead_peer_no_more_time)
+{
+    stand_feed(fetcher, first_piece());
+    wire_replica peer = await_ask()->snapshot_ask.peer;
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = peer, .snapshot = SLOT, .newest = SLOT + 5}));
+    ck_assert_uint_eq(counters()->fetches_restarted, 1);
+    wire_time doubled = fetcher->now + 2 * fetcher->config.timing.silence;
+    while (fetcher->now + WIRE_SECOND / 4 < doubled) {
+        want(WIRE_NO_REPLICA);
+        stand_pass(fetcher, WIRE_SECOND / 4);
+        stand_forget(fetcher);
+    }
+    ck_assert_uint_eq(counters()->servers_given_up, 1);
+}
+
 TEST(test_piece_of_no_snapshot_is_misplaced)
 {
     struct wire_message piece = first_piece();
