@@ -257,6 +257,27 @@ TEST(test_core_goes_on_under_a_new_session_if_every_send_was_refused)
     world_free(world);
 }
 
+/* Else clients that outnumber a group's sessions would end each other's for ever. */
+TEST(test_core_pauses_longer_while_each_new_session_ends_at_once)
+{
+    uint64_t call;
+    struct sent sent;
+    struct world *world = world_with_put(3, &call, &sent);
+    wire_time pause = 0;
+    for (uint64_t session = 10; session < 20; session++) {
+        wire_time refused = world->now;
+        world_reply(world, &sent, WIRE_STATUS_GONE);
+        sent_free(&sent);
+        world_until_send(world);
+        pause = world->now - refused;
+        world_give_session(world, 0, session);
+        sent = world_sent_kind(world, WIRE_CALL_WRITE, 0);
+    }
+    ck_assert_int_ge(pause, CLIENT_BACKOFF_MAX / 2);
+    sent_free(&sent);
+    world_free(world);
+}
+
 /* What puts a send in doubt. */
 enum doubt { DOUBT_TIMEOUT, DOUBT_LOST, DOUBT_IN_DOUBT, DOUBTS };
 
