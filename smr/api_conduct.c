@@ -30,11 +30,20 @@ void api_note_part(struct api *self, wire_time now, struct smr_out *out)
     tell(self, WIRE_MESSAGE_PART, out);
 }
 
+/* A held command can outlast a leadership, and with it the call that said what it is. */
+static bool may_be_part(struct api *self, uint64_t tag)
+{
+    const struct call *call = api_find_call(self, tag);
+    if (call != NULL)
+        return call->is_deal && !call->conducted && call->kind == WIRE_CALL_WRITE;
+    bool had_call = (uint32_t)tag < API_PLACES;
+    return had_call && self->conducts > 0 && (self->quest.used & WIRE_FEATURE_DEALS) != 0;
+}
+
 /* A part that had to wait is kept long after it came in, and its conductor may be gone by then. */
 void api_note_kept_part(struct api *self, wire_time now, uint64_t tag, struct smr_out *out)
 {
-    const struct call *call = api_find_call(self, tag);
-    if (call != NULL && call->is_deal && !call->conducted && call->kind == WIRE_CALL_WRITE)
+    if (may_be_part(self, tag))
         api_note_part(self, now, out);
 }
 

@@ -1020,6 +1020,8 @@ MUTANTS = [
     ("slow peers never given more time", "smr/fetch.c", "    self->left_silent = true;\n", "", "unit-smr"),
     ("only voter lends its lease", "smr/proposer/spread.c",
      "self->spreads && !electorate_is_alone(self);", "self->spreads;", "unit-smr"),
+    ("conductor never hears of a part that outlived its call", "smr/api_conduct.c",
+     "return had_call && ", "return false && ", "unit-smr"),
     ("damaged last entry that no other may replace", "smr/raft/acceptor.c",
      "(error == WIRE_DAMAGED && slot < self->highest)", "error == WIRE_DAMAGED", "unit-smr"),
     ("candidate that hides its own acceptor's vote", "smr/raft/proposer.c",

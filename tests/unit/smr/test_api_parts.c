@@ -1,0 +1,49 @@
+/* The API tells the conductor whenever this partition may have begun to keep a part of a deal. */
+#include "smr/api.h"
+#include "tests/unit/smr/counting_machine.h"
+#include "tests/unit/smr/fixture.h"
+#include "tests/unit/support/test.h"
+#include "wire/feature.h"
+
+static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+
+static void lead(bool leading, uint64_t round)
+{
+    stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
+                           .leadership = {.leading = leading, .ballot = BALLOT(round, 0)}));
+    stand_forget(stand);
+}
+
+/* A leader whose group uses those features orders a write. Returns the command's tag. */
+static uint64_t order_write(uint64_t features)
+{
+    struct smr_config config = stand_config(3);
+    config.conducts = 2;
+    stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = features}));
+    lead(true, 3);
+    stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = 5, .kind = WIRE_CALL_WRITE,
+                                  .session = 1024, .number = 1));
+    return stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+}
+
+static bool conductor_hears_of(uint64_t tag)
+{
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag}, .payload = text_buf("yes")));
+    return stand_count(stand, WIRE_MESSAGE_PART) > 0;
+}
+
+TEST_CASE("api_parts", "api_parts", .teardown = teardown_stand);
+
+TEST(test_conductor_hears_nothing_of_a_plain_write)
+{
+    ck_assert(!conductor_hears_of(order_write(WIRE_FEATURE_DEALS)));
+}
+
+TEST_LOOP(test_conductor_hears_of_a_command_that_outlived_its_call_once_deals_are_in_use, 0, 2)
+{
+    uint64_t tag = order_write(_i == 1 ? WIRE_FEATURE_DEALS : 0);
+    lead(false, 3);
+    lead(true, 4);
+    ck_assert_int_eq(conductor_hears_of(tag), _i);
+}
