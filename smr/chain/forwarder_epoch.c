@@ -43,8 +43,7 @@ bool chain_epoch_is_lost(const struct forwarder *self)
     for (int i = 0; i < self->view.count; i++) {
         const struct wire_chain_member *member = &self->view.members[i];
         bool whole = member->whole || (i == self->place && self->whole);
-        uint32_t disk = self->peers.known[member->replica].birth.generation;
-        if (whole && disk <= member->birth.generation)
+        if (whole && !forwarder_is_replaced(self, member))
             return false;
     }
     return self->view.count > 0;

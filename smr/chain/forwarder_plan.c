@@ -41,7 +41,10 @@ bool chain_plan_is_surplus(const struct forwarder *self)
 bool chain_plan_lets_go(const struct forwarder *self)
 {
     int staying = 0;
-    for (int i = 0; i < self->view.count; i++)
-        staying += self->view.members[i].replica < self->plan.wish && self->view.members[i].whole;
+    for (int i = 0; i < self->view.count; i++) {
+        const struct wire_chain_member *member = &self->view.members[i];
+        staying += member->replica < self->plan.wish && member->whole &&
+                   !forwarder_is_replaced(self, member);
+    }
     return chain_plan_is_surplus(self) && staying == self->plan.wish;
 }

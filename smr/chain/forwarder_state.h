@@ -131,6 +131,12 @@ static inline bool forwarder_is_head(const struct forwarder *self)
     return self->place == 0;
 }
 
+/* That member was started on another disk since it joined. */
+static inline bool forwarder_is_replaced(const struct forwarder *self, const struct wire_chain_member *member)
+{
+    return self->peers.known[member->replica].birth.generation > member->birth.generation;
+}
+
 /* It takes calls. */
 static inline bool forwarder_is_leading(const struct forwarder *self)
 {
