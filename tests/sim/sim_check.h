@@ -70,8 +70,8 @@ void sim_check_read(struct sim *sim, struct sim_node *node, uint64_t tag);
 void sim_check_let_go(struct sim *sim, struct sim_node *node, const struct smr_out *out,
                       size_t first);
 /* An applier has taken a message; its effects from `first` on are new. */
-void sim_check_shown(struct sim *sim, struct sim_node *node, const struct smr_out *out,
-                     size_t first);
+void sim_check_shown(struct sim *sim, struct sim_node *node, wire_slot applied_before,
+                     const struct smr_out *out, size_t first);
 /* A commit has returned: what was put is durable. */
 void sim_check_durable(struct sim *sim, struct sim_node *node);
 /* One that leads in the ballot a majority is bound to. */
