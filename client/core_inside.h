@@ -78,6 +78,7 @@ TAILQ_HEAD(request_queue, request);
 struct group {
     uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
     uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX */
+    bool has_founded_slots;    /* the table gives it those of its founding, so a scan need not name them */
     bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
     uint64_t share;            /* that scans and watches expect of it (wire/move.h) */
     wire_replica target;       /* whom to ask now */

@@ -10,7 +10,8 @@
  * pages that it has not merged, and goes on behind its last key by the new table.
  *
  * A scan that is to end early asks for no more than it needs. Servers of older versions do not understand that, and
- * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. */
+ * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. A question
+ * to a partition whose slots have moved still names them: its servers understand that. */
 #include "client/core_inside.h"
 
 #include <assert.h>
@@ -28,8 +29,9 @@ static void ask_page(struct client_core *core, struct call *call, uint32_t index
     } else if (part->refusals > 1 && span_equal(call->key, span_of("", 1))) {
         body.key = span_text("\1");
     }
-    if (part->refusals == 0) {
+    if (part->refusals == 0 || !core->servers[index]->has_founded_slots)
         body.share = core->servers[index]->share;
+    if (part->refusals == 0) {
         body.keys_only = call->keys_only;
         body.limit = call->limit != 0 && left < WIRE_SCAN_PAGE_COUNT ? left : 0;
     }

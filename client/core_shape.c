@@ -152,15 +152,17 @@ static void name_shares(struct client_core *core)
     const struct wire_shape *shape = &core->shape;
     bool is_as_founded =
         shape->orders == 0 || (core->server_groups == 1 && shape->founded_partitions == 1);
-    struct wire_slots slots;
+    struct wire_table founded;
+    struct wire_slots slots, founded_slots;
+    wire_table_found(&founded, shape->founded_partitions);
     for (uint32_t i = 0; i < core->server_groups; i++) {
         wire_table_slots(&shape->table, i, &slots);
+        wire_table_slots(&founded, i, &founded_slots);
+        core->servers[i]->has_founded_slots = wire_slots_equal(&slots, &founded_slots);
         core->servers[i]->is_empty = wire_slots_count(&slots) == 0;
         core->servers[i]->share = is_as_founded ? 0 : wire_slots_hash(&slots, shape->has_tags);
     }
     core->owner_reach = wire_table_reach(&shape->table);
-    struct wire_table founded;
-    wire_table_found(&founded, shape->founded_partitions);
     core->table_name =
         wire_table_equal(&founded, &shape->table)
             ? 0

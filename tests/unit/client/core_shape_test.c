@@ -60,18 +60,24 @@ static void give_shape(uint64_t orders, uint32_t partitions, uint8_t rf)
     wire_shape_free(&shape);
 }
 
-/* WRONG_GROUP for good, from a server of that partition. */
-static void refuse(const struct sent *send, uint32_t group)
+/* WRONG_GROUP from a server of that partition. */
+static void refuse_with(const struct sent *send, uint32_t group, struct span why)
 {
     struct wire_message reply = {.type = WIRE_MESSAGE_REPLY,
                                  .sender = {.cluster = WORLD_CLUSTER, .group = group},
                                  .reply = {.tag = send->message.request.tag,
                                            .status = WIRE_STATUS_WRONG_GROUP,
                                            .leader = WIRE_NO_REPLICA},
-                                 .payload = buf_copy(WIRE_MOVED)};
+                                 .payload = buf_copy(why)};
     client_core_receive(world->core, world->now, send->to, &reply, &world->out);
     wire_message_clear(&reply);
     world_carry_out(world);
+}
+
+/* For good. */
+static void refuse(const struct sent *send, uint32_t group)
+{
+    refuse_with(send, group, WIRE_MOVED);
 }
 
 /* A key of that half of the slots. */
@@ -167,6 +173,17 @@ TEST_LOOP(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers,
         doubt_shape();
     give_shape(1, 2, 3);
     finish_put(call, 0, 9, 1);
+}
+
+/* The session table repeats a refusal from before the move, which does not say that the key has moved. */
+TEST(test_shape_leaves_a_doubtful_write_unknown_if_its_old_partition_repeats_an_earlier_refusal)
+{
+    uint64_t call = put_in_doubt(1);
+    doubt_shape();
+    give_shape(1, 2, 3);
+    expect(WIRE_CALL_WRITE, 0);
+    refuse_with(&sent, 0, span_text(""));
+    world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_MOVED);
 }
 
 TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
@@ -297,6 +314,20 @@ TEST(test_shape_scan_goes_on_behind_its_last_key_after_a_move)
         ck_assert(wire_kv_page_next(&in, &key, &value) && span_equal(key, span_of(next, 1)));
     ck_assert(!wire_kv_page_next(&in, &key, &value));
     buf_unref(&done.result);
+}
+
+/* A plain question means the slots of the founding. A partition that has those again would answer it, and
+ * the scan would miss the keys that it gave away. */
+TEST(test_shape_scan_still_names_moved_slots_after_a_question_was_not_understood)
+{
+    world_call(world, WIRE_KV_SCAN, "a", "z");
+    give_shape(1, 2, 3);
+    expect_read(0);
+    give_page("b", false);
+    for (int refusals = 0; refusals < 2; refusals++) {
+        ck_assert_uint_eq(expect_read(1).share, share_of(1, 2));
+        world_reply(world, &sent, WIRE_STATUS_MALFORMED);
+    }
 }
 
 TEST(test_shape_scan_without_managers_takes_what_its_servers_own)
