@@ -5,7 +5,7 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
     ("any refusal ends a write's doubt", "client/core_route.c",
      "    if (has_moved)\n        request->in_doubt = false;", "    request->in_doubt = false;", CLIENT),
     ("refusal of a stranger ends a write's doubt", "client/core_reply.c",
-     "return is_meant && span_equal(", "return span_equal(", CLIENT),
+     "return is_meant(core, answer) && span_equal(", "return span_equal(", CLIENT),
     ("write in doubt follows the table", "client/core_shape.c",
      "return !request_maybe_proposed(request) || is_gone(core, request->group);", "return true;", CLIENT),
     ("write waits for a stopped partition for ever", "client/core_shape.c",
