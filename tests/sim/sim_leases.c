@@ -11,8 +11,7 @@ static bool has_sent(const struct smr_out *out, size_t first, enum wire_type typ
 {
     for (size_t i = first; i < out->count; i++) {
         const struct smr_effect *effect = &out->effects[i];
-        bool sends = effect->kind == SMR_SEND || effect->kind == SMR_SEND_DURABLE;
-        if (sends && effect->message.type == type)
+        if (smr_is_send(effect->kind) && effect->message.type == type)
             return true;
     }
     return false;
