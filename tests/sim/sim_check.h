@@ -69,8 +69,14 @@ void sim_check_read(struct sim *sim, struct sim_node *node, uint64_t tag);
 /* The API has been given the answer to a read that another leader allowed, and said this (out, from `first` on). */
 void sim_check_let_go(struct sim *sim, struct sim_node *node, const struct smr_out *out,
                       size_t first);
+/* How far an applier is. */
+struct sim_progress {
+    wire_slot applied;
+    uint64_t turns; /* of its machine (smr/machine.h) */
+};
+struct sim_progress sim_check_progress(const struct sim_node *node);
 /* An applier has taken a message; its effects from `first` on are new. */
-void sim_check_shown(struct sim *sim, struct sim_node *node, wire_slot applied_before,
+void sim_check_shown(struct sim *sim, struct sim_node *node, struct sim_progress before,
                      const struct smr_out *out, size_t first);
 /* A commit has returned: what was put is durable. */
 void sim_check_durable(struct sim *sim, struct sim_node *node);
