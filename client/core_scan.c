@@ -10,8 +10,8 @@
  * pages that it has not merged, and goes on behind its last key by the new table.
  *
  * A scan that is to end early asks for no more than it needs. Servers of older versions do not understand that, and
- * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. A question
- * to a partition whose slots have moved still names them: its servers understand that. */
+ * are asked for whole pages; the oldest have no keys with NUL bytes, and refuse a range that begins there. If a
+ * partition's slots have moved, the client always names them: only servers that understand this take part in moves. */
 #include "client/core_inside.h"
 
 #include <assert.h>
