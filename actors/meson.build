@@ -1,9 +1,15 @@
 actors_lib = static_library('actors', files(
-  'actor.c', 'actor_figures.c', 'actor_link.c', 'actor_reach.c', 'aside.c', 'base.c', 'base_read.c', 'base_room.c', 'base_write.c', 'clock.c', 'convert.c', 'crash.c',
-  'database.c', 'disk.c', 'door.c', 'door_client.c', 'frames.c', 'gauge.c', 'journal.c', 'line.c', 'link.c', 'lock.c', 'node.c', 'notify.c', 'places.c', 'ports.c', 'process.c', 'random.c',
-  'renew.c', 'replica.c', 'runtime.c', 'selector.c', 'slots.c', 'socket.c', 'store.c', 'store_change.c', 'store_open.c',
-  'store_queue.c', 'tables.c', 'thread.c',
-  'door_keys.c', 'node_keys.c', 'key_list.c', 'placard.c', 'warden.c',
+  'flags_file.c', 'node.c', 'node_keys.c', 'placard.c', 'ports.c', 'topology_file.c',
+  'net/door.c', 'net/door_client.c', 'net/door_keys.c', 'net/frames.c', 'net/gauge.c', 'net/key_list.c', 'net/line.c',
+  'net/link.c', 'net/places.c', 'net/socket.c', 'net/warden.c',
+  'os/clock.c', 'os/crash.c', 'os/disk.c', 'os/notify.c', 'os/process.c', 'os/random.c', 'os/selector.c',
+  'os/small_file.c', 'os/thread.c',
+  'runtime/actor.c', 'runtime/actor_figures.c', 'runtime/actor_link.c', 'runtime/actor_reach.c', 'runtime/replica.c',
+  'runtime/runtime.c',
+  'storage/aside.c', 'storage/base.c', 'storage/base_compact.c', 'storage/base_read.c', 'storage/base_room.c',
+  'storage/base_write.c', 'storage/compaction.c', 'storage/convert.c', 'storage/database.c', 'storage/journal.c',
+  'storage/lock.c', 'storage/renew.c', 'storage/slots.c', 'storage/store.c', 'storage/store_change.c',
+  'storage/store_compact.c', 'storage/store_open.c', 'storage/store_queue.c', 'storage/tables.c',
 ), include_directories: root_inc, dependencies: [smr_dep, czmq_dep, zmq_dep, lmdb_dep, threads_dep])
 actors_dep = declare_dependency(link_with: actors_lib, include_directories: root_inc,
   dependencies: [smr_dep, czmq_dep, zmq_dep, lmdb_dep, threads_dep])

@@ -6,13 +6,14 @@
 #ifndef MADKV_ACTORS_NODE_H
 #define MADKV_ACTORS_NODE_H
 
-#include "actors/base.h"
+#include "actors/storage/base.h"
 #include "actors/node_keys.h"
-#include "actors/replica.h"
-#include "actors/store.h"
+#include "actors/runtime/replica.h"
+#include "actors/storage/store.h"
+#include "actors/topology_file.h"
 #include "smr/config.h"
-#include "wire/address.h"
-#include "wire/flags.h"
+#include "wire/base/address.h"
+#include "wire/cli/flags.h"
 
 /* The exit statuses, for --help of both. */
 extern const char node_exit_statuses[];
@@ -51,8 +52,9 @@ struct node_flags {
 #define NODE_DIRECTORY_FLAG(flags) \
     {.name = "backer_path", \
      .argument = "PATH", \
-     .help = "directory of the data, or none: in memory", \
+     .help = "directory of the data, or none: in memory; it keeps the other flags for the next start", \
      .text = &(flags).backer_path, \
+     .is_unstored = true, \
      .required = true}
 #define NODE_TUNING_FLAGS(flags) \
     {.name = "threads", \
@@ -90,15 +92,16 @@ struct node_flags {
     NODE_KEYS_FLAG((flags).keys), \
     NODE_KEYS_OPTIONAL_FLAG((flags).keys), \
     {.name = "allow_admin", \
-     .help = "take orders from clients without a key: move the leader, make a checkpoint", \
+     .help = "let clients without a key move the leader and make a checkpoint", \
      .on = &(flags).allow_admin}
 #define NODE_LOSS_FLAG(flags) \
     {.name = "accept_data_loss", \
      .help = "start even if a replica alone in its group lost its data, or one that lost its disk cannot " \
              "reach its own listed address", \
+     .is_unstored = true, \
      .on = &(flags).accept_data_loss}
 
-/* Makes a role that speaks with other groups: a courier (server/courier.h), or a conductor. */
+/* Makes a role that speaks with other groups: a courier (server/coordinator/courier.h), or a conductor. */
 typedef struct smr_role node_caller_fn(const struct smr_config *config,
                                        const char *const *managers, size_t manager_count);
 /* Makes the connections of that conductor. */
@@ -126,12 +129,13 @@ struct node {
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */
     struct smr_overseer overseer;                      /* see smr/config.h */
-    struct door_gate gate;                             /* see actors/door.h */
+    struct door_gate gate;                             /* see actors/net/door.h */
     node_caller_fn *courier;                           /* NULL: it has none */
     node_caller_fn *conductor;                         /* likewise; of a server with managers */
     node_outlet_fn *outlet;                            /* of a conductor */
     const char *managers[WIRE_REPLICA_COUNT_MAX];      /* addresses that one speaks with */
     size_t manager_count;                              /* how many */
+    bool starts_over;                                  /* they say that its directory is of an earlier incarnation */
     bool is_unmanaged;                                 /* they did not answer before it served */
     char listed[WIRE_ADDRESS_TEXT_MAX];                /* where the managers send its clients; empty: not told */
     /* Called when its directory is open and nothing in it has changed: ends the process if the flags are wrong. NULL: only
@@ -140,13 +144,14 @@ struct node {
     struct node_keys keys;                             /* zero: it has none */
     struct store *store;                               /* once open */
     struct base *base;                                 /* likewise; NULL in memory */
+    struct topology_file *topology_file;               /* while it serves; NULL in memory */
     bool compares_soon; /* a page of the state may be an older one: compare all pairs with their totals at once */
 };
 
 /* Checks the flags against each other and fills the node in; usage errors end the process. group is
  * the caller's to check. Says everything from here on in the node's name. */
 void node_init(struct node *self, const struct wire_program *program, uint32_t group,
-               const struct node_flags *flags);
+               struct node_flags *flags);
 
 /* What --protocol says. */
 enum wire_protocol node_take_protocol(const struct wire_program *program, const char *given);
@@ -157,11 +162,14 @@ enum wire_protocol node_take_protocol(const struct wire_program *program, const 
  * instead, unless it was told to accept that. */
 void node_open(struct node *self, const struct wire_identity *known, const char *topology);
 
+/* Empties the open directory, whose base is not open. It has no birth and no cluster afterwards. */
+void node_wipe(struct node *self);
+
 /* Ends the process if it cannot listen on its addresses. */
 void node_check_ports(const struct node *self);
 
 /* Opens the state's base in the open directory; NULL: memory only. Good until node_serve returns. A damaged
- * one is set aside, now or when that is found, unless this replica is alone in its group: actors/base.h. */
+ * one is set aside, now or when that is found, unless this replica is alone in its group: actors/storage/base.h. */
 const struct smr_base *node_base(struct node *self);
 
 /* Whose directory it is. */
@@ -181,8 +189,13 @@ bool node_is_admitted(struct node *self);
 /* Makes it so, durably. */
 void node_admit(struct node *self);
 
-/* Serves until told to end, then closes everything. cluster: what message heads carry. opening: see
- * smr/config.h. Takes over the machine. Returns the exit status. */
+/* The topology in its directory, which may be empty; wire_topology_free it. Warns if it cannot be read. */
+void node_read_topology(const struct node *self, struct wire_topology *topology);
+/* Has it stored there soon. Any thread, within node_serve. */
+void node_put_topology(struct node *self, const struct wire_topology *topology);
+
+/* Stores the flags in its directory. Serves until told to end, then closes everything.
+ * cluster: what message heads carry. opening: see smr/config.h. Takes over the machine. Returns the exit status. */
 int node_serve(struct node *self, uint64_t cluster, struct smr_machine machine,
                struct span opening);
 

@@ -4,12 +4,23 @@
 #include <errno.h>
 #include <stdio.h>
 #include <strings.h>
+#include <unistd.h>
 
-#include "wire/key_files.h"
-#include "wire/say.h"
+#include "wire/auth/key_files.h"
+#include "wire/cli/say.h"
+
+/* Does not resolve symbolic links, since their targets may change. */
+static const char *absolute_path(const char *path)
+{
+    static char absolute[PATH_MAX];
+    char here[PATH_MAX];
+    bool is_made = path[0] != '/' && getcwd(here, sizeof here) != NULL &&
+                   snprintf(absolute, sizeof absolute, "%s/%s", here, path) < (int)sizeof absolute;
+    return is_made ? absolute : path;
+}
 
 void node_keys_load(struct node_keys *self, const struct wire_program *program,
-                    const struct node_keys_flags *flags)
+                    struct node_keys_flags *flags)
 {
     char path[PATH_MAX], problem[WIRE_KEYS_PROBLEM_BYTES];
     if (flags->directory == NULL && flags->is_optional)
@@ -25,6 +36,7 @@ void node_keys_load(struct node_keys *self, const struct wire_program *program,
         wire_say_die(WIRE_EXIT_USAGE, "--keys: %s", problem);
     self->own->is_optional = flags->is_optional;
     wire_keys_set_default(self->own);
+    flags->directory = absolute_path(flags->directory);
 }
 
 void node_keys_start(struct node_keys *self, void *context)

@@ -3,8 +3,8 @@
 #ifndef MADKV_ACTORS_NODE_KEYS_H
 #define MADKV_ACTORS_NODE_KEYS_H
 
-#include "actors/warden.h"
-#include "wire/flags.h"
+#include "actors/net/warden.h"
+#include "wire/cli/flags.h"
 
 struct node_keys_flags {
     const char *directory; /* --keys; NULL: none */
@@ -33,12 +33,13 @@ struct node_keys {
 };
 
 /* Reads the files, and makes the cluster's key that of every connection of this process. systemd's
- * credential cluster.key takes the place of the one in the directory. */
+ * credential cluster.key takes the place of the one in the directory. Makes flags->directory
+ * absolute, since the next start may have another working directory. */
 void node_keys_load(struct node_keys *self, const struct wire_program *program,
-                    const struct node_keys_flags *flags);
+                    struct node_keys_flags *flags);
 /* Before the node listens. */
 void node_keys_start(struct node_keys *self, void *context);
-/* Warns if strangers can come in at one of these addresses; `peers` may be NULL. */
+/* Warns if clients without a key can reach one of these addresses; `peers` may be NULL. */
 void node_keys_warn(const struct node_keys *self, const char *clients, const char *peers);
 /* After the context is terminated. */
 void node_keys_end(struct node_keys *self);

@@ -7,19 +7,19 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/clock.h"
+#include "actors/os/clock.h"
 #include "actors/ports.h"
-#include "actors/thread.h"
-#include "wire/say.h"
+#include "actors/os/thread.h"
+#include "wire/cli/say.h"
 
-#define SPEAKS (100 * WIRE_MS)    /* a manager says the word so soon after it has connected */
-#define LOOK (10 * WIRE_MS)       /* whether the placard was lowered */
+#define SPEAKS (100 * WIRE_MS)    /* timeout for a manager's word, after it has connected */
+#define LOOK (10 * WIRE_MS)       /* between two checks of is_lowered */
 #define OVERDUE (5 * WIRE_SECOND) /* managers that can reach it have found it by then */
 
 struct placard {
     int listener;           /* at the clients' port */
     uint64_t word;          /* of the disk */
-    const char *overdue;    /* the line; NULL: it was said */
+    const char *overdue;    /* the warning; NULL: it was logged */
     atomic_bool is_lowered; /* the thread is to end */
     pthread_t thread;       /* answers */
 };

@@ -1,5 +1,6 @@
-/* The placard: how a server that does not serve yet shows its new disk at its clients' port. Without
- * keys the managers look for it there before they register that disk (manager/claim.h).
+/* The *placard* answers a challenge: with it, a server that does not serve yet proves at its client
+ * port that it has a new disk. Without keys the managers ask for that proof before they register
+ * that disk (manager/registration.h).
  *
  *     manager   the word of the disk, 8 bytes
  *     server    the word with every bit flipped, if it is the word of its own disk
@@ -10,18 +11,19 @@
 #ifndef MADKV_ACTORS_PLACARD_H
 #define MADKV_ACTORS_PLACARD_H
 
-#include "wire/types.h"
+#include "wire/base/types.h"
 
 struct placard;
 
 enum placard_sight {
     PLACARD_SHOWN,  /* a placard of that disk */
-    PLACARD_OTHER,  /* a process that says something else or nothing, such as a running node */
+    PLACARD_OTHER,  /* another answer or silence, as from a running node */
     PLACARD_VACANT, /* no connection, or one that ends without a byte, as a forwarded port's does */
 };
 
-/* Listens on host:port and shows the disk. `overdue`, which must outlive the placard, is said once
- * if it stays up for seconds. NULL: the port is taken, or the system gives no thread. */
+/* Listens on host:port and answers for the disk. Logs `overdue`, which must outlive the placard,
+ * once if it stays up for seconds. Returns NULL if the port is taken, or the system gives no
+ * thread. */
 struct placard *placard_raise(const char *listens, struct wire_birth birth, const char *overdue);
 /* Frees the port. *placard becomes NULL; NULL is ignored. */
 void placard_lower(struct placard **placard);

@@ -6,12 +6,12 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/clock.h"
-#include "actors/random.h"
-#include "wire/dial.h"
+#include "actors/os/clock.h"
+#include "actors/os/random.h"
+#include "wire/net/dial.h"
 
-enum { LOOK_MS = 20 };         /* whether the number of a host has become known */
-#define SPEAKS (100 * WIRE_MS) /* a connection that brings the word does so within this */
+enum { LOOK_MS = 20 };         /* between two tries while a host name is being resolved */
+#define SPEAKS (100 * WIRE_MS) /* timeout for the word, after a connection was accepted */
 
 static void close_all(const int *files, size_t count)
 {
@@ -57,9 +57,9 @@ int ports_connect(const char *address, wire_time end)
     return file;
 }
 
-/* Whether the connection arrives at the listener, by a word that is sent through it. Clients and
- * peers may come in beside it, and try again. Another process must not get the word, which is no
- * greeting: so it is sent once somebody has come in here. */
+/* Returns true if a random word sent through the connection arrives at the listener. Clients and
+ * peers that connect meanwhile are closed, and retry. The word is sent only once the listener has
+ * accepted a connection, because another process would take it for a bad greeting. */
 static bool arrives(int connection, int listener, wire_time end)
 {
     const uint64_t word = random_u64();

@@ -1,5 +1,5 @@
-/* MadKV's client library: put, swap, get, delete, scan, check and watch on a replicated, partitioned key-value
- * store.
+/* MadKV's client library: put, swap, get, delete, scan, check, watch and lock on a replicated, partitioned
+ * key-value store.
  *
  * Calls block until they have an answer, however many replicas die meanwhile, unless a time-out
  * was asked for; madkv_start begins many at once. Put, swap, get and delete are linearizable per
@@ -39,7 +39,7 @@ extern "C" {
 
 /* The version that a program is compiled against; the one that it runs with, madkv_version says. */
 #define MADKV_VERSION_MAJOR 0
-#define MADKV_VERSION_MINOR 1
+#define MADKV_VERSION_MINOR 2
 #define MADKV_VERSION_PATCH 0
 
 struct madkv; /* a client of one cluster */
@@ -54,14 +54,14 @@ enum madkv_outcome {
                     * madkv_close makes sense now */
     MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
                     * MADKV_WATCHES_MAX are open */
-    MADKV_LATE,    /* of madkv_wait: no call has ended in that time */
+    MADKV_LATE,    /* of madkv_wait: no call has ended in that time. Of madkv_lock_acquire: the lock stayed taken */
     MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch is open */
 };
 
 /* Zero is the default of each. Without any addresses those of the managers are taken from MADKV_MANAGER_ADDRS in the
  * environment. */
 struct madkv_options {
-    const char *manager_addrs; /* host:port, comma-separated, in the order of the replicas */
+    const char *manager_addrs; /* host:port, comma-separated; any living manager will do */
     const char *server_addrs;  /* instead: the replicas of a service that has no managers */
     int64_t timeout_ms;        /* a call gives up after it; 0: never */
     void (*notice)(void *argument, const char *line); /* NULL, or told when the service cannot be
@@ -93,6 +93,11 @@ enum madkv_outcome madkv_open(const struct madkv_options *options, struct madkv 
  * there is one; its text about a bad file is good until the thread's next madkv_open. Calls fail while a majority of a
  * group refuses the key. */
 enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file);
+/* Another client of the model's cluster, with the model's key: it reads no file and no variable of the environment.
+ * options: NULL for those of the model; their addresses are ignored. Any thread may call it while another one makes calls
+ * on the model, and so may a child after a fork. MADKV_OK: *kv is the caller's, to be closed. MADKV_INVALID: *kv is NULL,
+ * because the model is NULL or the time-out is out of range. */
+enum madkv_outcome madkv_clone(const struct madkv *model, const struct madkv_options *options, struct madkv **kv);
 /* Never waits for the service. *kv becomes NULL; NULL is ignored. */
 void madkv_close(struct madkv **kv);
 
@@ -107,6 +112,9 @@ enum madkv_outcome madkv_get(struct madkv *kv, const void *key, size_t key_size,
                              struct madkv_bytes *value);
 /* Removes a key. *found (may be NULL): there was a value. */
 enum madkv_outcome madkv_delete(struct madkv *kv, const void *key, size_t key_size, bool *found);
+/* Removes all keys that begin with the prefix, of 1 to 511 bytes, one by one: a key that is written meanwhile may stay.
+ * *count: how many are known to be removed, also after a failure. MADKV_UNKNOWN: some keys may be left; call it again. */
+enum madkv_outcome madkv_delete_prefix(struct madkv *kv, const void *prefix, size_t prefix_size, uint64_t *count);
 /* The pairs with from <= key <= to in byte order; take them with madkv_next. Each pair, and the
  * absence of each other key, is linearizable on its own; the whole is no snapshot. */
 enum madkv_outcome madkv_scan(struct madkv *kv, const void *from, size_t from_size, const void *to,
@@ -147,7 +155,7 @@ enum madkv_outcome madkv_scan_with(struct madkv *kv, const struct madkv_range *r
 /* Whether the last scan ended early, for its limit or its page, with pairs left behind its last one. */
 bool madkv_more(const struct madkv *kv);
 
-/* --- one command on several keys ---------------------------------------------------------------
+/* --- one-shot transactions ---------------------------------------------------------------------
  *
  * madkv_check does all of its effects at once if all of its guards hold, and else none. That is compare-and-set,
  * a counter, a lock, a queue: see the examples. Up to MADKV_CHECK_MAX guards and as many effects, whose
@@ -156,8 +164,8 @@ bool madkv_more(const struct madkv *kv);
  *
  * Each pair has a version, which is higher whenever the pair is written, also after it was removed; so it tells
  * whether anybody else changed it, and serves as a fencing token. Pairs that were written before the partition
- * used versions have version 0. A new partition uses them as soon as all of its replicas have been up, one that an
- * older version of the service served from the first madkv_check on, which needs all of them up.
+ * used versions have version 0. A new partition uses them from the beginning. One that an older version of the
+ * service served does so once all its replicas are upgraded.
  *
  *     struct madkv_guard same = {.kind = MADKV_HAS_VERSION, .key = "k", .key_size = 1, .version = seen};
  *     struct madkv_effect put = {.kind = MADKV_DO_PUT, .key = "k", .key_size = 1, .value = "2", .value_size = 1};
@@ -188,11 +196,11 @@ enum madkv_effect_kind {
     MADKV_DO_PUT,    /* set it */
     MADKV_DO_DELETE, /* remove the key */
     MADKV_DO_ADD,    /* add to the whole number that the value is, in decimal; no key counts as 0 */
-    MADKV_DO_LIVE,   /* set how long a key that is there lives, and leave its value */
+    MADKV_DO_LIVE,   /* set the TTL of a key that is there, and leave its value */
 };
 
-/* How long a pair lives. Time-outs are counted by the service, never too early; while a partition has no leader
- * they stand still. */
+/* A pair's TTL. The service counts it down, never too fast, and pauses while the partition has no
+ * leader. */
 #define MADKV_EVER 0          /* until it is removed */
 #define MADKV_KEEP UINT64_MAX /* as long as the pair before it would have */
 
@@ -239,6 +247,54 @@ bool madkv_next_item(struct madkv *kv, struct madkv_item *item);
 /* madkv_get, with all that is known of the pair. Unlike madkv_check it does not begin the use of versions, which are
  * 0 until then, and works with every version of the service. */
 enum madkv_outcome madkv_get_item(struct madkv *kv, const void *key, size_t key_size, struct madkv_item *item);
+
+/* --- locks ------------------------------------------------------------------------------------
+ *
+ * A lock is a key with a TTL, which its holder renews. If the holder dies, the lock is free after the TTL. A holder that was
+ * only stopped may wake up after the next one began. So a holder adds madkv_lock_guard to its checks, and passes
+ * madkv_lock_token to other systems, which refuse tokens lower than the highest that they have seen.
+ *
+ * A lock uses its handle: it belongs to the same thread, and is released before madkv_close. After a fork it stays the
+ * parent's; the child sees it as lost.
+ *
+ *     struct madkv_locking what = {.key = "nightly", .key_size = 7};
+ *     struct madkv_lock *lock;
+ *     int64_t next_ms;
+ *     if (madkv_lock_acquire(kv, &what, &lock) != MADKV_OK)
+ *         errx(1, "%s", madkv_problem(kv));
+ *     while (has_work() && madkv_lock_renew(lock, &next_ms))
+ *         work_for_at_most(next_ms, madkv_lock_token(lock));
+ *     if (!madkv_lock_release(&lock))
+ *         errx(1, "the lock was lost");
+ */
+#define MADKV_LOCK_TTL_MS 10000   /* the default */
+#define MADKV_LOCK_TTL_MS_MIN 100 /* a shorter one leaves no time to renew */
+
+struct madkv_lock; /* a lock that was acquired */
+
+/* Zero is the default of each but the key. */
+struct madkv_locking {
+    const void *key; /* the lock's name */
+    size_t key_size; /* its bytes */
+    uint64_t ttl_ms; /* the lock is free so long after its last renewal; 0: MADKV_LOCK_TTL_MS, as a lock always expires */
+    bool has_limit;  /* false: wait for other holders for ever */
+    int64_t wait_ms; /* with has_limit: wait so long; 0: try once. A service that does not answer may add one TTL */
+};
+
+/* Takes the lock; while another holder has it, waits by watching its key. Waiters get it in any order. MADKV_OK: *lock is the
+ * caller's, to be released. Else *lock is NULL; MADKV_LATE: another holder kept it for wait_ms. After a failed call the key
+ * may be there without a holder until its TTL ends. */
+enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what, struct madkv_lock **lock);
+/* Renews the lock if that is due, and else returns at once. True: it is held; call again within *next_ms. False: it is lost
+ * for good, because its key was changed or was not renewed in time. Never waits past the moment when the lock is lost. */
+bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms);
+/* The fencing token: higher than that of each earlier holder of this lock. */
+uint64_t madkv_lock_token(const struct madkv_lock *lock);
+/* A guard for madkv_check that holds only while no later holder can have the lock. It points into the lock. */
+struct madkv_guard madkv_lock_guard(const struct madkv_lock *lock);
+/* Frees the lock for the next holder; *lock becomes NULL. True: it was held until now. If the service does not answer within
+ * the TTL or a second, the key is left to expire. */
+bool madkv_lock_release(struct madkv_lock **lock);
 
 /* --- many calls in flight ---------------------------------------------------------------------
  *
@@ -342,9 +398,9 @@ struct madkv_watching {
 
 enum madkv_event_kind {
     MADKV_EVENT_PAIR,    /* this pair is there. Changes of keys that were listed may come between */
-    MADKV_EVENT_PUT,     /* a command wrote it, or gave it another life */
+    MADKV_EVENT_PUT,     /* a command wrote it, or gave it another TTL */
     MADKV_EVENT_REMOVED, /* a command removed it */
-    MADKV_EVENT_EXPIRED, /* its life ended; reads may miss it up to a second sooner */
+    MADKV_EVENT_EXPIRED, /* its TTL ended; reads may miss it up to a second sooner */
     MADKV_EVENT_CURRENT, /* the list is complete, and all changes were told that any client had been answered for before the
                           * watch began, before its last RESET, or before madkv_sync */
     MADKV_EVENT_RESET,   /* changes were missed: forget all pairs. A new list and CURRENT follow */
@@ -370,7 +426,7 @@ void madkv_unwatch(struct madkv *kv, uint64_t watch);
 bool madkv_next_event(struct madkv *kv, struct madkv_event *event);
 /* Asks for one more MADKV_EVENT_CURRENT, and returns at once. MADKV_INVALID: there is no such watch. */
 enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch);
-/* The place just behind the last event that was taken: a string of hex digits, good until the next madkv_place. A program
+/* The resume token just after the last event that was taken: a string of hex digits, good until the next madkv_place. A program
  * that stores it together with what it made of the events does nothing twice after a restart. NULL: there is no such watch. */
 const char *madkv_place(struct madkv *kv, uint64_t watch);
 

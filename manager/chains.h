@@ -14,8 +14,8 @@
 #ifndef MADKV_MANAGER_CHAINS_H
 #define MADKV_MANAGER_CHAINS_H
 
-#include "wire/chain.h"
-#include "wire/map.h"
+#include "wire/cluster/chain.h"
+#include "wire/cluster/map.h"
 
 struct chains {
     uint64_t term;             /* newest taken; 0: none */

@@ -53,7 +53,8 @@ struct wire_plan_answer electorates_run(struct shape *shape,
     struct wire_plan_answer answer = {.partition = call->partition};
     if (call->cluster != map->cluster || call->partition >= wire_map_partition_count(map))
         return answer;
-    if (map->protocol != WIRE_PROTOCOL_CHAIN)
+    if (map->protocol != WIRE_PROTOCOL_CHAIN &&
+        call->incarnation == shape->all.lifecycles[call->partition].incarnation)
         take_step(shape, call);
     answer.cluster = map->cluster;
     answer.plan = shape_plan(shape, call->partition);
@@ -62,7 +63,7 @@ struct wire_plan_answer electorates_run(struct shape *shape,
 
 /* --- chains ----------------------------------------------------------------------------------- */
 
-static bool has_just(const struct wire_chain *chain, uint8_t seats)
+bool electorates_chain_has(const struct wire_chain *chain, uint8_t seats)
 {
     int whole = 0;
     for (int i = 0; i < chain->count; i++)
@@ -80,7 +81,7 @@ static void follow_chain(struct shape *shape, uint32_t partition, const struct w
             .number = plan.electorate.number + 1,
             .voters = plan.wish,
             .before = plan.wish < seats ? seats : wire_electorate_keepers(&plan.electorate)};
-    if (has_just(chain, plan.wish))
+    if (electorates_chain_has(chain, plan.wish))
         electorate->before = 0;
 }
 
@@ -92,8 +93,8 @@ void electorates_follow_chains(struct shape *shape, const struct chains *chains)
 
 /* --- new disks -------------------------------------------------------------------------------- */
 
-/* Amid a change a new disk could not know which seats to ask. And seats that follow the only voter
- * would go on with the history that it has lost. */
+/* Refuses during a reconfiguration, when a new disk could not know which seats to ask. Also refuses
+ * the only voter while other seats follow it: they would continue the history that it has lost. */
 bool electorates_spare(const struct shape *shape, uint32_t partition, wire_replica replica)
 {
     struct wire_plan plan = shape_plan(shape, partition);

@@ -3,60 +3,61 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "actors/clock.h"
-#include "actors/socket.h"
-#include "actors/thread.h"
-#include "client/ask.h"
-#include "manager/claim.h"
-#include "wire/say.h"
+#include "actors/os/clock.h"
+#include "actors/net/socket.h"
+#include "actors/os/thread.h"
+#include "client/net/ask.h"
+#include "manager/registration.h"
+#include "wire/cli/say.h"
 
 enum {
-    CLAIMS_MAX = 64, /* remembered; while so many wait for a look, others have to come again */
-    MAP_MS = 500,    /* for this manager to tell the map, which it does only if it leads */
+    REGISTRATIONS_MAX = 64, /* remembered; while all wait for a check, others must retry */
+    MAP_MS = 500,           /* timeout for this manager's map, which only a leader gives */
 };
 #define PASSES (3 * WIRE_SECOND) /* callers repeat a call several times within this */
 
-struct claim {
-    struct buf *body;             /* of the call; NULL: the place was never used */
-    char from[WIRE_NUMBER_BYTES]; /* where it came from */
-    bool waits;                   /* for a look; then only the lookout's thread changes the claim */
-    wire_time passes_until;       /* after a look that found it true */
+struct registration {
+    struct buf *body;             /* of the call; NULL: the entry was never used */
+    char from[WIRE_NUMBER_BYTES]; /* the caller's IP address */
+    bool waits;             /* for its check; meanwhile only the lookout's thread changes it */
+    wire_time passes_until; /* set by a successful check */
 };
 
 struct lookout {
-    const char *own;                 /* this manager's address */
-    pthread_t thread;                /* looks */
-    struct wire_say_gate lines;      /* about false claims; that thread's */
-    pthread_mutex_t lock;            /* of all below */
-    pthread_cond_t changed;          /* a claim waits, or the thread is to end */
-    bool ends;                       /* the thread is to */
-    struct claim claims[CLAIMS_MAX]; /* in no order */
+    const char *own;            /* this manager's address */
+    pthread_t thread;           /* runs the checks */
+    struct wire_say_gate lines; /* rate limit of that thread's log lines */
+    pthread_mutex_t lock;       /* guards all fields below */
+    pthread_cond_t changed;     /* a registration waits, or the thread must end */
+    bool ends;                  /* the thread must end */
+    struct registration entries[REGISTRATIONS_MAX]; /* in no order */
 };
 
 /* --- the thread ------------------------------------------------------------------------------- */
 
-static bool look(struct lookout *self, const struct claim *claim)
+static bool look(struct lookout *self, const struct registration *entry)
 {
-    char line[CLAIM_LINE_BYTES];
+    char line[REGISTRATION_LINE_BYTES];
     enum wire_map_verdict verdict;
     struct wire_shape shape;
     if (client_read_shape(&self->own, 1, false, MAP_MS, &verdict, &shape) != WIRE_OK)
         return false;
-    bool holds =
-        verdict == WIRE_MAP_OK && claim_holds(&shape.map, buf_span(claim->body), claim->from, line);
+    bool holds = verdict == WIRE_MAP_OK &&
+                 registration_is_proven(&shape.map, buf_span(entry->body), entry->from, line);
     if (verdict == WIRE_MAP_OK && !holds)
         wire_say_gated(&self->lines, clock_now(), "%s", line);
     wire_shape_free(&shape);
     return holds;
 }
 
-/* In turns, so that a false claim that is repeated keeps no other one waiting. NULL: none waits. */
-static struct claim *next_waiting(struct lookout *self, size_t *turn)
+/* Returns the next waiting registration, or NULL. Goes round robin, so that a false one that is
+ * repeated starves no other. */
+static struct registration *next_waiting(struct lookout *self, size_t *turn)
 {
-    for (size_t i = 0; i < CLAIMS_MAX; i++) {
-        *turn = (*turn + 1) % CLAIMS_MAX;
-        if (self->claims[*turn].waits)
-            return &self->claims[*turn];
+    for (size_t i = 0; i < REGISTRATIONS_MAX; i++) {
+        *turn = (*turn + 1) % REGISTRATIONS_MAX;
+        if (self->entries[*turn].waits)
+            return &self->entries[*turn];
     }
     return NULL;
 }
@@ -67,16 +68,16 @@ static void *run(void *lookout)
     size_t turn = 0;
     pthread_mutex_lock(&self->lock);
     while (!self->ends) {
-        struct claim *claim = next_waiting(self, &turn);
-        if (claim == NULL) {
+        struct registration *entry = next_waiting(self, &turn);
+        if (entry == NULL) {
             pthread_cond_wait(&self->changed, &self->lock);
             continue;
         }
         pthread_mutex_unlock(&self->lock);
-        bool holds = look(self, claim);
+        bool holds = look(self, entry);
         pthread_mutex_lock(&self->lock);
-        claim->waits = false;
-        claim->passes_until = holds ? clock_now() + PASSES : 0;
+        entry->waits = false;
+        entry->passes_until = holds ? clock_now() + PASSES : 0;
     }
     pthread_mutex_unlock(&self->lock);
     return NULL;
@@ -84,17 +85,19 @@ static void *run(void *lookout)
 
 /* --- the gate --------------------------------------------------------------------------------- */
 
-/* Finds the claim, or gives it the place of one that is over. NULL: there is none. */
-static struct claim *place_of(struct lookout *self, struct span body, const char *from,
-                              wire_time now)
+/* Finds the registration's entry, or reuses an expired one for it. Returns NULL if all entries are
+ * in use. */
+static struct registration *place_of(struct lookout *self, struct span body, const char *from,
+                                     wire_time now)
 {
-    struct claim *spare = NULL;
-    for (struct claim *claim = self->claims; claim < self->claims + CLAIMS_MAX; claim++) {
-        if (claim->body != NULL && span_equal(buf_span(claim->body), body) &&
-            strcmp(claim->from, from) == 0)
-            return claim;
-        if (spare == NULL && !claim->waits && claim->passes_until <= now)
-            spare = claim;
+    struct registration *spare = NULL;
+    for (struct registration *entry = self->entries; entry < self->entries + REGISTRATIONS_MAX;
+         entry++) {
+        if (entry->body != NULL && span_equal(buf_span(entry->body), body) &&
+            strcmp(entry->from, from) == 0)
+            return entry;
+        if (spare == NULL && !entry->waits && entry->passes_until <= now)
+            spare = entry;
     }
     if (spare != NULL) {
         buf_unref(&spare->body);
@@ -109,22 +112,22 @@ static bool holds_back(void *lookout, const struct wire_message *message, int co
     struct lookout *self = lookout;
     char from[WIRE_NUMBER_BYTES] = "";
     if (message->type != WIRE_MESSAGE_REQUEST || message->client.right != WIRE_RIGHT_KEYLESS ||
-        !claim_is_one(buf_span(message->payload)))
+        !registration_needs_proof(buf_span(message->payload)))
         return false;
     const wire_time now = clock_now();
     socket_far_number(connection, from);
     pthread_mutex_lock(&self->lock);
-    struct claim *claim = place_of(self, buf_span(message->payload), from, now);
-    bool passes = claim != NULL && now < claim->passes_until;
-    if (claim != NULL && !passes && !claim->waits) {
-        claim->waits = true;
+    struct registration *entry = place_of(self, buf_span(message->payload), from, now);
+    bool passes = entry != NULL && now < entry->passes_until;
+    if (entry != NULL && !passes && !entry->waits) {
+        entry->waits = true;
         pthread_cond_signal(&self->changed);
     }
     pthread_mutex_unlock(&self->lock);
     return !passes;
 }
 
-/* Waits for a look that is under way. */
+/* Waits for a check that is under way. */
 static void destroy(void *lookout)
 {
     struct lookout *self = lookout;
@@ -133,8 +136,8 @@ static void destroy(void *lookout)
     pthread_cond_signal(&self->changed);
     pthread_mutex_unlock(&self->lock);
     pthread_join(self->thread, NULL);
-    for (size_t i = 0; i < CLAIMS_MAX; i++)
-        buf_unref(&self->claims[i].body);
+    for (size_t i = 0; i < REGISTRATIONS_MAX; i++)
+        buf_unref(&self->entries[i].body);
     pthread_cond_destroy(&self->changed);
     pthread_mutex_destroy(&self->lock);
     free(self);

@@ -1,14 +1,15 @@
-/* The lookout: the gate at a manager's door for claims (manager/claim.h) that come without a key.
+/* The lookout: a manager's admission check for registrations (manager/registration.h) that come
+ * without a key.
  *
- * A look at a server takes time, so the lookout's own thread does it. Meanwhile the API answers BUSY,
- * and callers of all versions repeat their call. A claim that held passes for a few seconds; another
- * one is looked at again when it is repeated.
+ * Checking a server takes time, so the lookout has its own thread. Meanwhile the API answers BUSY,
+ * and callers of all versions repeat their call. A proven registration passes for a few seconds;
+ * any other is checked again when it is repeated.
  *
  * Thread: `main`; the gate: the API's. */
 #ifndef MADKV_MANAGER_LOOKOUT_H
 #define MADKV_MANAGER_LOOKOUT_H
 
-#include "actors/door.h"
+#include "actors/net/door.h"
 
 /* own: where this manager's clients connect; the lookout reads the map there. It must outlive the
  * lookout. Ends the process if the system gives no thread. */

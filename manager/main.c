@@ -2,19 +2,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "actors/crash.h"
-#include "actors/link.h"
+#include "actors/os/crash.h"
+#include "actors/flags_file.h"
+#include "actors/net/link.h"
 #include "actors/node.h"
-#include "actors/places.h"
-#include "actors/process.h"
-#include "actors/random.h"
-#include "client/ask.h"
+#include "actors/net/places.h"
+#include "actors/os/process.h"
+#include "actors/os/random.h"
+#include "client/net/ask.h"
 #include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
-#include "wire/hash.h"
-#include "wire/map.h"
-#include "wire/say.h"
+#include "manager/stored.h"
+#include "wire/cluster/map.h"
+#include "wire/cli/say.h"
 
 enum { ANSWER_MS = 500 }; /* for another manager */
 
@@ -66,7 +67,7 @@ static const struct wire_flag flags[] = {
      .required = true},
     {.name = "server_addrs",
      .argument = "ADDRESS,...",
-     .help = "all servers' api addresses, by partition, then replica",
+     .help = "all servers' api addresses, by partition, then replica: as at the first start, or as they are now",
      .text = &settings.server_addrs,
      .required = true},
     NODE_DIRECTORY_FLAG(settings.node),
@@ -76,15 +77,17 @@ static const struct wire_flag flags[] = {
      .text = &settings.protocol},
     {.name = "key_tags",
      .argument = "on|off",
-     .help = "found a cluster in which keys with the same {tag} share a partition",
+     .help = "bootstrap a cluster in which keys with the same {tag} share a partition",
      .text = &settings.key_tags},
     NODE_TUNING_FLAGS(settings.node),
     NODE_OPERATOR_FLAGS(settings.node),
     {.name = "trust_new_disks",
-     .help = "without keys, register a server's new disk without finding it at its address",
+     .help = "without credentials, register a server's new disk without finding it at its address",
      .on = &settings.trust_new_disks},
     NODE_LOSS_FLAG(settings.node),
 };
+
+static struct span recall_flags(void);
 
 static const struct wire_program program = {
     .name = "madkv-manager",
@@ -93,7 +96,13 @@ static const struct wire_program program = {
     .testing = CRASH_HELP,
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
+    .recall = recall_flags,
 };
+
+static struct span recall_flags(void)
+{
+    return flags_file_read(&program, settings.node.backer_path);
+}
 
 /* --- the topology ----------------------------------------------------------------------------- */
 
@@ -134,13 +143,6 @@ static void check_tags(void)
         wire_flags_fail(&program, "key_tags", settings.key_tags, "on or off");
 }
 
-/* Managers that differ in their rule for tags are of different clusters. Never 0. */
-static uint64_t topology_of(const struct node *node, const struct wire_map *map)
-{
-    uint64_t topology = wire_map_topology(node->replica_count, map);
-    return has_tags() ? wire_hash_seeded(span_text("key_tags"), topology) | 1 : topology;
-}
-
 static struct wire_map take_map(void)
 {
     static struct wire_address listed[WIRE_SERVER_COUNT_MAX];
@@ -161,6 +163,25 @@ static struct wire_map take_map(void)
     return map;
 }
 
+static void write_servers(const struct wire_map *map, struct wire_writer *text)
+{
+    for (uint32_t i = 0; i < map->server_count; i++) {
+        wire_write_raw(text, span_text(i == 0 ? "" : ","));
+        wire_write_raw(text, span_text(map->servers[i].address));
+    }
+}
+
+/* From here on the settings are the founding ones, and those are stored for the next start. */
+static void settle_flags(const struct founding *founding)
+{
+    static struct wire_writer servers;
+    write_servers(&founding->map, &servers);
+    wire_write_raw(&servers, span_of("", 1));
+    settings.server_addrs = (const char *)servers.data;
+    settings.server_rf = founding->map.server_rf;
+    settings.key_tags = founding->has_tags ? "on" : "off";
+}
+
 /* For people: "3 managers, --server_rf 3 --protocol chain --server_addrs a,b,c". */
 static struct buf *describe(uint8_t manager_count, const struct wire_map *map)
 {
@@ -171,10 +192,7 @@ static struct buf *describe(uint8_t manager_count, const struct wire_map *map)
              manager_count == 1 ? "" : "s", map->server_rf, plain ? "" : " --protocol ",
              plain ? "" : wire_protocol_text(map->protocol));
     wire_write_raw(&text, span_text(head));
-    for (uint32_t i = 0; i < map->server_count; i++) {
-        wire_write_raw(&text, span_text(i == 0 ? "" : ","));
-        wire_write_raw(&text, span_text(map->servers[i].address));
-    }
+    write_servers(map, &text);
     wire_write_raw(&text, span_text(has_tags() ? " --key_tags on" : ""));
     wire_write_raw(&text, span_of("", 1));
     struct buf *description = wire_writer_take(&text);
@@ -261,17 +279,20 @@ int main(int argc, char **argv)
 {
     static struct node node;
     wire_flags_parse(&program, argc, argv);
-    struct wire_map map = take_map();
+    struct founding founding = {.map = take_map(), .has_tags = has_tags()};
     check_tags();
     node_init(&node, &program, WIRE_GROUP_MANAGERS, &settings.node);
-    require_memory(&node, &map);
+    require_memory(&node, &founding.map);
+    node.context = process_begin();
+    stored_resolve_flags(&node, &founding);
+    settle_flags(&founding);
+    struct wire_map map = founding.map;
     node.protocol = map.protocol == WIRE_PROTOCOL_RAFT ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
     if (map.protocol == WIRE_PROTOCOL_CHAIN)
         oversee_chains(&node, &map);
     node.check = check_start;
-    node.context = process_begin();
 
-    const uint64_t topology = topology_of(&node, &map);
+    const uint64_t topology = founding_hash(&founding, node.replica_count);
     const struct wire_identity known = {.topology = topology};
     struct buf *description = describe(node.replica_count, &map);
     node_open(&node, &known, (const char *)description->data);
@@ -284,12 +305,15 @@ int main(int argc, char **argv)
                                    .manager_count = node.replica_count,
                                    .conflict = end_on_conflict,
                                    .moved = note_move,
+                                   .shaped = stored_put_shape,
                                    .context = &node.replica_count,
                                    .base = node_base(&node)};
     if (!settings.trust_new_disks)
         node.gate = lookout_new(node.listen.text);
     struct buf *opening = founding_call(&node, &map, topology);
+    stored_begin(&node, topology);
     int status = node_serve(&node, topology, map_machine_new(&told), buf_span(opening));
+    stored_end();
     buf_unref(&opening);
     buf_unref(&description);
     wire_map_free(&map);

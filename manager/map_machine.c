@@ -4,11 +4,13 @@
 #include "manager/chains.h"
 #include "manager/electorates.h"
 #include "manager/errands.h"
+#include "manager/lifecycle.h"
 #include "manager/old_calls.h"
+#include "manager/restores.h"
 #include "manager/seats.h"
-#include "wire/feature.h"
-#include "wire/figures.h"
-#include "wire/hash.h"
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
 
 enum {
     CHANGE_BYTES = 128 /* what a change counts towards the next checkpoint */
@@ -17,13 +19,15 @@ enum {
 struct map_machine {
     struct shape shape;        /* the state */
     struct chains chains;      /* likewise; none for servers that need no oracle */
+    struct wire_restore_lock restore; /* likewise */
     struct old_calls old_calls; /* this process has answered; no part of the state */
     struct wire_map flags;     /* what the command line said; no part of the state */
     bool compares;             /* flags were given */
     uint8_t manager_count;     /* of the command line */
     map_conflict_fn *conflict; /* or NULL */
     map_moved_fn *moved;       /* or NULL */
-    void *context;             /* of both */
+    map_shaped_fn *shaped;     /* or NULL */
+    void *context;             /* of those */
     const struct smr_base *base; /* where checkpoints go; NULL: nowhere */
     uint64_t changes;          /* applied since the last freeze */
 };
@@ -64,6 +68,15 @@ static void tell_moves(const struct map_machine *self)
         self->moved(self->context, &seats->seats[i]);
 }
 
+static void tell_shape(const struct map_machine *self)
+{
+    struct wire_shape shown;
+    if (self->shaped == NULL || !is_founded(self))
+        return;
+    shape_show(&self->shape, &shown);
+    self->shaped(self->context, &shown);
+}
+
 /* The moved seats that released programs know; wire_seats_free them. */
 static struct wire_seats founded_moves(const struct map_machine *self)
 {
@@ -95,7 +108,8 @@ static enum wire_map_verdict register_birth(struct map_machine *self,
         return WIRE_MAP_NOT_FOUNDED;
     const struct wire_map *map = &self->shape.all.map;
     if (call->partition >= shape_partitions(&self->shape) || call->replica >= shape_replicas(&self->shape) ||
-        (call->cluster != 0 && call->cluster != map->cluster) || call->has_tags != self->shape.all.founded_tags)
+        (call->cluster != 0 && call->cluster != map->cluster) || call->has_tags != self->shape.all.founded_tags ||
+        call->incarnation != self->shape.all.lifecycles[call->partition].incarnation)
         return WIRE_MAP_STRANGER;
     struct wire_birth *known = &map->servers[call->partition * map->server_rf + call->replica].birth;
     self->chains.replicas = shape_replicas(&self->shape);
@@ -150,12 +164,14 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
     self->changes += !is_shape_query(call->op);
     if (!is_founded(self))
         answer.verdict = WIRE_SHAPE_NOT_FOUNDED;
+    else if (call->op == WIRE_SHAPE_RESHAPE && restores_exclude(&self->restore, &self->shape.all, call))
+        answer.verdict = WIRE_SHAPE_RESTORING;
     else if (call->op == WIRE_SHAPE_RESHAPE)
         answer = reshape(self, call);
     else if (call->op == WIRE_SHAPE_TAGS)
         answer.verdict = shape_take_tags(&self->shape);
     else if (wire_shape_op_has_errand(call->op))
-        answer.verdict = errands_run(&self->shape, call, &errand);
+        answer.verdict = errands_run(&self->shape, &self->chains, call, &errand);
     if (wire_shape_op_has_errand(call->op)) {
         wire_errand_answer_encode(&answer, &errand, out);
         return;
@@ -169,6 +185,7 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
 
 static enum smr_body map_classify(struct span body)
 {
+    struct wire_restore_call of_restore;
     struct wire_map_call call;
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
@@ -178,6 +195,8 @@ static enum smr_body map_classify(struct span body)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (of_shape != WIRE_SHAPE_OPS)
         return is_shape_query(of_shape) ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
+    if (wire_restore_call_decode(body, &of_restore) == WIRE_OK)
+        return of_restore.op == WIRE_RESTORE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return of_seat.op == WIRE_SEAT_LIST ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)
@@ -188,12 +207,6 @@ static enum smr_body map_classify(struct span body)
     enum smr_body kind = asks ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     wire_map_call_free(&call);
     return kind;
-}
-
-static uint64_t map_subject(struct span body)
-{
-    (void)body;
-    return SMR_SUBJECT_ALL;
 }
 
 /* The founded map, as that call wants it. A seat that was added gets the present one. */
@@ -208,17 +221,33 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
     wire_map_free(&shown);
 }
 
-static uint64_t map_needs(struct span body)
+/* The features without which a command in the log changes nothing. */
+static uint64_t needed_to_apply(struct span body)
 {
+    struct wire_restore_call of_restore;
     struct wire_seat_call call;
     struct wire_electorate_call of_electorate;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? 0 : WIRE_FEATURE_SHAPE;
+    if (of_shape == WIRE_SHAPE_FENCED)
+        return WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE;
     if (of_shape != WIRE_SHAPE_OPS)
         return is_shape_query(of_shape) ? 0 : WIRE_FEATURE_SHAPE;
+    if (wire_restore_call_decode(body, &of_restore) == WIRE_OK)
+        return of_restore.op == WIRE_RESTORE_ASK ? 0 : WIRE_FEATURE_RESTORE;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
     return moves ? WIRE_FEATURE_SEATS : 0;
+}
+
+/* Logs of older managers hold orders without life cycles, but this version proposes none. */
+static struct smr_traits map_describe(struct span body)
+{
+    uint64_t of_orders = wire_shape_op_of(body) == WIRE_SHAPE_RESHAPE ? WIRE_FEATURE_LIFE_CYCLE : 0;
+    return (struct smr_traits){.kind = map_classify(body),
+                               .right = wire_right_of_map(body),
+                               .needs = needed_to_apply(body) | of_orders,
+                               .subject = SMR_SUBJECT_ALL};
 }
 
 static void run_seat_call(struct map_machine *self, const struct wire_seat_call *call,
@@ -240,6 +269,9 @@ static void run_chain_call(struct map_machine *self, const struct wire_chain_cal
     self->chains.replicas = shape_replicas(&self->shape);
     self->chains.wish = call->partition < self->chains.count ? shape_plan(&self->shape, call->partition).wish : 0;
     struct wire_chain_answer answered = chains_run(&self->chains, &self->shape.all.map, call);
+    if (call->op == WIRE_CHAIN_PULSE && call->partition < self->chains.count &&
+        wire_shape_is_bygone(&self->shape.all, call->partition, call->birth))
+        answered.birth = (struct wire_birth){0}; /* that server starts over; a later disk would end its process */
     if (call->op != WIRE_CHAIN_PULSE) {
         self->changes++;
         electorates_follow_chains(&self->shape, &self->chains);
@@ -248,8 +280,8 @@ static void run_chain_call(struct map_machine *self, const struct wire_chain_cal
 }
 
 /* moment: NULL of a query. */
-static enum wire_status map_apply(void *self, const struct smr_moment *moment, struct span body,
-                                  struct wire_writer *answer)
+static enum wire_status run_body(void *self, const struct smr_moment *moment, struct span body,
+                                 struct wire_writer *answer)
 {
     struct map_machine *machine = self;
     struct wire_map_call call;
@@ -257,7 +289,8 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
     struct wire_seat_call of_seat;
     struct wire_shape_call of_shape;
     struct wire_electorate_call of_electorate;
-    if (moment != NULL && (map_needs(body) & ~moment->features) != 0)
+    struct wire_restore_call of_restore;
+    if (moment != NULL && (needed_to_apply(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK) {
         struct wire_plan_answer answered = electorates_run(&machine->shape, &of_electorate);
@@ -266,8 +299,16 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
         return WIRE_STATUS_OK;
     }
     if (wire_shape_call_decode(body, &of_shape) == WIRE_OK) {
+        if (moment != NULL && (moment->features & WIRE_FEATURE_LIFE_CYCLE) != 0 && is_founded(machine))
+            lifecycle_adopt(&machine->shape);
         run_shape_call(machine, &of_shape, answer);
         wire_shape_call_free(&of_shape);
+        return WIRE_STATUS_OK;
+    }
+    if (wire_restore_call_decode(body, &of_restore) == WIRE_OK) {
+        struct wire_restore_answer answered = restores_run(&machine->restore, &machine->shape.all, &of_restore);
+        machine->changes += of_restore.op != WIRE_RESTORE_ASK;
+        wire_restore_answer_encode(&answered, answer);
         return WIRE_STATUS_OK;
     }
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK) {
@@ -287,12 +328,25 @@ static enum wire_status map_apply(void *self, const struct smr_moment *moment, s
     return WIRE_STATUS_OK;
 }
 
+static enum wire_status map_apply(void *self, const struct smr_moment *moment, struct span body,
+                                  struct wire_writer *answer)
+{
+    const struct map_machine *machine = self;
+    uint64_t changes = machine->changes;
+    shape_check(&machine->shape);
+    enum wire_status status = run_body(self, moment, body, answer);
+    shape_check(&machine->shape);
+    if (machine->changes != changes)
+        tell_shape(machine);
+    return status;
+}
+
 static enum wire_status map_query(void *self, uint64_t time_ms, struct span body, struct wire_writer *answer)
 {
     old_calls_note(&((struct map_machine *)self)->old_calls, time_ms, body);
     if (map_classify(body) != SMR_BODY_QUERY)
         return WIRE_STATUS_MALFORMED;
-    return map_apply(self, NULL, body, answer);
+    return run_body(self, NULL, body, answer);
 }
 
 static uint64_t map_digest(const void *self)
@@ -301,6 +355,7 @@ static uint64_t map_digest(const void *self)
     struct wire_writer text = {0};
     struct wire_map founded = shape_founded_map(&machine->shape);
     wire_map_answer_encode(WIRE_MAP_OK, &founded, &text);
+    restores_encode(&machine->restore, &text);
     chains_encode(&machine->chains, &text);
     shape_encode(&machine->shape, &text);
     wire_map_free(&founded);
@@ -326,6 +381,7 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.servers_registered", registered);
     wire_figure_number(out, "map.orders", all->orders);
     old_calls_figures(&machine->old_calls, out);
+    lifecycle_figures(&machine->shape, out);
     if (machine->chains.count > 0)
         wire_figure_number(out, "map.chains_lost", chains_lost(&machine->chains, &all->map));
     for (uint32_t i = 0; i < moves.count; i++)
@@ -345,9 +401,9 @@ static void map_destroy(void *self)
 
 /* --- checkpoints: the whole map is the part, and nothing is keys and values -------------------- */
 
-static size_t map_unsaved_bytes(const void *self)
+static struct smr_summary map_summarize(const void *self)
 {
-    return ((const struct map_machine *)self)->changes * CHANGE_BYTES;
+    return (struct smr_summary){.unsaved_bytes = ((const struct map_machine *)self)->changes * CHANGE_BYTES};
 }
 
 static void map_freeze(void *self, struct wire_writer *part)
@@ -357,6 +413,7 @@ static void map_freeze(void *self, struct wire_writer *part)
     struct wire_map founded = shape_founded_map(&machine->shape);
     machine->changes = 0;
     wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
+    restores_encode(&machine->restore, part);
     wire_write_bin(part, wire_writer_span(&map));
     chains_encode(&machine->chains, part);
     shape_encode(&machine->shape, part);
@@ -380,6 +437,7 @@ static void map_thaw(void *self)
 struct part {
     struct shape shape;   /* as in the machine */
     struct chains chains; /* likewise */
+    struct wire_restore_lock restore; /* likewise */
 };
 
 static void free_part(struct part *part)
@@ -393,9 +451,10 @@ static bool read_part(struct span bytes, struct part *part)
 {
     enum wire_map_verdict verdict;
     struct wire_reader in = wire_reader_of(bytes);
+    struct wire_restore_lock restore = restores_read(&in);
     struct span text = wire_read_bin(&in, bytes.size);
     struct wire_map founded = {0};
-    *part = (struct part){0};
+    *part = (struct part){.restore = restore};
     bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
     shape_found(&part->shape, &founded, false);
     sound = sound && shape_decode(&part->shape, &in);
@@ -415,9 +474,11 @@ static bool map_restore(void *self, struct span bytes)
     free_part(&old);
     machine->shape = part.shape;
     machine->chains = part.chains;
+    machine->restore = part.restore;
     machine->changes = 0;
     compare_with_flags(machine); /* a snapshot may stand in for the FOUND that would have */
     tell_moves(machine);
+    tell_shape(machine);
     return true;
 }
 
@@ -433,18 +494,15 @@ static bool map_fits(struct span bytes, const struct smr_totals *totals)
 struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
-        .classify = map_classify,
-        .subject = map_subject,
-        .right = wire_right_of_map,
-        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE,
-        .at_once = WIRE_FEATURE_SEATS, /* wanted when a manager is dead, and cannot say that it knows it */
-        .needs = map_needs,
+        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
+                    WIRE_FEATURE_RESTORE,
+        .describe = map_describe,
+        .summarize = map_summarize,
         .apply = map_apply,
         .query = map_query,
         .digest = map_digest,
         .figures = map_figures,
         .destroy = map_destroy,
-        .unsaved_bytes = map_unsaved_bytes,
         .freeze = map_freeze,
         .save = map_save,
         .thaw = map_thaw,
@@ -457,6 +515,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
         self->manager_count = flags->manager_count;
         self->conflict = flags->conflict;
         self->moved = flags->moved;
+        self->shaped = flags->shaped;
         self->context = flags->context;
         self->base = flags->base;
     }

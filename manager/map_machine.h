@@ -1,6 +1,6 @@
 /* The cluster map as a state machine: what the managers replicate (smr/machine.h).
  *
- * Calls and answers are those of wire/map.h, chain.h, seat.h and shape.h. FOUND and REGISTER are PLAIN: applying one twice is
+ * Calls and answers are those of wire/cluster/map.h, chain.h, seat.h and shape.h. FOUND and REGISTER are PLAIN: applying one twice is
  * the same as once, so they need no session. MAP is a query. Every answer carries the map as it
  * stands after the call.
  *
@@ -14,14 +14,14 @@
  * learns so here, from `conflict`, which is a way out of the process and no part of the state: a
  * replica that has none applies the same commands with the same result.
  *
- * Used by the applier's thread alone, but for classify, which looks at no state. */
+ * Used by the applier's thread alone, but for describe, which looks at no state. */
 #ifndef MADKV_MANAGER_MAP_MACHINE_H
 #define MADKV_MANAGER_MAP_MACHINE_H
 
 #include "smr/machine.h"
-#include "wire/chain.h"
-#include "wire/map.h"
-#include "wire/seat.h"
+#include "wire/cluster/chain.h"
+#include "wire/cluster/map.h"
+#include "wire/cluster/shape.h"
 
 /* Called on the applier's thread when a FOUND was applied and the map has another factor or other
  * addresses than the flags. Both are good for the call only. May end the process. */
@@ -32,13 +32,18 @@ typedef void map_conflict_fn(void *context, const struct wire_map *founded,
  * For this process only, like the above: so that it finds that replica. */
 typedef void map_moved_fn(void *context, const struct wire_seat *seat);
 
+/* Called on the applier's thread with the shape as SHAPE answers it, after each command that may
+ * have changed it and after a restart. Takes *shape. For this process only, likewise. */
+typedef void map_shaped_fn(void *context, struct wire_shape *shape);
+
 /* What this manager was told on its command line. */
 struct map_flags {
     const struct wire_map *map; /* server_rf and addresses; copied; NULL: nothing to compare with */
     uint8_t manager_count;      /* managers of the group, for the figures */
     map_conflict_fn *conflict;  /* NULL: nobody wants to know */
     map_moved_fn *moved;        /* likewise */
-    void *context;              /* handed to both */
+    map_shaped_fn *shaped;      /* likewise */
+    void *context;              /* handed to them */
     const struct smr_base *base; /* where checkpoints go, must outlive the machine; NULL: nowhere */
 };
 

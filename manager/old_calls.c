@@ -1,7 +1,7 @@
 #include "manager/old_calls.h"
 
-#include "wire/figures.h"
-#include "wire/map.h"
+#include "wire/base/figures.h"
+#include "wire/cluster/map.h"
 
 enum { MINUTE_MS = 60 * 1000 };
 

@@ -1,9 +1,9 @@
 #include "manager/oracle.h"
 
 #include <stdlib.h>
-#include "wire/chain.h"
-#include "wire/figures.h"
-#include "wire/random.h"
+#include "wire/cluster/chain.h"
+#include "wire/base/figures.h"
+#include "wire/base/random.h"
 
 #define ORACLE_CHECK (100 * WIRE_MS) /* between two looks at all chains */
 #define ORACLE_FRESH (WIRE_SECOND)   /* heard within that: alive for sure; some pulses long */

@@ -1,7 +1,7 @@
 /* The oracle of the chains: notices which servers live, and orders what follows from it (van Renesse and
  * Schneider, OSDI 2004, 3, where the oracle is another replicated service).
  *
- * A server asks for its chain every SMR_CHAIN_PULSE (wire/chain.h: PULSE), a plain query. The answer is a
+ * A server asks for its chain every SMR_CHAIN_PULSE (wire/cluster/chain.h: PULSE), a plain query. The answer is a
  * lease: for as long as the question says, counted from when it asked, the server may answer reads in that epoch,
  * and it is not cut out before that. A lease was granted at the latest when the question came in, and is counted
  * here longer by what clocks may differ.

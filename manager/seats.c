@@ -1,6 +1,6 @@
 #include "manager/seats.h"
 
-/* The place of that seat in the map; server_count: it is no server's. */
+/* Returns the seat's index in the map; server_count if it is no server's seat. */
 static uint32_t place_in(const struct wire_map *map, uint32_t group, wire_replica replica)
 {
     bool is_there = group < wire_map_partition_count(map) && replica < map->server_rf;

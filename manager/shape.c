@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "manager/lifecycle.h"
 #include "manager/seats.h"
 
 void shape_found(struct shape *self, const struct wire_map *map, bool has_tags)
@@ -49,9 +50,23 @@ uint8_t shape_replicas(const struct shape *self)
     return (uint8_t)seats;
 }
 
-static bool replicas_are_changing(const struct shape *self)
+/* Partitions that stay in use if the operator wishes so many. */
+static uint32_t count_needed(const struct shape *self, uint32_t wish)
 {
-    for (uint32_t i = 0, count = shape_partitions(self); i < count; i++) {
+    const struct wire_shape *all = &self->all;
+    uint32_t count = larger(wish, wire_table_reach(&all->table));
+    for (uint32_t i = 0; i < all->claim_count; i++)
+        count = larger(count, all->claims[i].target + 1);
+    return count;
+}
+
+/* A partition that the wish gives up before it has got any slots does not hold the order up. */
+static bool replicas_are_changing(const struct shape *self, uint32_t wish)
+{
+    uint32_t count = shape_partitions(self);
+    if (self->all.has_lifecycles && count_needed(self, wish) < count)
+        count = count_needed(self, wish);
+    for (uint32_t i = 0; i < count; i++) {
         struct wire_plan plan = shape_plan(self, i);
         if (plan.electorate.before != 0 || plan.seats != plan.electorate.voters ||
             plan.seats != plan.wish)
@@ -62,19 +77,49 @@ static bool replicas_are_changing(const struct shape *self)
 
 uint32_t shape_partitions(const struct shape *self)
 {
-    const struct wire_shape *all = &self->all;
-    if (all->map.cluster == 0)
-        return 0;
-    uint32_t count = larger(all->wished_partitions, wire_table_reach(&all->table));
-    for (uint32_t i = 0; i < all->claim_count; i++)
-        count = larger(count, all->claims[i].target + 1);
-    return count;
+    return self->all.map.cluster == 0 ? 0 : count_needed(self, self->all.wished_partitions);
 }
 
 bool shape_is_founded_seat(const struct shape *self, uint32_t group, wire_replica replica)
 {
     return group == WIRE_GROUP_MANAGERS ||
            (group < self->all.founded_partitions && replica < self->all.founded_replicas);
+}
+
+/* --- invariants ------------------------------------------------------------------------------- */
+
+/* Returns true if the moves have ascending ids that were given out, no partition takes part in two,
+ * and each source still owns its slots in the table. */
+static bool moves_are_sound(const struct shape *self)
+{
+    const struct wire_shape *all = &self->all;
+    uint64_t last_id = 0;
+    for (uint32_t i = 0; i < all->claim_count; i++) {
+        const struct wire_migration *move = &all->claims[i];
+        struct wire_slots owned;
+        wire_table_slots(&all->table, move->source, &owned);
+        if (move->id <= last_id || move->source == move->target ||
+            wire_shape_claim(all, move->source) != move ||
+            wire_shape_claim(all, move->target) != move || !wire_slots_cover(&owned, &move->slots))
+            return false;
+        last_id = move->id;
+    }
+    return last_id <= self->last_claim;
+}
+
+void shape_check(const struct shape *self)
+{
+    const struct wire_shape *all = &self->all;
+    uint32_t known = wire_map_partition_count(&all->map);
+    if (all->map.cluster == 0) {
+        assert(all->claim_count == 0 && !all->has_lifecycles);
+        return;
+    }
+    /* Each partition that is wished, owns slots or is to own some has seats. */
+    assert(shape_partitions(self) <= known && wire_table_reach(&all->goal) <= known);
+    assert(all->wished_partitions > 0 && all->wished_replicas <= all->map.server_rf);
+    assert(moves_are_sound(self));
+    assert(!all->has_lifecycles || lifecycle_is_sound(self));
 }
 
 /* --- maps ------------------------------------------------------------------------------------- */
@@ -174,6 +219,40 @@ void shape_show(const struct shape *self, struct wire_shape *shown)
 {
     copy_present(self, shown);
     add_idle_seats(&self->all.map, shown);
+    lifecycle_show(self, shown);
+}
+
+static void copy_shape(const struct shape *self, struct shape *to)
+{
+    *to = *self;
+    copy_present(self, &to->all);
+    wire_map_copy(&to->all.map, &self->all.map);
+}
+
+/* Returns true if clients can decode the answer to SHAPE, and managers their checkpoint. */
+static bool is_readable(const struct shape *self)
+{
+    struct wire_writer bytes = {0};
+    struct wire_shape shown, read = {0};
+    struct wire_shape_answer answer = {.verdict = WIRE_SHAPE_OK};
+    shape_show(self, &shown);
+    wire_shape_answer_encode(&answer, &shown, &bytes);
+    bool is_sound = bytes.size <= WIRE_RESULT_BYTES_MAX &&
+                    wire_shape_answer_decode(wire_writer_span(&bytes), &answer, &read) == WIRE_OK;
+    wire_shape_free(&shown);
+    wire_shape_free(&read);
+
+    struct shape restored = {0};
+    struct wire_map founded = shape_founded_map(self);
+    wire_writer_clear(&bytes);
+    shape_encode(self, &bytes);
+    struct wire_reader in = wire_reader_of(wire_writer_span(&bytes));
+    shape_found(&restored, &founded, false);
+    is_sound = is_sound && shape_decode(&restored, &in);
+    shape_free(&restored);
+    wire_map_free(&founded);
+    wire_writer_free(&bytes);
+    return is_sound;
 }
 
 enum wire_seat_verdict shape_move_seat(struct shape *self, const struct wire_seat *to)
@@ -219,6 +298,7 @@ static enum wire_shape_verdict place_seat(const struct shape *self, struct draft
         return WIRE_SHAPE_MISSING;
     const struct wire_seat *known = wire_seats_find(&draft->seats, seat->group, seat->replica);
     const char *p2p = known == NULL ? "" : known->p2p;
+    assert(draft->map.servers != NULL);
     bool has_api =
         strcmp(server_in(&draft->map, seat->group, seat->replica)->address, seat->api) == 0;
     if (has_api && strcmp(p2p, seat->p2p) == 0)
@@ -228,6 +308,16 @@ static enum wire_shape_verdict place_seat(const struct shape *self, struct draft
     seats_put(&draft->seats, &draft->map, seat);
     draft->moves_seats = true;
     return WIRE_SHAPE_OK;
+}
+
+/* The peers of a founded seat have its address in their flags. */
+static bool lacks_p2p(const struct shape *self, const struct draft *draft,
+                      const struct wire_seat *seat)
+{
+    bool is_in_flags =
+        self->all.founded_replicas > 1 && shape_is_founded_seat(self, seat->group, seat->replica);
+    return self->all.has_lifecycles && seat->group >= shape_partitions(self) &&
+           draft->replicas > 1 && seat->p2p[0] == '\0' && !is_in_flags;
 }
 
 /* Each seat that the order names, or that comes into use, needs addresses of its own. */
@@ -244,7 +334,7 @@ static struct wire_shape_answer check_seats(const struct shape *self, const stru
         memcpy(seat.api, map->servers[i].address, sizeof seat.api);
         if (known != NULL)
             memcpy(seat.p2p, known->p2p, sizeof seat.p2p);
-        if (seat.api[0] == '\0')
+        if (seat.api[0] == '\0' || lacks_p2p(self, draft, &seat))
             return blame(WIRE_SHAPE_MISSING, &seat);
         if (strcmp(seat.api, seat.p2p) == 0 || seats_are_taken(&draft->seats, map, &seat))
             return blame(WIRE_SHAPE_TAKEN, &seat);
@@ -307,8 +397,10 @@ static void take_order(struct shape *self, struct draft *draft, const struct wir
     take_seats(self, &draft->map);
     all->seats = draft->seats;
     draft->seats = old;
-    for (uint32_t i = in_use; call->is_fresh && i < draft->partitions; i++) {
-        if (wire_seats_find(&call->seats, i, 0) != NULL)
+    for (uint32_t i = in_use; i < draft->partitions; i++) {
+        if (all->has_lifecycles)
+            lifecycle_start(self, i);
+        if (all->has_lifecycles || (call->is_fresh && wire_seats_find(&call->seats, i, 0) != NULL))
             found_anew(self, i);
     }
     skip_bygone(self);
@@ -323,6 +415,24 @@ static void take_order(struct shape *self, struct draft *draft, const struct wir
     all->wished_replicas = draft->replicas;
     all->wished_partitions = draft->partitions;
     all->orders++;
+    lifecycle_advance(self);
+}
+
+/* Takes the order on a copy, which replaces the shape only if it is readable. Older managers take
+ * any order, and all must apply their log alike. */
+static enum wire_shape_verdict take_if_readable(struct shape *self, struct draft *draft,
+                                                const struct wire_shape_call *call)
+{
+    struct shape next;
+    copy_shape(self, &next);
+    take_order(&next, draft, call);
+    if (self->all.has_lifecycles && !is_readable(&next)) {
+        shape_free(&next);
+        return WIRE_SHAPE_ILLEGAL;
+    }
+    shape_free(self);
+    *self = next;
+    return WIRE_SHAPE_OK;
 }
 
 static enum wire_shape_verdict judge_numbers(const struct shape *self, const struct draft *draft)
@@ -333,7 +443,7 @@ static enum wire_shape_verdict judge_numbers(const struct shape *self, const str
         draft->partitions > WIRE_PARTITION_COUNT_MAX || (of_replicas && of_partitions))
         return WIRE_SHAPE_ILLEGAL;
     if ((of_replicas && wire_shape_is_moving(&self->all)) ||
-        (of_partitions && replicas_are_changing(self)))
+        (of_partitions && replicas_are_changing(self, draft->partitions)))
         return WIRE_SHAPE_UNDER_WAY;
     return WIRE_SHAPE_OK;
 }
@@ -355,10 +465,12 @@ struct wire_shape_answer shape_order(struct shape *self, const struct wire_shape
     };
     struct wire_shape_answer answer = {.verdict = judge_numbers(self, &draft)};
     if (answer.verdict == WIRE_SHAPE_OK)
+        answer = lifecycle_judge_growth(self, draft.partitions);
+    if (answer.verdict == WIRE_SHAPE_OK)
         answer = try_order(self, &draft, call);
     if (answer.verdict == WIRE_SHAPE_OK && changes_anything(self, &draft, call)) {
         if (call->orders == all->orders)
-            take_order(self, &draft, call);
+            answer.verdict = take_if_readable(self, &draft, call);
         else
             answer.verdict = WIRE_SHAPE_STALE; /* a copy that comes late must undo nothing */
     }
@@ -382,7 +494,7 @@ enum wire_shape_verdict shape_take_tags(struct shape *self)
 
 /*     seats that were moved or added
  *     the present shape, the id of the last move, replicas, partitions, (generation, nonce) ...,
- *         (electorate, retiring) ...
+ *         (electorate, retiring) ..., and with life cycles the reports that are awaited
  *
  * The first line is missing until a seat is moved, and the second until the shape is another one
  * than released programs can found. They take no image with a feature that they do not know. */
@@ -390,7 +502,7 @@ void shape_encode(const struct shape *self, struct wire_writer *out)
 {
     const struct wire_map *map = &self->all.map;
     struct wire_shape present;
-    bool is_plain = self->all.orders == 0 && !self->all.founded_tags;
+    bool is_plain = self->all.orders == 0 && !self->all.founded_tags && !self->all.has_lifecycles;
     if (self->all.seats.count > 0 || !is_plain)
         wire_seats_encode(&self->all.seats, out);
     if (is_plain)
@@ -410,6 +522,7 @@ void shape_encode(const struct shape *self, struct wire_writer *out)
         wire_electorate_write(out, &self->seatings[i].electorate);
         wire_write_uint(out, self->seatings[i].retiring);
     }
+    lifecycle_encode(self, out);
 }
 
 /* The map of all seats, from the founded one and the seats that were added. */
@@ -453,5 +566,7 @@ bool shape_decode(struct shape *self, struct wire_reader *in)
     read.map = map;
     read.seats = self->all.seats;
     self->all = read;
-    return fits && wire_read_end(in) == WIRE_OK;
+    if (read.has_lifecycles)
+        lifecycle_decode(self, in);
+    return fits && moves_are_sound(self) && wire_read_end(in) == WIRE_OK;
 }

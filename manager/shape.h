@@ -1,13 +1,14 @@
-/* The shape of the cluster, as part of the managers' state (wire/shape.h).
+/* The shape of the cluster, as part of the managers' state (wire/cluster/shape.h).
  *
  * The managers keep every seat that ever existed, with its registered disk, so a seat that comes
  * back into use gets a later generation. The seats in use are the first replicas of the first
- * partitions. Pure bookkeeping; manager/errands.h has the moves of hash slots. */
+ * partitions. Pure bookkeeping; manager/errands.h has the moves of hash slots, and
+ * manager/lifecycle.h the stages of partitions. */
 #ifndef MADKV_MANAGER_SHAPE_H
 #define MADKV_MANAGER_SHAPE_H
 
-#include "wire/electorate.h"
-#include "wire/shape.h"
+#include "wire/log/electorate.h"
+#include "wire/cluster/shape.h"
 
 /* Which seats of a partition vote (manager/electorates.h). */
 struct seating {
@@ -22,10 +23,14 @@ struct shape {
     struct wire_shape all;
     uint64_t last_claim;                               /* id of the newest move */
     struct seating seatings[WIRE_PARTITION_COUNT_MAX]; /* by partition */
+    /* By retiring partition: the partitions that have not reported their fence against it. */
+    struct wire_partitions awaited[WIRE_PARTITION_COUNT_MAX];
 };
 
 void shape_found(struct shape *self, const struct wire_map *map, bool has_tags);
 void shape_free(struct shape *self);
+/* Asserts what holds before and after every command. shape_decode accepts no other shape. */
+void shape_check(const struct shape *self);
 
 /* Seats in use in each partition, and partitions in use; 0: not founded. */
 uint8_t shape_replicas(const struct shape *self);

@@ -4,16 +4,18 @@
 #include <inttypes.h>
 #include <time.h>
 
-#include "actors/places.h"
-#include "actors/process.h"
-#include "client/ask.h"
+#include "actors/net/places.h"
+#include "actors/os/process.h"
+#include "client/net/ask.h"
 #include "server/guest.h"
-#include "server/kv_founding.h"
+#include "server/incarnation.h"
+#include "server/store/kv_founding.h"
 #include "server/reach.h"
-#include "wire/figures.h"
-#include "wire/hash.h"
-#include "wire/map.h"
-#include "wire/say.h"
+#include "server/stored.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
+#include "wire/cluster/map.h"
+#include "wire/cli/say.h"
 
 enum {
     RETRY_MS = 200,  /* between two questions to managers that have founded nothing yet */
@@ -23,7 +25,8 @@ enum {
 
 static _Noreturn void die_of_answer(enum wire_error error)
 {
-    wire_say_die(WIRE_EXIT_FAILED, "the managers' answer is malformed: %s", wire_error_text(error));
+    wire_say_die(WIRE_EXIT_FAILED, "the managers' answer is malformed: %s",
+                 error == WIRE_DAMAGED ? "it does not decode" : wire_error_text(error));
 }
 
 /* For timeout_ms or, below 0, as long as it takes. False: no answer in time. *shape is the caller's to free. */
@@ -61,7 +64,7 @@ static struct wire_plan learn_plan(struct node *node, uint64_t cluster, int64_t 
 {
     struct wire_plan plan = {.electorate = {.voters = node->replica_count}, .seats = node->replica_count};
     enum wire_error error = client_read_plan(node->managers, node->manager_count, cluster, node->group, timeout_ms, &plan);
-    if (error == WIRE_NOT_FOUND)
+    if (error == WIRE_NOT_FOUND || error == WIRE_DAMAGED)
         die_of_answer(error);
     if (error == WIRE_FAILED)
         return plan;
@@ -74,8 +77,9 @@ static struct wire_plan learn_plan(struct node *node, uint64_t cluster, int64_t 
 static void learn_places(const struct node *self, const struct wire_shape *shape)
 {
     struct wire_seats listed = {0};
-    if (shape->seats.count == 0) /* older managers tell them only so */
-        listed = client_moved_seats(self->managers, self->manager_count, CHECK_MS);
+    if (shape->seats.count == 0 && /* older managers tell them only so */
+        client_read_moves(self->managers, self->manager_count, CHECK_MS, &listed) == WIRE_DAMAGED)
+        die_of_answer(WIRE_DAMAGED);
     const struct wire_seats *seats = shape->seats.count == 0 ? &listed : &shape->seats;
     for (uint32_t i = 0; i < seats->count; i++) {
         if (seats->seats[i].number > 0)
@@ -129,7 +133,8 @@ static void check_topology(const struct node *node, uint64_t cluster, const stru
         wire_say_die(WIRE_EXIT_TOPOLOGY,
                      "--protocol: given '%s', but the managers founded a cluster of --protocol %s",
                      wire_protocol_text(node->protocol), wire_protocol_text(map->protocol));
-    bool has_joined = cluster != 0 && shape->orders > 0; /* its directory knows which seats vote */
+    /* Its directory knows which seats vote, or the managers will tell it. */
+    bool has_joined = (cluster != 0 || node->starts_over) && shape->orders > 0;
     bool names_founders = shape->orders > 0 && node->replica_count >= shape->founded_replicas; /* the managers know the others */
     if (map->server_rf != node->replica_count && !names_founders && !has_joined)
         wire_say_die(
@@ -243,11 +248,11 @@ static struct others ask_others(const struct node *node, const struct wire_map *
 static void say_waiting(const struct node *node, wire_replica silent)
 {
     if (is_in_chain(node))
-        wire_warn("reborn: this replica lost its disk, and returns once another replica of its chain is up "
+        wire_warn("recovering: this replica lost its disk, and returns once another replica of its chain is up "
                   "with all acknowledged writes; waiting for replica %u first",
                   silent);
     else
-        wire_warn("reborn: this replica lost its disk, and returns once %u of the %u others are up and "
+        wire_warn("recovering: this replica lost its disk, and returns once %u of the %u others are up and "
                   "vote; waiting for replica %u first",
                   others_needed(node), node->seats - (node->replica < node->seats), silent);
 }
@@ -270,8 +275,8 @@ static void look_again(struct node *node, struct wire_map *map)
 /* A second cluster whose servers were given the managers of the first must not take the places of its replicas. */
 static void say_not_found(const struct node *node)
 {
-    wire_warn("reborn: this replica lost its disk, and returns once it is found at '%s', where the managers send its "
-              "clients; if it has moved, give the order 'madkv-admin replace'; if that address leads here for clients only, "
+    wire_warn("recovering: this replica lost its disk, and returns once it is found at '%s', where the managers send its "
+              "clients; if it has moved, run 'madkv-admin replace'; if that address leads here for clients only, "
               "give --accept_data_loss",
               node->listed);
 }
@@ -312,14 +317,14 @@ static void choose_birth(struct node *node, struct wire_shape *shape)
     bool had_disk = known.generation > shape->bygone[node->group];
     struct wire_plan plan = learn_plan(node, map->cluster, -1);
     if (had_disk && own.generation == 0 && plan.electorate.before != 0 && !is_in_chain(node))
-        wire_warn("reborn: this replica lost its disk, and returns once its group has changed from %u to %u replicas; "
+        wire_warn("recovering: this replica lost its disk, and returns once its group has changed from %u to %u replicas; "
                   "if that needs the lost disk, save the data with madkv-admin backup or salvage",
                   plan.electorate.before, plan.electorate.voters);
     if (had_disk && wire_plan_is_only_voter(&plan, node->replica))
         accept_loss(node, shape, &plan);
     else if (had_disk) {
         wait_for_others(node, map);
-        if (guest_catch_up(node, map))
+        if (guest_catch_up(node, shape))
             wait_for_others(node, map); /* that took a while */
     }
     if (own.generation <= known.generation)
@@ -339,6 +344,7 @@ static void register_birth(struct node *node, struct wire_shape *shape)
             .partition = node->group,
             .replica = node->replica,
             .birth = node_identity(node)->birth,
+            .incarnation = shape->lifecycles[node->group].incarnation,
             .has_tags = shape->founded_tags,
         };
         struct placard *placard = reach_show_disk(node);
@@ -362,7 +368,7 @@ static void register_birth(struct node *node, struct wire_shape *shape)
 /* The first disk may vote now, one that is alone too; a later one asks its peers once it serves, and in a
  * chain nobody votes: the managers say which disks are members. Admitted first: a first disk that knows its
  * cluster but may not vote would wait for ever. */
-static void settle_in(struct node *node, uint64_t cluster, struct kv_founding founding, bool may_vote)
+static void settle_in(struct node *node, uint64_t cluster, struct kv_founding founding, bool may_vote, bool is_founder)
 {
     if (may_vote || is_in_chain(node))
         node_admit(node);
@@ -370,7 +376,10 @@ static void settle_in(struct node *node, uint64_t cluster, struct kv_founding fo
     identity.cluster = cluster;
     identity.partitions = founding.partitions;
     identity.has_tags = founding.tags;
-    identity.noted |= founding.partition >= founding.partitions; /* released programs would give it slots */
+    identity.incarnation = founding.incarnation;
+    identity.is_founder = is_founder;
+    if (founding.partition >= founding.partitions) /* programs of format 4 would give it slots */
+        wire_identity_raise_format(&identity, WIRE_RECORD_FORMAT_NOTED);
     node_put_identity(node, &identity);
 }
 
@@ -394,7 +403,15 @@ void server_check(struct node *node, const struct wire_identity *found)
     struct wire_shape shape = {0};
     if (found->cluster == 0)
         return; /* server_join checks all before it registers the directory */
+    stored_read(node, found->cluster);
     node->is_unmanaged = !read_shape(node, CHECK_MS, &verdict, &shape);
+    if (node->is_unmanaged && stored_add_managers(node))
+        node->is_unmanaged = !read_shape(node, CHECK_MS, &verdict, &shape);
+    if (node->is_unmanaged && stored_is_left_over(node, found->birth)) {
+        /* If it served, slow managers would make it start again without end. */
+        wire_say("this partition has begun anew; waiting for the managers");
+        node->is_unmanaged = !read_shape(node, -1, &verdict, &shape);
+    }
     if (client_ask_refusal() != NULL)
         wire_warn("%s", client_ask_refusal());
     if (verdict != WIRE_MAP_NOT_FOUNDED) {
@@ -402,20 +419,27 @@ void server_check(struct node *node, const struct wire_identity *found)
         learn_places(node, &shape);
     }
     if (wire_map_has(&shape.map, node->group, node->replica)) {
-        check_known(node, found, &shape.map);
+        node->starts_over = wire_shape_is_bygone(&shape, node->group, found->birth);
+        if (!node->starts_over)
+            check_known(node, found, &shape.map);
         note_address(node, &shape.map);
+        if (node->starts_over)
+            incarnation_check(node, &shape);
         reach_check(node, shape.map.cluster);
     } else {
         node_check_ports(node);
         if (verdict != WIRE_MAP_NOT_FOUNDED)
             wire_warn("this replica is not in use any more; it can be stopped");
     }
-    wire_shape_free(&shape);
+    if (verdict != WIRE_MAP_NOT_FOUNDED)
+        stored_take_shape(&shape);
 }
 
 void server_join(struct node *node)
 {
     assert(node->manager_count >= 1);
+    if (node->starts_over)
+        incarnation_start_over(node);
     bool may_wait = node_identity(node)->birth.generation > 1; /* for its peers, once it serves */
     if (node_identity(node)->cluster != 0 && (node_is_admitted(node) || may_wait)) {
         if (node->is_unmanaged)
@@ -431,19 +455,23 @@ void server_join(struct node *node)
     note_address(node, &shape.map);
     reach_check(node, shape.map.cluster);
     learn_places(node, &shape);
+    if (incarnation_has_remains(node, &shape))
+        incarnation_start_over(node);
     register_birth(node, &shape);
     struct wire_plan plan = learn_plan(node, shape.map.cluster, -1);
     node_put_electorate(node, &plan.electorate);
     bool is_first = node_identity(node)->birth.generation <= shape.bygone[node->group] + 1;
-    settle_in(node, shape.map.cluster, kv_founding_in(&shape, node->group), is_first || wire_plan_is_only_voter(&plan, node->replica));
-    wire_shape_free(&shape);
+    bool may_vote = is_first || wire_plan_is_only_voter(&plan, node->replica);
+    bool is_founder = is_first && plan.electorate.number == 0 && node->replica < plan.electorate.voters;
+    settle_in(node, shape.map.cluster, kv_founding_in(&shape, node->group), may_vote, is_founder);
+    stored_take_shape(&shape);
 }
 
 void server_stand_alone(struct node *node)
 {
     node_ensure_birth(node);
     if (!node_is_admitted(node) || node_identity(node)->cluster == 0)
-        settle_in(node, server_alone_cluster(), (struct kv_founding){.partitions = 1}, true);
+        settle_in(node, server_alone_cluster(), (struct kv_founding){.partitions = 1}, true, false);
 }
 
 uint64_t server_alone_cluster(void)

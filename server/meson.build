@@ -1,11 +1,17 @@
 # The key-value state machine, apart from the program, so that tests and the simulator can have it.
 server_lib = static_library('server', files(
-  'caller.c', 'conductor.c', 'conductor_deal.c', 'conductor_known.c', 'conductor_look.c', 'courier.c', 'kv_check.c', 'kv_deal.c', 'kv_deals.c', 'kv_due.c', 'kv_fill.c',
-  'kv_frees.c', 'kv_history.c', 'kv_line.c', 'kv_machine.c', 'kv_move.c', 'kv_news.c', 'kv_page.c', 'kv_parting.c', 'kv_share.c', 'kv_reach.c', 'kv_room.c', 'kv_store.c', 'kv_sweep.c', 'kv_topics.c',
-  'kv_tree.c', 'kv_turn.c', 'kv_value.c', 'kv_waiters.c', 'mover.c', 'mover_copy.c', 'parts.c',
+  'coordinator/caller.c', 'coordinator/conductor.c', 'coordinator/conductor_deal.c', 'coordinator/conductor_known.c',
+  'coordinator/conductor_look.c', 'coordinator/conductor_wait.c', 'coordinator/courier.c', 'coordinator/mover.c',
+  'coordinator/mover_copy.c', 'coordinator/mover_fence.c', 'coordinator/parts.c', 'coordinator/probe.c',
+  'coordinator/topology.c',
+  'machine/kv_check.c', 'machine/kv_deal.c', 'machine/kv_fill.c', 'machine/kv_frees.c', 'machine/kv_machine.c',
+  'machine/kv_move.c', 'machine/kv_news.c', 'machine/kv_page.c', 'machine/kv_parting.c', 'machine/kv_reach.c',
+  'machine/kv_sweep.c', 'machine/kv_topics.c', 'machine/kv_turn.c', 'machine/kv_waiters.c',
+  'store/kv_deals.c', 'store/kv_due.c', 'store/kv_history.c', 'store/kv_lock_queue.c', 'store/kv_room.c',
+  'store/kv_share.c', 'store/kv_store.c', 'store/kv_tree.c', 'store/kv_value.c',
 ), include_directories: root_inc, dependencies: [smr_dep, bsd_dep])
 server_dep = declare_dependency(link_with: server_lib, include_directories: root_inc,
                                 dependencies: [smr_dep, bsd_dep])
 
-madkv_server_exe = executable('madkv-server', 'main.c', 'guest.c', 'join.c', 'outlet.c', 'reach.c', include_directories: root_inc,
+madkv_server_exe = executable('madkv-server', 'main.c', 'guest.c', 'incarnation.c', 'join.c', 'coordinator/outlet.c', 'reach.c', 'stored.c', include_directories: root_inc,
   dependencies: [actors_dep, client_dep, server_dep], install: true)

@@ -3,15 +3,15 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "actors/link.h"
-#include "actors/places.h"
+#include "actors/net/link.h"
+#include "actors/net/places.h"
 #include "actors/ports.h"
-#include "client/ask.h"
-#include "wire/dial.h"
-#include "wire/say.h"
+#include "client/net/ask.h"
+#include "wire/net/dial.h"
+#include "wire/cli/say.h"
 
 enum {
-    ANSWER_MS = 1000, /* for a process at an address */
+    ANSWER_MS = 1000, /* timeout for the process at an address */
     LINE_BYTES = 2 * WIRE_ADDRESS_TEXT_MAX + 256,
 };
 
@@ -22,7 +22,8 @@ static bool is_same_port(const struct node *node)
     return strcmp(strrchr(node->listed, ':'), strrchr(node->listen.text, ':')) == 0;
 }
 
-/* A name may lead to another machine until the name servers know better; then no flag is wrong. */
+/* Only warns if the listed address is a host name: DNS may be out of date while the flags are
+ * right. */
 static void refuse_other(const struct node *node, const struct wire_sender *found)
 {
     char line[LINE_BYTES], there[WIRE_NODE_TEXT_MAX];
@@ -67,7 +68,7 @@ struct placard *reach_show_disk(const struct node *node)
     if (birth.generation == 1)
         return NULL;
     return placard_raise(node->listen.text, birth,
-                         "reborn: waiting for the managers to find this replica at its listed "
+                         "recovering: waiting for the managers to find this replica at its listed "
                          "address; if they cannot reach it, give them --trust_new_disks");
 }
 
@@ -92,7 +93,7 @@ void reach_check(const struct node *node, uint64_t cluster)
 
 /* --- peers --------------------------------------------------------------------------------- */
 
-/* Where that peer is by now. */
+/* Finds the peer's present address: where it was moved to, or else the one in --peer_addrs. */
 static void find_peer(const struct node *node, wire_replica peer,
                       char address[WIRE_ADDRESS_TEXT_MAX])
 {

@@ -1,7 +1,7 @@
 #include "smr/calls.h"
 
 #include <stdlib.h>
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 void smr_calls_push(struct smr_calls *queue, const struct smr_call *call)
 {

@@ -4,8 +4,8 @@
 
 #include "smr/config.h"
 #include "smr/counters.h"
-#include "wire/buf.h"
-#include "wire/histogram.h"
+#include "wire/base/buf.h"
+#include "wire/base/histogram.h"
 
 struct smr_call {
     uint64_t tag;     /* the API's name */

@@ -1,6 +1,6 @@
 #include "smr/counters.h"
 
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 void smr_counters_add(struct smr_counters *sum, const struct smr_counters *more)
 {

@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
-#include "wire/pack.h"
+#include "wire/base/pack.h"
 
 #define SMR_COUNTERS(X)                                                                            \
     /* elections, counted by the proposer */                                                       \

@@ -1,6 +1,6 @@
 #include "smr/events.h"
 
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 static void add(struct smr_events *self, struct smr_event event)
 {

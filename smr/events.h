@@ -8,8 +8,8 @@
 #ifndef MADKV_SMR_EVENTS_H
 #define MADKV_SMR_EVENTS_H
 
-#include "wire/pack.h"
-#include "wire/types.h"
+#include "wire/base/pack.h"
+#include "wire/base/types.h"
 
 #define SMR_EVENTS_KEPT 16 /* of each role; an older one is forgotten */
 

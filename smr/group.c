@@ -1,15 +1,15 @@
 #include "smr/group.h"
 
-#include "smr/api.h"
-#include "smr/applier.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
 #include "smr/chain/forwarder.h"
 #include "smr/chain/member.h"
-#include "smr/checkpointer.h"
+#include "smr/snapshot/checkpointer.h"
 #include "smr/paxos/acceptor.h"
 #include "smr/paxos/proposer.h"
 #include "smr/raft/acceptor.h"
 #include "smr/raft/proposer.h"
-#include "smr/streamer.h"
+#include "smr/snapshot/streamer.h"
 
 struct smr_role smr_group_keeper(const struct smr_config *config, struct smr_log log)
 {
@@ -23,12 +23,12 @@ struct smr_role smr_group_keeper(const struct smr_config *config, struct smr_log
     }
 }
 
-/* subject: of the machine. */
-static struct smr_role orders(const struct smr_config *config, uint64_t (*subject)(struct span body))
+/* describe: of the machine. */
+static struct smr_role orders(const struct smr_config *config, struct smr_traits (*describe)(struct span body))
 {
     switch (config->protocol) {
     case WIRE_PROTOCOL_CHAIN:
-        return smr_forwarder_new(config, subject);
+        return smr_forwarder_new(config, describe);
     case WIRE_PROTOCOL_RAFT:
         return smr_raft_proposer_new(config);
     default:
@@ -45,7 +45,7 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
     return (struct smr_group){
         .protocol = config->protocol,
         .api = smr_api_new(config, machine.ops),
-        .proposer = orders(config, machine.ops->subject),
+        .proposer = orders(config, machine.ops->describe),
         .acceptor = smr_group_keeper(&acceptors, log),
         .applier = smr_applier_new(config, machine),
         .checkpointer = smr_checkpointer_new(config, machine),

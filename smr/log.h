@@ -1,14 +1,14 @@
 /* The durable log and hard state of an acceptor, as an interface: LMDB in a running replica
- * (actors/store.h), memory in the simulator (smr/memory_log.h). One thread, the acceptor's.
+ * (actors/storage/store.h), memory in the simulator (smr/memory/memory_log.h). One thread, the acceptor's.
  *
  * Puts are queued in memory; commit() makes all of them durable at once, or none. read() sees only what is durable.
  * Of a commit that the process or the power did not live to see the end of, all is there afterwards, or nothing. */
 #ifndef MADKV_SMR_LOG_H
 #define MADKV_SMR_LOG_H
 
-#include "wire/buf.h"
-#include "wire/error.h"
-#include "wire/record.h"
+#include "wire/base/buf.h"
+#include "wire/base/error.h"
+#include "wire/log/record.h"
 
 struct smr_log_entry {
     wire_slot slot;            /* where */
@@ -43,10 +43,16 @@ struct smr_log_ops {
     /* So many bytes of the disk will be needed for the next checkpoint: the log leaves them free. spare: so many more
      * changes the state takes without the disk. */
     void (*leave)(void *self, uint64_t bytes, uint64_t spare);
+    /* The group uses these features (wire/log/feature.h). The next commit keeps programs that lack one out of the directory,
+     * also if the replica got its state as a snapshot and never stored the USE. NULL: the log has no directory. */
+    void (*use)(void *self, uint64_t features);
     /* Bytes that may be added, more or less, until there is hardly more left than what is_low asks for. */
     uint64_t (*room)(void *self);
     /* Whether so little room is left that nothing should be added which can wait. */
     bool (*is_low)(void *self);
+    /* Does a short step towards giving disk space back, if that is due. Returns when to call it again. NULL: this log has
+     * no file. */
+    wire_time (*compact)(void *self, wire_time now);
     void (*close)(void *self);
 };
 

@@ -2,7 +2,7 @@
 
 #include <stdarg.h>
 #include <stdlib.h>
-#include "wire/say.h"
+#include "wire/cli/say.h"
 
 static struct smr_effect *append(struct smr_out *out, enum smr_effect_kind kind)
 {

@@ -16,7 +16,7 @@
 #define MADKV_SMR_OUT_H
 
 #include "smr/log.h"
-#include "wire/message.h"
+#include "wire/log/message.h"
 
 enum smr_effect_kind {
     SMR_SEND,         /* message may leave at once */

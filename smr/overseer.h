@@ -7,8 +7,8 @@
 #ifndef MADKV_SMR_OVERSEER_H
 #define MADKV_SMR_OVERSEER_H
 
-#include "wire/message.h"
-#include "wire/pack.h"
+#include "wire/log/message.h"
+#include "wire/base/pack.h"
 
 struct smr_overseer_ops {
     /* This replica begins to lead, under a ballot of its own, or ends. */

@@ -13,8 +13,7 @@ void smr_peers_init(struct smr_peers *self, const struct smr_config *config)
 bool smr_peers_belongs(const struct smr_peers *self, const struct wire_sender *sender,
                        struct smr_counters *counters)
 {
-    bool ours = sender->cluster == self->self.cluster && sender->group == self->self.group &&
-                sender->replica < self->replica_count;
+    bool ours = wire_sender_same_group(sender, &self->self) && sender->replica < self->replica_count;
     counters->foreign_messages += !ours;
     return ours;
 }

@@ -1,7 +1,7 @@
 /* The door: which messages from replicas of the own group are let in.
  *
  * Sockets may deliver what was queued before a crash, and an address may be reused. So each message
- * names its cluster, group, replica, the disk (birth) and the life of the process (start) it was sent
+ * names its cluster, group, incarnation, replica, the disk (birth) and the life of the process (start) it was sent
  * from; what is older than the newest known is dropped, what is newer is adopted. */
 #ifndef MADKV_SMR_PEERS_H
 #define MADKV_SMR_PEERS_H

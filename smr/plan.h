@@ -1,11 +1,12 @@
-/* What a replica of any protocol does with the managers' plan for its group (wire/electorate.h). */
+/* What a replica of any protocol does with the managers' plan for its group
+ * (wire/log/electorate.h). */
 #ifndef MADKV_SMR_PLAN_H
 #define MADKV_SMR_PLAN_H
 
 #include "smr/out.h"
 
-/* The courier has brought `told`, which becomes *plan. Tells people once if seat `own` is no longer
- * in use. */
+/* Replaces *plan with `told`, which the courier brought. Logs once if seat `own` is no longer in
+ * use. */
 void smr_plan_take(struct wire_plan *plan, const struct wire_plan_body *told, wire_replica own,
                    struct smr_out *out);
 

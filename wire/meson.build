@@ -1,7 +1,13 @@
 wire_sources = files( # by name, as the fuzzer compiles them once more with instruments of its own
-  'address.c', 'batch.c', 'buf.c', 'chain.c', 'check.c', 'connection.c', 'deal.c', 'dial.c', 'electorate.c', 'entry.c', 'error.c', 'figures.c', 'fill.c', 'flags.c', 'hash.c',
-  'histogram.c', 'journal.c', 'json.c', 'kv.c', 'layout.c', 'map.c', 'message.c', 'move.c', 'names.c', 'pack.c', 'record.c', 'say.c', 'seat.c', 'stream.c', 'text.c', 'version.c', 'watch.c', 'words.c', 'zmtp.c',
-  'shape.c', 'codec.c', 'curve.c', 'key_files.c', 'keys.c', 'port.c', 'rights.c', 'slots.c', 'zmtp_keys.c',
+  'auth/key_files.c', 'auth/keys.c', 'auth/rights.c',
+  'base/address.c', 'base/buf.c', 'base/codec.c', 'base/error.c', 'base/figures.c', 'base/hash.c', 'base/histogram.c',
+  'base/pack.c', 'base/slots.c', 'base/version.c',
+  'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/say.c', 'cli/text.c', 'cli/words.c',
+  'cluster/chain.c', 'cluster/map.c', 'cluster/restore.c', 'cluster/seat.c', 'cluster/shape.c', 'cluster/topology.c',
+  'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/watch.c',
+  'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/journal.c', 'log/message.c', 'log/record.c',
+  'net/connection.c', 'net/curve.c', 'net/dial.c', 'net/names.c', 'net/port.c', 'net/stream.c', 'net/zmtp.c',
+  'net/zmtp_keys.c',
 )
 # Made anew when a source changes or git's HEAD moves. Only version.c reads it.
 wire_sources += custom_target('version', command: [find_program('../tools/version'), '@OUTPUT@', '@DEPFILE@'],

@@ -8,6 +8,9 @@ import madkv
 
 def main() -> None:
     """Prints what each call answers."""
+    if len(sys.argv) != 2 or sys.argv[1].startswith("-"):
+        print("usage: calls.py ADDRESS,...", file=sys.stderr)
+        sys.exit(2)
     with madkv.Client(sys.argv[1], timeout=60) as store:
         store.put("fruit", "apple")
         print("fruit was", store.swap("fruit", "pear"))

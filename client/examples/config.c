@@ -56,7 +56,7 @@ int main(int argc, char **argv)
     const char *problem;
     bool is_there = false;
     if (argc != 4)
-        errx(2, "given %d arguments, expected the managers' addresses, a key and a file", argc - 1);
+        errx(2, "usage: config ADDRESS,... KEY FILE");
     struct madkv_options options = {.manager_addrs = argv[1]};
     struct madkv_watching what = {.key = argv[2], .key_size = strlen(argv[2])};
     if (madkv_open(&options, &kv, &problem) != MADKV_OK)

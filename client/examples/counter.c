@@ -21,6 +21,8 @@ int main(int argc, char **argv)
         .kind = MADKV_DO_ADD, .key = name, .key_size = strlen(name), .life_ms = MADKV_KEEP};
     struct madkv *kv;
     add.amount = argc > 3 ? atoll(argv[3]) : 1;
+    if (argc < 2 || argc > 5 || argv[1][0] == '-')
+        errx(2, "usage: counter ADDRESS,... [KEY [AMOUNT [TIMES]]]");
     if (madkv_open(&options, &kv, &problem) != MADKV_OK)
         errx(1, "%s", problem);
     for (long left = argc > 4 ? atol(argv[4]) : 1; left > 0; left--) {

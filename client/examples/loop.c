@@ -39,6 +39,8 @@ int main(int argc, char **argv)
     struct madkv_options options = {.manager_addrs = argc > 1 ? argv[1] : "", .timeout_ms = 60000};
     struct madkv *kv;
     const char *problem;
+    if (argc != 2 || argv[1][0] == '-')
+        errx(2, "usage: loop ADDRESS,...");
     if (madkv_open(&options, &kv, &problem) != MADKV_OK)
         errx(1, "%s", problem);
     begin_calls(kv);

@@ -98,7 +98,7 @@ int main(int argc, char **argv)
          pops = argc == 4 && strcmp(argv[3], "pop") == 0,
          waits = argc == 4 && strcmp(argv[3], "wait") == 0;
     if (!pushes && !pops && !waits)
-        errx(2, "expected the managers' addresses, a name, and push TASK, pop or wait");
+        errx(2, "usage: queue ADDRESS,... NAME push TASK | pop | wait");
     if (madkv_open(&options, &kv, &problem) != MADKV_OK)
         errx(1, "%s", problem);
     bool done = true;

@@ -11,18 +11,30 @@ import madkv
 
 def transfer(store: madkv.Client, source: str, target: str, amount: int) -> list[int]:
     """What both hold then."""
-    while True:
-        item = store.check(madkv.Check().get(source)).items[0]
-        if int(item.value or b"0") < amount:
-            sys.exit(f"{source} has only {int(item.value or b'0')}")
-        done = store.check(madkv.Check().has_version(source, item.version).add(source, -amount).add(target, amount))
-        if done:
-            return [int(item.value or b"0") for item in done.items]
-        if done.end is not madkv.End.NOT_HELD:  # else somebody else changed the account meanwhile
-            sys.exit(f"{(source, target)[done.which]} holds no whole number, or the sum is too large")
+    def move(transaction: madkv.Transaction) -> list[int]:
+        has, gets = (int(value or b"0") for value in transaction.get_many([source, target]))
+        if has < amount:
+            raise ValueError(f"{source} has only {has}")
+        transaction.put(source, str(has - amount))
+        transaction.put(target, str(gets + amount))
+        return [has - amount, gets + amount]
+    return store.transact(move)
+
+
+def main() -> None:
+    """Prints both balances."""
+    if len(sys.argv) != 5 or not sys.argv[4].isdecimal() or sys.argv[2] == sys.argv[3]:
+        print("usage: transfer.py ADDRESS,... FROM TO AMOUNT", file=sys.stderr)
+        sys.exit(2)
+    addresses, source, target, amount = sys.argv[1:]
+    try:
+        with madkv.Client(addresses) as store:
+            balances = transfer(store, source, target, int(amount))
+    except (ValueError, madkv.Error) as error:
+        sys.exit(str(error))
+    for name, balance in zip((source, target), balances):
+        print(name, balance)
 
 
 if __name__ == "__main__":
-    with madkv.Client(sys.argv[1]) as client:
-        for name, held in zip(sys.argv[2:4], transfer(client, sys.argv[2], sys.argv[3], int(sys.argv[4]))):
-            print(name, held)
+    main()

@@ -1,5 +1,6 @@
 /* madkv-redis: serves Redis clients from a MadKV cluster. */
 #include <errno.h>
+#include <arpa/inet.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdio.h>
@@ -7,21 +8,24 @@
 #include <string.h>
 #include <sys/resource.h>
 
-#include "actors/notify.h"
-#include "actors/process.h"
-#include "actors/socket.h"
-#include "actors/thread.h"
-#include "client/key.h"
-#include "client/redis/loop.h"
-#include "client/redis/script_serve.h"
-#include "client/service.h"
-#include "wire/address.h"
-#include "wire/flags.h"
-#include "wire/say.h"
+#include "actors/os/notify.h"
+#include "actors/os/process.h"
+#include "actors/net/socket.h"
+#include "actors/os/thread.h"
+#include "client/net/key.h"
+#include "client/redis/engine/engine.h"
+#include "client/redis/engine/child/keeper.h"
+#include "client/redis/loop/loop.h"
+#include "client/redis/script/script_serve.h"
+#include "client/net/service.h"
+#include "wire/base/address.h"
+#include "wire/cli/flags.h"
+#include "wire/cli/say.h"
+#include "wire/cli/text.h"
 
 enum {
     FILES_KEPT = 512,     /* descriptors that clients leave to the connections to the store */
-    PASSWORD_BYTES = 512, /* with its end of line and NUL */
+    PASSWORD_BYTES = 512, /* with a NUL */
 };
 
 /* What the command line says. */
@@ -29,8 +33,13 @@ static struct settings {
     const char *manager_addrs, *server_addrs, *listen, *timeout, *password_file, *log_format;
 } settings = {.listen = "127.0.0.1:6379", .timeout = "10", .log_format = "text"};
 
-static bool keeps_all;     /* --no_flush */
-static const char *events; /* --notify_keyspace_events */
+static bool keeps_all;             /* --no_flush */
+static bool is_open;               /* --no_password */
+static uint64_t pipeline_mb = 512; /* --pipeline_mb */
+static const char *events;         /* --notify_keyspace_events */
+
+static struct engine_flags engine_flags;       /* --engine and its like */
+static struct engine_settings engine_settings; /* what they come to */
 
 static const struct wire_flag FLAGS[] = {
     CLIENT_SERVICE_FLAGS(&settings.manager_addrs, &settings.server_addrs),
@@ -47,6 +56,15 @@ static const struct wire_flag FLAGS[] = {
      .argument = "PATH",
      .help = "its first line is the password that clients say with AUTH",
      .text = &settings.password_file},
+    {.name = "no_password",
+     .help = "serve other hosts without a password on purpose, and do not warn of it",
+     .on = &is_open},
+    {.name = "pipeline_mb",
+     .argument = "MIB",
+     .help = "memory for the pipelines of clients that write before they read, all together",
+     .number = &pipeline_mb,
+     .min = 1,
+     .max = 1 << 20},
     {.name = "no_flush",
      .help =
          "refuse FLUSHDB and FLUSHALL, which remove what other programs keep in the cluster, too",
@@ -56,6 +74,7 @@ static const struct wire_flag FLAGS[] = {
      .help = "which keyspace notifications subscribers get, as in Redis (KEA, Ex); without it none "
              "until CONFIG SET",
      .text = &events},
+    ENGINE_FLAGS(engine_flags),
     {.name = "log_format",
      .variable = "MADKV_LOG_FORMAT",
      .argument = "text|time|json",
@@ -72,31 +91,50 @@ static const struct wire_program PROGRAM = {
             "  0  ended on demand\n"
             "  1  anything not named below\n"
             "  2  a flag is wrong or missing\n"
-            "  4  the address to listen on is in use or not of this machine",
+            "  4  the address to listen on is in use or not of this machine\n"
+            "  6  the engine's log is damaged, or cannot be loaded here",
+    .testing = ENGINE_TESTING,
     .flags = FLAGS,
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
 };
 
 /* --- flags ------------------------------------------------------------------------------------ */
 
-/* The first line of the file, or what the environment says. NULL: there is none. */
+/* Reads the beginning of the file as UTF-8, whatever an editor saved it in. */
+static void read_password_file(struct wire_writer *text)
+{
+    uint8_t bytes[4 * PASSWORD_BYTES];
+    struct wire_text form = {0};
+    FILE *file = fopen(settings.password_file, "re");
+    size_t size = file == NULL ? 0 : fread(bytes, 1, sizeof bytes, file);
+    if (file == NULL || ferror(file) != 0)
+        wire_flags_fail(&PROGRAM, "password_file", settings.password_file,
+                        "a file that can be read (%s)", strerror(errno));
+    fclose(file);
+    wire_text_take(&form, span_of(bytes, size), text);
+    wire_text_end(&form, text);
+}
+
+/* Returns the first line of the file, or what the environment says, or NULL. */
 static const char *take_password(void)
 {
     static char password[PASSWORD_BYTES];
+    struct wire_writer text = {0};
+    size_t size = 0;
     if (settings.password_file == NULL) {
         const char *given = getenv("MADKV_REDIS_PASSWORD");
         return given == NULL || given[0] == '\0' ? NULL : given;
     }
-    FILE *file = fopen(settings.password_file, "re");
-    if (file == NULL)
+    read_password_file(&text);
+    while (size < text.size && text.data[size] != '\r' && text.data[size] != '\n')
+        size++;
+    bool fits = size > 0 && size < sizeof password && memchr(text.data, '\0', size) == NULL;
+    if (fits)
+        memcpy(password, text.data, size);
+    wire_writer_free(&text);
+    if (!fits)
         wire_flags_fail(&PROGRAM, "password_file", settings.password_file,
-                        "a file that can be read (%s)", strerror(errno));
-    size_t size = fgets(password, sizeof password, file) == NULL ? 0 : strcspn(password, "\r\n");
-    fclose(file);
-    if (size == 0 || password[size] == '\0')
-        wire_flags_fail(&PROGRAM, "password_file", settings.password_file,
-                        "a file whose first line is a password of up to 510 bytes");
-    password[size] = '\0';
+                        "a file whose first line is a password of 1 to 511 bytes");
     return password;
 }
 
@@ -142,6 +180,35 @@ static void listen_at_all(struct loop_config *config, size_t count, char *text, 
     }
 }
 
+/* By the address that the socket is bound to, whatever name the flag gave. */
+static bool is_loopback(int file)
+{
+    union {
+        struct sockaddr any;
+        struct sockaddr_in four;
+        struct sockaddr_in6 six;
+    } address = {0};
+    socklen_t size = sizeof address;
+    if (getsockname(file, &address.any, &size) != 0)
+        return false;
+    if (address.any.sa_family == AF_INET)
+        return ntohl(address.four.sin_addr.s_addr) >> IN_CLASSA_NSHIFT == IN_LOOPBACKNET;
+    return IN6_IS_ADDR_LOOPBACK(&address.six.sin6_addr);
+}
+
+/* Released command lines listen beyond loopback without a password, and have to go on working. */
+static void warn_if_open(const struct loop_config *config, size_t count)
+{
+    for (size_t i = 0; i < count && config->host.password == NULL && !is_open; i++)
+        if (!is_loopback(config->listeners[i])) {
+            wire_warn("open to the network: any program that reaches %s has all rights of this "
+                      "madkv-redis; "
+                      "give it a --password_file, or --no_password if that is meant",
+                      listens[i].text);
+            return;
+        }
+}
+
 /* --- serving ---------------------------------------------------------------------------------- */
 
 static void *serve(void *loop)
@@ -150,15 +217,57 @@ static void *serve(void *loop)
     return NULL;
 }
 
+static void *serve_engine(void *engine)
+{
+    engine_run(engine);
+    return NULL;
+}
+
+/* Returns after a signal to end; the caller then stops the thread. */
+static pthread_t serve_until_signal(void *(*run)(void *), void *server, const char *listening)
+{
+    pthread_t thread;
+    process_hold_signals();
+    if (thread_begin(&thread, run, server) != 0)
+        wire_say_die(WIRE_EXIT_FAILED, "cannot start a thread: %s", strerror(errno));
+    wire_say("serving Redis clients at %s", listening);
+    notify_send(NOTIFY_READY);
+    int got = process_wait();
+    notify_send(NOTIFY_STOPPING);
+    wire_say("ending: %s", strsignal(got));
+    return thread;
+}
+
+static void run_plain(const struct loop_config *config, const char *listening)
+{
+    struct loop *loop = loop_new(config);
+    pthread_t thread = serve_until_signal(serve, loop, listening);
+    loop_stop(loop);
+    pthread_join(thread, NULL);
+    loop_free(&loop);
+}
+
+static void run_engine(const struct loop_config *config, const struct client_service *store,
+                       const char *listening)
+{
+    engine_settings_listen(&engine_settings, &engine_flags, store);
+    struct engine *engine = engine_new(config, &engine_settings);
+    pthread_t thread = serve_until_signal(serve_engine, engine, listening);
+    engine_stop(engine);
+    pthread_join(thread, NULL);
+    engine_free(&engine);
+}
+
 int main(int argc, char **argv)
 {
     struct loop_config config = {.net.notice = client_say_notice};
     struct client_service store;
     enum wire_layout layout;
     char listening[2 * WIRE_PORT_LISTENERS_MAX * WIRE_ADDRESS_TEXT_MAX];
-    pthread_t thread;
     if (script_serve_is_this(argc, argv))
         return script_serve(argv);
+    if (keeper_is_this(argc, argv))
+        keeper_run(argv);
     wire_flags_parse(&PROGRAM, argc, argv);
     client_service_take(&store, &PROGRAM, settings.manager_addrs, settings.server_addrs, "address");
     config.net.core = store.core;
@@ -166,8 +275,16 @@ int main(int argc, char **argv)
     size_t count =
         wire_flags_addresses(&PROGRAM, "listen", settings.listen, listens, WIRE_PORT_LISTENERS_MAX);
     config.host.password = take_password();
+    if (is_open && config.host.password != NULL)
+        wire_flags_fail(&PROGRAM, "no_password", "a password, too",
+                        "neither --password_file nor MADKV_REDIS_PASSWORD beside it");
+    config.pipeline_bytes = (size_t)pipeline_mb << 20;
     config.timeout = wire_flags_seconds(&PROGRAM, "timeout", settings.timeout, 0);
-    if (events != NULL && !channels_read_events(span_text(events), &config.events))
+    engine_flags.events = events;
+    engine_flags.keeps_all = keeps_all;
+    engine_settings_take(&engine_settings, &engine_flags, &PROGRAM);
+    if (events != NULL && engine_flags.name == NULL &&
+        !channels_read_events(span_text(events), &config.events))
         wire_flags_fail(&PROGRAM, "notify_keyspace_events", events, CHANNELS_EVENTS_EXPECTED);
     if (!wire_layout_parse(settings.log_format, &layout))
         wire_flags_fail(&PROGRAM, "log_format", settings.log_format, "text, time or json");
@@ -178,18 +295,11 @@ int main(int argc, char **argv)
     config.host.port = listens[0].port;
     config.host.clients_max = count_clients();
     listen_at_all(&config, count, listening, sizeof listening);
-    struct loop *loop = loop_new(&config);
-    process_hold_signals();
-    if (thread_begin(&thread, serve, loop) != 0)
-        wire_say_die(WIRE_EXIT_FAILED, "cannot start a thread: %s", strerror(errno));
-    wire_say("serving Redis clients at %s", listening);
-    notify_send(NOTIFY_READY);
-    int got = process_wait();
-    notify_send(NOTIFY_STOPPING);
-    wire_say("ending: %s", strsignal(got));
-    loop_stop(loop);
-    pthread_join(thread, NULL);
-    loop_free(&loop);
+    warn_if_open(&config, count);
+    if (engine_flags.name != NULL)
+        run_engine(&config, &store, listening);
+    else
+        run_plain(&config, listening);
     process_end();
     return WIRE_EXIT_OK;
 }

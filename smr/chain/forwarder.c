@@ -2,8 +2,8 @@
 #include "smr/chain/forwarder_state.h"
 
 #include <stdlib.h>
-#include "wire/batch.h"
-#include "wire/figures.h"
+#include "wire/log/batch.h"
+#include "wire/base/figures.h"
 
 /* --- states ------------------------------------------------------------------------------------- */
 
@@ -35,6 +35,9 @@ void forwarder_tell_api(struct forwarder *self, wire_time now, struct smr_out *o
     /* What a head had ordered when its epoch ended is in doubt; reads are all answered or refused. */
     bool ends = self->told_leading && (!leading || !ballot_equal(self->told_ballot, self->ballot));
     m->leadership.leading = self->told_leading = leading;
+    m->leadership.begins_log = leading && self->next == 1;
+    for (int i = 0; leading && i < self->view.count; i++)
+        m->leadership.members |= (uint64_t)1 << self->view.members[i].replica;
     m->leadership.answering = !ends;
     m->leadership.why = self->leaving_since != 0 ? WIRE_LOSS_ENDING : WIRE_LOSS_BALLOT;
     self->told_ballot = self->ballot;
@@ -421,7 +424,7 @@ static const struct smr_role_ops forwarder_ops = {
 };
 
 struct smr_role smr_forwarder_new(const struct smr_config *config,
-                                  uint64_t (*subject)(struct span body))
+                                  struct smr_traits (*describe)(struct span body))
 {
     struct forwarder *self = wire_calloc(1, sizeof *self);
     self->self = config->self;
@@ -429,7 +432,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     self->replica_count = config->replica_count;
     self->is_elastic = config->is_elastic;
     self->timing = config->timing;
-    self->subject = subject;
+    self->describe = describe;
     self->place = -1;
     self->ask_deadline = WIRE_NEVER;
     smr_batcher_init(&self->batcher, &config->self, &self->counters);

@@ -45,15 +45,16 @@
 
 #include "smr/config.h"
 #include "smr/counters.h"
+#include "smr/machine.h"
 #include "smr/role.h"
-#include "wire/chain.h"
+#include "wire/cluster/chain.h"
 
 /* A process that ends asks to be cut out, which need not wait for a lease, since it answers no read any more;
  * meanwhile it goes on as a member. Whoever is needed, or hears nothing from the managers, gives up soon.
  *
- * `subject` is the machine's. */
+ * `describe` is the machine's. */
 struct smr_role smr_forwarder_new(const struct smr_config *config,
-                                  uint64_t (*subject)(struct span body));
+                                  struct smr_traits (*describe)(struct span body));
 
 /* For the simulator and tests. */
 const struct smr_counters *smr_forwarder_counters(struct smr_role forwarder);

@@ -1,7 +1,7 @@
 /* Views from the managers, the leases that come with them, and what a new epoch begins with. */
 #include "smr/chain/forwarder_state.h"
 
-#include "wire/entry.h"
+#include "wire/log/entry.h"
 
 #define LOSS_SURE_AFTER (3 * WIRE_SECOND)  /* of a chain whose last whole member lost its disk */
 #define LOSS_SAID_EVERY (30 * WIRE_SECOND)

@@ -1,6 +1,6 @@
-/* A chain whose length the operator changes. A new seat catches up outside and joins at the tail,
- * like a replica that returns. A seat that is to go stops asking for leases once all that stay hold
- * everything, and the managers cut it out as they do any silent member.
+/* Reconfiguration of a chain: the operator changes its length. A new seat catches up outside and
+ * joins at the tail, like a replica that returns. A surplus seat stops asking for leases once all
+ * remaining members hold everything. The managers then remove it like any silent member.
  *
  * The electorate decides nothing here. The keeper stores it to know how many peers it has. */
 #include "smr/chain/forwarder_state.h"

@@ -12,7 +12,7 @@
  * has answered. */
 #include "smr/chain/forwarder_state.h"
 
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 /* Managers whose leader has died have another one by then. Less than the second that a client gives a replica. */
 #define READS_WAIT (700 * WIRE_MS)
@@ -35,13 +35,13 @@ void chain_reads_touch(struct forwarder *self, struct span bytes, int by)
     struct wire_command command;
     while (wire_batch_next(&batch, &command)) {
         if (command.kind == WIRE_CALL_WRITE || command.kind == WIRE_CALL_PLAIN)
-            touch(self, self->subject(command.body), by);
+            touch(self, self->describe(command.body).subject, by);
     }
 }
 
 static bool is_touched(const struct forwarder *self, struct span query)
 {
-    uint64_t subject = self->subject(query);
+    uint64_t subject = self->describe(query).subject;
     if (subject == SMR_SUBJECT_ALL)
         return self->touched_any > 0;
     return self->touched_all > 0 || self->touched[subject & (FORWARDER_SUBJECTS - 1)] > 0;

@@ -2,7 +2,7 @@
  * tail has it. */
 #include "smr/chain/forwarder_state.h"
 
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 /* --- the ring ------------------------------------------------------------------------------------ */
 

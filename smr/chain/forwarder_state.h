@@ -5,7 +5,7 @@
 #include "smr/calls.h"
 #include "smr/chain/forwarder.h"
 #include "smr/peers.h"
-#include "wire/chain.h"
+#include "wire/cluster/chain.h"
 
 enum forwarder_state {
     FORWARDER_LOST,
@@ -51,7 +51,7 @@ struct forwarder {
     uint32_t stored_stamp;             /* of the electorate that the own keeper has */
     struct smr_timing timing;          /* see smr/config.h */
     struct smr_peers peers;            /* whom it lets in */
-    uint64_t (*subject)(struct span);  /* what a body is about; the machine's */
+    struct smr_traits (*describe)(struct span); /* the machine's; tells a body's subject */
 
     enum forwarder_state state;        /* changed by forwarder_enter only */
     bool attached;                     /* the own keeper has spoken */

@@ -1,7 +1,7 @@
 #include "smr/chain/member.h"
 
 #include "smr/keeper/keeper_state.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static bool is_own(const struct keeper *self, const struct wire_message *m)
 {
@@ -193,9 +193,11 @@ static void hand_on(struct keeper *self, const struct wire_message *m, struct sm
     n->sender = own;
 }
 
+/* An older program would drop the slots that it cannot read, and so stop the chain. It gets no answer: the managers
+ * make no member of a replica that does not reach all members. */
 static void receive_greet(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
-    if (!is_current(self, m, m->greet.ballot, out))
+    if (!is_current(self, m, m->greet.ballot, out) || !programs_is_fit(self, m->sender.replica))
         return;
     struct wire_message *n =
         tell(self, out, SMR_SEND, WIRE_MESSAGE_GREETED, m->sender.replica);

@@ -1,4 +1,6 @@
-/* A member of a chain: how the keeper of its log (smr/keeper/keeper.h) stores what is passed to it. What is a
+/* Chain replication (van Renesse and Schneider, OSDI 2004) at one replica's log.
+ *
+ * A member of a chain: how the keeper of its log (smr/keeper/keeper.h) stores what is passed to it. What is a
  * ballot there is an epoch here. There are no votes, so no disk waits to be admitted: one that takes the place of
  * another is another member (manager/chains.h).
  *

@@ -175,7 +175,7 @@ void birth_receive(struct keeper *self, const struct wire_message *m, struct smr
 }
 
 /* A disk that was replaced is told by the connection that its question came through: the newer one may have taken over
- * the other (actors/actor.h). */
+ * the other (actors/runtime/actor.h). */
 void birth_refuse(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica from = m->sender.replica;
@@ -305,7 +305,7 @@ void birth_durable(struct keeper *self, wire_time now, struct smr_out *out)
 
 /* --- asking the others ---------------------------------------------------------------------------- */
 
-static void show(struct keeper *self, wire_replica peer, struct smr_out *out)
+void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out)
 {
     struct wire_message *m = smr_out_send(out, SMR_SEND_DURABLE, &self->learner, WIRE_MESSAGE_BIRTH,
                                           WIRE_ROLE_ACCEPTOR, peer);
@@ -325,8 +325,8 @@ static bool is_unsought(struct keeper *self, struct smr_out *out)
     if (self->other == 0 || !others_vote(self) || self->sought)
         return false;
     if (++self->unsought == UNSOUGHT_MAX)
-        smr_out_warn(out, "reborn: this replica lost its disk, and returns once its peers find it at the address that they "
-                          "have for it; if it has moved, give the order 'madkv-admin replace'");
+        smr_out_warn(out, "recovering: this replica lost its disk, and returns once its peers find it at the address that they "
+                          "have for it; if it has moved, run 'madkv-admin replace'");
     return true;
 }
 
@@ -342,7 +342,7 @@ void birth_wake(struct keeper *self, wire_time now, struct smr_out *out)
     for (wire_replica i = 0; i < self->replica_count; i++) {
         if (!must_ask(self, i))
             continue;
-        show(self, i, out);
+        birth_show(self, i, out);
         shown = true;
     }
     self->birth_deadline = !self->votes ? now + self->timing.ask
@@ -375,7 +375,7 @@ static void hear_of_another(struct keeper *self, wire_time now, const struct wir
     if (theirs < self->self.birth.generation)
         return; /* it was asked before it heard of this one */
     if (self->hard.admitted && theirs == self->self.birth.generation) {
-        show(self, m->sender.replica, out);
+        birth_show(self, m->sender.replica, out);
     } else if (!self->hard.admitted && self->self.group == WIRE_GROUP_MANAGERS &&
                theirs < UINT32_MAX) {
         bool news = self->other == 0;

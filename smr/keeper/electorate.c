@@ -1,15 +1,17 @@
-/* The electorate as an acceptor knows it (smr/proposer/electorate.c has the rules).
+/* Reconfiguration at an acceptor (Vertical Paxos; smr/proposer/electorate.c has the paper and the
+ * rules).
  *
- * The keeper stores the newest one that it hears of. It acts by an electorate, and signs with its
- * stamp, only once that is durable. Two replicas whose stamps differ tell each other what they
- * know, so the record spreads with heartbeats and questions, without the managers.
+ * The keeper stores the newest electorate that it hears of. Only once that is durable does it obey
+ * the electorate and sign messages with its stamp, the configuration's version. Two replicas whose
+ * stamps differ tell each other what they know, so the record spreads with heartbeats and
+ * questions, without the managers.
  *
  * A program of commit c9a539e signs with no stamp. So it gets no answer in a ballot above
  * electorate 0, where it would count the wrong majority. */
 #include "smr/keeper/keeper_state.h"
 
 #include <inttypes.h>
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 static uint32_t stored_stamp(const struct keeper *self)
 {
@@ -103,7 +105,8 @@ void electorate_receive(struct keeper *self, const struct wire_message *m, struc
 
 /* --- the gate --------------------------------------------------------------------------------- */
 
-/* None: the message wants no vote, lease or slot of this acceptor. */
+/* Returns the message's ballot; none if the message asks this acceptor for no vote, lease or
+ * slot. */
 static struct wire_ballot ballot_of(const struct wire_message *m)
 {
     switch (m->type) {

@@ -6,8 +6,8 @@
 #include "smr/events.h"
 #include "smr/keeper/keeper.h"
 #include "smr/peers.h"
-#include "wire/entry.h"
-#include "wire/random.h"
+#include "wire/log/entry.h"
+#include "wire/base/random.h"
 
 #define KEEPER_CACHE_SLOTS 4096 /* places of the cache; a power of two */
 
@@ -61,6 +61,18 @@ struct keeper_protocol {
     bool compares_logs;
     size_t own_bytes; /* of keeper.own, zero at first */
     void (*free_own)(void *own); /* gives back what that holds; NULL: nothing */
+};
+
+/* What the keeper knows of the program that a peer runs (programs.c). */
+struct peer_program {
+    uint64_t life;     /* smr_life of the process that this is about */
+    bool has_answered; /* it said which features it knows, or showed that it knows none */
+    uint64_t known;    /* these; 0 before that */
+    bool is_asked;     /* a question is unanswered */
+    bool is_probed;    /* so is the BIRTH that went with it */
+    unsigned ignored;  /* questions in a row of which it answered only the BIRTH */
+    wire_time ask_at;  /* its messages cause no further question before then */
+    bool is_reported;  /* the log has said that it is too old */
 };
 
 struct keeper {
@@ -156,6 +168,8 @@ struct keeper {
     wire_time birth_deadline;     /* peers are shown this disk again then */
     uint64_t seed;                /* of the nonce of a new birth */
     uint64_t features;            /* that the machine of this program knows */
+    uint64_t features_used;       /* in the group, as the applier said last */
+    struct peer_program programs[WIRE_REPLICA_COUNT_MAX]; /* by replica */
 
     wire_slot behind_from;        /* the bar when this replica fell behind; 0: it is not */
     wire_time behind_since;       /* when */
@@ -190,6 +204,9 @@ uint64_t keeper_held_percent(const struct keeper *self, wire_time now);
 void keeper_hold_on(struct keeper *self, wire_time now, wire_replica peer, wire_slot from);
 /* Removes some of what nobody will ever ask for; called when a commit happens anyway. */
 void keeper_cut(struct keeper *self, wire_time now, struct smr_out *out);
+/* The log is longer than its tail and the slots of one checkpoint, as after it was held for a peer. Then even an idle
+ * replica cuts it. */
+bool keeper_has_overgrown(const struct keeper *self);
 void keeper_cache_clear(struct keeper *self);
 /* Appends entries from `from` to `to` to self->scratch until a chunk is full, and returns the last
  * slot covered (a slot without an entry is covered). chosen_only: stop before the first slot that is
@@ -245,6 +262,23 @@ void birth_hear(struct keeper *self, wire_time now, const struct wire_message *m
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out);
 void birth_durable(struct keeper *self, wire_time now, struct smr_out *out);
 void birth_wake(struct keeper *self, wire_time now, struct smr_out *out);
+/* Sends BIRTH to the peer, which answers with BIRTH_KNOWN. */
+void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out);
+
+/* --- programs.c --- */
+
+/* Whether that replica's process has said that it knows all features that the group uses. */
+bool programs_is_fit(const struct keeper *self, wire_replica replica);
+/* The own applier says that the group uses these features. */
+void programs_note_used(struct keeper *self, uint64_t features);
+/* Any message of the group. Call it before a FEATURES is handled. */
+void programs_note_sender(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* FEATURES_ASK of the own API. */
+void programs_ask_all(struct keeper *self, struct smr_out *out);
+/* FEATURES_ASK, FEATURES and BIRTH_KNOWN of a peer. */
+void programs_receive_ask(const struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void programs_receive_birth_known(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 
 /* --- votes.c ---------------------------------------------------------------------------------------- */
 

@@ -5,7 +5,7 @@
  * asks a peer for the slot. */
 #include "smr/keeper/keeper_state.h"
 
-#include "wire/entry.h"
+#include "wire/log/entry.h"
 
 #define BEHIND_SLOTS (2 * WIRE_WINDOW_SLOTS) /* to be applied; more never are while a replica keeps up */
 

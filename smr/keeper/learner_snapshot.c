@@ -1,4 +1,4 @@
-/* Where the log of the peers does not reach back to what is wanted here (smr/snapshot.h): when a snapshot
+/* Where the log of the peers does not reach back to what is wanted here (smr/snapshot/snapshot.h): when a snapshot
  * is fetched, what passes between its receiver and its sender, and what an installed one does to the log. */
 #include "smr/keeper/keeper_state.h"
 

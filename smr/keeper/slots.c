@@ -1,7 +1,7 @@
 /* The keeper's slots: a cache of recent ones over the durable log. */
 #include "smr/keeper/keeper_state.h"
 
-#include "wire/entry.h"
+#include "wire/log/entry.h"
 
 #define TAIL_PATIENCE (5 * WIRE_SECOND)
 
@@ -174,7 +174,7 @@ static wire_slot behind_the_tail(struct keeper *self, wire_time now)
         free = self->saved;
     uint64_t held = bytes > keep->tail_bytes ? bytes - keep->tail_bytes : 0;
     bool holds = is_held(self, now) && held <= self->held_bytes &&
-                 held <= self->log.ops->room(self->log.self); /* for the file never shrinks again */
+                 held <= self->log.ops->room(self->log.self); /* the file stays that large for long */
     return holds && self->held < free ? self->held : free;
 }
 
@@ -195,6 +195,13 @@ uint64_t keeper_held_percent(const struct keeper *self, wire_time now)
         return 0;
     uint64_t percent = (bytes - keep->tail_bytes) * 100 / self->held_bytes;
     return percent < 100 ? percent : 100;
+}
+
+bool keeper_has_overgrown(const struct keeper *self)
+{
+    const struct smr_checkpointing *keep = &self->checkpointing;
+    uint64_t bytes = self->log.ops->bytes(self->log.self);
+    return bytes > keep->tail_bytes && bytes - keep->tail_bytes > keep->log_bytes;
 }
 
 /* Never ahead of the own checkpoint. What every replica has in one nobody will ask for; of the rest a tail

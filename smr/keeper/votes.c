@@ -1,5 +1,5 @@
-/* What a candidate hears from an acceptor in every protocol with elections. Whether it gets the
- * vote is for the protocol to say. */
+/* An acceptor's answers to candidates, shared by all protocols with elections. The protocol decides
+ * whether a candidate gets the vote. */
 #include "smr/keeper/keeper_state.h"
 
 void vote_answer_ask(struct keeper *self, const struct wire_message *m, struct wire_ballot ballot,
@@ -34,7 +34,7 @@ void vote_with_log(struct keeper *self, wire_time now, const struct wire_message
     wire_slot from = m->prepare.from;
     bool damaged;
     wire_slot through = keeper_list(self, from, self->highest, false, &damaged, out);
-    if (damaged) { /* a damaged vote was a vote: without it the log cannot be told in full */
+    if (damaged) { /* a promise must report every vote, also a damaged one */
         if (keeper_is_alone(self))
             smr_out_die(out, WIRE_DAMAGED,
                         "the last records of the log are damaged and there is no peer to repair "

@@ -3,7 +3,14 @@
 #include "smr/paxos/acceptor.h"
 
 #include "smr/keeper/keeper_state.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
+
+/* Returns true if a candidate with that chosen bar should catch up first. One that needs slots which were cut here
+ * would give up on this acceptor's promise, and its campaign would only delay that of this replica. */
+static bool is_behind(const struct keeper *self, wire_slot chosen)
+{
+    return self->hard.chosen > chosen + WIRE_WINDOW_SLOTS || (self->hard.cut > chosen && keeper_is_fit(self));
+}
 
 static void receive_ask(struct keeper *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out)
@@ -14,8 +21,7 @@ static void receive_ask(struct keeper *self, wire_time now, const struct wire_me
         verdict = WIRE_VERDICT_PROMISED;
     else if (lease_leader_lives(self, now, m->ask.ballot.replica))
         verdict = WIRE_VERDICT_LEADER_LIVES;
-    else if (m->sender.replica != self->self.replica &&
-             self->hard.chosen > m->ask.chosen + WIRE_WINDOW_SLOTS)
+    else if (m->sender.replica != self->self.replica && is_behind(self, m->ask.chosen))
         verdict = WIRE_VERDICT_BEHIND;
     vote_answer_ask(self, m, m->ask.ballot, verdict, out);
 }

@@ -1,8 +1,7 @@
-/* How far the other replicas are, by the answers to heartbeats.
+/* Measures the round trips to the other replicas, by their answers to heartbeats.
  *
- * Times that candidates, leases and requests without an answer are given follow from the largest
- * round trip that a group was configured for (smr_timing_far). A leader that finds a larger one
- * says so.
+ * The timeouts of elections, leases and resends follow from the largest round trip that the group
+ * was configured for (smr_timing_far). A leader that measures a larger one logs a warning.
  *
  * A single answer may have waited for a commit, or behind large values. So only the quickest of
  * many counts. */

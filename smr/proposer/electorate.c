@@ -1,5 +1,5 @@
-/* Electorates: which seats vote while the number of replicas changes (Lamport, Malkhi and Zhou,
- * "Vertical Paxos", PODC 2009, with the managers' log as the master).
+/* Reconfiguration (Lamport, Malkhi and Zhou, "Vertical Paxos", PODC 2009), with the managers' log
+ * as the master. An *electorate* is a configuration: the seats that vote.
  *
  * The managers number the electorates of a group, and a ballot belongs to one of them. The group's
  * own log says nothing about them. Seats that do not vote follow the log like the others, and their
@@ -56,7 +56,7 @@ void electorate_count_seats(struct proposer *self)
 
 /* --- ballots ---------------------------------------------------------------------------------- */
 
-/* A round of an electorate that is not known here yet is seen again once it is. */
+/* Ignores a round of an electorate that is not known here yet: it will be seen again later. */
 void electorate_see_round(struct proposer *self, uint64_t round)
 {
     uint64_t number = wire_electorate_of_round(round);
@@ -81,8 +81,8 @@ static bool falls_back(const struct proposer *self)
            wire_electorate_of_round(self->own_promised) < self->known.number;
 }
 
-/* Until a change is settled a seat that is to go may stand, too: in Raft it may have the only log
- * that can win. */
+/* Until a change is settled, a departing seat may be a candidate, too: in Raft it may have the only
+ * log that can win. */
 bool electorate_stand(struct proposer *self)
 {
     assert(self->state == PROPOSER_FOLLOWING); /* a ballot keeps its electorate */

@@ -1,19 +1,18 @@
-/* A leader whose process has ended.
+/* Fast failover when the leader's process has ended.
  *
- * Its machine refuses connections from that moment on, which the shell tells (`line` of smr/role.h)
- * long before the leader's silence would. That decides when this replica asks for votes, and
- * nothing else: as soon as the lease is over that its own acceptor granted, the replica behind the
- * leader first, each next one a step later. Each vote waits for the lease of its acceptor as ever
- * (smr/keeper/leases.c). So wrong evidence costs questions, and never a lease.
+ * Its machine then refuses connections, and the shell reports that (`line` of smr/role.h) long
+ * before the election timeout. This evidence decides only when this replica asks for votes: as soon
+ * as the lease that its own acceptor granted is over. The replica after the leader asks first, and
+ * each further one a step later. Each acceptor still waits for its own lease before it votes
+ * (smr/keeper/leases.c). So wrong evidence costs messages, and never breaks a lease.
  *
- * Until there is a new leader the API lets calls wait (smr/api_waiting.c).
+ * Until there is a new leader the API lets calls wait (smr/api/api_waiting.c).
  *
- * The evidence is dropped when the leader is heard again, and when it led to nothing for too long:
- * from then on the length of the silence counts, as it does for a leader that stands still or is
- * cut off. */
+ * The evidence is dropped when the leader is heard again, or when no election has followed in time.
+ * Then the election timeout applies, as for a leader that is stalled or cut off. */
 #include "smr/proposer/proposer_state.h"
 
-/* For so long it counts: the longest lease, and as long again for an election, which takes some
+/* Returns how long evidence stays valid: the longest lease, as long again for an election, and some
  * round trips. */
 static wire_time time_to_count(const struct proposer *self)
 {
@@ -43,7 +42,7 @@ void evidence_receive_line(struct proposer *self, wire_time now, wire_replica re
     self->dead = self->leader;
     self->dead_since = now;
     proposer_tell_api(self, now, self->spreads, out);
-    /* When does its lease end? */
+    /* Asks the own acceptor when the leader's lease ends. */
     proposer_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
 }
 
@@ -54,7 +53,7 @@ void evidence_weigh(struct proposer *self, wire_time heard_at)
         self->dead = (struct wire_ballot){0};
 }
 
-/* How many replicas stand before this one. */
+/* Returns how many replicas become candidates before this one. */
 static unsigned place(const struct proposer *self)
 {
     unsigned count = 0;

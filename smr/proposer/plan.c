@@ -1,5 +1,6 @@
-/* The leader takes its group to the number of replicas that the operator wishes. It asks the
- * managers for their plan once a second, by way of its courier, and then:
+/* The steps of a reconfiguration: the leader takes its group to the number of replicas that the
+ * operator ordered. It asks the managers for their plan once a second, by way of its courier, and
+ * then:
  *
  *   1. It serves the new seats like any follower, until all that are to vote have caught up.
  *   2. BEGIN: the managers log the next electorate.
@@ -23,21 +24,21 @@ static bool is_changing(const struct proposer *self)
            self->plan.seats != self->known.voters;
 }
 
-/* The managers' plan is about the electorate that this replica knows. */
+/* Returns true if the managers' plan is about the electorate that this replica knows. */
 static bool is_current(const struct proposer *self)
 {
     return self->plan.wish != 0 &&
            wire_electorate_stamp(&self->plan.electorate) == self->self.stamp;
 }
 
-/* Its process is of a version that knows electorates. */
+/* Returns true if the seat's process is of a version that knows electorates. */
 static bool is_versed(const struct proposer *self, wire_replica seat)
 {
     uint64_t start = self->acceptors[seat].versed_start;
     return start != 0 && start == self->peers.known[seat].start;
 }
 
-/* Up, able to vote and lead, and close behind the leader. */
+/* Returns true if the seat is up, able to vote and lead, and close behind the leader. */
 static bool has_caught_up(const struct proposer *self, wire_time now, wire_replica seat)
 {
     const struct proposer_acceptor *acceptor = &self->acceptors[seat];
@@ -70,7 +71,7 @@ static bool may_retire(const struct proposer *self)
     return self->self.replica < self->known.voters && proposer_is_majority(self, told);
 }
 
-/* ASK: there is no step to take now. */
+/* Returns WIRE_ELECTORATE_ASK if no step is due. */
 static enum wire_electorate_op next_step(const struct proposer *self, wire_time now)
 {
     if (self->state != PROPOSER_LEADING || self->chosen < self->opening_slot || !is_current(self) ||
@@ -100,7 +101,7 @@ static void consult(struct proposer *self, enum wire_electorate_op op, struct sm
     m->consult.about = op == WIRE_ELECTORATE_BEGIN ? next_electorate(self) : self->known;
 }
 
-/* An acceptor says how far it is only when it is given a slot, and no client may be writing. */
+/* An acceptor reports its progress only when it accepts a slot, and there may be no writes. */
 static void order_empty_batch(struct proposer *self)
 {
     if (self->rounds == 0 && self->fill < self->next)
@@ -164,7 +165,8 @@ void plan_hurry(struct proposer *self, wire_time now)
         self->consult_at = now;
 }
 
-/* A follower asks too while a change is not settled, and a seat without a vote does: the plan tells it whether it is still wanted. */
+/* Besides the leader, followers ask during an unsettled change, and so does a seat without a vote:
+ * the plan tells it whether it is still needed. */
 void plan_wake(struct proposer *self, wire_time now, struct smr_out *out)
 {
     bool leads = self->state == PROPOSER_LEADING;

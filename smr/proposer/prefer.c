@@ -1,13 +1,13 @@
 /* A preferred leader, as an operator ordered it: a replica near the clients, for example.
  *
- * Whichever other replica leads watches, with each heartbeat, whether that one could take over, and
- * hands over once it could all the time for timing.prefer_ready. So a replica that comes and goes
- * gets nothing, and a failover is as quick as ever: any replica may lead until then.
+ * Any other leader checks with each heartbeat whether the preferred replica could take over. It
+ * hands over once that has been true without a break for timing.prefer_ready. So a flapping replica
+ * never gets the leadership. Failover is as quick as ever, since any replica may lead meanwhile.
  *
- * Each change of leaders makes clients wait for a moment. Therefore none is made for the sake of
- * the preference within timing.prefer_rest of the last attempt, or of the last time that another
- * replica began to lead. Every replica hears of that, so this holds whoever leads next. One that
- * has missed a ballot cannot know who led in it, and counts from its own first moment.
+ * Each change of leaders makes clients wait for a moment. So the preference causes none within
+ * timing.prefer_rest of the last attempt, or of the last change of leaders. Every replica hears of
+ * such a change, so the next leader obeys the same limit. A leader that has missed a ballot cannot
+ * know who led in it, and counts from its own election.
  *
  * The preference is a command in the log (WIRE_CALL_PREFER); the applier says what it is. */
 #include "smr/proposer/proposer_state.h"
@@ -31,7 +31,7 @@ void prefer_begin(struct proposer *self, wire_time now)
         prefer_note_leader(self, now);
 }
 
-/* One that is silent for a moment has not gone. */
+/* A replica that is silent for only a moment still counts as up. */
 static bool could_lead(const struct proposer *self, wire_time now, wire_replica i)
 {
     return now - self->acceptors[i].acked < self->timing.step_down && hand_over_suits(self, i);

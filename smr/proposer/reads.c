@@ -19,7 +19,7 @@
  * ordered has its slot below the opening batch, hence below the floor; there is no later leader.
  * And no read that was answered before shows more: at this replica it came from the same applier; at an earlier
  * leader, from a state without any slot of a later one, which the applier there sees to (is_overtaken
- * in smr/applier_reads.c). It must: this replica's followers learn that a slot is chosen when the proposer does, and
+ * in smr/applier/applier_reads.c). It must: this replica's followers learn that a slot is chosen when the proposer does, and
  * may apply it sooner than the applier here, so a read that an earlier leader confirmed, and whose process
  * stood still since, would show a write there that is not to be seen here yet. An index had covered that
  * case, as the bar of the proposer, and a floor does not.

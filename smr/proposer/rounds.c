@@ -1,21 +1,25 @@
-/* How a leader makes its rounds cheap. None of this bears on what is chosen: to the protocol of leading.c each
- * trick looks like a slow message. tools/bench/README.md says what each brings. */
+/* Two optimisations of the leader: batching calls, and skipping its own vote. Neither affects what
+ * is chosen: to the protocol in leading.c each looks like a slow message. tools/bench/README.md
+ * says what each gains. */
 #include "smr/proposer/proposer_state.h"
 
 enum { EAGER_TIME_HEARTBEATS = 10 }; /* at most */
-#define OWN_VOTE_SLACK (1 * WIRE_MS) /* commits differ by less for no reason */
+#define OWN_VOTE_SLACK (1 * WIRE_MS) /* commit times vary by this much anyway */
 
 /* --- gathering calls -------------------------------------------------------------------------- */
 
-/* When the waiting calls are worth a round: 0, at once; WIRE_NEVER, not before one in flight is chosen.
+/* Returns when the waiting calls should begin a round. 0: at once; WIRE_NEVER: not before a round
+ * in flight is chosen.
  *
- * Batching is natural: while a round is in flight, what arrives waits and goes together. But clients with one
- * call each come back one by one after their calls were answered, and a round that left with the first of them
- * would let the others wait for the next: two groups that take turns, in rounds half as full. So a round waits
- * for as many calls as the last one had, though not longer than `gather`. No call waits longer for others
- * either, whatever the links and disks need for a round: then a few small ones follow each other closely. Of
- * large ones there are two, and the second begins when it is about as much as the first: more and smaller ones
- * would cost processor time, which many clients need. */
+ * Calls that arrive during a round share the next one. But sequential clients return one by one
+ * after their answers. If a round began with the first of them, the clients would split into two
+ * groups that alternate, in rounds half as full. So a round waits for as many calls as the last one
+ * had, for at most `gather`.
+ *
+ * While rounds are small, no call waits longer than `gather`, however slow links and disks are:
+ * several small rounds may be in flight. At most two large rounds are, and the second begins when
+ * it is about as large as the first. More and smaller rounds would cost processor time, which is
+ * scarce with many clients. */
 static wire_time round_due(const struct proposer *self)
 {
     size_t flight = self->flight_bytes;
@@ -43,14 +47,14 @@ bool rounds_may_begin(struct proposer *self, wire_time now)
 
 /* --- the own log, fed later ------------------------------------------------------------------- */
 
-/* The own acceptor was not asked for its vote: see below. */
+/* Returns true if the own acceptor was not asked for its vote (rounds_hold_own_back). */
 static bool is_held_back(const struct proposer *self, const struct proposal *p)
 {
     return p->sent_at[self->self.replica] == 0;
 }
 
-/* No call waits for these messages. So the own acceptor is not woken for each, and writes many slots in one commit
- * beside the round that is in flight. */
+/* No call waits for these messages. So the own acceptor is not woken for each, and writes many
+ * slots in one commit beside the round that is in flight. */
 static struct wire_message *tell_own_log(struct proposer *self, struct smr_out *out,
                                          enum wire_type type)
 {
@@ -58,7 +62,8 @@ static struct wire_message *tell_own_log(struct proposer *self, struct smr_out *
                         self->self.replica);
 }
 
-/* The own acceptor gets the value as a chosen one. If that gets lost, it asks a peer for the slot. */
+/* Sends the own acceptor a chosen value. If the message is lost, the acceptor asks a peer for the
+ * slot. */
 static void hand_to_own(struct proposer *self, const struct proposal *p, struct smr_out *out)
 {
     assert(p->chosen);
@@ -70,7 +75,8 @@ static void hand_to_own(struct proposer *self, const struct proposal *p, struct 
     self->counters.handed_slots++;
 }
 
-/* An acceptor that was asked for its vote has the value, and hears of the bar when this step settles. */
+/* An acceptor that was asked for its vote has the value already. It only needs the chosen bar,
+ * which rounds_settle sends. */
 void rounds_feed_own_log(struct proposer *self, const struct proposal *p, struct smr_out *out)
 {
     assert(p->slot == self->chosen);
@@ -91,7 +97,7 @@ static void tell_bar(struct proposer *self, struct smr_out *out)
 
 /* --- the own vote, held back ------------------------------------------------------------------ */
 
-/* For every slot in flight that was held back. */
+/* Asks the own acceptor to vote for every slot in flight that was held back. */
 static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *out)
 {
     for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
@@ -102,13 +108,13 @@ static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *o
     self->tricks.own_due = WIRE_NEVER;
 }
 
-/* A leader need not vote: with r >= 3 the others are a majority. That saves it a commit and the wake-ups around it,
- * but the round then waits for one more follower. Several calls share that cost, so the leader holds its vote back
- * only in a round of one call.
+/* A leader need not vote: with r >= 3 the others are a majority. That saves it a commit and the
+ * wake-ups around it, but the round then waits for one more follower. Several calls share that
+ * cost, so the leader holds its vote back only in a round of one call.
  *
- * Where the others are no majority in time, or one of them takes more than twice as long as the rest, the leader
- * votes after all, and for a while at once. That while doubles each time that they are late again at the next try,
- * so that a hiccup costs little and a peer that is slow or down little more. */
+ * The leader votes after all if the others form no majority in time, or if one of them takes more
+ * than twice as long as the rest. It then votes eagerly for a period, which doubles each time the
+ * others are late again. So a hiccup costs little, and a slow or dead peer little more. */
 bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct proposal *p,
                           struct smr_out *out)
 {
@@ -123,7 +129,8 @@ bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct pro
     return true;
 }
 
-/* If the own vote is all that the slot lacks, the others have as long again as they took so far. */
+/* If the slot lacks only one vote, the followers get as much time again as they have taken so
+ * far. */
 void rounds_note_vote(struct proposer *self, wire_time now, const struct proposal *p)
 {
     assert(!p->chosen);
@@ -134,7 +141,7 @@ void rounds_note_vote(struct proposer *self, wire_time now, const struct proposa
         wire_time_min(self->tricks.own_due, now + wire_time_max(took, OWN_VOTE_SLACK));
 }
 
-/* After slots were chosen: the oldest that is left counts. */
+/* Call it after slots were chosen: the oldest slot that is still held back sets the deadline. */
 static void renew_own_due(struct proposer *self)
 {
     self->tricks.own_due = WIRE_NEVER;
@@ -147,7 +154,7 @@ static void renew_own_due(struct proposer *self)
     }
 }
 
-/* The others were late. */
+/* Begins a period of eager voting, because the followers were late. */
 static void be_eager(struct proposer *self, wire_time now)
 {
     struct round_tricks *tricks = &self->tricks;

@@ -1,9 +1,9 @@
-/* Reads at replicas that do not lead (--reads spread).
+/* Follower reads (--reads spread), by read index and lease (Ongaro's thesis, 6.4).
  *
- * A replica asks the leader once for all reads that wait there (Ongaro's thesis, 6.4). The leader
- * answers with its chosen bar, as for a read of its own, and with the time for which its lease lets
- * that answer be used. Once the own applier is that far it reads its own state, and the API lets go
- * only of answers that are there before that time is over.
+ * A replica asks the leader once for all reads that wait there. The leader answers with its chosen
+ * bar, as for a read of its own, and with the time for which its lease lets that answer be used.
+ * Once the follower has applied that far, it reads its own state. Its API sends only answers that
+ * are ready before that time is over.
  *
  * Why that is current: the bar covers every write that was answered before the question. While the
  * lease holds there is no later leader, so no later write is missing, and the answer shows none
@@ -11,19 +11,21 @@
  * state was read.
  *
  * The state here may be ahead of the bar, and of the leader's own applier. So a leader that is
- * asked goes by its bar for its own reads as well: its API may not take its short way to the
- * applier (reads_tell_lease), or who read a write here would miss it there.
+ * asked goes by its bar for its own reads as well: its API must not take the shortcut to the
+ * applier (reads_tell_lease). Otherwise a client could read a write at a follower, and then miss it
+ * at the leader.
  *
- * What was lent must be over before the leader lets go of its lease (handover.c). A group's only
- * voter lends nothing to seats without a vote: after a restart it waits for no lease. */
+ * The time that the leader has lent to followers must be over before it releases its lease
+ * (handover.c). A group's only voter lends nothing to seats without a vote: after a restart it
+ * waits for no lease. */
 #include "smr/proposer/proposer_state.h"
 
-/* So long this replica sends its clients elsewhere after a question in vain: the leader's program
- * may not know it, or the leader lends nothing. */
+/* After a failed question, a follower redirects its clients for this long: the leader's program may
+ * not know the question, or may lend no time. */
 #define REST (10 * WIRE_SECOND)
 
-/* How long an answer may be used: enough for slow links and disks, and no hand-over waits longer
- * for it. */
+/* Returns how long a follower may use an answer: long enough for slow links and disks, and short
+ * enough not to delay a hand-over. */
 static wire_time time_to_lend(const struct proposer *self)
 {
     return self->timing.ask / 2;
@@ -123,7 +125,7 @@ void spread_answer(struct proposer *self, wire_time now, struct smr_out *out)
     bool lends =
         left > 0 && self->chosen >= self->opening_slot && self->hand.step < HAND_OVER_DRAINING;
     if (may_lend && !lends)
-        return; /* it will soon, or somebody else */
+        return; /* this leader or the next one will answer soon */
     if (left > time_to_lend(self))
         left = time_to_lend(self);
     for (wire_replica i = 0; i < self->replica_count; i++) {

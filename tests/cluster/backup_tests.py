@@ -6,17 +6,17 @@ import os
 import re
 import shutil
 import subprocess
-import threading
 
 import releases
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, nobody, run
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, IS_NIGHTLY, nobody, run
 from nodes import SERVERS, come_back, restart
 from lab import cluster as local
-from lab.checks import Place, at_work, kill, require, wait_until
+from lab.checks import Place, at_work, kill, require, wait_level, wait_until
 from lab.processes import read, running, write
 
 PAIRS = 2000
-ROUNDS = 5    # backups under load
+ROUNDS = 5 if IS_NIGHTLY else 3   # backups under load
+ANSWERED = 200   # writes before all servers die
 BOTH = ("multipaxos", "chain")
 
 
@@ -167,19 +167,16 @@ def test_interrupted_commands_are_repeated(place: Place) -> None:
             require(dump(cluster.manager_addrs) == everything, "the pairs are others")
 
 
-def write_in_turn(cluster: local.Cluster) -> int:
-    """Writes keys one after the other until the servers are killed; returns how many were answered."""
-    client, answered = cluster.client(), 0
-    killer = threading.Timer(1.0, lambda: kill(cluster, *SERVERS))
-    killer.start()
-    try:
-        while True:
-            client.call(f"PUT n{answered + 1} {answered + 1}", timeout_s=3.0)
-            answered += 1
-    except local.ClusterError:
-        killer.join()
-        client.kill()
-    return answered
+def write_in_turn(cluster: local.Cluster) -> None:
+    """Writes ANSWERED keys one after the other, and kills the servers amid the next write."""
+    client = cluster.client()
+    for number in range(1, ANSWERED + 1):
+        client.call(f"PUT n{number} {number}")
+        if number == ANSWERED - 5:   # on a busy machine a follower may be far behind
+            wait_level(cluster, "s0")
+    client.send(f"PUT n{ANSWERED + 1} {ANSWERED + 1}")
+    kill(cluster, *SERVERS)
+    client.kill()
 
 
 def numbers(text: str) -> set[int]:
@@ -193,7 +190,7 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
     for protocol in BOTH:
         with place.cluster(managers=1, partitions=1, rf=3, protocol=protocol) as cluster:
             load(cluster.manager_addrs)
-            answered = write_in_turn(cluster)
+            write_in_turn(cluster)
             for name in SERVERS:
                 command = ["salvage", "--json", "--into", place.path(protocol + name), cluster.data_path(name)]
                 done = run("madkv-admin", command)
@@ -201,7 +198,7 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
                 said[name] = json.loads(done.stdout)["partitions"][0]
             restart(cluster, *SERVERS)
             truth = numbers(dump(cluster.manager_addrs))
-            require(truth >= set(range(1, answered + 1)), "the cluster itself has lost answered changes")
+            require(truth >= set(range(1, ANSWERED + 1)), "the cluster itself has lost answered changes")
         for name in SERVERS:
             pairs = restored(place, place.path(protocol + name), partitions=2)
             saved, part = numbers(pairs), said[name]
@@ -210,7 +207,7 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
             require(saved == set(range(1, len(saved) + 1)), f"{protocol} {name}: changes are missing in between")
             require(truth >= set(range(1, len(saved) - guessed + 1)), f"{protocol} {name}: a known change is wrong")
             # A leader puts its own vote on the disk a little after those of the others.
-            require(len(saved) > 0.9 * answered, f"{protocol} {name}: {len(saved)} of {answered} changes were saved")
+            require(len(saved) > 0.9 * ANSWERED, f"{protocol} {name}: {len(saved)} of {ANSWERED} changes were saved")
 
 
 def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -> None:

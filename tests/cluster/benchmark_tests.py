@@ -1,4 +1,4 @@
-"""tools/benchmark, as `just p3::bench` runs it: its log, and what becomes of it when things break.
+"""tools/course/benchmark, as `just p3::bench` runs it: its log, and what becomes of it when things break.
 Never how fast anything is."""
 
 import contextlib
@@ -28,7 +28,7 @@ def test_benchmark_logs_what_scripts_parse(place):
     with place.cluster(managers=1, partitions=2, rf=1) as cluster:
         for workload, calls in CALLS_OF.items():
             given = "5" if workload == "f" else "1"
-            output = run_tool("benchmark", "p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH),
+            output = run_tool("course/benchmark", "p3", "3", workload, given, cluster.manager_addrs, str(CALLS_EACH),
                               joined=True).succeeded()
             require(log_of(f"bench-3-{workload}-{given}") == output, "the log is not what was said")
             require(f"{CALLS_EACH} calls each, server_rf 1\n" in output and output.startswith(
@@ -53,7 +53,7 @@ def test_benchmark_logs_what_scripts_parse(place):
 @contextlib.contextmanager
 def under_way(cluster, clients):
     """A long benchmark in the middle of its run; yields it and the ids of its clients."""
-    with running_tool("benchmark", "p3", str(clients), "a", "3", cluster.manager_addrs, "1000000") as process:
+    with running_tool("course/benchmark", "p3", str(clients), "a", "3", cluster.manager_addrs, "1000000") as process:
         bench = wait_until("at madkv-bench", lambda: children(process.pid, "madkv-bench"))[0]
         wait_until("in its run", lambda: "[Load]" in log_of(f"bench-{clients}-a-3"))
         wait_until("at its clients", lambda: len(children(bench, "madkv-client")) == clients)
@@ -108,4 +108,4 @@ def test_benchmark_refuses_wrong_parameters(_place):
                          (("p3", "1", "a", "3", one, "1", "1"), "too many: '1'"),
                          (("p2", "1", "a", "0", one), "nservers is '0'"),
                          (("p1", "1", "a"), "server is missing"), (("p4",), "'p4'")):
-        run_tool("benchmark", *words).refused(EXIT_USAGE, named)
+        run_tool("course/benchmark", *words).refused(EXIT_USAGE, named)

@@ -38,7 +38,7 @@ def test_one_call_stores_and_reads_any_bytes(_place: Place) -> None:
         require(told["found"] and told["value"] == "two words", f"json says {told}")
         require(json.loads(once(flags, "-w", "json", "get", "e"))["value_hex"] == "6100ff", "json of what is no text")
         require(once(flags, "-w", "escaped", "scan", "e", "e") == b"e a\\x00\\xff\n", "escapes")
-        once(flags, "scan", "e", "e", status=EXIT_FAILED)
+        once(flags, "-w", "plain", "scan", "e", "e", status=EXIT_FAILED)
         once(flags, "put", "", "v", status=EXIT_USAGE)
 
 
@@ -64,9 +64,9 @@ def test_lines_hold_any_bytes_where_escapes_are_asked_for(_place: Place) -> None
 def test_shell_quotes_as_shells_do(place: Place) -> None:
     """And shows in quotes what is not one word."""
     with place.cluster(managers=1, partitions=1, rf=1) as cluster, at_prompt(place, cluster) as shell:
-        shell.ask("put 'my key' \"it's \\\"two\\\" words\"", "not_found")
+        shell.ask("put 'my key' \"it's \\\"two\\\" words\"", "stored as a new key")
         shell.ask(r"get my\ key", "'it's \"two\" words'")
-        shell.ask("put e ''", "not_found")
+        shell.ask("put e ''", "stored as a new key")
         shell.ask("get e", "''")
         shell.ask("get 'open", "not closed")
 

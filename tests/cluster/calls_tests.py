@@ -61,16 +61,16 @@ def test_lines_and_the_shell_have_these_calls_too(place: Place) -> None:
 
 
 def test_looking_does_not_begin_the_use_of_versions(place: Place) -> None:
-    """`get -w json` answers whatever the versions of the replicas, and one of them may still be taken back."""
+    """`get -w json` answers whatever the versions of the replicas. Pairs get versions once all are upgraded."""
     with place.cluster(managers=1, partitions=1, build=releases.programs()) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
         told = {"call": "GET", "key": "k", "outcome": "ok", "found": True, "value": "v"}
         once(flags, "put", "k", "v")
         require(json.loads(once(flags, "-w", "json", "get", "k")) == told, "from the released version")
         for name in cluster.names:
+            once(flags, "put", "k", "v")
             upgrade(cluster, name)
             cluster.wait_healthy()
-            once(flags, "put", "k", "v")
             require(json.loads(once(flags, "-w", "json", "get", "k")) == told, f"with a new {name}")
         require(once(flags, "cas", "k", "v", "w") == b"swapped\n", "cas")
         require(json.loads(once(flags, "-w", "json", "get", "k"))["version"] > 0, "there is no version")

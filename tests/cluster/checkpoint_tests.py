@@ -9,7 +9,7 @@ import os
 import shutil
 import time
 
-from harness import EXIT_STORAGE, say
+from harness import EXIT_STORAGE, IS_NIGHTLY, say
 from nodes import SERVERS, come_back, wait_end
 from lab.checks import figure, followers, kill, poll, replicas, require, wait_level, wait_until
 from lab.load import judged_load
@@ -21,7 +21,7 @@ VOLUME_BYTES = 400e6      # through the log of each replica
 VOLUME_LIMIT_S = 200.0     # on a slow machine
 FILE_BYTES_MAX = 300e6    # of that log, its tail and what fragments around it
 ROUNDS = 3                # of killing in the middle of a checkpoint
-# What server/README.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
+# What server/operating.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
 # beside key and value; the tail of its log; so many times --checkpoint_mb; and so much more.
 LIVE_TIMES, RECORD_BYTES, CHECKPOINT_TIMES, MORE_BYTES = 4, 64, 4, 32e6
 BEHIND_TIMES = 12         # likewise, while it catches up
@@ -129,8 +129,8 @@ def disk_share(cluster, found, name, tail_mb=SMALL_MB, times=CHECKPOINT_TIMES):
 
 
 def test_directory_takes_no_more_than_is_said_however_much_is_written(place):
-    """Many small records, and more of larger ones than may stay, written again and again at random."""
-    for value_bytes, records, written_bytes in ((100, 50000, 20e6), (1000, 5000, 100e6)):
+    """More records than may stay, and in a nightly run many small ones, written again and again at random."""
+    for value_bytes, records, written_bytes in [(1000, 5000, 100e6), *([(100, 50000, 20e6)] if IS_NIGHTLY else [])]:
         with place.cluster(managers=1, server_args=SMALL) as cluster:
             worst, least = 0.0, 0
             with volume(cluster, value_bytes, records, PACED):   # else one may fall behind, and take more

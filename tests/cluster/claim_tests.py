@@ -1,5 +1,5 @@
 """Without keys the managers look at a server's address before they believe that it has a new disk or has left
-(manager/claim.h)."""
+(manager/registration.h)."""
 
 import contextlib
 import os

@@ -304,6 +304,7 @@ REFUSED = [
     (["chaos", "some"], "plan is 'some'; expected leader, followers"),
     (["chaos", "leader", "2"], "rf is '2'; expected 3, 5, 7 or 9"),
     (["chaos", "leader", "3", "5"], "one parameter too many: '5'"),
+    (["chaos", "quick", "3", "--only", "leader,some"], "--only is 'leader,some'; expected some of leader,followers"),
 ]
 
 
@@ -371,7 +372,8 @@ def test_a_client_recipe_takes_one_call(place):
             require((done.status, done.stdout) == (status, said), f"{words}: {done.stdout}{done.stderr}")
 
 
-TEXTS = sorted(glob.glob("**/README.md", root_dir=local.ROOT, recursive=True))
+TEXTS = sorted([*glob.glob("**/README.md", root_dir=local.ROOT, recursive=True), "tests/CONTRIBUTING.md",
+                "server/operating.md", "server/failures.md"])
 
 
 def recipes_there_are():
@@ -419,8 +421,8 @@ def test_kill_knows_every_program_that_is_installed(_place):
     programs = {os.path.basename(path) for source, path in json.loads(listed).items()
                 if "/bin/" in path and os.path.isabs(source)}   # a program that was built
     require("madkv-server" in programs, f"installs {programs}")
-    known = set(re.findall(r'"(madkv-\w+)"', read(os.path.join(local.ROOT, "tools", "kill"))))
-    require(programs <= known, f"tools/kill does not know {sorted(programs - known)}")
+    known = set(re.findall(r'"(madkv-\w+)"', read(os.path.join(local.ROOT, "tools", "course", "kill"))))
+    require(programs <= known, f"tools/course/kill does not know {sorted(programs - known)}")
 
 
 def test_kill_ends_every_component_and_nothing_else(place):

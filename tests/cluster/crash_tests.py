@@ -1,4 +1,4 @@
-"""Death at named places (actors/crash.h): before and after each commit, send, apply, checkpoint and emptied journal,
+"""Death at named places (actors/os/crash.h): before and after each commit, send, apply, checkpoint and emptied journal,
 of a leader and of a follower, under load that is judged.
 """
 
@@ -8,8 +8,8 @@ import re
 import subprocess
 import time
 
-from checkpoint_tests import SMALL, STEADY, volume
-from harness import EXIT_USAGE, nobody, run, say
+from checkpoint_tests import RECORDS, SMALL, STEADY, volume
+from harness import EXIT_USAGE, IS_NIGHTLY, nobody, run, say
 from nodes import come_back, flags_of, wait_end, wipe
 from lab import cluster as local
 from lab.checks import Failure, figure, followers, kill, require, wait_level, wait_until
@@ -20,6 +20,7 @@ from lab.processes import execute, running
 CALLS = 300
 CALLS_EACH = 40           # answered while the victim is down
 COUNT_MAX = 40            # times a place is passed at most before the death
+STATE_RECORDS = RECORDS if IS_NIGHTLY else 2000   # 8 MB: a snapshot of them has several parts
 VOLUME_PLACES = ("checkpoint", "tables")   # which only much data leads to
 SNAPSHOT_PLACES = ("stage", "install")  # which only one who needs a snapshot comes to
 OTHER_PLACES = ("start", "identity")    # which only a start, or the first one, leads to
@@ -103,7 +104,7 @@ def test_death_amid_a_snapshot_loses_no_answered_write(place):
     require(len(chosen) >= 4, f"only {chosen}")
     with place.cluster(managers=1, server_args=SMALL) as cluster:
         with judged_load(place, cluster, clients=4, fresh=0.3) as load:
-            with volume(cluster, more=STEADY):
+            with volume(cluster, records=STATE_RECORDS, more=STEADY):
                 wait_until("the log cut", lambda: figure(cluster, "s0.0", "acceptor.cut_slot") > 0)
                 began_ns = time.monotonic_ns()
                 for place_name in chosen:

@@ -1,4 +1,4 @@
-"""Clients that are too many, that say nothing, or that do not read: they cost what wire/limits.h allows, and the
+"""Clients that are too many, that say nothing, or that do not read: they cost what wire/base/limits.h allows, and the
 others are served on."""
 
 import contextlib

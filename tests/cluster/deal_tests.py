@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 
 from disk_tests import on_small_disks
-from harness import EXIT_OK, Skip, run
+from harness import EXIT_OK, IS_NIGHTLY, Skip, run
 from library_tests import library_environment, python
 from lab import cluster as local
 from lab.checks import Failure, Place, figure, followers, kill, require, wait_until
@@ -187,7 +187,7 @@ def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
     """At no moment is there more or less of it."""
     with place.cluster(3, 2, 3) as cluster:
         workers = [Worker(cluster.manager_addrs, work) for work in ("move", "move", "move", "audit")]
-        for death in range(4):
+        for death in range(4 if IS_NIGHTLY else 2):
             for worker in workers:
                 worker.go_on(CALLS if worker is not workers[-1] else CALLS // 10)
             leader = cluster.leader(f"s{death % 2}")

@@ -15,7 +15,7 @@ from checkpoint_tests import SMALL, volume
 from harness import EXIT_STORAGE, Skip, say
 from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
-from resp import Said, Speaker, madkv_redis
+from madkv_redis.resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
 from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
 from lab.disks import Disks
@@ -73,7 +73,7 @@ def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
                 already_said = len(cluster.log(victim).splitlines())
                 if promises:
                     cluster.pause(leader)  # first: it must not fail on a vote of its own
-                disks.tell(victim, f"fdatasync fail=EIO skip={1 if promises else 3} file=/data.mdb")
+                disks.tell(victim, "fdatasync fail=EIO skip=1 file=/data.mdb")
                 if promises:
                     if victim == leader:
                         cluster.wait_for("another leader", lambda status: any(

@@ -1,13 +1,14 @@
-"""tools/fuzz, as `just p3::fuzz` runs it: its verdict, its log and its exit status."""
+"""tools/course/fuzz, as `just p3::fuzz` runs it: its verdict, its log and its exit status."""
 
 import os
 import signal
 
 from course_logs import fuzz_verdict
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, output_of, run_tool, running_tool, wait_gone
+from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, output_of, run_tool, running_tool, smaller_tool, tool,
+                     wait_gone)
 from nodes import come_back
 from lab.checks import figure, require, wait_until
-from lab.processes import children, read
+from lab.processes import JOINED, children, read, running
 
 RESULT = "Fuzz testing result:"
 SWING_SLOTS = 1000   # so many further on, the load is in the middle of it
@@ -21,8 +22,10 @@ def log_of(rf, crashing):
 def test_fuzz_passes_twice_while_a_leader_dies(place):
     """The second run finds what the first one left behind. The log holds what stdout did."""
     with place.cluster(rf=3) as cluster:
-        for crashing in ("no", "yes"):
-            with running_tool("fuzz", "p3", "3", crashing, cluster.manager_addrs) as process:
+        first = smaller_tool("course/fuzz", "CALLS_EACH = 200", "p3", "3", "no", cluster.manager_addrs)
+        second = tool("course/fuzz", "p3", "3", "yes", cluster.manager_addrs)
+        for crashing, command, calls in (("no", first, 25000 if IS_NIGHTLY else 1000), ("yes", second, 25000)):
+            with running(command, **JOINED) as process:
                 if crashing == "yes":
                     victim = cluster.leader("s0")
                     begin = figure(cluster, victim, "applier.applied_slot")
@@ -31,7 +34,7 @@ def test_fuzz_passes_twice_while_a_leader_dies(place):
                     cluster.kill(victim)
                 output = output_of(process, EXIT_OK)
             require(fuzz_verdict(output) == "PASSED", output)
-            require("25000 of 25000 calls answered" in output, output)
+            require(f"{calls} of {calls} calls answered" in output, output)
             require(read(log_of(3, crashing)) == output, "the log is not what was said")
         come_back(cluster, victim)
 
@@ -44,7 +47,7 @@ def clients_of(process):
 def test_fuzz_fails_when_a_client_dies(place):
     """Whose calls nobody can judge. The log says which replication factor the service has, not which was given."""
     with place.cluster(managers=1, rf=1) as cluster:
-        with running_tool("fuzz", "p3", "3", "no", cluster.manager_addrs) as process:
+        with running_tool("course/fuzz", "p3", "3", "no", cluster.manager_addrs) as process:
             clients = clients_of(process)
             os.kill(clients[2], signal.SIGKILL)
             output = output_of(process, EXIT_FAILED)
@@ -55,7 +58,7 @@ def test_fuzz_fails_when_a_client_dies(place):
 def test_fuzz_leaves_no_client_behind(place):
     """Interrupted in the middle, while no call is answered; it says nothing more."""
     with place.cluster(managers=1, rf=1) as cluster:
-        with running_tool("fuzz", "p3", "1", "yes", cluster.manager_addrs) as process:
+        with running_tool("course/fuzz", "p3", "1", "yes", cluster.manager_addrs) as process:
             clients = clients_of(process)
             cluster.pause("s0.0")
             process.send_signal(signal.SIGINT)
@@ -78,4 +81,4 @@ def test_fuzz_refuses_wrong_parameters(_place):
                          (("p1", "65", "no", "127.0.0.1:1"), "nclis is '65'"),
                          (("p1", "3", "x", "127.0.0.1:1"), "conflict is 'x'"),
                          (("p4", "3", "no", "127.0.0.1:1"), "'p4'")):
-        run_tool("fuzz", *words).refused(EXIT_USAGE, named)
+        run_tool("course/fuzz", *words).refused(EXIT_USAGE, named)

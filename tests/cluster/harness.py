@@ -42,6 +42,8 @@ EXIT_TOPOLOGY = 7
 END_TIMEOUT_S = 30.0    # for a program that has to end by itself
 TOOL_TIMEOUT_S = 300.0  # for a program of tools/ that starts clusters or loads one
 
+IS_NIGHTLY = os.environ.get("MADKV_NIGHTLY") == "1"   # tests/run --nightly: all sizes and protocols
+
 # How a program ends that has a bug, whatever the test is about.
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
 
@@ -179,6 +181,23 @@ def tool(name, *words):
     path = os.path.join(local.ROOT, "tools", name)
     require(os.access(path, os.X_OK), f"tools/{name} is not executable")
     return [sys.executable, path, *words]
+
+
+WITH_CHANGES = """
+import os, pathlib, sys
+_, changes, *sys.argv = sys.argv
+sys.path[0] = os.path.dirname(sys.argv[0])
+names = {"__name__": "tool", "__file__": sys.argv[0]}
+exec(compile(pathlib.Path(sys.argv[0]).read_bytes(), sys.argv[0], "exec"), names)
+exec(changes, names)
+sys.exit(names["main"]())
+"""
+
+
+def smaller_tool(name, changes, *words):
+    """Likewise, but except in a nightly run the Python statements `changes` first set some of its constants lower."""
+    python, *command = tool(name, *words)
+    return [python, *command] if IS_NIGHTLY else [python, "-c", WITH_CHANGES, changes, *command]
 
 
 def run_tool(name, *words, timeout_s=TOOL_TIMEOUT_S, **options):

@@ -37,7 +37,7 @@ def peer_of(name):
 
 
 def identity_of(letter, replica):
-    """Routing id of a replica's connection to its peers (actors/actor_link.c)."""
+    """Routing id of a replica's connection to its peers (actors/runtime/actor_link.c)."""
     return letter + bytes([replica + 1])
 
 

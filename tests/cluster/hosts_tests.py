@@ -52,6 +52,7 @@ BAD = [
     ("color = red\na m.0 s0.0\n", "setting is 'color'; expected tree or data or far_ms"),
     ("founded = absent\na m.0 s0.0\n", "absent: No such file"),
     ("founded = cluster.hosts\na m.0 s0.0\n", "has a line `founded` itself"),
+    ("run=docker\na m.0 s0.0\n", ":1: run is 'docker'; expected tree or systemd"),
     ("far_ms = 301\na m.0 s0.0\n", ":1: far_ms is '301'; expected a number from 0 to 300"),
     ("far_ms = 80\nfar_ms = 90\na m.0 s0.0\n", ":2: far_ms is 90, and 80 in a line before; expected one"),
     ("far_ms = 80ms\na m.0 s0.0\n", ":1: far_ms is '80ms'; expected a number from 0 to 300"),
@@ -145,6 +146,22 @@ def test_files_of_hosts_are_read_as_editors_save_them(place):
         recipes.run("cluster::plan", path).refused(EXIT_USAGE, path + said)
 
 
+def test_settings_and_hosts_are_read_as_people_write_them(place):
+    """Without blanks, in capitals, with ~ and a trailing slash, IPv6 without brackets. ssh gets no brackets."""
+    path = hosts_file(place, "Tree=~/madkv/\ndata =~/data/\nme@fd00::1 M.0 S0.0\n")
+    plan = recipes.run("cluster::plan", path).succeeded()
+    require(" s0.0 '[fd00::1]:3666' " in plan and " ~/data/backer\n" in plan, plan)
+    write(place.path("ssh"), '#!/bin/sh\nshift 4\necho "$@" >&2\nexit 255\n')
+    os.chmod(place.path("ssh"), 0o755)
+    recipes.run("cluster::start", path, PATH=place.directory + ":" + os.environ["PATH"]).refused(
+        EXIT_FAILED, "cannot be reached: me@fd00::1 cd ~/madkv/ && ")
+    recipes.run("cluster::apply", hosts_file(place, "run = systemd\ndata = /srv\n" + GOOD)).refused(
+        EXIT_USAGE, ":2: data is set, but systemd's units")
+    recipes.run("cluster::apply", path, "--dry").refused(EXIT_USAGE, "flag is '--dry'; expected --dry_run", EXAMPLE)
+    write(hosts_file(place, GOOD) + ".state", "{")
+    recipes.run("cluster::plan", path).refused(EXIT_FAILED, ".state cannot be read")
+
+
 def test_nodes_with_ipv6_addresses_hear_each_other(place):
     """They listen on the same kind of address that the others are given."""
     ports = [f"{port}/{peers}" for port, peers in zip(*[iter(local.free_ports(12))] * 2)]
@@ -156,7 +173,7 @@ def test_nodes_with_ipv6_addresses_hear_each_other(place):
              if line.startswith("just p3::service ")]
     with contextlib.ExitStack() as stack:
         for line in lines:
-            stack.enter_context(running([os.path.join(local.ROOT, "tools", "launch"), *line[1:]], cwd=local.ROOT))
+            stack.enter_context(running([os.path.join(local.ROOT, "tools", "course", "launch"), *line[1:]], cwd=local.ROOT))
         client = stack.enter_context(local.Client(lines[0][3]))
         require(client.call("PUT k v", timeout_s=WAIT_TIMEOUT_S) == ["PUT k not_found"], "a wrong answer")
 

@@ -1,6 +1,7 @@
 """Clusters with keys: the files and their mistakes, rights, revocation, and a running cluster that gets, rotates and
 loses keys. tests/unit/keys has the handshake and the whole table of rights."""
 
+import base64
 import contextlib
 import functools
 import glob
@@ -15,7 +16,7 @@ from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_U
                      run)
 from library_tests import python
 from nodes import lose_disk
-from resp import Speaker, madkv_redis
+from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local, zmtp
 from lab.checks import end, figure, require, wait_until
 from lab.load import judged_load
@@ -114,6 +115,23 @@ def test_keys_are_made_private_and_never_overwritten(place):
     os.remove(f"{directory}/admin.key")
     keys("add", directory, "admin", "admin").succeeded()
     require(read(f"{directory}/clients") != listed, "a lost key is still listed")
+
+
+def test_list_of_clients_is_never_written_larger_than_it_is_read(place):
+    """The fullest list refuses one more client, and loses one; a repeated name or key is found in it."""
+    directory = make_keys(place)
+    lines = [f"c{number:05} read madkv-public-{base64.urlsafe_b64encode(number.to_bytes(32, 'big')).decode()[:-1]}\n"
+             for number in range(1, 20000)]
+    lines = lines[:((1 << 20) - len("end\n")) // len(lines[0])]
+    put(f"{directory}/clients", "".join(lines) + "end\n", 0o644)
+    require("would be larger than 1 MiB" in (full := keys("add", directory, "c99999", "read")).stderr
+            and full.status != EXIT_OK, full.stderr)
+    keys("remove", directory, "c00002").succeeded()
+    keys("add", directory, "c99999", "read").succeeded()
+    require(len(keys("list", directory).succeeded().splitlines()) == len(lines), "the list has another length")
+    for repeat in (lines[7].replace("c00008", "other"), lines[-1].replace(lines[-1][:6], "c00001")):
+        put(f"{directory}/clients", "".join(lines[:-1]) + repeat + "end\n", 0o644)
+        keys("list", directory).refused(EXIT_USAGE, f"line {len(lines)} repeats")
 
 
 def test_bad_key_files_are_named_with_the_remedy(place):
@@ -286,7 +304,7 @@ def load_goes_on(place, cluster, name):
 
 
 def test_running_cluster_gets_rotates_and_loses_keys(place):
-    """The three ways of tools/keys/README.md, under load."""
+    """The three procedures of tools/keys/README.md, under load."""
     directory = make_keys(place)
     required, optional = ["--keys", directory], ["--keys", directory, "--keys_optional"]
     with place.cluster() as cluster:

@@ -8,10 +8,11 @@ import signal
 import subprocess
 import sys
 
-from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, Skip, output_of, run, run_tool, running_tool, tool_module
+from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, TOOL_TIMEOUT_S, Skip, output_of, run, run_tool,
+                     running_tool, smaller_tool, tool_module)
 from lab import cluster as local, measured, profiling, slices
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
-from lab.processes import children
+from lab.processes import children, execute
 
 LIMIT_S = 300.0
 
@@ -91,10 +92,12 @@ def test_limits_are_measured_and_leave_nothing(place):
 def test_protocols_are_compared_in_every_cell(_place):
     """A figure in each, and whoever sends least for a write sends far less than the busiest."""
     library()
-    output = run_tool("measure", "protocols", "1", "1", joined=True).succeeded()
+    command = smaller_tool("bench/measure", "TABLE_CLIENTS = (10,)", "protocols", "1", "1")
+    output = execute(command, joined=True, timeout=TOOL_TIMEOUT_S).succeeded()
+    columns = 5 if IS_NIGHTLY else 2
     rows = [[cell.strip() for cell in line.strip("| ").split("|")] for line in output.splitlines()
             if line.startswith(("| multipaxos", "| chain", "| raft"))]
-    require(len(rows) == 3 * 6 + 3 and all(len(row) == 5 for row in rows[:-3]), output)
+    require(len(rows) == 3 * 6 + 3 and all(len(row) == columns for row in rows[:-3]), output)
     require(all(cell[0].isdigit() and not cell.startswith("0 ") for row in rows for cell in row[1:]), output)
     for row in rows[12:18]:
         for cell in row[1:]:
@@ -147,14 +150,16 @@ def test_regress_compares_a_build_with_itself(_place):
     """A line for each point, and a ratio."""
     library()
     build = os.environ["MADKV_BUILD"]
-    output = run_tool("measure", "regress", build, build, "1", "1", joined=True).succeeded()
+    command = smaller_tool("bench/measure", "regress.WARM_WRITES = 1000; regress.POINTS = regress.POINTS[::4]",
+                           "regress", build, build, "1", "1")
+    output = execute(command, joined=True, timeout=TOOL_TIMEOUT_S).succeeded()
     points = [line.split() for line in output.splitlines()[2:]]
-    require(len(points) == 9 and all(float(words[4]) > 0 for words in points), output)
+    require(len(points) == (9 if IS_NIGHTLY else 3) and all(float(words[4]) > 0 for words in points), output)
 
 
 def test_measuring_leaves_nothing_behind(_place):
     """Interrupted in the middle."""
-    with running_tool("measure", "quick") as process:
+    with running_tool("bench/measure", "quick") as process:
         wait_until("measuring", lambda: children(process.pid, "madkv-bench"))
         servers = children(process.pid, "madkv-server")
         process.send_signal(signal.SIGINT)
@@ -180,7 +185,7 @@ def test_limits_interrupted_leave_nothing(_place):
         for pid in children(process.pid, "madkv-limits"):
             found.extend(path for path in files_of(pid) if "/madkv-limits-" in path)
         return found
-    with running_tool("measure", "quick") as process:
+    with running_tool("bench/measure", "quick") as process:
         wait_until("measuring", measuring)
         process.send_signal(signal.SIGINT)
         output_of(process, 128 + signal.SIGINT)
@@ -201,7 +206,7 @@ def test_profile_ends_when_its_load_does(_place):
     """In one line."""
     if not shutil.which("perf"):
         raise Skip("perf is not installed")
-    with running_tool("measure", "profile", "c", "1", "1") as process:
+    with running_tool("bench/measure", "profile", "c", "1", "1") as process:
         wait_until("under load", lambda: loads_of(process))
         os.kill(loads_of(process)[0], signal.SIGKILL)
         output = output_of(process, EXIT_FAILED)
@@ -214,8 +219,8 @@ def test_measure_refuses_wrong_parameters(_place):
                          (("table", "0"), "seconds is '0'"),
                          (("protocols", "x"), "seconds is 'x'"), (("protocols", "1", "2", "3"), "too many: '3'"), (("regress", "rel"), "build B is missing"),
                          (("profile", "g"), "wload is 'g'"), (("profile", "a", "10", "2"), "rf is '2'")):
-        run_tool("measure", *words).refused(EXIT_USAGE, named)
-    run_tool("measure", "regress", "no-such-thing", "rel").refused(EXIT_FAILED, "no-such-thing")
+        run_tool("bench/measure", *words).refused(EXIT_USAGE, named)
+    run_tool("bench/measure", "regress", "no-such-thing", "rel").refused(EXIT_FAILED, "no-such-thing")
 
 
 def test_stacks_are_folded_caller_first(_place):

@@ -7,9 +7,9 @@ import sys
 import releases
 from harness import EXIT_IDENTITY, EXIT_OK, run
 from nodes import flags_of, upgrade
-from resp import Said, Speaker, madkv_redis
+from madkv_redis.resp import Said, Speaker, madkv_redis
 from lab import cluster as local
-from lab.checks import Place, end, figure, followers, require, wait_level, wait_until
+from lab.checks import Place, end, figure, require, wait_level, wait_until
 
 ONE, OTHER = "apple", "pear"   # where there are two partitions, each has one of them
 SOON_S = 5.0                   # for a call that waits for nothing, on a busy machine
@@ -48,10 +48,18 @@ class Adder:
         require(self.process.wait() == EXIT_OK, "the program in Python did not end well")
         self.process.stdout.close()
 
-    def add(self, *keys: str) -> str:
-        """What it printed."""
+    def send(self, *keys: str) -> None:
+        """Has it add 1 to these keys."""
         print(*keys, file=self.process.stdin, flush=True)
+
+    def receive(self) -> str:
+        """What it printed next."""
         return str(self.process.stdout.readline())
+
+    def add(self, *keys: str) -> str:
+        """Both."""
+        self.send(*keys)
+        return self.receive()
 
 
 def execute(speaker: Speaker, *commands: str) -> object:
@@ -62,14 +70,21 @@ def execute(speaker: Speaker, *commands: str) -> object:
 
 
 def refuse_until_upgraded(place: Place, replicas: int) -> None:
-    """Each partition has the first key of a check once. The servers refuse for up to a second longer (smr/quest.h)."""
+    """Each partition has the first key of a check once. The servers refuse for up to a second longer
+    (smr/api/quest.h)."""
     released = releases.programs(releases.FORMAT_4)
-    with place.cluster(1, 2, replicas) as cluster, Adder(cluster.manager_addrs, os.environ["MADKV_BUILD"]) as adder, \
+    new = os.environ["MADKV_BUILD"]
+    with place.cluster(1, 2, replicas, build=released) as cluster, Adder(cluster.manager_addrs, new) as adder, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, Speaker(port) as speaker, \
-            cluster.client() as client:
-        old = followers(cluster, "s1")[0] if replicas > 1 else "s1.0"
-        end(cluster, old)
-        cluster.restart(old, build=released)
+            local.Client(cluster.manager_addrs, build=new) as client:
+        old = f"s1.{replicas - 1}"
+        for name in cluster.names:
+            if name != old:
+                upgrade(cluster, name)
+        if replicas > 1:   # it must not lead
+            end(cluster, old)
+            cluster.leader("s1")
+            cluster.restart(old)
         cluster.wait_healthy()
         for keys in ((ONE, OTHER), (OTHER, ONE)):
             said = adder.add(*keys)

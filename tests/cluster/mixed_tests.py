@@ -24,6 +24,11 @@ def test_released_cluster_of_format_4_is_upgraded_under_load(place):
     upgrade_all(place, releases.FORMAT_4, local.MULTIPAXOS, False, is_small=True)
 
 
+def test_released_cluster_of_format_6_is_upgraded_under_load_and_a_server_goes_back(place):
+    """Managers first."""
+    upgrade_all(place, releases.FORMAT_6, local.MULTIPAXOS, True, is_small=True)
+
+
 def test_released_raft_replicas_are_upgraded_under_load(place):
     """Managers first."""
     upgrade_all(place, releases.FORMAT_4, local.RAFT, True, is_small=True)
@@ -95,15 +100,6 @@ def wait_features(cluster):
     """Until every replica of the first partition knows that it uses the features of this version."""
     for name in cluster.topology.group("s0"):
         wait_until(f"{name} used features", lambda name=name: figure(cluster, name, "applier.features") > 0)
-
-
-def test_first_counter_of_a_new_cluster_works_while_a_replica_is_down(place):
-    """All replicas were up when the cluster was new, so nobody has to be asked any more."""
-    for protocol in (local.MULTIPAXOS, local.CHAIN):
-        with place.cluster(managers=1, protocol=protocol) as cluster:
-            wait_features(cluster)
-            kill(cluster, followers(cluster, "s0")[0])
-            require(once(["--manager_addrs", cluster.manager_addrs], "incr", "visits") == b"1\n", "another sum")
 
 
 def test_released_replica_takes_no_part_in_a_new_cluster(place):

@@ -61,7 +61,7 @@ def wait_end(cluster, name, status, timeout_s=WAIT_TIMEOUT_S):
 
 
 def die_at(cluster, name, point, timeout_s=WAIT_TIMEOUT_S):
-    """Starts a node so that it dies at that crash point (actors/crash.h), and waits until it has."""
+    """Starts a node so that it dies at that crash point (actors/os/crash.h), and waits until it has."""
     cluster.restart(name, env={"MADKV_CRASH_AT": point})
     try:
         wait_end(cluster, name, -9, timeout_s)

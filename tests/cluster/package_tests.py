@@ -10,13 +10,16 @@ import signal
 import subprocess
 import sys
 
-from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, Skip, tool_module
-from resp import Speaker
+from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, IS_NIGHTLY, Skip, tool_module
+from madkv_redis.resp import Speaker
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import execute, read, running, stat, write
 
 PACKAGES_TIMEOUT_S = 1800.0  # the whole tree is compiled, and others may be busy
+# Saves over half of that time. The programs keep all hardening, which needs some optimization.
+QUICK_PACKAGES = {"DEB_CFLAGS_STRIP": "-g -O2", "DEB_CFLAGS_APPEND": "-Og", "DEB_BUILD_OPTIONS": "noautodbgsym",
+                  "DPKG_DEB_COMPRESSOR_LEVEL": "0"}
 EXAMPLES = os.path.join(local.ROOT, "client", "examples")
 
 
@@ -372,7 +375,8 @@ def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     missing = [name for name in ("dpkg-buildpackage", "dh_python3", "lintian") if shutil.which(name) is None]
     if missing:
         raise Skip(f"{', '.join(missing)} is not installed: no packages are built")
-    packages = Installed.run(os.path.join(local.ROOT, "tools", "package", "deb"), timeout_s=PACKAGES_TIMEOUT_S)
+    packages = Installed.run(os.path.join(local.ROOT, "tools", "package", "deb"), timeout_s=PACKAGES_TIMEOUT_S,
+                             **({} if IS_NIGHTLY else QUICK_PACKAGES))
     packages = [line for line in packages.splitlines() if line.endswith(".deb")]
     names = {os.path.basename(path).split("_")[0] for path in packages}
     require({"madkv", "libmadkv0", "libmadkv-dev", "python3-madkv"} <= names, f"built were {sorted(names)}")

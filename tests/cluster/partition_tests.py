@@ -16,7 +16,7 @@ from disk_tests import on_small_disks
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_TOPOLOGY, EXIT_USAGE, changed, run, say
 from keys_tests import keyed_cluster, make_keys
 from nodes import come_back
-from resp import Speaker, madkv_redis
+from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
@@ -201,9 +201,12 @@ def test_partitions_refuses_a_target_without_room(place: Place) -> None:
     with place.cluster(1, 2, 1) as cluster, on_small_disks(cluster, ["s0.0"], "size=200m"):
         fill(cluster, BALLAST, 1000)
         filler = os.path.join(cluster.data_path("s0.0"), "filler")
-        with open(filler, "wb") as file:
-            os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - 1_000_000)
-        wait_until("full", lambda: figure(cluster, "s0.0", "disk.free_bytes") < 2_000_000)
+
+        def is_full() -> bool:   # the server takes and frees room meanwhile
+            with open(filler, "ab") as file, contextlib.suppress(OSError):
+                os.posix_fallocate(file.fileno(), file.tell(), shutil.disk_usage(filler).free - 1_000_000)
+            return bool(figure(cluster, "s0.0", "disk.free_bytes") < 2_000_000)
+        wait_until("full", is_full)
         operate(cluster, "partitions", "1").refused(EXIT_FAILED, "the disk of s0.0 has", "need about")
         os.remove(filler)
         wait_until("ordered", lambda: operate(cluster, "partitions", "1", "--no_wait").status == EXIT_OK)
@@ -330,12 +333,13 @@ def test_partitions_change_behind_the_redis_door(place: Place) -> None:
 def test_partitions_never_answer_a_released_client_wrongly(place: Place) -> None:
     """Its calls for keys that stayed go on; the others, and its scans, wait. A released server prevents the change."""
     old = releases.programs(releases.FORMAT_4)
-    with place.cluster(1, 1, 1) as cluster:
+    with place.cluster(1, 1, 1, build=old) as cluster:
+        cluster.build = None
+        kill(cluster, "m.0")
+        cluster.restart("m.0", build=os.environ["MADKV_BUILD"])
         fill(cluster)
         flags = ["--manager_addrs", cluster.manager_addrs, "--timeout"]
         require(run("madkv-client", [*flags, "60", "get", "pair0"], build=old).status == EXIT_OK, "no answer before")
-        kill(cluster, "s0.0")
-        cluster.restart("s0.0", build=old)
         cluster.wait_healthy()
         operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED, "s0.0", "upgrade")
         kill(cluster, "s0.0")

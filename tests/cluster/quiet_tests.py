@@ -7,7 +7,7 @@ import time
 
 from harness import nobody, require_ends_well, run, say
 from nodes import restart
-from resp import Speaker, madkv_redis
+from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local
 from lab.checks import end, hold, require
 from lab.load import judged_load

@@ -39,7 +39,7 @@ def wait_vote(cluster, name):
     began = time.monotonic()
     wait_until(f"{name} voting", lambda: figure(cluster, name, "acceptor.admitted") == 1)
     log = cluster.log(name)
-    for words in ("reborn: this replica lost its disk", "reborn: bound to ballot",
+    for words in ("recovering: this replica lost its disk", "recovering: bound to ballot",
                   "votes again"):
         require(words in log, f"{name} did not say {words!r}")
     return time.monotonic() - began

@@ -1,7 +1,7 @@
 """Released versions: their programs, built out of this repository's history, and directories that they made.
 
     cluster = place.cluster(build=releases.programs(releases.FORMAT_4))   # runs released programs
-    made = releases.Directories("chain-3", releases.FORMAT_4)             # tests/cluster/directories/README.md
+    made = releases.Directories("chain-3", releases.FORMAT_4)             # tests/cluster/directories/make
     with made.cluster(place.path("cluster")) as cluster:    # runs this tree's programs on them
         made.require_pairs(cluster.client())
 """
@@ -19,14 +19,14 @@ from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
-FORMAT_3, FORMAT_4 = "d6bf024", "c9a539e"   # the commits that were released, by their record format
-# Begins the names of their builds, which are less optimized: `tools/measure regress c9a539e` must not find one.
+FORMAT_3, FORMAT_4, FORMAT_6 = "d6bf024", "c9a539e", "3015e02"   # the released commits, by their record format
+# Begins the names of their builds, which are not optimized: `tools/bench/measure regress c9a539e` must not find one.
 RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
             "tools/monitor/madkv-monitor")
-MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis",
-                                              "tools/admin/madkv-admin")}
+LATER_PROGRAMS = ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis", "tools/admin/madkv-admin")
+MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS}
 
 
 # -- its programs
@@ -70,7 +70,7 @@ def _build(release, directory):
         packed.extractall(source)
     os.remove(archive)
     failure = Failure(f"the programs of {release} cannot be built")
-    _run(["meson", "setup", "-Doptimization=1", directory, source], failure)
+    _run(["meson", "setup", "-Doptimization=0", directory, source], failure)
     _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
     write(os.path.join(directory, "complete"), "\n".join([*PROGRAMS, *MORE_PROGRAMS[release]]))
 

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
-from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, in_own_network, require_ends_well, run, say
+from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, in_own_network, require_ends_well,
+                     run, say)
 from nodes import come_back, wait_end
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
@@ -70,7 +71,7 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
 @in_own_network
 def test_every_node_but_one_manager_is_replaced_under_load(place: Place) -> None:
     """One after the other, and each new vote counts."""
-    for protocol in local.PROTOCOLS:
+    for protocol in local.PROTOCOLS if IS_NIGHTLY else (local.MULTIPAXOS, local.CHAIN):
         replace_all_but_one(place, protocol)
 
 
@@ -85,7 +86,7 @@ def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
         old_ports = cluster.topology.ports["s0.2"]
         ports, flags = order(cluster, cluster.manager_addrs, "s0.2")
         cluster.move("s0.2", ports, flags)
-        wait_until("a guest", lambda: "guest: catching up" in cluster.log("s0.2"))
+        wait_until("a guest", lambda: "learner: catching up" in cluster.log("s0.2"))
         kill(cluster, "s0.2")
         guest = place.path("guest")
         os.rename(cluster.data_path("s0.2"), guest)
@@ -96,7 +97,7 @@ def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
         cluster.move("s0.2", *order(cluster, cluster.manager_addrs, "s0.2", ports), guest)
         wait_until("voting", lambda: "votes again" in cluster.log("s0.2"))
         log = cluster.log("s0.2")
-        require("guest: has the state of slot" in log, log)
+        require("learner: has the state of slot" in log, log)
         wait_level(cluster, "s0")
         require_same_state(cluster)
 

@@ -163,14 +163,14 @@ def test_report_says_of_figures_what_they_show(place):
     require(text.count("No findings") == 2 and "times as many" not in text, text)
 
 
-# Operations a second that tools/bench/README.md gives, by workload, replicas and clients.
+# Operations a second that were measured on two slow cores, by workload, replicas and clients.
 RECORDED = {("a", "1"): {"1": 4126, "10": 15872, "30": 28279}, ("c", "1"): {"10": 31768},
             ("a", "3"): {"10": 10832}, ("c", "3"): {"10": 38271},
             ("a", "5"): {"1": 1854, "10": 8232, "30": 14609}, ("c", "5"): {"10": 36018}}
 
 
 def test_time_left_is_right_within_a_third(place):
-    """From the second run on, on a machine that is as fast as in tools/bench/README.md and on a slower one; then as measured."""
+    """From the second run on, on a machine that is as fast as in RECORDED and on a slower one; then as measured."""
     runs = [run for run in Spec("p3").runs
             if run.kind == "bench" and run.words[0] in RECORDED.get(run.words[1:], {})]
     require(len(runs) == 10, f"{len(runs)} runs")

@@ -231,8 +231,9 @@ def test_lone_replica_needs_a_directory_and_a_port_for_peers(place: Place) -> No
 
 
 def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_port(place: Place) -> None:
-    """Then an added server starts on an empty disk with the flags of an earlier size; `transfer` refuses it."""
-    with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS) as cluster:
+    """Then an added server starts on an empty disk with the flags of an earlier size; `transfer` refuses it
+    only while it would hand the leadership back."""
+    with place.cluster(1, 1, 1, protocol=local.MULTIPAXOS, server_args=["--allow_admin"]) as cluster:
         order(cluster, 3)
         steps(cluster, 1)
         port, wrong = local.free_ports(1)[0], local.free_ports(1)[0]
@@ -253,7 +254,16 @@ def test_growth_names_an_unreachable_seat_and_follows_a_lone_replica_to_another_
         wait_until("reborn", lambda: figure(cluster, "s0.1", "acceptor.generation") == 2)
         wait_until("voting again", lambda: group_of(cluster)["can_lose"] == 2)
         wait_until("led by its founder", lambda: group_of(cluster)["leader"] == 0)
-        operate(cluster, "transfer", "s0.1").refused(EXIT_FAILED, "added later", "prefer")
+        refusal = wait_until("refused", lambda: "added later" in (done := operate(cluster, "transfer", "s0.1")).stderr
+                             and done)   # a founder that is slow to answer counts as down
+        refusal.refused(EXIT_FAILED, "prefer s0.1")
+        wait_until("preferred", lambda: operate(cluster, "prefer", "s0.1").status == 0)
+        wait_until("transferred beside a preference", lambda: operate(cluster, "transfer", "s0.2").status == 0)
+        wait_until("without a preference", lambda: operate(cluster, "prefer", "s0", "none").status == 0)
+        kill(cluster, "s0.0")
+        for name in ("s0.3", "s0.4"):
+            wait_until("transferred without the founder",
+                       lambda name=name: operate(cluster, "transfer", name).status == 0)
 
 
 def test_change_of_replicas_waits_for_the_managers_and_the_group_serves(place: Place) -> None:

@@ -32,16 +32,17 @@ def step(code, value, if_true=0, if_false=0):
 
 
 def words(unit, key):
-    """What a line of the unit says."""
-    found = re.search(rf"^{key}=(.*)$", unit, re.M)
-    return found[1].split() if found else []
+    """What the unit's lines with that key say together."""
+    return " ".join(re.findall(rf"^{key}=(.*)$", unit, re.M)).split()
 
 
 def calls_of(group):
-    """Names in a group of systemd's and in those that it names."""
+    """Names in a group of systemd's and in those that it names; the name of a call stands for itself."""
+    if not group.startswith("@"):
+        return {group}
     done = subprocess.run(["systemd-analyze", "syscall-filter", group], capture_output=True, text=True, check=True)
     names = [line.strip() for line in done.stdout.splitlines()[1:] if line.strip() and not line.strip().startswith("#")]
-    return {call for name in names for call in (calls_of(name) if name.startswith("@") else {name})}
+    return {call for name in names for call in calls_of(name)}
 
 
 def numbers():

@@ -30,7 +30,7 @@ def command_of(name, variables, state):
     start = re.search(r"^ExecStart=(.*)$", unit(name), re.M)[1]
     start = start.replace("%S", state).replace("%i", UNITS[name])
     words = [variables[word[2:-1]] if word.startswith("${") else word for word in start.split()
-             if word != "$MORE_FLAGS"]
+             if not word.endswith("_FLAGS")]
     return [local.program_path(os.path.basename(words[0])), *words[1:]]
 
 

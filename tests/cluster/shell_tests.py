@@ -93,7 +93,7 @@ def test_shell_edits_completes_remembers_and_shows_values_safely(place):
             writer.call("PUT evil \033[2J\x7f\x08end")
         shell = Shell(cluster, state)
         shell.prompt("ok")
-        shell.ask("put fruit apple", r"not_found  \(\d+\.\d ms\)")
+        shell.ask("put fruit apple", r"stored as a new key  \(\d+\.\d ms\)")
         shell.ask("GET fruit", r"apple  \(\d+\.\d ms\)")
         shell.ask("swap fruit p\u00e4r", "apple")
         shell.ask("get fruit", "p\u00e4r")
@@ -102,7 +102,7 @@ def test_shell_edits_completes_remembers_and_shows_values_safely(place):
         wait_until("where the key is", lambda: re.search(
             rb"s0 s0\.\d 127", shell.ask("where 'any key'", "s0 [^\r]*")[0]))
         shell.ask("get nothing", "null")
-        shell.ask("del\tfruit", r"\nfound  \(")  # Tab makes it delete
+        shell.ask("del\tfruit", r"\ndeleted  \(")  # Tab makes it delete
         shell.ask("help", "scan from to")
         shell.ask("nonsense", "no such call")
         shell.ask("put a b c", "PUT takes a key and a value")
@@ -151,14 +151,14 @@ def test_shell_knows_that_a_chain_goes_on_without_a_majority(place):
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster, at_prompt(place, cluster) as shell:
         cluster.kill("s0.0")
         cluster.kill("s0.1")
-        shell.ask("put k v", "not_found")
+        shell.ask("put k v", "stored as a new key")
         shell.prompt("2 down")
 
 
 def test_shell_gives_a_call_up_at_ctrl_c_and_goes_on(place):
     """A call on a service that stopped waits; Ctrl-C says what is known of it, and the next one works."""
     with place.cluster(managers=1, partitions=1, rf=3) as cluster, at_prompt(place, cluster) as shell:
-        shell.ask("put k v", "not_found")
+        shell.ask("put k v", "stored as a new key")
         for name in ("s0.0", "s0.1", "s0.2"):
             cluster.pause(name)
         shell.type("put k w\r")
@@ -229,7 +229,8 @@ def test_one_call_from_a_command_line(place):
         require(one("swap", "new", "x") == "", "swap of nothing")
         require(one("put", "--", "-dash", "-1") == "not_found\n", "a word with a dash")
         require(one("scan", "a", "z") == "k v2\nnew x\n", "scan")
-        require(json.loads(one("-w", "json", "get", "k")) ==
+        told = json.loads(one("-w", "json", "get", "k"))
+        require(told.pop("version") > 0 and told ==
                 {"call": "GET", "key": "k", "outcome": "ok", "found": True, "value": "v2"}, "json")
         require(json.loads(one("--write", "json", "scan", "a", "z"))["pairs"] ==
                 [{"key": "k", "value": "v2"}, {"key": "new", "value": "x"}], "json of scan")

@@ -7,7 +7,7 @@ With small checkpoints and a short tail of the log, so that little must be writt
 import time
 
 from checkpoint_tests import SMALL, STEADY, each, figures, require_same_state, volume, wait_cut
-from harness import say
+from harness import IS_NIGHTLY, say
 from nodes import come_back, die_at
 from lab import cluster as local
 from lab.checks import figure, kill, require, wait_until
@@ -88,12 +88,12 @@ def test_replica_of_raft_comes_back_by_a_snapshot_under_load(place):
 
 
 def test_replica_that_was_down_for_many_checkpoints_comes_back(place):
-    """With checkpoints and a tail as large as they are by default; then its vote is needed."""
-    with place.cluster(managers=1) as cluster:
+    """Then its vote is needed. In a nightly run, checkpoints and the tail are as large as they are by default."""
+    with place.cluster(managers=1, server_args=() if IS_NIGHTLY else SMALL) as cluster:
         with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 killed_ns = kill(cluster, AWAY)
-                write_much(cluster, MUCH_BYTES, MUCH_LIMIT_S)
+                write_much(cluster, MUCH_BYTES if IS_NIGHTLY else AWAY_BYTES, MUCH_LIMIT_S)
                 began = time.monotonic()
                 cluster.restart(AWAY)
                 wait_back(cluster)

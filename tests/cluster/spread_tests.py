@@ -42,6 +42,9 @@ def test_reads_are_spread_in_a_cluster_that_runs(place: Place) -> None:
                 kill(cluster, name)
                 cluster.restart(name, SPREAD)
                 cluster.wait_healthy()
+            load.wait(CALLS // 10)
+        # Those clients may let a replica rest for seconds, since they found it down. New ones ask all at once.
+        with judged_load(place, cluster, "history.later", prefix="later") as load:
             load.wait(CALLS)
             counts = answered_by_followers(cluster)
             say(f"{counts}")

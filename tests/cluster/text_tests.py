@@ -1,10 +1,11 @@
-"""The commands in the READMEs, run from the text: what a reader copies has to work.
+"""The commands in the pages, run from the text: what a reader copies has to work.
 
 The words behind the three backticks say what a code block holds (tests/style knows them all):
 
     sh         commands, each of which has to end with status 0
     sh WHY     commands that no test runs from here: they take `long`, need `root`, or other `hosts`
-    console    commands behind `$ `, and exactly what each prints
+    console    commands after `$ `, and exactly what each prints
+    python     a program, which has to end with status 0
     text       no commands
 
 A page is run from top to bottom as one script, at the top of a copy of the tree, with networks and
@@ -41,6 +42,8 @@ def script(text):
     for kind, body in BLOCK.findall(text):
         if kind == "sh":
             commands += body
+        elif kind == "python":
+            commands += f"PYTHONPATH=client LD_LIBRARY_PATH=.build/rel/client python3 - <<'END'\n{body}END\n"
         elif kind == "console":
             commands += "".join(f"diff <({command}) - <<'END'\n{said}END\n" for command, said in SAID.findall(body))
     return commands

@@ -134,13 +134,43 @@ def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continue
     require("from where it was left" in logs, "the part that was there was fetched again")
 
 
-def test_backup_of_a_released_version_is_restored(place):
-    """Of two partitions into one."""
-    made = releases.Directories("backup", releases.FORMAT_4)
+def restore(place, release):
+    """A backup of two partitions into one."""
+    made = releases.Directories("backup", release)
     made.unpack(place.directory)
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
         run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")]).succeeded()
         made.require_pairs(cluster.client())
+
+
+def test_backup_of_a_released_version_is_restored(place):
+    """Of commit c9a539e."""
+    restore(place, releases.FORMAT_4)
+
+
+# -- of commit 3015e02
+
+@in_own_network
+def test_released_partitions_of_format_5_that_made_a_transaction_are_served(place):
+    """They were killed under load."""
+    serve(place, "transaction", releases.FORMAT_6, lives=1)
+
+
+@in_own_network
+def test_released_partition_of_format_6_that_was_resized_is_served(place):
+    """Its hard state holds an electorate."""
+    serve(place, "resized", releases.FORMAT_6, lives=1)
+
+
+@in_own_network
+def test_released_chain_of_commit_3015e02_that_was_killed_under_load_is_served(place):
+    """Three replicas."""
+    serve(place, "chain-3", releases.FORMAT_6, lives=1)
+
+
+def test_backup_of_commit_3015e02_is_restored(place):
+    """As that of the release before."""
+    restore(place, releases.FORMAT_6)
 
 
 # -- deaths in the middle
@@ -171,7 +201,8 @@ def convert_with_deaths(place, name):
         cluster.wait_healthy()
         made.require_pairs(cluster.client())
         left = {entry for node in cluster.names for entry in os.listdir(cluster.data_path(node))}
-    require(left <= {"LOCK", "data.mdb", "lock.mdb", "journal", "state"}, f"the directories hold {sorted(left)}")
+    require(left <= {"LOCK", "data.mdb", "lock.mdb", "journal", "state", "flags", "topology"},
+            f"the directories hold {sorted(left)}")
 
 
 @in_own_network

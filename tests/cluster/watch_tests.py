@@ -95,7 +95,7 @@ def test_watch_prints_pairs_then_changes_in_every_form(_place):
                              {"event": "put", "key": "fruit x", "value_hex": "ff"},
                              {"event": "put", "key": "fruit", "value": "ripe"}, {"event": "expired", "key": "fruit"}],
                     f"{told}")
-        bare = run("madkv-client", [*flags, "watch", "--prefix", "fruit "])
+        bare = run("madkv-client", [*flags, "-w", "plain", "watch", "--prefix", "fruit "])
         bare.refused(EXIT_FAILED, "--write escaped")
         limited = run("madkv-client", [*flags, "watch", "nut", "--limit", "2"])
         require((limited.status, limited.stdout) == (EXIT_OK, "PAIR nut hazel\nCURRENT\n"), limited.stdout)
@@ -209,7 +209,7 @@ def test_shell_watches_until_ctrl_c(place):
         shell.type("\x03")
         shell.prompt("ok")
         shell.ask("watch 'my key' --keys --limit 1", r"PAIR 'my key'\r\n")
-        shell.ask("delete 'my key'", r"\nfound")
+        shell.ask("delete 'my key'", r"\ndeleted")
         shell.type("\x04")
         require(shell.end() == EXIT_OK, "Ctrl-D does not end it well")
 

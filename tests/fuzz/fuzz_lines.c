@@ -4,7 +4,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "client/line.h"
+#include "client/cli/line.h"
 #include "tests/fuzz/fuzz_decoders.h"
 
 enum {

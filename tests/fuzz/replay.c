@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include "tests/fuzz/fuzz_decoders.h"
 #include "tests/unit/support/decoders.h"
-#include "wire/flags.h"
-#include "wire/limits.h"
+#include "wire/cli/flags.h"
+#include "wire/base/limits.h"
 
 enum {
     SEEDS = 8,     /* per decoder, in a corpus */

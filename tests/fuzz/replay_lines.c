@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "tests/fuzz/fuzz_decoders.h"
-#include "wire/random.h"
+#include "wire/base/random.h"
 
 enum {
     INPUT_BYTES = 64 * 1024, /* longest input */

@@ -70,6 +70,7 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
      "        if (false)\n", "unit-manager"),
     ("added seat of a partition that was founded anew counts its disks from 0", "manager/shape.c",
      "generation < bygone)", "generation < bygone && i % map->server_rf < 3)", "unit-manager"),
+    ("only voter forgets the lease of a removed seat", "smr/keeper/keeper.c", " || promised_another)", ")", "unit-smr"),
     ("chain is left to a disk that is gone", "smr/chain/forwarder_plan.c", "!forwarder_is_replaced(self, member);",
      "true;", "unit-smr"),
     ("chain keeps its surplus members", "smr/chain/forwarder_epoch.c", " || chain_plan_lets_go(self)", "", "chains"),

@@ -3,13 +3,14 @@
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_move.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
-#include "wire/flags.h"
+#include "wire/cli/flags.h"
 
 static volatile uint64_t current_seed;
 static const char *commit; /* of the sources, if given */
@@ -83,7 +84,7 @@ static void print_speed(uint64_t seeds, uint64_t first, double took, uint64_t si
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, seeds = 300;
-    const char *protocol = NULL;
+    const char *protocol = NULL, *events = NULL;
     bool verbose = false, quiet = false, seeds_given = false, seed_given = false;
     const struct wire_flag flags[] = {
         {.name = "seed", .argument = "N", .help = "the first seed", .number = &seed,
@@ -98,6 +99,8 @@ int main(int argc, char **argv)
                  "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c",
          .text = &sim_only_fault},
         {.name = "verbose", .help = "print who said what", .on = &verbose},
+        {.name = "events", .argument = "FILE", .help = "write the events of one seed there, as JSON lines",
+         .text = &events},
         {.name = "commit", .argument = "TEXT", .help = "of the sources, to be said with a failing seed",
          .text = &commit},
         {.name = "quiet", .help = "no counters, and do not ask that everything happened",
@@ -118,6 +121,11 @@ int main(int argc, char **argv)
     if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_grow_is_lesson(sim_only_fault) &&
         !sim_moves_is_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
+    if (events != NULL && seeds != 1)
+        wire_flags_fail(&program, "events", events, "it together with one --seed");
+    struct sim_outputs outputs = {.transcript = verbose ? stdout : NULL};
+    if (events != NULL && (outputs.events = fopen(events, "w")) == NULL)
+        wire_flags_fail(&program, "events", events, "a file that can be written (%s)", strerror(errno));
     sim_set_commit(commit);
     char replay[512];
     snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", argv[0], protocol != NULL ? " --protocol " : "",
@@ -131,8 +139,10 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &begin);
     for (uint64_t i = 0; i < seeds; i++) {
         current_seed = seed + i;
-        sim_run(seed + i, &counters, &happenings, verbose);
+        sim_run(seed + i, &counters, &happenings, outputs);
     }
+    if (outputs.events != NULL)
+        fclose(outputs.events); /* every line was flushed, and checked then */
     clock_gettime(CLOCK_MONOTONIC, &end);
     double took = (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9;
     int missing = quiet || seeds < 100 ? 0 : report(&counters, &happenings);

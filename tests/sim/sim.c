@@ -13,16 +13,10 @@ const char *sim_only_fault;
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "smr/applier.h"
+#include "smr/applier/applier.h"
 #include "smr/keeper/keeper.h"
 
-static void say(const struct sim *sim, FILE *to, const char *prefix, const char *format,
-                va_list arguments)
-{
-    fprintf(to, "%s%10.6f ", prefix, (double)sim->now / 1e6);
-    vfprintf(to, format, arguments);
-    fputc('\n', to);
-}
+enum { LINE_BYTES_MAX = 1024 }; /* of a note or a failure */
 
 static const char *commit; /* of the sources, or NULL */
 
@@ -31,29 +25,34 @@ void sim_set_commit(const char *text)
     commit = text;
 }
 
-void sim_fail(const struct sim *sim, const char *format, ...)
+void sim_fail_in(const char *file, const struct sim *sim, const char *format, ...)
 {
+    char text[LINE_BYTES_MAX];
     va_list arguments;
     va_start(arguments, format);
+    vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
     if (commit != NULL)
         fprintf(stderr, "commit %s ", commit);
-    fprintf(stderr, "seed %" PRIu64 " ", sim->seed);
-    say(sim, stderr, "FAILED at ", format, arguments);
-    va_end(arguments);
+    fprintf(stderr, "seed %" PRIu64 " FAILED at %10.6f %s\n", sim->seed, (double)sim->now / 1e6, text);
     fprintf(stderr, "see it again with: %s --seed %" PRIu64 " --verbose\n", sim_replay_command,
             sim->seed);
     fflush(NULL);
+    if (sim->trace != NULL)
+        sim_trace_failure(sim, file, text);
     _Exit(1);
 }
 
-void sim_note(const struct sim *sim, const char *format, ...)
+void sim_note_in(const char *file, const struct sim *sim, const char *format, ...)
 {
-    if (!sim->verbose)
+    if (sim->trace == NULL)
         return;
+    char line[LINE_BYTES_MAX];
     va_list arguments;
     va_start(arguments, format);
-    say(sim, stdout, "", format, arguments);
+    vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
+    sim_trace_note(sim, file, line);
 }
 
 /* --- the cluster -------------------------------------------------------------------------------------- */
@@ -208,6 +207,9 @@ static void happen(struct sim *sim, struct sim_event *event)
     case SIM_CLIENT_MIRROR:
         sim_client_event(sim, event);
         break;
+    case SIM_UPGRADE:
+        sim_version_upgrade(sim, &sim->nodes[event->node]);
+        break;
     case SIM_FAULT:
         sim_fault_event(sim, event);
         break;
@@ -286,6 +288,8 @@ static void live(struct sim *sim, wire_time until, bool stop_when_done)
     while (sim_next(sim, &event)) {
         sim->now = event.at;
         happen(sim, &event);
+        if (sim->trace != NULL)
+            sim_trace_changes(sim);
         if (sim->now >= until)
             break;
         if (stop_when_done && (all_is_well(sim) || (is_doomed(sim) && sim->now > sim->faults_end + 8 * WIRE_SECOND)))
@@ -379,6 +383,8 @@ static void check_convergence(const struct sim *sim)
         wire_slot applied = smr_applier_applied(node->roles.applier);
         if (node->group == WIRE_GROUP_MANAGERS)
             continue; /* servers never cease to ask, which may go through the log */
+        if (sim_is_stopped(sim, node->group))
+            continue; /* a real one has ended; this one may sweep the copies of an aborted move for ever */
         if (applied != smr_applier_applied(first->roles.applier))
             sim_fail(sim, "node %d has applied %" PRIu64 " slots, its peer %" PRIu64, i, applied,
                      smr_applier_applied(first->roles.applier));
@@ -394,15 +400,15 @@ static bool is_absent(const struct sim *sim, const struct sim_node *node)
 }
 
 void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings *happenings,
-             bool verbose)
+             struct sim_outputs outputs)
 {
     struct sim *sim = wire_calloc(1, sizeof *sim);
     sim->seed = seed;
     sim->random.state = seed;
-    sim->verbose = verbose;
     sim->counters = counters;
     sim->happenings = happenings;
     build(sim);
+    sim_trace_begin(sim, outputs);
     sim_check_begin(sim);
     sim_weather_draw(sim);
     sim_workload_draw(sim);
@@ -438,6 +444,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_check_history(sim);
     sim_backup_check(sim);
     happenings->simulated_ms += (uint64_t)(sim->now / WIRE_MS);
+    sim_trace_end(sim);
     sim_clients_free(sim);
     for (int i = 0; i < sim->node_count; i++)
         sim_node_free(sim, &sim->nodes[i]);

@@ -1,16 +1,16 @@
 /* An operator who makes backups amid all faults: it pauses every group, and lets them go on
- * (smr/pause.h). A point that counts must be consistent: no call that is in it may have begun after
+ * (smr/applier/pause.h). A point that counts must be consistent: no call that is in it may have begun after
  * one that is not in it was answered.
  *
  * Where a write is in the log is told by its value, which no other call writes. A CHECK over
  * several partitions must be in the point wholly or not at all, once the parts that are kept there
- * are settled (tools/admin/settle.h). */
+ * are settled (tools/admin/backup/settle.h). */
 #include "tests/sim/sim_move.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
-#include "wire/batch.h"
-#include "wire/deal.h"
+#include "wire/log/batch.h"
+#include "wire/kv/deal.h"
 
 /* The steps of a deal in one partition. */
 enum step {

@@ -2,7 +2,7 @@
 #ifndef MADKV_TESTS_SIM_SIM_CHECK_H
 #define MADKV_TESTS_SIM_SIM_CHECK_H
 
-#include "wire/message.h"
+#include "wire/log/message.h"
 
 struct sim;
 struct sim_cluster_group;
@@ -82,6 +82,8 @@ void sim_check_shown(struct sim *sim, struct sim_node *node, struct sim_progress
 void sim_check_durable(struct sim *sim, struct sim_node *node);
 /* One that leads in the ballot a majority is bound to. */
 bool sim_check_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
+/* A commit of that node begins to stall. */
+void sim_check_note_stall(const struct sim *sim, struct sim_node *node);
 /* Long after a commit of that leader began to stall: is its group served again? */
 void sim_check_resumed(struct sim *sim, const struct sim_node *node);
 /* Long after that leader died, then: does another one lead? */

@@ -13,8 +13,8 @@
 
 #include "manager/map_machine.h"
 #include "manager/shape.h"
-#include "smr/applier.h"
-#include "wire/batch.h"
+#include "smr/applier/applier.h"
+#include "wire/log/batch.h"
 
 static int index_of(const struct sim *sim, const struct sim_cluster_group *group)
 {

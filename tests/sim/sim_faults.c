@@ -309,7 +309,7 @@ static void stall_leader(struct sim *sim)
 void sim_fault_stalls(struct sim *sim, struct sim_node *node)
 {
     sim->happenings->stalled_commits++;
-    node->applied_then = sim->groups[node->group_index].agreement.applied;
+    sim_check_note_stall(sim, node);
     if (sim->weather.stalls_only && !sim->chain && sim->groups[node->group_index].replica_count > 1 &&
         sim_node_leads(node))
         schedule_fault(sim, 3 * sim->weather.timing.silence_min, FAULT_RESUMED, node->index);

@@ -1,4 +1,4 @@
-/* Servers whose disks are all nearly full: what frees room has to go on (server/kv_frees.h). */
+/* Servers whose disks are all nearly full: what frees room has to go on (server/machine/kv_frees.h). */
 #ifndef MADKV_TESTS_SIM_FILL_H
 #define MADKV_TESTS_SIM_FILL_H
 

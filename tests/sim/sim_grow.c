@@ -8,7 +8,7 @@
 
 #include <stdio.h>
 
-#include "wire/shape.h"
+#include "wire/cluster/shape.h"
 
 #define LOOK_MAX (100 * WIRE_MS) /* between two looks */
 

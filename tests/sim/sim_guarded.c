@@ -14,12 +14,15 @@
  *
  * All these keys are below the others, where no SCAN goes. */
 #include "tests/sim/sim_guarded.h"
+#include "tests/sim/sim_move.h"
 
 #include <inttypes.h>
 #include <stdio.h>
-#include "wire/check.h"
-#include "wire/deal.h"
-#include "wire/hash.h"
+#include "server/coordinator/conductor.h"
+#include "wire/kv/check.h"
+#include "wire/kv/deal.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
 
 static const char COUNTER[] = "0counter", FIRST_ACCOUNT[] = "0first";
 
@@ -327,9 +330,9 @@ bool sim_guarded_is_leased(const struct sim_node *node)
     return leased;
 }
 
-/* How many deals a node knows that are not ended everywhere; *began: there ever was one whose home
- * it is. */
-static size_t deals_of(const struct sim_node *node, bool *began)
+/* How many deals a node knows that are not ended everywhere, or that its conductor still has;
+ * *began: there ever was one whose home it is. */
+static size_t deals_of(const struct sim *sim, const struct sim_node *node, bool *began)
 {
     struct wire_writer body = {0}, answer = {0};
     uint64_t reign = 0;
@@ -339,10 +342,12 @@ static size_t deals_of(const struct sim_node *node, bool *began)
         node->machine.ops->query(node->machine.self, 0, wire_writer_span(&body), &answer) ==
             WIRE_STATUS_OK)
         wire_deals_open(wire_writer_span(&answer), &reign, &open, &kept);
+    if (node->conductor.ops != NULL)
+        open += conductor_open(node->conductor);
     *began = reign != 0;
     wire_writer_free(&body);
     wire_writer_free(&answer);
-    return open + kept;
+    return sim_is_stopped(sim, node->group) ? kept : open + kept; /* it hears of no END any more */
 }
 
 bool sim_guarded_is_settled(const struct sim *sim)
@@ -350,17 +355,23 @@ bool sim_guarded_is_settled(const struct sim *sim)
     size_t count = 0;
     bool began;
     for (int i = 0; i < sim->node_count; i++)
-        count += deals_of(&sim->nodes[i], &began);
+        count += deals_of(sim, &sim->nodes[i], &began);
     return count == 0;
 }
 
 static void check_deals(const struct sim *sim, const struct sim_node *node)
 {
     bool began;
-    size_t count = deals_of(node, &began);
+    size_t count = deals_of(sim, node, &began);
     if (count > 0)
         sim_fail(sim, "%s: %zu deals are not ended, long after healing", node->name, count);
     sim->happenings->deals_settled += began;
+    struct wire_writer figures = {0};
+    struct wire_figure figure;
+    node->machine.ops->figures(node->machine.self, &figures);
+    if (wire_figure_find(wire_writer_span(&figures), "kv.withdraw_calls", &figure))
+        sim->happenings->deals_withdrawn += figure.number;
+    wire_writer_free(&figures);
 }
 
 void sim_guarded_check(struct sim *sim)

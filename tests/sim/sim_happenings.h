@@ -16,6 +16,7 @@ struct sim_happenings {
     X(leaders_crashed)                                                                             \
     X(groups_crashed)                                                                              \
     X(old_programs)                                                                                \
+    X(old_programs_refused)                                                                        \
     X(upgrades)                                                                                    \
     X(starts_with_one_lease)                                                                       \
     X(founding_uses)                                                                               \
@@ -106,6 +107,7 @@ struct sim_happenings {
     X(audits)                                                                                      \
     X(transfers_apart)                                                                             \
     X(audits_apart)                                                                                \
+    X(deals_withdrawn)                                                                             \
     X(deals_settled)                                                                               \
     X(client_crashes)                                                                              \
     X(client_leaves)                                                                               \
@@ -162,8 +164,10 @@ struct sim_happenings {
     /* other numbers of partitions */                                                              \
     X(moving_lives)                                                                                \
     X(moves)                                                                                       \
+    X(partitions_retired)                                                                          \
     X(moves_broken_off)                                                                            \
     X(wishes_amid_moves)                                                                           \
+    X(move_renewals)                                                                               \
     X(move_rounds)                                                                                 \
     X(calls_amid_holds)                                                                            \
     X(pairs_moved)                                                                                 \

@@ -1,9 +1,9 @@
 #include "tests/sim/sim_mirror.h"
 
 #include <stdlib.h>
-#include "client/core_watch.h"
-#include "server/kv_machine.h"
-#include "smr/applier.h"
+#include "client/core/core_watch.h"
+#include "server/machine/kv_machine.h"
+#include "smr/applier/applier.h"
 #include "tests/sim/sim_move.h"
 #include "tests/sim/sim_truth.h"
 
@@ -33,9 +33,9 @@ struct mirror {
 };
 
 struct sim_mirrors {
-    struct sim_truth *truth;                /* what really changed */
-    size_t history_bytes;                   /* of each server */
-    bool forgets;                           /* a server began from a checkpoint */
+    struct sim_truth *truth; /* what really changed */
+    size_t history_bytes;    /* of each server */
+    bool forgets;            /* a server began from a checkpoint, or took a snapshot and ended */
     struct mirror mirrors[SIM_CLIENTS_MAX]; /* by client */
 };
 
@@ -189,14 +189,19 @@ static void take_current(struct sim *sim, struct mirror *mirror)
     sim->happenings->mirror_currents++;
 }
 
+static bool has_taken_a_snapshot(const struct sim_node *node)
+{
+    return node->group != WIRE_GROUP_MANAGERS &&
+           smr_applier_counters(node->roles.applier)->takeovers > 0;
+}
+
 static bool may_have_forgotten(const struct sim *sim)
 {
-    bool forgets = sim->mirrors->forgets ||
-                   sim->mirrors->history_bytes < (size_t)WIRE_HISTORY_BYTES ||
-                   sim->workload.large > 0 || (sim->moves != NULL && sim->moves->orders > 0);
+    bool forgets =
+        sim->mirrors->forgets || sim->mirrors->history_bytes < (size_t)WIRE_HISTORY_BYTES ||
+        sim->workload.large > 0 || (sim->moves != NULL && sim->moves->hand_over_count > 0);
     for (int i = 0; i < sim->node_count; i++)
-        forgets = forgets || (sim->nodes[i].alive && sim->nodes[i].group != WIRE_GROUP_MANAGERS &&
-                              smr_applier_counters(sim->nodes[i].roles.applier)->takeovers > 0);
+        forgets = forgets || (sim->nodes[i].alive && has_taken_a_snapshot(&sim->nodes[i]));
     return forgets;
 }
 
@@ -344,6 +349,12 @@ void sim_mirrors_start_node(struct sim *sim, const struct sim_node *node,
         return;
     kv_machine_bound_history(machine, sim->mirrors->history_bytes);
     sim->mirrors->forgets = sim->mirrors->forgets || node->saved > 0 || node->disks > 0;
+}
+
+void sim_mirrors_crash_node(struct sim *sim, const struct sim_node *node)
+{
+    if (sim->mirrors != NULL)
+        sim->mirrors->forgets = sim->mirrors->forgets || has_taken_a_snapshot(node);
 }
 
 void sim_mirrors_chosen(struct sim *sim, int group_index, wire_slot slot, struct buf *batch)

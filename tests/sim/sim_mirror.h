@@ -19,6 +19,8 @@ void sim_mirrors_free(struct sim *sim);
 /* A server starts with that machine. */
 void sim_mirrors_start_node(struct sim *sim, const struct sim_node *node,
                             struct smr_machine machine);
+/* A node crashes. Its last answers may still be on their way. */
+void sim_mirrors_crash_node(struct sim *sim, const struct sim_node *node);
 /* A slot of servers is chosen: once for each. */
 void sim_mirrors_chosen(struct sim *sim, int group_index, wire_slot slot, struct buf *batch);
 

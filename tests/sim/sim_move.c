@@ -9,8 +9,8 @@
 
 #include <stdio.h>
 
-#include "smr/applier.h"
-#include "wire/shape.h"
+#include "smr/applier/applier.h"
+#include "wire/cluster/shape.h"
 
 #define LOOK_EVERY (100 * WIRE_MS)
 
@@ -22,6 +22,7 @@ static uint32_t partitions_of(const struct sim *sim)
 struct kv_founding sim_founding(const struct sim *sim, uint32_t partition)
 {
     return (struct kv_founding){.partition = partition,
+                                .incarnation = sim_incarnation(sim, partition),
                                 .partitions =
                                     sim->moves == NULL ? partitions_of(sim) : sim->moves->founded};
 }
@@ -52,6 +53,7 @@ uint32_t sim_moves_draw(struct sim *sim)
                                    .next_wish = 3 * WIRE_SECOND,
                                    .page_bytes = WIRE_MOVE_PAGE_BYTES};
     self->wish = self->founded;
+    self->has_lifecycles = is_lesson || sim_chance(sim, 500);
     return count;
 }
 
@@ -63,6 +65,8 @@ void sim_moves_begin(struct sim *sim)
     if (sim->moves == NULL || sim_only_fault != NULL)
         return;
     sim->weather.old = 0;
+    if (sim->chain && sim->moves->has_lifecycles)
+        sim->weather.wipes = 0; /* the managers take no new disk of a partition that has ended */
     if (sim->weather.session_count_max > 0) /* else conductors would end every client's session */
         sim->weather.session_count_max += SIM_PARTITIONS_MAX;
     work->absent = work->bare_majority = false;
@@ -115,6 +119,17 @@ static void order_wish(struct sim *sim)
     sim_call_managers(sim, &body);
 }
 
+/* Where partitions retire, the number rises and then falls. All chains have served before that. */
+static uint32_t wish_without_return(struct sim *sim, uint32_t wish, bool is_moving)
+{
+    const struct sim_moves *self = sim->moves;
+    if (!self->has_lifecycles || wish == self->wish)
+        return wish;
+    if (self->has_shrunk)
+        return wish < self->wish ? wish : self->wish;
+    return sim->chain && (self->wish < partitions_of(sim) || is_moving) ? partitions_of(sim) : wish;
+}
+
 /* A life of chains ends with all of them in use, so that each can be judged. */
 static void make_wish(struct sim *sim, bool is_moving)
 {
@@ -124,8 +139,10 @@ static void make_wish(struct sim *sim, bool is_moving)
         wish = sim->chain ? partitions_of(sim) : wish;
     else if (sim->now >= self->next_wish && (!is_moving || sim_chance(sim, 30)))
         wish = (wish + (uint32_t)sim_below(sim, partitions_of(sim) - 1)) % partitions_of(sim) + 1;
+    wish = wish_without_return(sim, wish, is_moving);
     if (wish == self->wish)
         return;
+    self->has_shrunk |= wish < self->wish;
     sim_note(sim, "---- ******** the operator wishes %u partitions", wish);
     sim->happenings->wishes_amid_moves += is_moving;
     self->wish = wish;
@@ -156,8 +173,10 @@ static void look_at_managers(struct sim *sim)
             make_wish(sim, wire_shape_is_moving(&shape));
         if (shape.wished_partitions != self->wish)
             order_wish(sim);
-        self->is_done = sim->now >= sim->faults_end && shape.wished_partitions == self->wish &&
-                        !wire_shape_is_moving(&shape) && sim_shares_are_settled(sim, &shape.table);
+        bool have_retired = sim_lifecycle_look(sim, &shape);
+        self->is_done = have_retired && sim->now >= sim->faults_end &&
+                        shape.wished_partitions == self->wish && !wire_shape_is_moving(&shape) &&
+                        sim_shares_are_settled(sim, &shape.table);
     }
     wire_shape_free(&shape);
 }

@@ -4,7 +4,7 @@
 #ifndef MADKV_TESTS_SIM_SIM_MOVE_H
 #define MADKV_TESTS_SIM_SIM_MOVE_H
 
-#include "server/kv_store.h"
+#include "server/store/kv_store.h"
 #include "tests/sim/sim.h"
 
 enum { SIM_PARTITIONS_MAX = SIM_GROUPS_MAX - 1, SIM_HAND_OVERS_MAX = 256 };
@@ -30,6 +30,10 @@ struct sim_moves {
     unsigned strikes;    /* of a step of a move to meet a fault, per thousand */
     int struck;          /* index of the group whose leader one is about to strike; 0: none */
 
+    bool has_lifecycles;                 /* the managers log stages (sim_lifecycle.c) */
+    bool has_shrunk;                     /* the operator has wished fewer partitions */
+    bool is_stopped[SIM_PARTITIONS_MAX]; /* it is absent */
+
     const struct kv_store *stores[SIM_PARTITIONS_MAX]; /* the truth's (sim_truth.h) */
     struct wire_share shares[SIM_PARTITIONS_MAX];      /* theirs before the command at hand */
     wire_slot copied[SIM_PARTITIONS_MAX];              /* of the last COPY that counted */
@@ -53,6 +57,20 @@ void sim_moves_step(struct sim *sim, uint32_t partition, const struct wire_share
 bool sim_moves_are_done(const struct sim *sim);
 /* How a partition began, in any life. */
 struct kv_founding sim_founding(const struct sim *sim, uint32_t partition);
+
+/* --- sim_lifecycle.c -------------------------------------------------------------------------- */
+
+/* Takes the feature LIFE_CYCLE from a manager's machine, in lives whose managers lack it. */
+void sim_lifecycle_fit_managers(const struct sim *sim, struct smr_machine *machine);
+/* Of a group, in any life. */
+wire_incarnation sim_incarnation(const struct sim *sim, uint32_t group);
+bool sim_is_stopped(const struct sim *sim, uint32_t group);
+/* Returns true if nothing passes between these ends of the network, because one is stopped. */
+bool sim_lifecycle_cuts(const struct sim *sim, int from, int to);
+/* Fails if that partition holds a lock for one that is absent. */
+void sim_lifecycle_check_locks(const struct sim *sim, uint32_t partition);
+/* Stops the absent partitions. Returns true if none is retiring. */
+bool sim_lifecycle_look(struct sim *sim, const struct wire_shape *shape);
 
 /* --- sim_shares.c ----------------------------------------------------------------------------- */
 

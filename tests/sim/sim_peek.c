@@ -4,7 +4,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include "wire/check.h"
+#include "wire/kv/check.h"
 
 /* After its end, by true time, a pair may be found for so long: one commit, and messages on the
  * way. Where nobody reads it log time goes on twice a second. */

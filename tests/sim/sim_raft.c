@@ -18,7 +18,7 @@
 #include "smr/keeper/keeper.h"
 #include "smr/proposer/proposer.h"
 #include "tests/sim/sim.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static struct sim_cluster_group *group_of(struct sim *sim, const struct sim_node *node)
 {

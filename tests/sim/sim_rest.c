@@ -3,6 +3,9 @@
  * it hangs here, and nowhere else. */
 #include "tests/sim/sim.h"
 
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
+
 static bool is_sound(const struct sim_node *node)
 {
     return !node->rests && !node->is_back && !node->damaged && !node->base_damaged &&
@@ -21,11 +24,43 @@ static bool can_be_spared(const struct sim *sim, const struct sim_node *node)
     return !group->doomed && others > group->replica_count / 2;
 }
 
+static bool uses_features(const struct sim *sim, const struct sim_node *node)
+{
+    struct wire_writer figures = {0};
+    struct wire_figure figure;
+    node->roles.applier.ops->figures(node->roles.applier.self,
+                                     sim_clock_now(&node->clock, sim->now), &figures);
+    bool uses = wire_figure_find(wire_writer_span(&figures), "applier.features", &figure) &&
+                (WIRE_FEATURES_FORMAT_6 & ~figure.number) == 0;
+    wire_writer_free(&figures);
+    return uses;
+}
+
+/* A restart may upgrade it. */
+static bool stays_older(const struct sim_node *node)
+{
+    return node->old && !node->is_too_old && node->ending_until == 0 && is_sound(node);
+}
+
+/* An upgraded partition takes on features only after each replica has been up (smr/api/quest.h). Until
+ * then calls that need one wait for this replica, unless an older one makes them fail. */
+static bool is_awaited(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    bool awaited = sim->weather.old > 0 && node->group != WIRE_GROUP_MANAGERS;
+    for (int i = 0; i < group->replica_count && awaited; i++) {
+        const struct sim_node *other = &sim->nodes[group->first_node + i];
+        bool is_older = other != node && stays_older(other);
+        awaited = !other->alive || !(is_older || uses_features(sim, other));
+    }
+    return awaited;
+}
+
 void sim_rest_begin(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count && sim->workload.bare_majority && !sim->chain; i++) {
         struct sim_node *node = &sim->nodes[i];
-        if (!can_be_spared(sim, node))
+        if (!can_be_spared(sim, node) || is_awaited(sim, node))
             continue;
         if (node->alive)
             sim_node_crash(sim, node);

@@ -1,9 +1,10 @@
 /* What the roles of a node are made with beside their configuration. */
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
-#include "server/conductor.h"
-#include "server/courier.h"
-#include "server/kv_machine.h"
+#include "server/coordinator/conductor.h"
+#include "server/coordinator/courier.h"
+#include "server/coordinator/mover.h"
+#include "server/machine/kv_machine.h"
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_mirror.h"
 #include "tests/sim/sim_move.h"
@@ -32,8 +33,11 @@ struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
 
 struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *node)
 {
-    if (node->group == WIRE_GROUP_MANAGERS)
-        return map_machine_new(&(struct map_flags){.base = &node->base});
+    if (node->group == WIRE_GROUP_MANAGERS) {
+        struct smr_machine managers = map_machine_new(&(struct map_flags){.base = &node->base});
+        sim_lifecycle_fit_managers(sim, &managers);
+        return managers;
+    }
     const struct kv_founding founding = sim_founding(sim, node->group);
     struct smr_machine machine = kv_machine_found(&node->base, &founding);
     sim_mirrors_start_node(sim, node, machine);
@@ -44,6 +48,25 @@ struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *nod
 
 static const char *const managers[] = {"m:1", "m:2", "m:3"};
 
+static void store_topology(void *context, const struct wire_topology *topology)
+{
+    struct sim_node *node = context;
+    wire_writer_clear(&node->topology);
+    wire_topology_encode(topology, &node->topology);
+}
+
+/* A new disk has none. An old one may have any earlier topology, and calls must still be right. */
+static void restore_topology(struct sim *sim, struct sim_node *node)
+{
+    struct wire_topology stored = {0};
+    if (node->starts > 1 && node->topology.size > 0 &&
+        wire_topology_decode(wire_writer_span(&node->topology), &stored) != WIRE_OK)
+        sim_fail(sim, "node %d: its stored topology does not decode", node->index);
+    conductor_restore(node->conductor,
+                      &(struct topology_store){.put = store_topology, .context = node}, &stored);
+    wire_topology_free(&stored);
+}
+
 void sim_roles_add_conductor(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
     node->conductor = (struct smr_role){0};
@@ -51,8 +74,12 @@ void sim_roles_add_conductor(struct sim *sim, struct sim_node *node, struct smr_
         return;
     config->conducts = sim_founding(sim, 0).partitions;
     node->conductor = conductor_new(config, managers, (size_t)sim->groups[0].replica_count);
-    if (sim->moves != NULL)
-        conductor_bound_pages(node->conductor, sim->moves->page_bytes);
+    restore_topology(sim, node);
+    if (sim->moves == NULL)
+        return;
+    mover_bound_pages(conductor_mover(node->conductor), sim->moves->page_bytes);
+    if (sim_only_fault == NULL && sim->seed / 48 % 4 != 0) /* else few moves would need a renewal */
+        mover_bound_own_wait(conductor_mover(node->conductor), 2);
 }
 
 /* Of chains: managers have an oracle, servers somebody who speaks with it. */

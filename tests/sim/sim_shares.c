@@ -9,7 +9,7 @@
 #include "tests/sim/sim_move.h"
 
 #include <inttypes.h>
-#include "server/kv_value.h"
+#include "server/store/kv_value.h"
 
 static struct sim_hand_over *find_hand_over(struct sim *sim, uint64_t id)
 {
@@ -78,6 +78,8 @@ void sim_shares_applied(struct sim *sim, uint32_t partition, const struct smr_mo
     struct wire_share *before = &self->shares[partition];
     enum wire_kv_op op = wire_kv_op_of(body);
     bool is_news = share->now.id != before->id || share->now.phase != before->phase;
+    if (op == WIRE_KV_TRY)
+        sim_lifecycle_check_locks(sim, partition);
     if (share->now.foreign.records > 0 || before->foreign.records > 0 || is_news)
         check_foreign(sim, partition);
     sim->happenings->calls_amid_holds += share->held_until_ms != 0 && !wire_kv_is_of_moves(op);
@@ -86,6 +88,8 @@ void sim_shares_applied(struct sim *sim, uint32_t partition, const struct smr_mo
     if (share->now.copies > before->copies)
         self->copied[partition] = moment->slot;
     sim->happenings->move_rounds += share->now.round > before->round;
+    sim->happenings->move_renewals +=
+        share->now.bookmark.is_renewing > before->bookmark.is_renewing;
     if (is_news)
         note_phase(sim, partition, &share->now, moment->slot);
     if (is_news || share->now.phase == WIRE_PHASE_OFFERS || share->now.phase == WIRE_PHASE_TAKES)

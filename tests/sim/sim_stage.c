@@ -87,9 +87,15 @@ static void cut_from_all_but(struct sim *sim, int lone, int friend)
     }
 }
 
+/* The managers of a chain come first among the nodes, and have no part in the scenes. */
+static int first_server(const struct sim *sim)
+{
+    return sim->groups[sim->group_count - 1].first_node;
+}
+
 static int find_leader(const struct sim *sim)
 {
-    int leader = 0;
+    int leader = first_server(sim);
     while (leader < sim->node_count - 1 && !smr_group_leads(&sim->nodes[leader].roles))
         leader++;
     return leader;
@@ -97,7 +103,8 @@ static int find_leader(const struct sim *sim)
 
 static void begin_alone(struct sim *sim)
 {
-    int leader = find_leader(sim), follower = (leader + 1) % sim->node_count;
+    int leader = find_leader(sim);
+    int follower = leader + 1 < sim->node_count ? leader + 1 : first_server(sim);
     sim_note(sim, "---- ******** %s and %s are cut off from the others", sim->nodes[leader].name,
              sim->nodes[follower].name);
     cut_from_all_but(sim, leader, follower);
@@ -173,6 +180,8 @@ void sim_stage_elected(struct sim *sim, const struct sim_node *node)
         sim->cast[1] = node->index;
     } else if (sim->stage == SCENE_THIRD) {
         sim->cast[0] = node->index; /* of Raft the same one */
+        if (sim->raft)
+            sim_note(sim, "---- ******** the network loses all entries of the new term");
     }
     if (sim->stage == SCENE_SECOND || sim->stage == SCENE_THIRD)
         sim_fault_stage_after(sim, sim->stage == SCENE_SECOND ? SCENE_TIME : WORD_TIME);

@@ -1,9 +1,9 @@
 #include "tests/sim/sim_truth.h"
 
 #include <stdlib.h>
-#include "server/kv_machine.h"
-#include "server/kv_store.h"
-#include "smr/applier.h"
+#include "server/machine/kv_machine.h"
+#include "server/store/kv_store.h"
+#include "smr/applier/applier.h"
 #include "tests/sim/sim_move.h"
 
 struct partition {

@@ -5,7 +5,7 @@
 #define MADKV_TESTS_SIM_SIM_TRUTH_H
 
 #include "tests/sim/sim.h"
-#include "wire/watch.h"
+#include "wire/kv/watch.h"
 
 enum { SIM_TRUTH_KEYS_MAX = SIM_KEYS_MAX + 8 }; /* the shared keys, accounts, counter and lease */
 

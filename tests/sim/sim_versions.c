@@ -1,10 +1,11 @@
 /* Replicas of an older version beside those of this one, as while a cluster is upgraded
- * (wire/feature.h).
+ * (wire/log/feature.h).
  *
  * An older program differs in what it does not know: it drops questions about features, and refuses
- * CHECK, LOOK, WATCH, and calls on keys and values that are no text. Nothing that it cannot apply
- * may ever come to it: neither a USE, nor a command that needs one. Some restarts upgrade it; none
- * goes back.
+ * CHECK, LOOK, WATCH, and calls on keys and values that are no text. No leader may order a USE
+ * while its group has such a replica, unless it founds the group. Then the older replica takes no
+ * slot and no state from its peers, until the operator upgrades it a while later. Some restarts
+ * upgrade it, too; none goes back.
  *
  * Leases are a matter of their own, since chains alone have none: as a leader an older program does
  * not say how long a lease it wants, and as an acceptor it does not listen. In both cases a lease
@@ -12,10 +13,10 @@
  * lease of its own. */
 #include "tests/sim/sim.h"
 
-#include "server/kv_machine.h"
+#include "server/machine/kv_machine.h"
 #include "smr/round.h"
-#include "wire/batch.h"
-#include "wire/entry.h"
+#include "wire/log/batch.h"
+#include "wire/log/entry.h"
 
 /* The machine of this version, which the older one is made of. */
 static struct smr_machine_ops this_version;
@@ -25,9 +26,12 @@ static bool is_new(struct span body)
     return wire_kv_is_any(body) || wire_kv_needs(body) != 0 || wire_kv_op_of(body) == WIRE_KV_WATCH;
 }
 
-static enum smr_body old_classify(struct span body)
+static struct smr_traits old_describe(struct span body)
 {
-    return is_new(body) ? SMR_BODY_MALFORMED : this_version.classify(body);
+    struct smr_traits traits = this_version.describe(body);
+    if (is_new(body))
+        traits.kind = SMR_BODY_MALFORMED;
+    return traits;
 }
 
 /* A leader of this version may order reads through the log: those that are new change nothing
@@ -52,8 +56,7 @@ void sim_version_downgrade(struct smr_machine *machine)
     this_version = *machine->ops;
     old = this_version;
     old.features = 0;
-    old.needs = NULL;
-    old.classify = old_classify;
+    old.describe = old_describe;
     old.apply = old_apply;
     old.query = old_query;
     machine->ops = &old;
@@ -96,6 +99,18 @@ void sim_versions_draw(struct sim *sim)
     }
 }
 
+/* Where older programs occur, they have made all directories in every other life. */
+bool sim_version_is_founder(const struct sim *sim, struct sim_node *node)
+{
+    if (node->starts == 1 && node->disks == 0)
+        node->has_first_disk = !node->old && (sim->weather.old == 0 || sim->seed % 2 == 0);
+    bool is_founder = node->has_first_disk && node->birth.generation == 1 &&
+                      node->group != WIRE_GROUP_MANAGERS &&
+                      node->replica < sim->groups[node->group_index].replica_count;
+    node->may_found |= is_founder;
+    return is_founder;
+}
+
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node)
 {
     struct smr_timing timing = sim->weather.timing;
@@ -118,28 +133,75 @@ static void drop_lease(const struct sim *sim, const struct sim_node *node, uint6
         *round = smr_round_number(*round);
 }
 
-static bool uses_a_feature(struct span batch)
+static bool is_use(struct buf *entry)
 {
-    struct wire_batch open = wire_batch_open(batch);
-    struct wire_command command;
-    while (wire_batch_next(&open, &command)) {
-        if (command.kind == WIRE_CALL_USE)
-            return true;
-    }
-    return false;
+    struct buf *bytes = wire_batch_build(&(struct wire_batch){0}, &entry, 1);
+    bool uses = wire_batch_features(buf_span(bytes)) != 0;
+    buf_unref(&bytes);
+    return uses;
 }
 
-bool sim_version_takes(struct sim *sim, const struct sim_node *node, struct wire_message *message)
+/* Within some seconds, and at the latest right after the faults have ended. */
+static void upgrade_later(struct sim *sim, const struct sim_node *node)
 {
+    wire_time at = sim->now + (wire_time)sim_below(sim, 5 * WIRE_SECOND);
+    wire_time latest = (sim->now > sim->faults_end ? sim->now : sim->faults_end) + 1;
+    sim_schedule(sim, at < latest ? at : latest,
+                 (struct sim_event){.kind = SIM_UPGRADE, .node = node->index, .client = -1});
+}
+
+void sim_version_upgrade(struct sim *sim, struct sim_node *node)
+{
+    if (!node->old)
+        return;
+    node->old = false;
+    sim->happenings->upgrades++;
+    if (sim->now <= sim->faults_end) {
+        sim_fault_crash(sim, node, "ends for its upgrade");
+    } else if (node->alive) {
+        sim_note(sim, "%-4s ******** starts again, upgraded", node->name);
+        sim_node_crash(sim, node);
+        sim_node_start(sim, node);
+    }
+}
+
+/* The leader has ordered a USE. */
+static void refuse_older_replicas(struct sim *sim, const struct sim_node *leader)
+{
+    const struct sim_cluster_group *group = &sim->groups[leader->group_index];
+    sim->happenings->founding_uses += leader->may_found;
+    for (int i = 0; i < group->replica_count; i++) {
+        struct sim_node *node = &sim->nodes[group->first_node + i];
+        if (!node->old || node->is_too_old)
+            continue;
+        if (!leader->may_found)
+            sim_fail(sim, "node %d is of an older version, and its group uses a feature",
+                     node->index);
+        node->is_too_old = true;
+        sim->happenings->old_programs_refused++;
+        upgrade_later(sim, node);
+    }
+}
+
+static bool has_slots_or_state(const struct sim_node *node, const struct wire_message *message)
+{
+    return message->client.size == 0 && message->sender.group == node->group &&
+           message->sender.replica != node->replica && message->payload != NULL;
+}
+
+bool sim_version_takes(struct sim *sim, struct sim_node *node, struct wire_message *message)
+{
+    bool is_own = message->client.size == 0 && message->sender.replica == node->replica;
     if (message->type == WIRE_MESSAGE_HEARTBEAT)
         drop_lease(sim, node, &message->heartbeat.round, message->sender.replica);
-    bool uses = message->type == WIRE_MESSAGE_ACCEPT && uses_a_feature(buf_span(message->payload));
-    /* Ordered by the first leader of the group, with or without a client. */
-    sim->happenings->founding_uses += uses && message->accept.ballot.round == 1;
+    if (message->type == WIRE_MESSAGE_LEADERSHIP && is_own)
+        node->may_found |= message->leadership.begins_log;
+    if (message->type == WIRE_MESSAGE_SUBMIT && is_own && message->submit.tag == 0 &&
+        is_use(message->payload))
+        refuse_older_replicas(sim, node);
     if (!node->old)
         return true;
-    if (uses)
-        sim_fail(sim, "node %d is of an older version, and a feature is used that it does not know",
-                 node->index);
+    if (node->is_too_old && has_slots_or_state(node, message))
+        return false;
     return message->type < WIRE_MESSAGE_FEATURES_ASK;
 }

@@ -5,7 +5,7 @@
 
 #include "smr/config.h"
 #include "smr/machine.h"
-#include "wire/message.h"
+#include "wire/log/message.h"
 
 struct sim;
 struct sim_node;
@@ -25,9 +25,13 @@ void sim_version_downgrade(struct smr_machine *machine);
 void sim_version_downgrade_overseer(struct smr_overseer *overseer);
 /* False: the program of that node does not know such a message, and drops it. Else *message is what
  * it reads. */
-bool sim_version_takes(struct sim *sim, const struct sim_node *node, struct wire_message *message);
+bool sim_version_takes(struct sim *sim, struct sim_node *node, struct wire_message *message);
+/* SIM_UPGRADE: the node has this version's program from its next start on, and restarts if it runs. */
+void sim_version_upgrade(struct sim *sim, struct sim_node *node);
 /* Of the next start of that node. */
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node);
+/* Call it at each start: the value of smr_config.is_founder. */
+bool sim_version_is_founder(const struct sim *sim, struct sim_node *node);
 /* How long a lease a leader may want. */
 wire_time sim_lease_draw(struct sim *sim);
 

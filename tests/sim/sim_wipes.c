@@ -2,7 +2,7 @@
  * finds when it starts again. */
 #include "tests/sim/sim_grow.h"
 
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 bool sim_node_is_admitted(const struct sim_node *node)
 {

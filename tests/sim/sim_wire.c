@@ -13,9 +13,9 @@
  *     arrives unharmed but late, as if sent again, and is counted as left to TCP. */
 #include "tests/sim/sim.h"
 
-#include "smr/snapshot.h"
-#include "wire/chain.h"
-#include "wire/entry.h"
+#include "smr/snapshot/snapshot.h"
+#include "wire/cluster/chain.h"
+#include "wire/log/entry.h"
 
 enum {
     RUN_MAX = 8 /* bytes altered, cut off or added */

@@ -17,5 +17,12 @@ subdir('monitor')
 subdir('inspect')
 subdir('bench')
 subdir('redis')
-subdir('torment')
-subdir('version')
+subdir('engine')
+
+if is_plain_release
+  subdir('hosts')
+  subdir('torment')
+  subdir('version')
+  test('filters', find_program('support/filters_test.py'), args: unit_manager, timeout: 60)
+  test('unit-run', find_program('support/run_test.py'), timeout: 300)
+endif

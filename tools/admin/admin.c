@@ -1,7 +1,16 @@
-#include "client/ask.h"
 #include "tools/admin/admin.h"
-#include "wire/json.h"
-#include "wire/say.h"
+
+#include <stdio.h>
+
+#include "client/net/ask.h"
+#include "tools/admin/retry.h"
+#include "wire/cli/json.h"
+#include "wire/cli/say.h"
+
+enum { PROBLEM_BYTES = 1024, AGAIN_MS = 100 };
+
+const char admin_unknown_call[] = "a manager is down, or of a version that does not know this "
+                                  "order: all of them have to be up and run this version";
 
 void admin_print_line(struct wire_writer *line)
 {
@@ -24,6 +33,16 @@ void admin_print_texts(const char *name, ...)
     admin_print_line(&out);
 }
 
+const char *admin_problem(const char *format, ...)
+{
+    static char problem[PROBLEM_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(problem, sizeof problem, format, arguments);
+    va_end(arguments);
+    return problem;
+}
+
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 {
     enum wire_map_verdict verdict = WIRE_MAP_OK;
@@ -35,6 +54,8 @@ bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
         wire_say("the managers did not answer within %d s: are these their addresses, and is a "
                  "majority up?",
                  ADMIN_MANAGERS_MS / 1000);
+    else if (error == WIRE_DAMAGED)
+        wire_say("the managers' map of the cluster is malformed");
     else if (error != WIRE_OK)
         wire_say("what answers at the managers' addresses is no manager of MadKV");
     else if (verdict == WIRE_MAP_NOT_FOUNDED)
@@ -42,13 +63,17 @@ bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
     return error == WIRE_OK && verdict == WIRE_MAP_OK;
 }
 
-const char *admin_order(const struct admin *admin, struct span order, const char *unknown,
-                        struct wire_writer *answer)
+const char *admin_ask(const struct admin *admin, enum wire_call_kind kind, struct span body,
+                      wire_time retry_time, struct wire_writer *answer)
 {
-    enum wire_error error = client_ask(admin->managers.texts, admin->managers.count,
-                                       WIRE_CALL_PLAIN, order, ADMIN_MANAGERS_MS, answer);
+    struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + retry_time};
+    enum wire_error error;
+    do {
+        error = client_ask(admin->managers.texts, admin->managers.count, kind, body,
+                           ADMIN_MANAGERS_MS, answer);
+    } while (error == WIRE_MALFORMED && retry_wait(&retry));
     if (error != WIRE_FAILED)
-        return error == WIRE_OK ? NULL : unknown;
+        return error == WIRE_OK ? NULL : admin_unknown_call;
     return client_ask_refusal() != NULL ? client_ask_refusal()
                                         : "the managers did not answer; repeat the command";
 }

@@ -1,16 +1,18 @@
-/* What the commands of madkv-admin share. Each command is in a file of its own and has a line in
- * the table of main.c. */
+/* What the commands of madkv-admin share. Each command has its own file and a line in the table of
+ * main.c. Commands ask nodes through survey.h, wait through retry.h, and show their progress
+ * through progress.h. The program has one thread. */
 #ifndef MADKV_TOOLS_ADMIN_ADMIN_H
 #define MADKV_TOOLS_ADMIN_ADMIN_H
 
-#include "client/service.h"
-#include "wire/shape.h"
+#include "client/net/service.h"
+#include "smr/api/quest.h"
+#include "wire/cluster/shape.h"
 
-/* What the flags of every command said. */
+/* The flags that all commands have. */
 struct admin {
     const struct wire_program *program; /* for wire_flags_fail */
-    struct client_service managers; /* of --manager_addrs; none only if the command is `offline` */
-    bool json;                      /* print the outcome as a line of JSON */
+    struct client_service managers;     /* from --manager_addrs; optional if `offline` */
+    bool json;                          /* print the outcome as a line of JSON */
 };
 
 struct admin_command {
@@ -20,10 +22,10 @@ struct admin_command {
     int argument_max;              /* ... and may be */
     const char *purpose;           /* one line of help */
     const char *more;              /* further text of `COMMAND --help`; may be NULL */
-    const struct wire_flag *flags; /* its own, beside those of all commands; NULL: none */
+    const struct wire_flag *flags; /* besides the common flags; NULL: none */
     size_t flag_count;             /* how many */
     bool offline;                  /* needs no cluster, so --manager_addrs may be missing */
-    /* Returns an exit status (wire/error.h); said why on stderr if it is not 0. */
+    /* Returns an exit status (wire/base/error.h). Unless that is 0, it has said why on stderr. */
     int (*run)(const struct admin *admin, int count, char **arguments);
 };
 
@@ -39,25 +41,36 @@ extern const struct admin_command admin_replace;
 extern const struct admin_command admin_replicas;
 extern const struct admin_command admin_status;
 extern const struct admin_command admin_tags;
+extern const struct admin_command admin_topology;
 extern const struct admin_command admin_transfer;
 extern const struct admin_command admin_restore;
 extern const struct admin_command admin_salvage;
 
 /* Prints a line of JSON, and frees it. */
 void admin_print_line(struct wire_writer *line);
-/* Prints an object of JSON on a line: names and texts in turn, up to a name that is NULL. A text
- * that is NULL is null. */
+/* Prints a JSON object on one line. The arguments are names and texts in turn, ended by a NULL
+ * name. A NULL text prints as null. */
 void admin_print_texts(const char *name, ...) __attribute__((sentinel));
 
-/* How long the managers may take to answer: a new leader of theirs is elected within it. */
-#define ADMIN_MANAGERS_MS 10000
+/* Formats a reason for a function that returns NULL or what went wrong. The next call overwrites
+ * the text, so it must not be an argument of that call. */
+const char *admin_problem(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
-/* The cluster's shape, as the managers have it; wire_shape_free it. False: there is none, and a
- * line said why. */
+/* How long the managers may take to answer. They elect a new leader within this time. */
+#define ADMIN_MANAGERS_MS 10000
+/* How long a command repeats a call that a leader refuses as unknown. The leader first asks all
+ * replicas which features they have, and one of them may answer late or have just been upgraded. */
+#define ADMIN_QUEST_TIME (3 * SMR_QUEST_PATIENCE)
+
+/* Reads the cluster's shape from the managers; the caller calls wire_shape_free. On failure says
+ * why and returns false. */
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape);
-/* Has the managers log an order. Returns NULL, and their answer is appended; or why there is none,
- * which is `unknown` if they do not know the order. */
-const char *admin_order(const struct admin *admin, struct span order, const char *unknown,
-                        struct wire_writer *answer);
+
+/* The problem that admin_ask returns if the managers do not know the call. */
+extern const char admin_unknown_call[];
+/* Sends a READ or PLAIN call to the managers and appends their answer. While they do not know the
+ * call, repeats it for up to `retry_time`. Returns NULL, or what went wrong. */
+const char *admin_ask(const struct admin *admin, enum wire_call_kind kind, struct span body,
+                      wire_time retry_time, struct wire_writer *answer);
 
 #endif

@@ -1,5 +1,5 @@
-/* madkv-admin keys: makes and changes a directory of keys (wire/keys.h). Each file is replaced as a
- * whole, in such an order that repeating an interrupted command completes it. */
+/* madkv-admin keys: makes and changes a directory of keys (wire/auth/keys.h). It replaces each file
+ * atomically, and orders its writes so that repeating an interrupted command completes it. */
 #include <errno.h>
 #include <fcntl.h>
 #include <stdarg.h>
@@ -8,11 +8,11 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "client/key.h"
+#include "client/net/key.h"
 #include "tools/admin/keys_nodes.h"
-#include "wire/json.h"
-#include "wire/key_files.h"
-#include "wire/say.h"
+#include "wire/cli/json.h"
+#include "wire/auth/key_files.h"
+#include "wire/cli/say.h"
 
 static bool finishes; /* --finish */
 
@@ -40,7 +40,7 @@ static const char *path_of(const struct ring *self, const char *name, const char
     return path;
 }
 
-/* A file that cannot be examined counts as there: reading it then says what is wrong. */
+/* A file that cannot be examined counts as present, so that reading it reports the error. */
 static bool is_missing(const struct ring *self, const char *name, const char *ending)
 {
     char path[PATH_MAX];
@@ -135,8 +135,8 @@ tell(const struct ring *self, const char *format, ...)
 
 /* --- new, add, remove ------------------------------------------------------------------------- */
 
-/* A listed client whose file is here keeps its key. Any other gets a new one, so that a revoked or
- * lost key never returns. True: it kept its key. */
+/* A listed client whose file is here keeps its key. Any other client gets a new one, so that a
+ * revoked or lost key never returns. Returns true if the client kept its key. */
 static bool add_client(struct ring *self, const char *name, enum wire_right right)
 {
     struct wire_listed *listed = wire_list_find_name(&self->list, name), client = {.right = right};
@@ -343,7 +343,7 @@ const struct admin_command admin_keys = {
     .arguments = "ACTION [DIR ...]",
     .argument_min = 1,
     .argument_max = 4,
-    .purpose = "make, list and revoke the keys that close a cluster to strangers",
+    .purpose = "make, list and revoke the credentials that close a cluster to strangers",
     .more = "actions:\n"
             "  new DIR             make DIR with cluster.key, the list `clients`, and admin.key\n"
             "  add DIR NAME RIGHT  make DIR/NAME.key and list it, or change its right: read, write "

@@ -1,23 +1,24 @@
-/* madkv-admin: what the operator of a cluster orders, one command a call. */
+/* madkv-admin: parses the operator's command line and runs one command. */
 #include <assert.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
-#include "client/key.h"
+#include "client/net/key.h"
 #include "tools/admin/admin.h"
-#include "wire/say.h"
+#include "wire/cli/say.h"
 
 enum {
     FLAGS_MAX = 32,    /* of all commands together */
-    HELP_BYTES = 8192, /* of what stands behind the flags in --help */
+    HELP_BYTES = 8192, /* of the text that follows the flags in --help */
     NAME_BYTES = 64,
 };
 
 static const struct admin_command *const commands[] = {
-    &admin_status, &admin_replace, &admin_transfer,   &admin_prefer,     &admin_backup,
-    &admin_check,  &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
-    &admin_dump,   &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
+    &admin_status,   &admin_replace,    &admin_transfer, &admin_prefer,
+    &admin_backup,   &admin_check,      &admin_prune,    &admin_checkpoint,
+    &admin_restore,  &admin_salvage,    &admin_dump,     &admin_keys,
+    &admin_replicas, &admin_partitions, &admin_tags,     &admin_topology,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -43,7 +44,7 @@ static const char exit_statuses[] =
 static struct wire_flag flags[FLAGS_MAX];
 static size_t flag_count;
 
-/* Several commands may have a flag of the same name: the first one stands for all. */
+/* Skips a flag whose name is listed already: several commands may have the same one. */
 static void add_flags(const struct wire_flag *more, size_t count)
 {
     for (size_t i = 0; i < count; i++) {
@@ -56,8 +57,8 @@ static void add_flags(const struct wire_flag *more, size_t count)
     }
 }
 
-/* The program as a whole, with the flags of all commands: manual page and completions are made of
- * its help. */
+/* Describes the program with the flags of all commands. The manual page and the shell completions
+ * are generated from this help. */
 static const struct wire_program *describe_all(void)
 {
     static char more[HELP_BYTES];
@@ -117,8 +118,8 @@ static bool takes_value(const struct wire_flag *some, size_t count, const char *
     return false;
 }
 
-/* The place of the command in argv: the first argument that is neither a flag nor the value of
- * one. */
+/* Returns the index of the command in argv: the first argument that is neither a flag nor a flag's
+ * value. Returns 0 if there is none. */
 static int find_command(int argc, char **argv)
 {
     int i = 1;

@@ -1,5 +1,5 @@
-/* How far a change of the number of partitions is, for the operator: lines of text, or of JSON
- * with --json, each with its "step". */
+/* How a command shows its progress on stdout: as lines of text, or with --json as objects that each
+ * name their "step". */
 #ifndef MADKV_TOOLS_ADMIN_PROGRESS_H
 #define MADKV_TOOLS_ADMIN_PROGRESS_H
 
@@ -7,27 +7,32 @@
 
 enum { PROGRESS_LINE_BYTES = 400 };
 
-/* The last line about a partition. Zero-initialised: there was none. */
-struct progress_line {
-    const char *step;               /* static */
-    char text[PROGRESS_LINE_BYTES]; /* as it was printed */
-    wire_time said_at;              /* when */
+/* How far a move of hash slots is. */
+struct progress_pace {
+    uint64_t read_bytes, total_bytes; /* of the source partition */
+    uint64_t bytes_per_s;             /* 0: not known yet */
 };
 
-/* Whether a line is to be printed; then it becomes the last one. It is not, if it is of the same
- * step as the last one and repeats that, or follows it sooner than `pause`. */
-bool progress_is_news(struct progress_line *last, const char *step, const char *text,
-                      wire_time pause);
+/* The lines about one subject. The caller sets the first three fields. */
+struct progress {
+    const struct admin *admin;          /* the command line */
+    char partition[WIRE_NODE_TEXT_MAX]; /* "partition" in JSON; empty: null */
+    wire_time pause;                    /* least time between two lines of the same step */
+    const char *step;                   /* of the last line; NULL: none was printed */
+    char text[PROGRESS_LINE_BYTES];     /* of the last line */
+    wire_time printed_at;               /* when the last line was printed */
+};
 
-/* One line about the whole cluster. */
-void progress_tell(const struct admin *admin, const char *step, const char *format, ...)
-    __attribute__((format(printf, 3, 4)));
-
-/* The order was refused: a line on stderr, and with --json a step as well. */
+/* Prints a line, unless the last one had the same step and either said the same or is younger than
+ * the pause. `step` is a static text. `pace` may be NULL. */
+void progress_show(struct progress *self, const char *step, const struct progress_pace *pace,
+                   const char *format, ...) __attribute__((format(printf, 4, 5)));
+/* Prints a single line about the whole cluster; a format and its arguments follow `step`. */
+#define PROGRESS_TELL(the_admin, step, ...)                                                        \
+    progress_show(&(struct progress){.admin = (the_admin)}, step, NULL, __VA_ARGS__)
+/* Says that the command does not wait for the change, and how to watch it. */
+void progress_leave(const struct admin *admin, const char *command, uint32_t number);
+/* Says on stderr why an order was refused; with --json also as the step "refused". */
 void progress_refuse(const struct admin *admin, const char *problem);
-
-/* Shows the moves until the cluster has so many partitions, and then waits until the emptied ones
- * can be stopped. False: another order came meanwhile, and a line said so. */
-bool progress_follow(const struct admin *admin, uint32_t partitions);
 
 #endif

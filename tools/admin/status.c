@@ -1,8 +1,8 @@
 /* madkv-admin status: the picture that madkv-monitor shows, once. */
 #include "tools/monitor/gather.h"
 #include "tools/admin/admin.h"
-#include "tools/monitor/render.h"
-#include "wire/say.h"
+#include "tools/monitor/view/render.h"
+#include "wire/cli/say.h"
 
 static int run(const struct admin *admin, int count, char **arguments)
 {

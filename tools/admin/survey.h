@@ -1,28 +1,54 @@
-/* What the servers say about their partitions, also those that were emptied and are not in use any
- * more. One thread, which is blocked meanwhile. */
+/* How a command asks nodes for their STATUS, and reads the answers. Asking blocks the thread.
+ *
+ * The status_ functions also take NULL, or the status of a silent node: that has no figures. */
 #ifndef MADKV_TOOLS_ADMIN_SURVEY_H
 #define MADKV_TOOLS_ADMIN_SURVEY_H
 
-#include "client/ask.h"
+#include "client/net/ask.h"
+#include "tools/admin/admin.h"
 
+#define STATUS_MS 1000 /* a node that is up answers within this time */
+
+/* Asks one node; an empty address counts as silent. The caller frees the figures. */
+struct client_status status_ask(const char *address, int64_t timeout_ms);
+bool status_has(const struct client_status *status, const char *name);
+uint64_t status_number(const struct client_status *status, const char *name, uint64_t otherwise);
+/* Returns an empty span if the node has no text of that name. */
+struct span status_text(const struct client_status *status, const char *name);
+/* Returns the last slot that the node has applied, or 0. */
+uint64_t status_applied(const struct client_status *status);
+bool status_leads(const struct client_status *status);
+/* Returns true if the node's applier and acceptor both answered. STATUS omits the figures of a busy
+ * thread, so only a complete answer proves that a node lacks a figure. */
+bool status_is_complete(const struct client_status *status);
+
+/* The answers of many nodes that were asked at once. The caller calls survey_free. */
 struct survey {
-    struct wire_map map;            /* the partitions in use, then the emptied ones */
-    struct client_status *replicas; /* in its order; FAILED also where another node answers */
+    uint32_t group_count;          /* partitions; the managers are the single group 0 */
+    uint8_t group_size;            /* replicas in each group */
+    struct client_status *answers; /* by group, then replica */
 };
 
-/* Asks all of them, up to `rounds` times while some server in use is silent. survey_free it. */
-void survey_take(struct survey *self, const struct wire_shape *shape, int rounds);
+/* Asks the managers that the command line names. */
+struct survey survey_managers(const struct admin *admin);
+/* Asks the servers of the first `count` partitions, and once more if a whole partition is
+ * silent. */
+struct survey survey_servers(const struct wire_shape *shape, uint32_t count);
+/* Asks all partitions, also emptied ones, up to `rounds` times while a server in use is silent. A
+ * server counts as silent if another node or incarnation answers at its address. */
+struct survey survey_cluster(const struct wire_shape *shape, int rounds);
 void survey_free(struct survey *self);
 
-/* NULL: that server does not answer. */
-const struct client_status *survey_replica(const struct survey *self, uint32_t partition,
+/* Returns NULL if that replica was silent, or was not asked. */
+const struct client_status *survey_replica(const struct survey *self, uint32_t group,
                                            wire_replica replica);
-/* The replica whose word counts for a partition: its leader, else the one that has applied most.
- * NULL: none answers. */
-const struct client_status *survey_best(const struct survey *self, uint32_t partition);
-/* A figure of that replica; 0 if it has none, or none answers. */
-uint64_t survey_figure(const struct survey *self, uint32_t partition, const char *name);
-/* The sum of a figure over the replicas of a partition that answer. */
-uint64_t survey_sum(const struct survey *self, uint32_t partition, const char *name);
+/* Returns the replica that has applied most, else replica 0; NULL if that one was silent. */
+const struct client_status *survey_newest(const struct survey *self, uint32_t group);
+/* Returns the leader, else the replica that has applied most; NULL if all were silent. */
+const struct client_status *survey_best(const struct survey *self, uint32_t group);
+/* Returns a figure of survey_best's replica, or 0. */
+uint64_t survey_figure(const struct survey *self, uint32_t group, const char *name);
+/* Returns the sum of a figure over the replicas of a group. */
+uint64_t survey_sum(const struct survey *self, uint32_t group, const char *name);
 
 #endif

@@ -9,7 +9,7 @@
 #ifndef MADKV_TOOLS_BENCH_CALLER_H
 #define MADKV_TOOLS_BENCH_CALLER_H
 
-#include "client/net.h"
+#include "client/net/net.h"
 
 struct bench_caller;
 

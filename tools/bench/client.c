@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "wire/say.h"
+#include "wire/cli/say.h"
 
 struct bench_client {
     struct bench_caller caller; /* first: what the worker sees */

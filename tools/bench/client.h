@@ -1,5 +1,5 @@
 /* A caller (caller.h) that talks to the service itself, through the code of the client library
- * (client/net.h): it connects, routes, retries and keeps a session as every program does. Its
+ * (client/net/net.h): it connects, routes, retries and keeps a session as every program does. Its
  * sockets are in the epoll set of the thread. */
 #ifndef MADKV_TOOLS_BENCH_CLIENT_H
 #define MADKV_TOOLS_BENCH_CLIENT_H

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <bsd/sys/tree.h>
 
-#include "wire/buf.h"
+#include "wire/base/buf.h"
 
 /* A known key, of workloads with scans. */
 struct known {

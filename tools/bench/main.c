@@ -14,13 +14,13 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "client/key.h"
-#include "client/service.h"
+#include "client/net/key.h"
+#include "client/net/service.h"
 #include "tools/bench/pipe.h"
 #include "tools/bench/run.h"
-#include "wire/error.h"
-#include "wire/flags.h"
-#include "wire/say.h"
+#include "wire/base/error.h"
+#include "wire/cli/flags.h"
+#include "wire/cli/say.h"
 
 enum {
     SECONDS_DEFAULT = 10, /* of a run whose length is not given */

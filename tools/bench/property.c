@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "wire/pack.h"
+#include "wire/base/pack.h"
 
 static bool is_blank(uint8_t c)
 {

@@ -11,7 +11,7 @@
 #ifndef MADKV_TOOLS_BENCH_PROPERTY_H
 #define MADKV_TOOLS_BENCH_PROPERTY_H
 
-#include "wire/span.h"
+#include "wire/base/span.h"
 
 struct ycsb_property {
     char *name;  /* owned */

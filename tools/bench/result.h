@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "tools/bench/workload.h"
-#include "wire/histogram.h"
+#include "wire/base/histogram.h"
 
 /* Of one kind of operation. */
 struct bench_tally {

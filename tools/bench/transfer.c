@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "wire/check.h"
-#include "wire/hash.h"
+#include "wire/kv/check.h"
+#include "wire/base/hash.h"
 
 enum { DRAWS_MAX = 100 }; /* of the second account: a few accounts may all be in one partition */
 

@@ -2,8 +2,8 @@
 #ifndef MADKV_TOOLS_BENCH_TRANSFER_H
 #define MADKV_TOOLS_BENCH_TRANSFER_H
 
-#include "client/core.h"
-#include "wire/random.h"
+#include "client/core/core.h"
+#include "wire/base/random.h"
 
 /* Room for a call. Zero-initialised is empty; the owner frees `body`. */
 struct bench_transfer {

@@ -1,4 +1,4 @@
-/* madkv-watchers: many watchers of the library in one event loop, as a load for tools/watchers. */
+/* madkv-watchers: many watchers of the library in one event loop, as a load for tools/bench/watchers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -6,10 +6,10 @@
 #include <sys/resource.h>
 #include <unistd.h>
 #include "client/madkv.h"
-#include "wire/error.h"
-#include "wire/flags.h"
-#include "wire/limits.h"
-#include "wire/say.h"
+#include "wire/base/error.h"
+#include "wire/cli/flags.h"
+#include "wire/base/limits.h"
+#include "wire/cli/say.h"
 
 enum { READY_MAX = 64, CLIENTS_MAX = 100000 };
 

@@ -10,10 +10,10 @@
 #include <stdlib.h>
 
 #include "tools/bench/zipfian.h"
-#include "wire/buf.h"
-#include "wire/limits.h"
-#include "wire/say.h"
-#include "wire/text.h"
+#include "wire/base/buf.h"
+#include "wire/base/limits.h"
+#include "wire/cli/say.h"
+#include "wire/cli/text.h"
 
 enum {
     FILE_BYTES_MAX = 1024 * 1024, /* a longer file is no property file */

@@ -17,7 +17,7 @@
 #define MADKV_TOOLS_BENCH_WORKLOAD_H
 
 #include "tools/bench/property.h"
-#include "wire/error.h"
+#include "wire/base/error.h"
 
 #define YCSB_RECORDS_MAX UINT64_C(100000000) /* records of a workload; more is refused */
 #define YCSB_SCAN_MAX 100000                 /* records of a scan; more is refused */

@@ -8,7 +8,7 @@
 #ifndef MADKV_TOOLS_BENCH_ZIPFIAN_H
 #define MADKV_TOOLS_BENCH_ZIPFIAN_H
 
-#include "wire/random.h"
+#include "wire/base/random.h"
 
 #define YCSB_ZIPFIAN_THETA 0.99                    /* ZipfianGenerator.ZIPFIAN_CONSTANT */
 #define YCSB_SCRAMBLED_ITEMS UINT64_C(10000000000) /* ScrambledZipfianGenerator.ITEM_COUNT */

@@ -33,7 +33,7 @@
  *                SCAN `=key value key value ...`, one space between, or `-` for no key
  *
  * It may be saved as editors and Windows do, with a byte-order mark, in UTF-16 and with CR LF at the
- * ends of lines (wire/text.h).
+ * ends of lines (wire/cli/text.h).
  *
  * Keys and values are one byte or more, any bytes but white space and NUL; the `=` keeps a value
  * `-` apart from no value. Lines may come in any order. A line without its newline is refused,

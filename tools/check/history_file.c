@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "tools/check/memory.h"
-#include "wire/text.h"
+#include "wire/cli/text.h"
 
 #define HEADER "# madkv-history 1"
 

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "tools/check/check.h"
-#include "wire/flags.h"
+#include "wire/cli/flags.h"
 
 enum exit_code {
     EXIT_LINEARIZABLE = 0,

@@ -2,8 +2,8 @@
  * grammar of their own. Contacts nothing. */
 #include <stdio.h>
 
-#include "wire/address.h"
-#include "wire/flags.h"
+#include "wire/base/address.h"
+#include "wire/cli/flags.h"
 
 static const struct wire_program PROGRAM = {
     .name = "madkv-addresses",

@@ -4,10 +4,12 @@ Peers' ports are open to the cluster's hosts only, clients' ports to the network
 stays as it was: the rules are a table of their own, and what another table refuses stays refused.
 """
 
+import contextlib
 import ipaddress
 import socket
 
 from hosts import Hosts, HostsError, Node
+from layout import Place, host_of
 
 Network = ipaddress.IPv4Network | ipaddress.IPv6Network
 FAMILIES = {4: "ip", 6: "ip6"}  # nftables' words
@@ -50,23 +52,26 @@ def accept(networks: list[Network]) -> list[str]:
     return rules
 
 
-def drop(nodes: list[Node], which: int) -> str:
-    """The rule for the clients' ports (0) or the peers' (1) of a host."""
-    return f"tcp dport {{ {', '.join(str(node.ports[which]) for node in nodes)} }} counter drop"
+def drop(ports: list[int]) -> str:
+    return f"tcp dport {{ {', '.join(map(str, dict.fromkeys(ports)))} }} counter drop"
 
 
-def rules_of(nodes: list[Node], cluster: list[Network], clients: list[Network]) -> list[str]:
+def rules_of(nodes: list[Place], cluster: list[Network], clients: list[Network]) -> list[str]:
     """The file for a host with these nodes; no `clients`: all. Its first two lines remove what was loaded before."""
-    rules = ["type filter hook input priority -10; policy accept;", "iif lo accept", *accept(cluster), drop(nodes, 1)]
-    rules += [*accept(clients), drop(nodes, 0)] if clients else []
+    rules = ["type filter hook input priority -10; policy accept;", "iif lo accept", *accept(cluster),
+             drop([node.peer_port for node in nodes])]
+    rules += [*accept(clients), drop([node.port for node in nodes])] if clients else []
     return [f"table {TABLE}", f"delete table {TABLE}", f"table {TABLE} {{", "    chain input {",
             *(f"        {rule}" for rule in rules), "    }", "}"]
 
 
-def plan(hosts: Hosts, login: str, clients: list[Network]) -> list[str]:
-    """The commands that write the file of a host and load it."""
+def plan(hosts: Hosts, places: list[Place], login: str, clients: list[Network], leaving: list[str]) -> list[str]:
+    """The commands that write the file of a host and load it. leaving: hosts that the file no longer has, but whose
+    nodes serve until it is applied."""
     cluster = [address for node in hosts.nodes.values() for address in addresses_of(hosts, node)]
+    for host in leaving:
+        with contextlib.suppress(HostsError):   # a dead machine may have lost its name
+            cluster += addresses_of(hosts, Node(host, host, None, 0))
     # Two logins may be of one host, which has one file.
-    host = hosts.on(login)[0].host.lower()
-    nodes = [node for node in hosts.nodes.values() if node.host.lower() == host]
+    nodes = [place for place in places if place.is_on(host_of(login))]
     return ["mkdir -p /etc/madkv", f"cat >{FILE} <<'END'", *rules_of(nodes, cluster, clients), "END", f"nft -f {FILE}"]

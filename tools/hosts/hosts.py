@@ -1,45 +1,56 @@
-"""A file of hosts: which machine runs which nodes of a cluster. Read, checked and turned into plans.
+"""A file of hosts: which machine runs which nodes of a cluster. server/README.md describes it.
 
-    # three machines, two partitions of three replicas
-    tree = madkv                        # the tree on every host; default: where it is on this one
-    data = /srv/madkv/backer            # each node's data are in <data>.<node>; default ./backer
-    far_ms = 80                         # the largest round trip between hosts, if they are in different regions
-    keys = keys                         # the directory of keys here, from this file; none: found without keys
-    founded = first.hosts               # after a change of size or machines: the file that founded the cluster
-    10.0.0.1   m.0  s0.0  s1.0          # a host as the others reach it, and its nodes
-    10.0.0.2   m.1  s0.1  s1.1
-    me@10.0.0.3   m.2  s0.2  s1.2:4777/4707
-
-A node may have the port for clients and that for peers behind its name. Without them managers have
-3666 + replica and 3606 + replica, and servers 3777 and 3707 + their place in the list of servers (by
-partition first, then replica). What stands before an @ is for ssh alone. Everything that can be known
-to be wrong from the file alone is, with its line, before anybody acts on it.
+Whatever the file alone shows to be wrong is reported with its line, before any host is asked.
 """
 
 import codecs
 import collections
+import ipaddress
 import os
 import re
+import typing
 
 from lab import cluster
+from layout import MANAGERS, Founding, Place, Places, group_of, in_order, managers_of, replica_of, servers_of, size_of
 
 FACTORS = (1, 3, 5, 7, 9)
 PORTS = {"m": (3666, 3606), "s": (3777, 3707)}   # of the first manager and of the first server
-DEFAULTS = {"tree": None, "data": "./backer", "far_ms": None, "keys": "keys", "founded": None}
-FAR_MS_MAX = 300   # as the programs take it
+TREE, SYSTEMD = "tree", "systemd"
+# The words that each setting takes; none: any value.
+SETTINGS = {"tree": (), "data": (), "far_ms": (), "keys": (), "run": (TREE, SYSTEMD), "protocol": cluster.PROTOCOLS,
+            "key_tags": ("on", "off"), "founded": ()}
+INHERITED = ("tree", "data", "run")   # from the file that `founded` names
+FAR_MS_MAX = 300      # as the programs take it
+PARTITIONS_MAX = 256  # likewise
 
-NODE = re.compile(r"(m\.[0-8]|s(?:0|[1-9][0-9]{0,2})\.[0-8])(?::(\d{1,5})/(\d{1,5}))?")
-LOGIN = re.compile(r"(?:\w[\w.-]*@)?(.+)")   # what a host may be is for the programs to say
+NODE = re.compile(r"(m\.[0-8]|s(?:0|[1-9][0-9]{0,2})\.[0-8])(?::([0-9]{1,5})/([0-9]{1,5}))?")
+LOGIN = re.compile(r"(\w[\w.-]*@)?(.+)")   # what a host may be is for the programs to say
 
-Node = collections.namedtuple("Node", "name login host ports line")
+
+class Node(typing.NamedTuple):
+    """A node as the file names it."""
+
+    login: str
+    host: str
+    ports: tuple[int, int] | None
+    line: int
 
 
 class HostsError(Exception):
     """The file cannot be used; the text says where and why."""
 
 
-def decode(saved):
-    """The text of a file, whichever editor saved it; as wire/text.h does it."""
+class Usage(Exception):
+    """What is wrong with the command line."""
+
+
+def command_text(command: str) -> str:
+    """A command as the operator types it."""
+    return f"madkv-cluster {command}" if cluster.IS_INSTALLED else f"just cluster::{command}"
+
+
+def decode(saved: bytes) -> str:
+    """The text of a file, whichever editor saved it; as wire/cli/text.h does it."""
     if saved.startswith((codecs.BOM_UTF16_LE, codecs.BOM_UTF16_BE)):
         return saved.decode("utf-16")
     if b"\0" in saved[:2]:
@@ -47,209 +58,221 @@ def decode(saved):
     return saved.decode("utf-8-sig")
 
 
+def read_text(path: str) -> str:
+    try:
+        with open(path, "rb") as file:
+            text = decode(file.read())
+    except OSError as error:
+        raise HostsError(f"{path}: {error.strerror}") from error
+    except UnicodeDecodeError as error:
+        line = error.object.count(b"\n", 0, error.start) + 1
+        byte = bytes(error.object)[int(error.start):][:1].hex().upper()
+        raise HostsError(f"{path}:{line}: byte 0x{byte} is not {error.encoding}; expected a text saved as "
+                         "UTF-8") from error
+    if "\0" in text:
+        raise HostsError(f"{path}:{text[:text.index(chr(0))].count(chr(10)) + 1}: a NUL character; expected a text")
+    return text
+
+
+def with_brackets(host: str) -> str:
+    """An IPv6 address may be written without them."""
+    try:
+        return f"[{host}]" if ipaddress.ip_address(host).version == 6 else host
+    except ValueError:
+        return host
+
+
 class Hosts:
     """A file that was read and found to be right."""
 
-    def __init__(self, path, text, is_founding=False):
+    def __init__(self, path: str, is_founding: bool = False) -> None:
         self.path = path
-        self.settings = dict(DEFAULTS)
-        self.nodes = {}     # name -> Node, in the order of managers, partitions, replicas
-        self.logins = []    # what ssh is given, in the order of the file
-        self._read(text)
+        self.settings: dict[str, str] = {}    # those that the file has
+        self.lines: dict[str, int] = {}       # of each setting
+        self.nodes: dict[str, Node] = {}      # managers first, then by partition and replica
+        self.logins: list[str] = []           # in the order of the file
+        for number, line in enumerate(read_text(path).splitlines(), 1):
+            name, is_setting, value = line.partition("#")[0].partition("=")
+            if is_setting:
+                self._read_setting(number, name.strip().lower(), value.split())
+            elif name.split():
+                self._read_host(number, *name.split())
         self._check_complete()
-        self.founded = self._load_founded(is_founding)   # the managers keep its flags
-        self._place_ports()
-        self._check_addresses()
-        self._check_ports()
+        self._check_addresses(self._numbered())
+        self.founded = self._load_founded(is_founding)
 
-    @classmethod
-    def load(cls, path, is_founding=False):
-        """The hosts of the file at `path`."""
-        try:
-            with open(path, "rb") as file:
-                text = decode(file.read())
-        except OSError as error:
-            raise HostsError(f"{path}: {error.strerror}") from error
-        except UnicodeDecodeError as error:
-            line = error.object.count(b"\n", 0, error.start) + 1
-            raise HostsError(f"{path}:{line}: byte 0x{error.object[error.start]:02X} is not "
-                             f"{error.encoding}; expected a text saved as UTF-8") from error
-        if "\0" in text:
-            raise HostsError(f"{path}:{text[:text.index(chr(0))].count(chr(10)) + 1}: a NUL character; "
-                             "expected a text")
-        return cls(path, text, is_founding)
-
-    def _fail(self, line, text):
-        raise HostsError(f"{self.path}:{line}: {text}")
+    def _fail(self, line: int, text: str) -> HostsError:
+        return HostsError(f"{self.path}:{line}: {text}")
 
     # -- reading
 
-    def _read(self, text):
-        for number, line in enumerate(text.splitlines(), 1):
-            words = line.partition("#")[0].split()
-            if len(words) > 1 and words[1] == "=":
-                self._read_setting(number, words)
-            elif words:
-                self._read_host(number, words)
+    def _read_setting(self, line: int, name: str, values: list[str]) -> None:
+        if name not in SETTINGS:
+            raise self._fail(line, f"setting is {name!a}; expected {' or '.join(SETTINGS)}")
+        if len(values) != 1:
+            raise self._fail(line, f"{name} has {len(values)} values; expected one, without spaces")
+        value = values[0].lower() if SETTINGS[name] else values[0]
+        if SETTINGS[name] and value not in SETTINGS[name]:
+            raise self._fail(line, f"{name} is {value!a}; expected {' or '.join(SETTINGS[name])}")
+        if name == "far_ms" and not (re.fullmatch(r"[0-9]{1,3}", value) and int(value) <= FAR_MS_MAX):
+            raise self._fail(line, f"far_ms is {value!a}; expected a number from 0 to {FAR_MS_MAX}")
+        if (name == "far_ms" or SETTINGS[name]) and self.settings.get(name, value) != value:
+            raise self._fail(line, f"{name} is {value}, and {self.settings[name]} in a line before; expected one")
+        self.settings[name], self.lines[name] = value, line
 
-    def _read_setting(self, line, words):
-        if words[0] not in DEFAULTS:
-            self._fail(line, f"setting is '{words[0]}'; expected {' or '.join(DEFAULTS)}")
-        if len(words) != 3:
-            self._fail(line, f"{words[0]} has {len(words) - 2} values; expected one, without spaces")
-        if words[0] == "far_ms" and not (re.fullmatch(r"[0-9]{1,3}", words[2]) and int(words[2]) <= FAR_MS_MAX):
-            self._fail(line, f"far_ms is {words[2]!a}; expected a number from 0 to {FAR_MS_MAX}")
-        if words[0] == "far_ms" and self.settings["far_ms"] not in (None, words[2]):
-            self._fail(line, f"far_ms is {words[2]}, and {self.settings['far_ms']} in a line before; expected one")
-        self.settings[words[0]] = words[2]
-
-    def _read_host(self, line, words):
-        login, *names = words
+    def _read_host(self, line: int, word: str, *names: str) -> None:
+        found = LOGIN.fullmatch(word)
+        assert found is not None
+        host = with_brackets(found[2])
+        login = (found[1] or "") + host
         if login in self.logins:
-            self._fail(line, f"host {login} is listed twice; give it one line with all its nodes")
+            raise self._fail(line, f"host {login} is listed twice; give it one line with all its nodes")
         if not names:
-            self._fail(line, f"host {login} has no nodes, such as m.0 or s0.1")
+            raise self._fail(line, f"host {login} has no nodes, such as m.0 or s0.1")
         self.logins.append(login)
         for name in names:
-            self._read_node(line, login, LOGIN.fullmatch(login)[1], name)
+            node = NODE.fullmatch(name.lower())
+            if not node:
+                raise self._fail(line, f"node is '{name}'; expected m.<replica> or s<partition>.<replica>, "
+                                       "with :<port>/<peer port> after it for other ports than the default ones")
+            if node[1] in self.nodes:
+                raise self._fail(line, f"{node[1]} is listed twice, first in line {self.nodes[node[1]].line}")
+            self.nodes[node[1]] = Node(login, host, (int(node[2]), int(node[3])) if node[2] else None, line)
 
-    def _read_node(self, line, login, host, word):
-        found = NODE.fullmatch(word)
-        if not found:
-            self._fail(line, f"node is '{word}'; expected m.<replica> or s<partition>.<replica>, "
-                             "with :<port>/<peer port> behind it for other ports than the default ones")
-        name, *ports = found.groups()
-        if name in self.nodes:
-            self._fail(line, f"{name} is listed twice, first in line {self.nodes[name].line}")
-        given = tuple(map(int, ports)) if ports[0] else None
-        self.nodes[name] = Node(name, login, host, given, line)
-
-    # -- checking
-
-    def _check_complete(self):
-        groups = collections.defaultdict(set)
-        for name in self.nodes:
-            group, replica = name.split(".")
-            groups[group].add(int(replica))
-        if "m" not in groups:
-            raise HostsError(f"{self.path}: no manager; expected m.0, or m.0 to m.2 for a majority")
-        partitions = sorted(int(group[1:]) for group in groups if group != "m")
-        if not partitions:
-            raise HostsError(f"{self.path}: no server; expected s0.0 at least")
-        for partition in range(partitions[-1]):
-            if partition not in partitions:
-                raise HostsError(f"{self.path}: partition s{partition} is missing, "
-                                 f"though there is s{partitions[-1]}")
-        self.manager_count = self._count(groups, "m")
-        factors = {group: self._count(groups, group) for group in groups if group != "m"}
-        self.rf = factors["s0"]
-        for group, factor in factors.items():
-            if factor != self.rf:
-                raise HostsError(f"{self.path}: {group} has {factor} replicas and s0 has {self.rf}; "
-                                 "expected the same number in every partition")
-        self.partition_count = len(partitions)
-        order = [f"m.{replica}" for replica in range(self.manager_count)]
-        order += [f"s{partition}.{replica}" for partition in partitions
-                  for replica in range(self.rf)]
-        self.nodes = {name: self.nodes[name] for name in order}
-
-    def _count(self, groups, group):
-        """How many replicas a group has, none of which is missing."""
-        replicas = groups[group]
-        for replica in range(max(replicas)):
-            if replica not in replicas:
-                raise HostsError(f"{self.path}: {group}.{replica} is missing, "
-                                 f"though there is {group}.{max(replicas)}")
-        if len(replicas) not in FACTORS:
-            raise HostsError(f"{self.path}: {group} has {len(replicas)} replicas; "
-                             "expected 1, 3, 5, 7 or 9")
-        return len(replicas)
-
-    def _load_founded(self, is_founding):
-        if self.settings["founded"] is None:
-            return self
+    def _load_founded(self, is_founding: bool) -> "Hosts | None":
+        """Released versions needed the file that founded the cluster beside a changed one."""
+        if "founded" not in self.settings:
+            return None
         if is_founding:
             raise HostsError(f"{self.path}: it has a line `founded` itself; expected the file that founded the cluster")
         try:
-            founded = self.load(os.path.join(os.path.dirname(self.path), self.settings["founded"]), True)
+            founded = Hosts(self._beside(self.settings["founded"]), True)
         except HostsError as error:
             raise HostsError(f"{self.path}: founded: {error}") from error
-        if founded.manager_count != self.manager_count:
-            raise HostsError(f"{self.path}: {self.manager_count} managers; expected {founded.manager_count}, as in {founded.path}")
+        managers, expected = size_of(self.nodes)[0], size_of(founded.nodes)[0]
+        if managers != expected:
+            raise HostsError(f"{self.path}: {managers} managers; expected {expected}, as in {founded.path}")
+        for name in set(INHERITED) & set(founded.settings) - set(self.settings):
+            self.settings[name], self.lines[name] = founded.settings[name], self.lines["founded"]
         return founded
 
-    def _keep_ports(self):
-        """A node's place in the list changes with the size of the cluster, and its ports must not."""
-        for name, node in self.nodes.items():
-            if node.ports is None and name not in self.founded.nodes:
-                self._fail(node.line, f"{name} is not in {self.founded.path}; expected its ports, as in {name}:4777/4707")
-            self.nodes[name] = node._replace(ports=node.ports or self.founded.nodes[name].ports)
+    # -- checking
 
-    def _place_ports(self):
-        if self.founded is not self:
-            self._keep_ports()
-        places = {"m": 0, "s": 0}
-        for name, node in self.nodes.items():
-            first, first_p2p = PORTS[name[0]]
-            place = places[name[0]]
-            places[name[0]] += 1
-            if node.ports is None:
-                self.nodes[name] = node._replace(ports=(first + place, first_p2p + place))
+    def _check_complete(self) -> None:
+        self.nodes = {name: self.nodes[name] for name in in_order(self.nodes)}
+        groups = collections.defaultdict(list)
+        for name in self.nodes:
+            groups[group_of(name)].append(name)
+        if MANAGERS not in groups:
+            raise HostsError(f"{self.path}: no manager; expected m.0, or m.0 to m.2 for a majority")
+        if len(groups) == 1:
+            raise HostsError(f"{self.path}: no server; expected s0.0 at least")
+        last = list(groups)[-1]
+        for partition in range(int(last[1:])):
+            if f"s{partition}" not in groups:
+                raise self._fail(self.nodes[groups[last][0]].line,
+                                 f"partition s{partition} is missing, though there is {last}")
+        if len(groups) - 1 > PARTITIONS_MAX:
+            raise self._fail(self.nodes[groups[last][0]].line, f"partition is {last}; expected s0 to s255")
+        for group, names in groups.items():
+            line = self.nodes[names[-1]].line
+            if missing := [replica for replica in range(replica_of(names[-1])) if f"{group}.{replica}" not in names]:
+                raise self._fail(line, f"{group}.{missing[0]} is missing, though there is {names[-1]}")
+            if len(names) not in FACTORS:
+                raise self._fail(line, f"{group} has {len(names)} replicas; expected 1, 3, 5, 7 or 9")
+            if group != MANAGERS and len(names) != len(groups["s0"]):
+                raise self._fail(line, f"{group} has {len(names)} replicas and s0 has {len(groups['s0'])}; "
+                                       "expected the same number in every partition")
 
-    def _check_addresses(self):
+    def _check_addresses(self, places: Places) -> None:
         """By the programs' own parser, all in one go."""
-        places = [(node, f"{node.host}:{port}") for node in self.nodes.values() for port in node.ports]
-        problems = cluster.address_problems([address for _, address in places])
-        for (node, address), problem in zip(places, problems):
+        asked = [(name, address) for name, place in places.items() for address in (place.address, place.peer_address)]
+        for (name, address), problem in zip(asked, cluster.address_problems([address for _, address in asked])):
             if problem:
-                self._fail(node.line, f"address of {node.name} is {address!a}; expected {problem}")
+                raise self._fail(self.nodes[name].line, f"address of {name} is {address!a}; expected {problem}")
 
-    def _check_ports(self):
-        users = {}
-        for node in self.nodes.values():
-            for port in node.ports:
-                place = node.host.lower(), port
-                if place in users:
-                    other = users[place]
-                    self._fail(node.line, f"port {port} of {node.host} is doubled: {node.name} and "
-                                          f"{other} both use it")
-                users[place] = node.name
+    def _check_ports(self, places: Places) -> None:
+        users: dict[tuple[str, int], str] = {}
+        for name, place in places.items():
+            for port in (place.port, place.peer_port):
+                if other := users.get((place.host.lower(), port)):
+                    raise self._fail(self.nodes[name].line,
+                                     f"port {port} of {place.host} is doubled: {name} and {other} both use it")
+                users[place.host.lower(), port] = name
 
-    # -- what follows from it
+    # -- ports
 
-    def on(self, login):
-        """The nodes of one host."""
-        return [node for node in self.nodes.values() if node.login == login]
+    def _numbered(self) -> Places:
+        """The places in a new cluster: a node without ports gets them by its number."""
+        places = {}
+        for names in (managers_of(self.nodes), servers_of(self.nodes)):
+            for number, name in enumerate(names):
+                node, (port, peer_port) = self.nodes[name], PORTS[name[0]]
+                places[name] = Place(node.login, node.host, *(node.ports or (port + number, peer_port + number)))
+        return places
 
-    def addresses(self, kind, which):
-        """host:port of all managers ("m") or servers ("s"); `which`: 0 for clients, 1 for peers."""
-        return ",".join(f"{node.host}:{node.ports[which]}" for name, node in self.nodes.items()
-                        if name[0] == kind)
+    def places(self, known: Places) -> Places:
+        """Where the file wants each node. known: where the cluster has its nodes; a node without ports in the file
+        keeps those, since its number changes with the size of the cluster. A new node takes the next free ones."""
+        if not known and self.founded:
+            known = self.founded.places({})
+            for name, node in self.nodes.items():
+                if node.ports is None and name not in known:
+                    raise self._fail(node.line, f"{name} is not in {self.founded.path}; expected its ports, as in "
+                                                f"{name}:4777/4707")
+        places = self._numbered()
+        taken = {socket for place in known.values() for socket in place.sockets}
+        taken |= {socket for name, node in self.nodes.items() if node.ports for socket in places[name].sockets}
+        for name, node in self.nodes.items():
+            if node.ports is None and known:
+                like = known.get(name, places[name])
+                place = Place(node.login, node.host, like.port, like.peer_port)
+                while place.sockets & taken and not (name in known and place.is_at(known[name])):
+                    place = Place(node.login, node.host, place.port + 1, place.peer_port + 1)
+                places[name] = place
+                taken |= place.sockets
+        self._check_ports(places)
+        return places
+
+    # -- settings
+
+    def _beside(self, path: str) -> str:
+        return os.path.normpath(os.path.join(os.path.dirname(self.path), os.path.expanduser(path)))
+
+    def founding(self, places: Places, protocol: str | None) -> Founding:
+        """The flags of the founding, as far as the file tells."""
+        return Founding.from_places(self.founded.places({}) if self.founded else places, protocol or cluster.MULTIPAXOS,
+                           self.settings.get("key_tags") == "on")
 
     @property
-    def manager_addrs(self):
-        """What clients are given."""
-        return self.addresses("m", 0)
-
-    @property
-    def keys(self):
+    def keys(self) -> str | None:
         """The directory of keys on this machine, which need not exist yet; None: the file says none."""
-        given = self.settings["keys"]
-        return None if given == "none" else os.path.normpath(os.path.join(os.path.dirname(self.path), given))
+        if "keys" not in self.settings and self.founded and "keys" in self.founded.settings:
+            return self.founded.keys
+        given = self.settings.get("keys", "keys")
+        return None if given == "none" else self._beside(given)
 
     @property
-    def flags(self):
-        """What every node is given beside its parameters."""
-        return ["--far_ms", self.settings["far_ms"]] if self.settings["far_ms"] else []
+    def far_ms(self) -> int:
+        return int(self.settings.get("far_ms", 0))
 
-    def parameters(self, node):
-        """The parameters of p3::service for one node."""
-        servers = self.founded if node.name[0] == "m" else self
-        return [node.name, self.manager_addrs, self.addresses("m", 1), str(servers.rf),
-                servers.addresses("s", 0), servers.addresses("s", 1), self.settings["data"], *self.flags]
+    @property
+    def tree(self) -> str:
+        return self.settings.get("tree", str(cluster.ROOT))
 
-    def peers(self, node):
-        """Peer addresses of a node's group without itself, or none."""
-        group = node.name.split(".")[0]
-        return ",".join(f"{other.host}:{other.ports[1]}" for other in self.nodes.values()
-                        if other.name.split(".")[0] == group and other != node) or "none"
+    @property
+    def data(self) -> str:
+        """A node's directory, without a dot and its name."""
+        given = self.settings.get("data", "./backer")
+        return os.path.join(given, "backer") if given.endswith("/") or given in ("~", ".") else given
+
+    @property
+    def run(self) -> str:
+        """Who starts the nodes. The packages use systemd, unless the file names a tree."""
+        return self.settings.get("run", SYSTEMD if cluster.IS_INSTALLED and "tree" not in self.settings else TREE)
+
+    def check_run(self) -> None:
+        for name in ("tree", "data"):
+            if self.run == SYSTEMD and name in self.settings:
+                raise self._fail(self.lines[name], f"{name} is set, but systemd's units run the installed programs "
+                                 "on /var/lib/madkv; remove the line, or write `run = tree` and name the tree")

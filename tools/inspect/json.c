@@ -1,8 +1,8 @@
 /* The report for programs: one object on one line. What is not known is null. */
 
 #include "tools/inspect/report.h"
-#include "wire/json.h"
-#include "wire/message.h"
+#include "wire/cli/json.h"
+#include "wire/log/message.h"
 
 static void write_identity(struct json *json, const struct inspect_report *report)
 {
@@ -13,6 +13,7 @@ static void write_identity(struct json *json, const struct inspect_report *repor
     json_text_member(json, "node", known ? wire_node_text(id->group, id->replica, node) : NULL);
     json_hex_member(json, "cluster", known && id->cluster != 0, id->cluster);
     json_known_member(json, "partition", known && !manager, id->group);
+    json_known_member(json, "incarnation", known && !manager, id->incarnation);
     json_known_member(json, "replica", known, id->replica);
     json_known_member(json, "replica_count", known, id->replica_count);
     json_text_member(json, "protocol", known ? wire_protocol_text(id->protocol) : NULL);

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "actors/journal.h"
+#include "actors/storage/journal.h"
 #include "tools/inspect/report.h"
-#include "wire/batch.h"
-#include "wire/hash.h"
+#include "wire/log/batch.h"
+#include "wire/base/hash.h"
 
 enum {
     SLOT_KEY_BYTES = 8,

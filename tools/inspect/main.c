@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "tools/inspect/report.h"
-#include "wire/flags.h"
-#include "wire/say.h"
+#include "wire/cli/flags.h"
+#include "wire/cli/say.h"
 
 static struct {
     bool json;  /* --json was given */
@@ -30,7 +30,7 @@ static const struct wire_program program = {
     .purpose =
         "Looks at the directory of a server or manager that is not running, and changes nothing.",
     .more =
-        "Prints whose directory it is, its birth and start, what it promised, which slots its log\n"
+        "Prints whose directory it is, its birth (disk id) and start, what it promised, which slots its log\n"
         "has, its last checkpoint with its sessions, and sizes; and checks every checksum: of "
         "each\n"
         "log record, of hard state and identity, of the checkpoint and each of its pairs. Damage "

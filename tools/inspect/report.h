@@ -6,7 +6,7 @@
 #include <lmdb.h>
 #include <stdio.h>
 
-#include "wire/record.h"
+#include "wire/log/record.h"
 
 #define INSPECT_TEXT_BYTES 320
 #define INSPECT_DAMAGE_MAX 100 /* more damage is counted, not described */
@@ -25,7 +25,7 @@ struct inspect_record {
     uint64_t bytes; /* how large */
     bool learned;   /* from a peer */
     bool damaged;   /* its checksum does not fit */
-    bool dropped;   /* it says that the slot is no longer there (wire/record.h) */
+    bool dropped;   /* it says that the slot is no longer there (wire/log/record.h) */
 };
 
 /* An LMDB environment. */
@@ -39,7 +39,7 @@ struct inspect_file {
 struct inspect_report {
     const char *path; /* the directory, as given */
     FILE *calls;      /* gets a PUT for each sound pair of a server's state; may be NULL */
-    bool escaped;     /* with escapes (client/line.h); else without the pairs that need them, ... */
+    bool escaped;     /* with escapes (client/cli/line.h); else without the pairs that need them, ... */
     uint64_t left_out; /* ... so many */
     /* Gets the records of the log: of a slot the last one counts. Without a batch: it is damaged. May be NULL. */
     void (*take_record)(void *context, const struct wire_slot_record *record);
@@ -58,7 +58,7 @@ struct inspect_report {
     uint64_t learned_count; /* of them, learned from a peer */
     uint64_t log_damaged;   /* of them, damaged or of another slot */
 
-    uint64_t waiting_commits;       /* in the journal (wire/journal.h): the next start has the tables take them */
+    uint64_t waiting_commits;       /* in the journal (wire/log/journal.h): the next start has the tables take them */
     wire_slot waiting_cut;          /* slots up to it go then */
     struct inspect_record *waiting; /* their records, by slot; counted above with those of the tables */
     size_t waiting_count;           /* how many */

@@ -1,16 +1,16 @@
-/* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/base.h).
+/* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/storage/base.h).
  * Which of two tables holds the pairs a record says; in the other one a snapshot may have been on
  * its way. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
-#include "client/line.h"
-#include "server/kv_value.h"
-#include "smr/image.h"
-#include "smr/session.h"
+#include "client/cli/line.h"
+#include "server/store/kv_value.h"
+#include "smr/applier/image.h"
+#include "smr/applier/session.h"
 #include "tools/inspect/report.h"
-#include "wire/hash.h"
+#include "wire/base/hash.h"
 
 enum { HASH_BYTES = 8 };
 
@@ -104,7 +104,8 @@ static void read_image(struct inspect_report *report, struct span record)
     report->session_bytes = smr_sessions_bytes(sessions);
     smr_sessions_free(sessions);
     if (report->has_identity && report->identity.cluster != 0 &&
-        (image.cluster != report->identity.cluster || image.group != report->identity.group))
+        (image.cluster != report->identity.cluster || image.group != report->identity.group ||
+         image.incarnation != report->identity.incarnation))
         inspect_note_file(report, "state/data.mdb",
                           "the checkpoint is of another cluster or group than the directory", foreign_advice);
 }

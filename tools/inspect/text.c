@@ -3,7 +3,7 @@
 #include <time.h>
 
 #include "tools/inspect/report.h"
-#include "wire/message.h"
+#include "wire/log/message.h"
 
 /* A line of the report: its name, then the rest by the caller. */
 static void begin(FILE *out, const char *name)
@@ -37,6 +37,8 @@ static void write_identity(const struct inspect_report *report, FILE *out)
         fprintf(out, "server s%" PRIu32 ".%u, replica %u of %u of partition %" PRIu32 " (%s)", id->group,
                 id->replica, id->replica, id->replica_count, id->group,
                 wire_protocol_text(id->protocol));
+    if (id->incarnation != 0)
+        fprintf(out, ", incarnation %u", id->incarnation);
     if (id->group == WIRE_GROUP_MANAGERS)
         fprintf(out, "\n"); /* its cluster stands in the map, not here */
     else if (id->cluster == 0)

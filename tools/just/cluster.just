@@ -1,5 +1,5 @@
 # cluster: the replicated store on several machines, from a file that says who runs what
-# (tools/hosts/README.md).
+# (server/README.md).
 
 set positional-arguments
 
@@ -10,12 +10,17 @@ root := quote(justfile_directory())
 default:
     @{{ quote(just_executable()) }} --justfile {{ quote(justfile()) }} --list cluster
 
+# make the cluster as the file says: show the plan, ask once, carry it out (--dry_run, --yes, --found)
+[no-exit-message]
+apply file='' *rest:
+    @cd {{ root }} && tools/build rel && exec tools/hosts/remote apply "$@"
+
 # print what to run on each host; with `form` systemd, the files of its units; with `form` firewall, rules for nftables
 [no-exit-message]
 plan file='' form='just' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote plan "$@"
 
-# start the nodes that do not run, over ssh, once every host passed its checks; wait until all are healthy
+# start the named nodes, or all that do not run; wait until they answer
 [no-exit-message]
 start file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote start "$@"
@@ -25,12 +30,12 @@ start file='' *rest:
 keys file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote keys "$@"
 
-# restart the nodes, one replica of a group at a time; behind the file, none, optional or required says whether they ask for keys from now on
+# restart the named nodes, or all, one replica of a group at a time; after the file, none, optional or required says whether they ask for keys from now on
 [no-exit-message]
 restart file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote restart "$@"
 
-# stop every node; data stay
+# stop the named nodes, or all; data stay
 [no-exit-message]
 stop file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote stop "$@"
@@ -39,6 +44,11 @@ stop file='' *rest:
 [no-exit-message]
 status file='' *rest:
     @cd {{ root }} && tools/build rel && exec tools/hosts/remote status "$@"
+
+# print the end of a node's log
+[no-exit-message]
+log file='' *rest:
+    @cd {{ root }} && tools/build rel && exec tools/hosts/remote log "$@"
 
 # fetch every node's log and the cluster's STATUS
 [no-exit-message]

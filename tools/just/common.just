@@ -24,7 +24,7 @@ clean:
 # SIGKILL every process of MadKV on this machine, stopped ones too, and nothing else
 [no-exit-message]
 kill:
-    @cd {{ root }} && exec tools/kill
+    @cd {{ root }} && exec tools/course/kill
 
 # write the report (report/proj<n>.md) from the logs of its runs; if runs are missing, name them and offer to make them
 [no-exit-message]

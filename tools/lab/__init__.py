@@ -3,8 +3,8 @@
 It imports nothing from tests/. A program in tools/ finds it by itself; any other puts tools/ on its path.
 
     A cluster
-        cluster       real processes on this machine, their clients and STATUS. `madkv-cluster` is installed with this
-                      module alone, so it imports no other
+        cluster       real processes on this machine, their clients and STATUS. `madkv-cluster` is installed with only
+                      this module of the lab, so it imports no other
         network       an address for each node, with links that can be cut or slowed
         disks         disks that fail, stall, and lose what was not synced
         partitioning  another number of partitions, as an operator orders it
@@ -15,8 +15,10 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         guests        the examples as a load, each with its invariant
     Faults
         scene         a cluster under load, in which each fault is proved and told
-        plans         the named plans of tools/chaos
-        schedule      the random plan of tools/torment
+        plans         the named plans of tools/faults/chaos
+        schedule      the random faults of tools/torment
+        changes       its random resizes, replacements and restores
+        upkeep        carries those out with madkv-admin
     Figures
         measured      a cluster that counts flushes and processor time, and the machine's own limits
         regress       two builds side by side

@@ -91,7 +91,8 @@ def build_directory(build=None):
 def program_path(name, build=None):
     """Path of program `name` in build directory `.build/<build>`, or where it was installed with this file."""
     if IS_INSTALLED:
-        path = shutil.which(name, path=os.path.join(os.path.dirname(ROOT), "bin")) or shutil.which(name)
+        own = os.pathsep.join(os.path.join(os.path.dirname(ROOT), folder) for folder in ("bin", "libexec/madkv"))
+        path = shutil.which(name, path=own) or shutil.which(name)
         if path is None:
             raise ClusterError(f"no {name} on PATH: install it")
         return path
@@ -463,11 +464,19 @@ class Cluster:
     def _hold_ports(self):
         """While a node is down nobody else gets its port. A socket that does not listen is not in its way."""
         for port in itertools.chain.from_iterable(self.topology.ports.values()):
-            holder = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
-            self._held.append(holder)
-            holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             with contextlib.suppress(OSError):  # somebody was quicker, and the node will say so
-                holder.bind((HOST, port))
+                self._hold_port(port)
+
+    def _hold_port(self, port):
+        holder = socket.socket(socket.AF_INET, socket.SOCK_STREAM)
+        self._held.append(holder)
+        holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        holder.bind((HOST, port))
+        return port
+
+    def take_ports(self, count):
+        """Free ports for nodes that come later, held in the same way."""
+        return [self._hold_port(port) for port in free_ports(count)]
 
     def _start_nodes(self, timeout_s):
         for name in self.names:
@@ -576,8 +585,9 @@ class Cluster:
         """SIGKILL; returns once the process is gone."""
         self._ended.add(name)
         process = self._processes[name]
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+        if process.returncode is None:   # else its id may be that of another process by now
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(process.pid, signal.SIGKILL)
         process.wait()
 
     def kill_all(self):
@@ -628,6 +638,10 @@ class Cluster:
         self._moved[name] = list(flags)
         self.restart(name)
 
+    def set_flags(self, name, flags):
+        """The node is started with these flags from now on."""
+        self._moved[name] = list(flags)
+
     def add(self, name, ports, flags):
         """Starts a server that the cluster has not had, or not any more, with these flags on an empty directory."""
         self._keep_flags()
@@ -640,6 +654,27 @@ class Cluster:
         if self.is_running(name) and (status := self.terminate(name)) != 0:
             raise ClusterError(f"SIGTERM ended {name} with {describe_status(status)}")
         self.topology.names.remove(name)
+
+    def replace(self, name, ports, flags):
+        """`move` to an empty directory, while the other nodes keep their flags."""
+        self._keep_flags()
+        self.move(name, ports, flags)
+
+    def set_aside(self, name):
+        """A server is not in use any more. Its directory stays, and if it runs it is left running."""
+        self._keep_flags()
+        self.topology.names.remove(name)
+
+    @property
+    def aside(self):
+        """Names of the servers that were in use once."""
+        return [name for name in self._processes if name not in self.names]
+
+    def take_back(self, name):
+        """Such a server is in use again, with its old flags and directory. Starts it unless it runs."""
+        self.topology.names.append(name)
+        if not self.is_running(name):
+            self.restart(name)
 
     def _keep_flags(self):
         """Before servers come or go: the flags of the other nodes stay as they are."""

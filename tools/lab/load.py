@@ -73,6 +73,7 @@ class Caller(threading.Thread):
         try:
             while not self.load.stopping.is_set() and self.count != self.load.calls_each:
                 self.call(*self.choose())
+                self.load.stopping.wait(self.load.pause_s)
         except (local.ClusterError, Failure, OSError) as error:
             self.error = error
             self.load.wake()
@@ -121,18 +122,19 @@ class Load:
     """Clients at work. See the top of the file."""
 
     def __init__(self, cluster, path, clients=8, keys=5, prefix="k", fresh=0.0, seed=1,
-                 calls_each=None, call_limit_s=CALL_LIMIT_S, shared=True, guarded=0.0):
+                 calls_each=None, call_limit_s=CALL_LIMIT_S, shared=True, guarded=0.0, pause_s=0.0):
         """`fresh`: share of the calls that write a new key once, for `read_back`; `guarded`: of CAS.
 
         `calls_each`: a client ends after so many, else when the load does. `call_limit_s`: what
         one call may take before its client gives up with CallTimeout. `shared`: all clients use
-        the same keys, else each has so many of its own.
+        the same keys, else each has so many of its own. `pause_s`: between two calls of a client.
         """
         self.cluster = cluster
         self.path = path
         self.prefix = prefix
         self.fresh = fresh
         self.guarded = guarded
+        self.pause_s = pause_s
         self.seed = seed
         self.calls_each = calls_each
         self.call_limit_s = call_limit_s

@@ -1,4 +1,4 @@
-"""The plans of tools/chaos: what is broken, when, and how it is proved to have been broken.
+"""The plans of tools/faults/chaos: what is broken, when, and how it is proved to have been broken.
 
 A plan is a function of a Scene (scene.py), which knows how to break things and to prove it. It
 begins under a load that is in full swing, and returns with everything put right again. A proof that

@@ -1,4 +1,4 @@
-"""Where the time goes: `tools/measure profile`.
+"""Where the time goes: `tools/bench/measure profile`.
 
 A cluster of its own runs a workload while perf samples the stacks of all its servers. What comes out,
 under .build/profile/: report.txt (perf's report of the hottest functions, and by thread), folded.txt (one

@@ -1,4 +1,4 @@
-"""Two builds side by side: `tools/measure regress A B`.
+"""Two builds side by side: `tools/bench/measure regress A B`.
 
 Every round starts a new cluster of each build, since two clusters of one build can differ by some percent
 for as long as they live. The two take turns at every point in short slices (tools/lab/slices.py), so that

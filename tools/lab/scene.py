@@ -180,13 +180,13 @@ class Scene:
         """The other replicas of a node's group."""
         return [peer for peer in self.cluster.topology.group(name.split(".")[0]) if peer != name]
 
-    def role(self, name):
-        """What STATUS says a node is: leader, follower, candidate, or `not up`."""
-        status = self.cluster.status()
-        for entry in replicas(status, name.split(".")[0]) if status else []:
-            if entry["node"] == name:
-                return entry["role"] if entry["up"] else "not up"
-        return "not known"
+    def role(self, name, status=None):
+        """What STATUS says a node is: leader, follower, candidate, or `not up`. `status`: one at hand."""
+        status = status or self.cluster.status()
+        entry = local.nodes_in(status).get(name) if status else None
+        if entry is None:
+            return "not known"
+        return entry["role"] if entry["up"] else "not up"
 
     def new_clients(self, count, label):
         """So many new clients, one after the other, each served at once; `label`: of their keys."""

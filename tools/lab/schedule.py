@@ -2,8 +2,8 @@
 
 An Event takes one node down at a time and brings it back at another. The schedule alone keeps what
 torment promises: of each group at most as many nodes are down at once as it can spare, and nobody of
-a group is down while one of it is wiped. Times are seconds since the round began; on a slow machine
-all of them are late by as much, their order stays.
+a group is down while one of it is wiped. Times are seconds since the round began; an event that has
+to wait begins later and lasts as long, and the order of the beginnings stays.
 """
 
 import collections
@@ -59,10 +59,3 @@ def schedule(seed, seconds, groups, kinds):
         if is_allowed(event, others, (len(group) - 1) // 2):
             events.append(event)
     return events
-
-
-def actions(events):
-    """(time, event, whether it begins) of all beginnings and ends, in order of time."""
-    found = [(event.begin_s, event, True) for event in events]
-    found += [(event.end_s, event, False) for event in events]
-    return sorted(found, key=lambda action: (action[0], action[1].number))

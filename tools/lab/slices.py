@@ -1,7 +1,7 @@
 """Measures clusters in short slices, turn by turn, and adds up the slices of each.
 
 Where cores are few, speed depends on which threads share one. Runs of madkv-bench differ about as much as
-placements of pinned threads do, so many short runs tell more than a long one (tools/bench/README.md has figures).
+placements of pinned threads do, so many short runs tell more than a long one.
 
 Work that a cluster puts off until after its slice is not counted, and may slow the next slice of the other one.
 """

@@ -1,7 +1,7 @@
 """ZMTP 3.0 by hand (rfc.zeromq.org/spec/23): what a hostile program on a port may say.
 
 Good enough to pass the handshake and then to misbehave in each way that a real library would not
-allow. Message types and roles are read from wire/message.h, so that this stays one with it.
+allow. Message types and roles are read from wire/log/message.h, so that this stays one with it.
 """
 
 import contextlib
@@ -19,7 +19,7 @@ MANAGERS = 0xffffffff   # WIRE_GROUP_MANAGERS
 
 
 def _header():
-    with open(os.path.join(local.ROOT, "wire", "message.h"), encoding="utf-8") as file:
+    with open(os.path.join(local.ROOT, "wire", "log", "message.h"), encoding="utf-8") as file:
         return file.read()
 
 

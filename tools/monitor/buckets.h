@@ -1,4 +1,4 @@
-/* Latencies of a span of time: the difference of two texts of buckets (wire/histogram.h), of which
+/* Latencies of a span of time: the difference of two texts of buckets (wire/base/histogram.h), of which
  * the later one holds the earlier. Texts of several replicas add up. Pure. */
 #ifndef MADKV_MONITOR_BUCKETS_H
 #define MADKV_MONITOR_BUCKETS_H

@@ -3,11 +3,13 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "client/clock.h"
-#include "wire/seat.h"
+#include "client/net/clock.h"
+#include "tools/monitor/compare.h"
+#include "tools/monitor/engines.h"
+#include "wire/cluster/seat.h"
 
 struct gather {
-    struct wire_address managers[WIRE_REPLICA_COUNT_MAX]; /* as given, or where they were moved */
+    struct wire_address managers[WIRE_REPLICA_COUNT_MAX]; /* by replica, once a manager has answered */
     size_t manager_count;                                 /* how many */
     char (*servers)[WIRE_ADDRESS_TEXT_MAX]; /* as the map says, else as given; owned */
     size_t server_count;                    /* how many */
@@ -134,16 +136,16 @@ static void doubt_map(struct gather *self, const struct picture *picture)
     }
 }
 
-/* Where the picture looks for that replica; NULL: it does not know it. */
+/* Where the picture looks for that server; NULL: it does not know it. */
 static char *address_of(struct gather *self, const struct wire_seat *seat)
 {
     size_t place = (size_t)seat->group * self->server_rf + seat->replica;
     if (seat->group == WIRE_GROUP_MANAGERS)
-        return seat->replica < self->manager_count ? self->managers[seat->replica].text : NULL;
+        return NULL;
     return seat->replica < self->server_rf && place < self->server_count ? self->servers[place] : NULL;
 }
 
-/* Replicas that were moved to other machines, as a manager says. True: one is elsewhere than it was looked for. */
+/* Servers that were moved to other machines, as a manager says. True: one is elsewhere than it was looked for. */
 static bool follow_moves(struct gather *self, struct span figures)
 {
     struct wire_reader in = wire_reader_of(figures);
@@ -167,35 +169,55 @@ static bool anybody_moved(struct gather *self, const struct client_status *answe
         if (answers[i].error == WIRE_OK && answers[i].sender.group == WIRE_GROUP_MANAGERS)
             moved |= follow_moves(self, wire_writer_span(&answers[i].figures));
     }
+    moved |= client_order_managers(self->managers, &self->manager_count, answers);
     if (moved)
         client_asker_free(&self->asker);
     return moved;
 }
 
-struct picture *gather_picture(struct gather *self)
+/* Fills in the plan's addresses, and asks them. */
+static void ask_all(struct gather *self, struct picture_plan *plan, struct client_status *answers)
+{
+    size_t count = self->manager_count + self->server_count;
+    plan->manager_count = self->manager_count;
+    for (size_t i = 0; i < count; i++)
+        plan->addresses[i] = i < self->manager_count ? self->managers[i].text
+                                                     : self->servers[i - self->manager_count];
+    ask_status(self, plan->addresses, count, answers);
+}
+
+static struct picture *take_picture(struct gather *self)
 {
     learn_map(self);
-    size_t count = self->manager_count + self->server_count;
-    struct client_status *answers = wire_calloc(count == 0 ? 1 : count, sizeof *answers);
+    size_t count = WIRE_REPLICA_COUNT_MAX + self->server_count; /* more managers may turn up */
+    struct client_status *answers = wire_calloc(count, sizeof *answers);
     struct picture_plan plan = {
-        .addresses = wire_calloc(count == 0 ? 1 : count, sizeof *plan.addresses),
-        .manager_count = self->manager_count,
+        .addresses = wire_calloc(count, sizeof *plan.addresses),
         .server_count = self->server_count,
         .server_rf = self->server_rf,
         .cluster = self->cluster,
         .map_problem = self->map_problem,
     };
-    for (size_t i = 0; i < count; i++)
-        plan.addresses[i] = i < self->manager_count ? self->managers[i].text
-                                                    : self->servers[i - self->manager_count];
-    ask_status(self, plan.addresses, count, answers);
+    ask_all(self, &plan, answers);
     if (anybody_moved(self, answers))
-        ask_status(self, plan.addresses, count, answers);
+        ask_all(self, &plan, answers);
     struct picture *picture = picture_new(&plan, answers);
     doubt_map(self, picture);
     for (size_t i = 0; i < count; i++)
         wire_writer_free(&answers[i].figures);
     free(answers);
     free(plan.addresses);
+    return picture;
+}
+
+/* The nodes do not answer at the same moment, and a small move may fit between two answers. */
+struct picture *gather_picture(struct gather *self)
+{
+    struct picture *picture = take_picture(self);
+    if (compare_slots(picture) != 0) {
+        picture_free(&picture);
+        picture = take_picture(self);
+    }
+    engines_gather(picture);
     return picture;
 }

@@ -4,12 +4,13 @@
  * Whoever was learned of once is asked for ever after, so that the picture stays whole while
  * managers or partitions are down. A round blocks for at most GATHER_STATUS_MS, and while no map is
  * known now and then for GATHER_MAP_MS more, however many nodes are dead or stalled; only beyond
- * GATHER_AT_ONCE nodes it takes a GATHER_STATUS_MS more for each further lot. One thread. */
+ * GATHER_AT_ONCE nodes it takes a GATHER_STATUS_MS more for each further lot. If the
+ * hash slots do not add up, a second round follows. Engines take up to ENGINES_MS more. One thread. */
 #ifndef MADKV_MONITOR_GATHER_H
 #define MADKV_MONITOR_GATHER_H
 
 #include "tools/monitor/picture.h"
-#include "wire/address.h"
+#include "wire/base/address.h"
 
 #define GATHER_MAP_MS 2000        /* the managers' leader has to give the map within it */
 #define GATHER_MAP_AGAIN_MS 10000 /* a map that they did not give is asked for that much later */

@@ -12,11 +12,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "client/link.h"
+#include "client/net/link.h"
 #include "tools/monitor/poller.h"
-#include "tools/monitor/render.h"
-#include "wire/port.h"
-#include "wire/say.h"
+#include "tools/monitor/trouble.h"
+#include "tools/monitor/view/render.h"
+#include "wire/net/port.h"
+#include "wire/cli/say.h"
 
 enum {
     CLIENTS_MAX = 16,     /* connections at a time; more wait in the kernel */
@@ -171,6 +172,24 @@ static void serve_all(struct http *self)
     wire_port_listen(&self->port, has_files && self->port.count < CLIENTS_MAX);
 }
 
+/* Returns what keeps the monitor from seeing the cluster, or "". */
+static const char *obstacle_of(const struct picture *picture)
+{
+    bool has_one = picture != NULL && !picture->healthy && picture->troubles[0].kind <= TROUBLE_OTHER_CLUSTER;
+    return has_one ? picture->reason : "";
+}
+
+/* Such a problem is the monitor's own, so its log has it, too. */
+static void log_obstacle(const struct picture *before, const struct picture *now)
+{
+    if (strcmp(obstacle_of(before), obstacle_of(now)) == 0)
+        return;
+    if (obstacle_of(now)[0] == '\0')
+        wire_say("sees the cluster now");
+    else
+        wire_warn("%s; %s", now->reason, trouble_remedy(now->troubles[0].kind));
+}
+
 int live_prometheus(const struct live_settings *settings, const char *address)
 {
     struct http *self = wire_calloc(1, sizeof *self);
@@ -180,6 +199,7 @@ int live_prometheus(const struct live_settings *settings, const char *address)
     while (!live_is_ended()) {
         struct poller_news news;
         while (poller_take(poller, &news)) {
+            log_obstacle(self->picture, news.picture);
             picture_free(&self->picture);
             self->picture = news.picture;
         }

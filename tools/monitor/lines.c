@@ -4,11 +4,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/clock.h"
+#include "client/net/clock.h"
 #include "tools/monitor/poller.h"
-#include "tools/monitor/render.h"
+#include "tools/monitor/view/render.h"
 #include "tools/monitor/watch.h"
-#include "wire/say.h"
+#include "wire/cli/say.h"
 
 enum {
     HEADING_EVERY = 20, /* lines of --stat */

@@ -5,11 +5,11 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "client/clock.h"
+#include "client/net/clock.h"
 #include "tools/monitor/poller.h"
-#include "tools/monitor/screen.h"
+#include "tools/monitor/view/screen.h"
 #include "tools/monitor/terminal.h"
-#include "wire/say.h"
+#include "wire/cli/say.h"
 
 enum {
     DRAW_AGAIN_MS = 1000 /* without any news, so that "since" goes on */

@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/key.h"
+#include "client/net/key.h"
 #include "tools/monitor/live.h"
-#include "tools/monitor/render.h"
+#include "tools/monitor/view/render.h"
 #include "tools/monitor/terminal.h"
 #include "tools/monitor/trouble.h"
-#include "wire/flags.h"
-#include "wire/say.h"
+#include "wire/cli/flags.h"
+#include "wire/cli/say.h"
 
 enum {
     AGAIN_MS = 500,     /* from a look at a cluster that is not healthy to the next one */
@@ -69,7 +69,7 @@ static const struct wire_flag flags[] = {
      .min = 100,
      .max = 3600000},
     {.name = "allow_admin",
-     .help = "let the full screen give orders: move a leader, step down, make a checkpoint",
+     .help = "let the key `a` of the full screen move a leader or make a checkpoint",
      .on = &settings.allow_admin},
 };
 

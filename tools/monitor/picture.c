@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tools/monitor/compare.h"
 #include "tools/monitor/trouble.h"
 
 /* --- words --------------------------------------------------------------------------------- */
@@ -39,6 +40,8 @@ const char *picture_up_text(const struct picture_replica *replica)
 {
     if (replica->is_full || replica->is_low)
         return "FULL";
+    if (replica->is_too_old)
+        return "TOO OLD";
     return replica->votes ? "up" : "NO VOTE";
 }
 
@@ -108,8 +111,8 @@ static enum picture_state judge(const struct picture_replica *replica, uint64_t 
     const struct wire_sender *sender = &answer->sender;
     bool is_server = replica->group != WIRE_GROUP_MANAGERS;
     if (answer->error != WIRE_OK)
-        return PICTURE_SILENT;
-    if (sender->group != replica->group || sender->replica != replica->id ||
+        return answer->refusal != NULL ? PICTURE_REFUSED : PICTURE_SILENT;
+    if (sender->role != WIRE_ROLE_API || sender->group != replica->group || sender->replica != replica->id ||
         (is_server && cluster != 0 && sender->cluster != cluster))
         return PICTURE_STRANGER;
     return figures_are_sound(wire_writer_span(&answer->figures)) ? PICTURE_UP : PICTURE_GARBLED;
@@ -158,6 +161,7 @@ static void take_answer(struct picture_replica *replica, uint64_t cluster,
                         const struct client_status *answer)
 {
     replica->state = judge(replica, cluster, answer);
+    replica->refusal = replica->state == PICTURE_REFUSED ? answer->refusal : NULL;
     if (replica->state == PICTURE_UP || replica->state == PICTURE_STRANGER)
         replica->sender = answer->sender;
     if (replica->state == PICTURE_UP)
@@ -165,6 +169,17 @@ static void take_answer(struct picture_replica *replica, uint64_t cluster,
 }
 
 /* --- a group ------------------------------------------------------------------------------- */
+
+/* Such a replica applies nothing more, whatever it says of itself: the group cannot count on it. */
+static void find_too_old(struct picture_group *group)
+{
+    for (wire_replica r = 0; r < group->replica_count; r++) {
+        struct picture_replica *replica = &group->replicas[r];
+        replica->is_too_old = compare_is_too_old(group, replica);
+        if (replica->is_too_old)
+            replica->votes = replica->whole = false;
+    }
+}
 
 static void find_leader(struct picture_group *group)
 {
@@ -202,6 +217,12 @@ static void find_bars(struct picture_group *group)
         group->applied = group->replicas[group->leader].applied;
 }
 
+/* Returns true if the replica may be up, for all that this program knows. */
+static bool is_hidden(const struct picture_replica *replica)
+{
+    return replica->state == PICTURE_UNKNOWN || replica->state == PICTURE_REFUSED;
+}
+
 /* Of a chain every member that has all it passed on may go on alone: the managers cut the others
  * out. Whoever knows an older epoch than somebody else may have been. */
 static void count_members(struct picture_group *group)
@@ -211,7 +232,7 @@ static void count_members(struct picture_group *group)
         const struct picture_replica *replica = &group->replicas[r];
         whole += replica->state == PICTURE_UP && replica->in_chain && replica->whole &&
                  replica->ballot.round == group->leader_round;
-        unknown += replica->state == PICTURE_UNKNOWN;
+        unknown += is_hidden(replica);
     }
     group->can_lose = whole > 1 ? whole - 1 : 0;
     group->majority_lost = whole + unknown == 0;
@@ -251,7 +272,7 @@ static void count_voters(struct picture_group *group, uint8_t count)
     for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
         voters += replica->state == PICTURE_UP && replica->votes;
-        unknown += replica->state == PICTURE_UNKNOWN;
+        unknown += is_hidden(replica);
     }
     group->can_lose = voters > majority ? voters - majority : 0;
     group->majority_lost = voters + unknown < majority;
@@ -272,6 +293,8 @@ static void count_spares(struct picture_group *group)
         group->can_lose = before;
     if (is_chain(group))
         count_members(group);
+    for (wire_replica r = 0; r < group->replica_count; r++)
+        group->is_unseen |= group->replicas[r].state == PICTURE_REFUSED && !group->majority_lost;
 }
 
 /* addresses, answers: of this group, `given` of them, by replica. */
@@ -287,6 +310,7 @@ static void fill_group(struct picture_group *group, const char **addresses,
         snprintf(replica->address, sizeof replica->address, "%s", addresses[r]);
         take_answer(replica, cluster, &answers[r]);
     }
+    find_too_old(group);
     find_leader(group);
     find_bars(group);
     find_electorate(group);
@@ -374,6 +398,17 @@ const struct picture_replica *picture_best(const struct picture_group *group)
     return best;
 }
 
+/* Wrong addresses look like a cluster in which every node is down. Once the managers have given a
+ * map, the addresses were right. */
+static void find_unseen(struct picture *self, const struct picture_plan *plan)
+{
+    self->is_unseen = plan->manager_count > 0 && plan->cluster == 0 && self->up_count == 0;
+    for (size_t g = 0; g < self->group_count && self->is_unseen; g++) {
+        self->groups[g].is_unseen = true;
+        self->groups[g].majority_lost = false;
+    }
+}
+
 /* --- lifetime ------------------------------------------------------------------------------ */
 
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers)
@@ -403,6 +438,7 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
         self->replica_count += self->groups[g].replica_count;
         self->up_count += self->groups[g].up_count;
     }
+    find_unseen(self, plan);
     trouble_find(self);
     return self;
 }
@@ -419,5 +455,7 @@ void picture_free(struct picture **picture)
     }
     free(self->groups);
     free(self->troubles);
+    free(self->notices);
+    free(self->engines);
     free(self);
 }

@@ -9,17 +9,19 @@
 #ifndef MADKV_MONITOR_PICTURE_H
 #define MADKV_MONITOR_PICTURE_H
 
-#include "client/ask.h"
-#include "wire/figures.h"
-#include "wire/map.h"
+#include "client/net/ask.h"
+#include "client/redis/engine/rules/pairs.h"
+#include "wire/base/figures.h"
+#include "wire/cluster/map.h"
 
-#define PICTURE_SILENCE_MS 10000 /* a peer that is up speaks more often (actors/link.h) */
+#define PICTURE_SILENCE_MS 10000 /* a peer that is up speaks more often (actors/net/link.h) */
 #define PICTURE_REASON_BYTES 80 /* of a reason, with the NUL: fits a line */
 
 /* How asking a replica went. The words stand in the JSON. */
 #define PICTURE_STATES(X)                                                                          \
     X(UNKNOWN, "unknown")   /* it was not asked: nobody gave its address */                        \
     X(SILENT, "silent")     /* no answer in time */                                                \
+    X(REFUSED, "refused")   /* it turns this program's key down, or requires one */                \
     X(STRANGER, "stranger") /* somebody else answers at its address */                             \
     X(GARBLED, "garbled")   /* the answer makes no sense */                                        \
     X(UP, "up")
@@ -55,10 +57,12 @@ struct picture_replica {
     char address[WIRE_ADDRESS_TEXT_MAX]; /* where it was asked; empty: nowhere */
     enum picture_state state;            /* only of UP the fields behind `sender` say anything */
     struct wire_sender sender;           /* of UP and STRANGER: who answered */
+    const char *refusal;                 /* of REFUSED: why, a static text */
     enum picture_role role;              /* as it says itself */
     bool votes;                          /* its disk may vote, and can */
     bool is_full;                        /* it cannot, for want of room */
     bool is_low;                         /* it may vote, but refuses writes for want of room */
+    bool is_too_old;                     /* its program lacks a feature that its group uses */
     bool in_chain;                       /* it runs chain replication */
     bool whole;                          /* of a chain: it is a member that has all it must have */
     struct wire_ballot ballot;           /* newest leader it knows; of a leader: its own */
@@ -66,7 +70,7 @@ struct picture_replica {
     struct picture_number chosen;        /* it knows slots up to it to be chosen */
     struct picture_number applied;       /* slots up to it are in its state */
     struct picture_number lag;           /* slots its state is behind what its group has chosen */
-    struct wire_writer figures;          /* all it said: wire/figures.h, checked; owned */
+    struct wire_writer figures;          /* all it said: wire/base/figures.h, checked; owned */
 };
 
 struct picture_group {
@@ -79,6 +83,7 @@ struct picture_group {
     unsigned can_lose;             /* replicas that may fail before the group stops */
     bool majority_lost;            /* too few are up to go on, however those not asked are; of a
                                     * chain: no member is */
+    bool is_unseen;                /* this program cannot tell whether the group works */
     bool has_leader;               /* somebody says it leads */
     wire_replica leader;           /* who, by the highest ballot; if has_leader */
     uint64_t leader_round;         /* of the newest ballot anybody knows */
@@ -88,12 +93,26 @@ struct picture_group {
     struct picture_replica replicas[WIRE_REPLICA_COUNT_MAX]; /* the first replica_count */
 };
 
+/* An engine of madkv-redis, as its pairs describe it. */
+struct picture_engine {
+    char name[ENGINE_NAME_BYTES];      /* as --engine has it */
+    uint32_t group;                    /* the partition that holds it */
+    char owner[WIRE_ADDRESS_TEXT_MAX]; /* where its owner accepts links; empty: it has none */
+    uint64_t pid;                      /* of that madkv-redis */
+    uint64_t memory_bytes, keys;       /* as its last owner told */
+    uint64_t snapshot_bytes;           /* a takeover loads these ... */
+    uint64_t log_bytes, log_records;   /* ... and these */
+};
+
 struct picture {
     bool healthy;                      /* there is no trouble */
     char reason[PICTURE_REASON_BYTES]; /* text of the worst trouble; healthy: empty */
     struct picture_trouble *troubles;  /* all that is wrong, the worst first (trouble.h); owned */
     size_t trouble_count;              /* how many */
+    struct picture_trouble *notices;   /* what is worth knowing, but not wrong (trouble.h); owned */
+    size_t notice_count;               /* how many */
     uint64_t cluster;                  /* 0: nobody knows */
+    bool is_unseen;                    /* no node has answered yet: the addresses may be wrong */
     bool servers_known;                /* else the managers gave no map, and servers may be missing */
     const char *map_problem;           /* why they gave none; NULL: they did, or there are none */
     size_t partition_count;            /* groups of servers */
@@ -101,6 +120,8 @@ struct picture {
     unsigned up_count;                 /* replicas that are UP, likewise */
     size_t group_count;                /* with that of the managers */
     struct picture_group *groups;      /* the managers if there are any, then by partition; owned */
+    struct picture_engine *engines;    /* by name (engines.h); owned */
+    size_t engine_count;               /* how many */
 };
 
 /* Whom to ask, in the order of the answers. */

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <signal.h>
 
-#include "client/clock.h"
+#include "client/net/clock.h"
 
 struct poller {
     zsock_t *pipe;         /* to whoever shows the pictures; czmq's */

@@ -8,7 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/monitor/screen.h"
+#include "tools/monitor/view/screen.h"
 
 static SCREEN *terminal; /* NULL: not taken over */
 static bool coloured;    /* colours are wanted and there */

@@ -3,7 +3,7 @@
 #ifndef MADKV_MONITOR_TERMINAL_H
 #define MADKV_MONITOR_TERMINAL_H
 
-#include "tools/monitor/grid.h"
+#include "tools/monitor/view/grid.h"
 
 #define TERMINAL_NO_KEY (-1)
 

@@ -5,12 +5,16 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tools/monitor/compare.h"
+#include "tools/monitor/stages.h"
 #include "tools/monitor/words.h"
+#include "wire/log/feature.h"
 
 enum {
     STALL_US = 1000000, /* a leader whose own disk takes longer for a commit hands over, if others
                            can lead */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
+    REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
 };
 
 /* Writes the sentence, and returns true. */
@@ -32,10 +36,45 @@ struct subject {
     const struct picture_group *group;
     const struct picture_replica *replica; /* NULL: the group as a whole */
     const char *name;                      /* "s0.1"; of a group "s0" or "managers" */
+    const struct picture_replica *newest;  /* compare_newest */
+    const struct picture_replica *listed;  /* compare_common_list */
 };
 
 /* Whether it is so; then the sentence for it. */
 typedef bool finder(const struct subject *of, char text[PICTURE_REASON_BYTES]);
+
+/* --- what hides the cluster ---------------------------------------------------------------------
+ */
+
+static bool replica_refuses_key(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return of->replica->state == PICTURE_REFUSED &&
+           say(text, "cannot see %s: it %s", of->name, of->replica->refusal);
+}
+
+/* It counts as the managers' problem. A refused key has explained it already. */
+static bool cluster_is_unseen(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char other[WIRE_NODE_TEXT_MAX];
+    if (!of->picture->is_unseen || of->group->id != WIRE_GROUP_MANAGERS ||
+        of->picture->trouble_count > 0)
+        return false;
+    for (wire_replica r = 0; r < of->group->replica_count; r++) {
+        const struct wire_sender *sender = &of->group->replicas[r].sender;
+        if (of->group->replicas[r].state == PICTURE_STRANGER)
+            return say(text, "cannot see the cluster: an address is that of %s%s",
+                       wire_node_text(sender->group, sender->replica, other),
+                       sender->role == WIRE_ROLE_API ? "" : " for its peers");
+    }
+    return say(text, "cannot see the cluster: wrong addresses, or all nodes are down");
+}
+
+static bool manager_is_of_other_cluster(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    uint64_t cluster = picture_figure(of->replica, "map.cluster").value;
+    return cluster != 0 && of->picture->cluster != 0 && cluster != of->picture->cluster &&
+           say(text, "%s is a manager of another cluster, %016" PRIx64, of->name, cluster);
+}
 
 /* --- groups ------------------------------------------------------------------------------------
  */
@@ -79,14 +118,38 @@ static bool group_lacks_leader(const struct subject *of, char text[PICTURE_REASO
         if (of->group->replicas[r].state == PICTURE_UNKNOWN)
             return false;
     }
-    return !of->group->has_leader && !of->group->majority_lost &&
+    return !of->group->has_leader && !of->group->majority_lost && !of->group->is_unseen &&
            say(text, "%s: no leader", of->name);
 }
 
 static bool group_gives_no_map(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return of->group->id == WIRE_GROUP_MANAGERS && of->picture->map_problem != NULL &&
-           !of->group->majority_lost && say(text, "managers: %s", of->picture->map_problem);
+           !of->group->majority_lost && !of->group->is_unseen &&
+           say(text, "managers: %s", of->picture->map_problem);
+}
+
+/* It is the cluster's problem, and counts as the managers'. */
+static bool slots_lack_one_owner(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    int64_t surplus = of->group->id == WIRE_GROUP_MANAGERS ? compare_slots(of->picture) : 0;
+    if (surplus < 0)
+        return say(text, "no partition owns %" PRId64 " of the %d hash slots", -surplus,
+                   WIRE_HASH_SLOT_COUNT);
+    return surplus > 0 && say(text, "several partitions own %" PRId64 " of the %d hash slots",
+                              surplus, WIRE_HASH_SLOT_COUNT);
+}
+
+/* See smr/api/quest.h. With all replicas up it does not wait, or an older version is the reason. */
+static bool group_waits_for_features(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    const struct picture_replica *leader = picture_best(of->group);
+    uint64_t known = picture_figure(leader, "api.features_known").value;
+    struct picture_number used = picture_figure(leader, "applier.features");
+    return of->group->has_leader && of->group->up_count < of->group->needed && used.known &&
+           (known & WIRE_FEATURES_FORMAT_6 & ~used.value) != 0 &&
+           say(text, "%s: newer calls wait until each replica has been up since the upgrade",
+               of->name);
 }
 
 /* For commands over several partitions that another one has to decide. */
@@ -100,8 +163,10 @@ static bool group_keeps_keys(const struct subject *of, char text[PICTURE_REASON_
     bool led = other == NULL || (other->has_leader && !other->majority_lost);
     struct span first;
     char key[32];
-    if (!home.known ||
-        picture_figure(best, "deals.oldest_ms").value < (led ? WIRE_DEAL_STUCK_MS : KEPT_MS) ||
+    /* The age is in log time, which stands still while the partition is idle. */
+    uint64_t age_ms = picture_figure(best, "deals.oldest_ms").value +
+                      picture_figure(best, "applier.idle_ms").value;
+    if (!home.known || age_ms < (led ? WIRE_DEAL_STUCK_MS : KEPT_MS) ||
         !picture_text(best, "deals.oldest_key", &first))
         return false;
     return say(text, "%s: %" PRIu64 " %s for s%" PRIu64 "%s (%s'%s')", of->name, keys,
@@ -130,6 +195,8 @@ static bool replica_is_stranger(const struct subject *of, char text[PICTURE_REAS
     if (of->replica->state != PICTURE_STRANGER)
         return false;
     wire_node_text(of->replica->sender.group, of->replica->sender.replica, other);
+    if (of->replica->sender.role != WIRE_ROLE_API)
+        return say(text, "%s: its address is that of %s for its peers", of->name, other);
     return say(text, "%s: %s%s answers at its address", of->name,
                strcmp(of->name, other) == 0 ? "another cluster's " : "", other);
 }
@@ -138,6 +205,30 @@ static bool replica_is_garbled(const struct subject *of, char text[PICTURE_REASO
 {
     return of->replica->state == PICTURE_GARBLED &&
            say(text, "%s: its answer makes no sense", of->name);
+}
+
+static bool replica_is_left_over(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return stages_is_left_over(of->picture, of->replica) &&
+           say(text, "%s is of an earlier incarnation of its partition, and takes no part",
+               of->name);
+}
+
+static bool replica_is_too_old(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return of->replica->is_too_old &&
+           say(text, "%s runs an older version than its group needs, and takes no part", of->name);
+}
+
+static bool replica_runs_older_version(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char other[WIRE_NODE_TEXT_MAX], version[PICTURE_REASON_BYTES / 2];
+    struct span said;
+    return !of->replica->is_too_old && compare_is_older(of->replica, of->newest) &&
+           picture_text(of->replica, "replica.version", &said) &&
+           say(text, "%s runs an older version than %s: %s", of->name,
+               wire_node_text(of->newest->group, of->newest->id, other),
+               words_safe(version, sizeof version, said));
 }
 
 static bool replica_lacks_room(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -161,7 +252,8 @@ static bool replica_has_no_vote(const struct subject *of, char text[PICTURE_REAS
 {
     struct span standing;
     char words[PICTURE_REASON_BYTES / 2]; /* no byte that a terminal must not get */
-    if (of->replica->state != PICTURE_UP || of->replica->votes || of->replica->is_full)
+    if (of->replica->state != PICTURE_UP || of->replica->votes || of->replica->is_full ||
+        of->replica->is_too_old)
         return false;
     if (!picture_text(of->replica, "acceptor.standing", &standing))
         return say(text, "%s may not vote yet", of->name);
@@ -203,6 +295,58 @@ static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_RE
     return false;
 }
 
+static bool replica_has_bad_topology(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "topology.malformed").value != 0 &&
+           say(text, "%s cannot decode the topology that the managers send", of->name);
+}
+
+/* Whether the group has had the same leader for REACH_MS. Released programs tell their uptime only. */
+static bool has_steady_leader(const struct picture_group *group)
+{
+    if (group == NULL || !group->has_leader || group->majority_lost)
+        return false;
+    struct picture_number led = picture_figure(picture_best(group), "api.leading_ms");
+    return (led.known ? led : picture_figure(picture_best(group), "process.uptime_ms")).value >=
+           REACH_MS;
+}
+
+/* Whether the subject leads, and the leaders of both groups had time to find each other. */
+static bool should_reach(const struct subject *of, uint64_t group)
+{
+    return of->replica == picture_best(of->group) && has_steady_leader(of->group) &&
+           has_steady_leader(picture_group(of->picture, group));
+}
+
+static bool leader_misses_managers(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    struct picture_number reaches = picture_figure(of->replica, "topology.managers_reachable");
+    return reaches.known && reaches.value == 0 && should_reach(of, WIRE_GROUP_MANAGERS) &&
+           say(text, "%s leads, but does not reach the managers", of->name);
+}
+
+static bool leader_misses_partition(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    uint64_t partition = picture_figure(of->replica, "probe.partition").value;
+    return picture_figure(of->replica, "probe.unanswered_ms").value >= REACH_MS &&
+           should_reach(of, partition) &&
+           say(text, "%s leads, but does not reach the leader of s%" PRIu64, of->name, partition);
+}
+
+static bool replica_has_bad_list(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "keys.list_is_bad").value != 0 &&
+           say(text, "%s cannot read its list of clients, and uses the one before", of->name);
+}
+
+static bool replica_has_other_list(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char other[WIRE_NODE_TEXT_MAX];
+    return compare_has_other_list(of->replica, of->listed) &&
+           say(text, "%s has another list of clients than %s", of->name,
+               wire_node_text(of->listed->group, of->listed->id, other));
+}
+
 /* --- all ---------------------------------------------------------------------------------------
  */
 
@@ -214,6 +358,9 @@ static const struct check {
 } checks[] = {
 #define X(name, word, scope, find, remedy) [TROUBLE_##name] = {word, remedy, scope, find},
     TROUBLES(X)
+#undef X
+#define X(name, word, scope, find, remedy) [NOTICE_##name] = {word, remedy, scope, find},
+        NOTICES(X)
 #undef X
 };
 
@@ -235,28 +382,27 @@ const char *trouble_name(const struct picture_trouble *trouble, char text[WIRE_N
 
 static void add(struct picture *picture, const struct picture_trouble *trouble)
 {
-    size_t count = picture->trouble_count++;
-    picture->troubles = wire_realloc(picture->troubles, (count + 1) * sizeof *picture->troubles);
-    picture->troubles[count] = *trouble;
+    bool is_notice = trouble->kind >= TROUBLE_KIND_COUNT;
+    struct picture_trouble **list = is_notice ? &picture->notices : &picture->troubles;
+    size_t *count = is_notice ? &picture->notice_count : &picture->trouble_count;
+    *list = wire_realloc(*list, (*count + 1) * sizeof **list);
+    (*list)[(*count)++] = *trouble;
 }
 
-static void check_group(struct picture *picture, enum trouble_kind kind,
-                        const struct picture_group *group)
+/* of: has all but the replica and the name. */
+static void check_group(struct picture *picture, enum trouble_kind kind, struct subject of)
 {
     const struct check *check = &checks[kind];
+    const struct picture_group *group = of.group;
     struct picture_trouble trouble = {
         .kind = kind, .group = group->id, .of_replica = check->of_replica};
     wire_replica count = check->of_replica ? group->needed : 1;
+    char name[WIRE_NODE_TEXT_MAX];
     for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
-        char name[WIRE_NODE_TEXT_MAX];
         trouble.replica = r;
-        const struct subject of = {
-            .picture = picture,
-            .group = group,
-            .replica = check->of_replica ? &group->replicas[r] : NULL,
-            .name = check->of_replica ? trouble_name(&trouble, name)
-                                      : picture_group_title(group->id, name),
-        };
+        of.replica = check->of_replica ? &group->replicas[r] : NULL;
+        of.name =
+            check->of_replica ? trouble_name(&trouble, name) : picture_group_title(group->id, name);
         if (check->find(&of, trouble.text))
             add(picture, &trouble);
     }
@@ -264,9 +410,14 @@ static void check_group(struct picture *picture, enum trouble_kind kind,
 
 void trouble_find(struct picture *picture)
 {
-    for (int kind = 0; kind < TROUBLE_KIND_COUNT; kind++) {
-        for (size_t g = 0; g < picture->group_count; g++)
-            check_group(picture, (enum trouble_kind)kind, &picture->groups[g]);
+    struct subject of = {.picture = picture,
+                         .newest = compare_newest(picture),
+                         .listed = compare_common_list(picture)};
+    for (int kind = 0; kind < NOTICE_KIND_END; kind++) {
+        for (size_t g = 0; g < picture->group_count; g++) {
+            of.group = &picture->groups[g];
+            check_group(picture, (enum trouble_kind)kind, of);
+        }
     }
     picture->healthy = picture->trouble_count == 0;
     if (!picture->healthy)

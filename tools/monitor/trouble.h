@@ -14,8 +14,15 @@
 
 /* The worst first: X(NAME, word in JSON and metrics, whether it is of one replica,
  * function that finds it, what to do).
- * Groups that do not work come before replicas that are missing from those that do. */
+ * What hides the cluster from this program comes first. Then groups that do not work come before
+ * replicas that are missing from those that do. */
 #define TROUBLES(X)                                                                                \
+    X(KEY_REFUSED, "key_refused", true, replica_refuses_key,                                       \
+      "give a key that it lists with --key_file, or none if it has no keys")                       \
+    X(UNSEEN, "unseen", false, cluster_is_unseen,                                                  \
+      "check the hosts and ports in --manager_addrs; start the managers")                          \
+    X(OTHER_CLUSTER, "other_cluster", true, manager_is_of_other_cluster,                           \
+      "name only the managers of one cluster in --manager_addrs")                                  \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
       "free space on these disks, and it continues")                                               \
@@ -26,11 +33,17 @@
       "list all managers in --manager_addrs")                                                      \
     X(NO_MAP, "no_map", false, group_gives_no_map,                                                 \
       "start the managers; if all run, read their logs")                                           \
+    X(SLOTS_ASTRAY, "slots_astray", false, slots_lack_one_owner,                                   \
+      "start each partition on its own directories; else restore a backup")                        \
     X(SILENT, "silent", true, replica_is_silent, "start it; if it runs, read its log")             \
     X(STRANGER, "stranger", true, replica_is_stranger,                                             \
       "correct the address, or stop the other node and start it")                                  \
     X(GARBLED, "garbled", true, replica_is_garbled,                                                \
       "correct the address: no MadKV of a known version answers there")                            \
+    X(LEFT_OVER, "left_over", true, replica_is_left_over,                                          \
+      "restart it with this version, and it joins its partition again")                            \
+    X(TOO_OLD, "too_old", true, replica_is_too_old,                                                \
+      "upgrade it to the version of the others, and restart it")                                   \
     X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
       "free space on its disk, and it continues")                                                  \
     X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
@@ -44,14 +57,36 @@
     X(CATCHES_UP, "catches_up", true, replica_is_outside_chain, "wait: it rejoins by itself")      \
     X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \
       "check the network between the two; its log says more")                                      \
+    X(BAD_TOPOLOGY, "bad_topology", true, replica_has_bad_topology,                                \
+      "upgrade it; if it has the managers' version, read their logs")                              \
+    X(MISSES_MANAGERS, "misses_managers", true, leader_misses_managers,                            \
+      "check the network between them, and its --manager_addrs")                                   \
+    X(MISSES_PARTITION, "misses_partition", true, leader_misses_partition,                         \
+      "check that it can connect to that partition's addresses for clients")                       \
     X(KEYS_WAIT, "keys_wait", false, group_keeps_keys,                                             \
-      "bring that partition back: it frees the keys by itself")
+      "bring that partition back: it frees the keys by itself")                                    \
+    X(BAD_LIST, "bad_list", true, replica_has_bad_list,                                            \
+      "copy a good file `clients` to it; its log says what is wrong")                              \
+    X(OTHER_LIST, "other_list", true, replica_has_other_list,                                      \
+      "copy the newest file `clients` to every node")
+
+/* Notices, in the same form. They leave a cluster healthy, because every upgrade passes through them. */
+#define NOTICES(X)                                                                                 \
+    X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \
+      "finish the upgrade: replace its program, and restart it")                                   \
+    X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \
+      "start all its replicas with this version once")
 
 enum trouble_kind {
 #define X(name, word, scope, find, remedy) TROUBLE_##name,
     TROUBLES(X)
 #undef X
-        TROUBLE_KIND_COUNT
+        TROUBLE_KIND_COUNT,
+    NOTICE_BEFORE_FIRST = TROUBLE_KIND_COUNT - 1,
+#define X(name, word, scope, find, remedy) NOTICE_##name,
+    NOTICES(X)
+#undef X
+        NOTICE_KIND_END
 };
 
 struct picture_trouble {
@@ -62,8 +97,7 @@ struct picture_trouble {
     char text[PICTURE_REASON_BYTES]; /* a sentence for people, safe to show */
 };
 
-/* Appends all of them to the picture, whose groups are complete, and sets `healthy` and `reason`.
- */
+/* Appends all troubles and notices to the picture, whose groups are complete, and sets `healthy` and `reason`. */
 void trouble_find(struct picture *picture);
 
 /* "disk_full" */

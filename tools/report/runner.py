@@ -105,8 +105,8 @@ class Crashes:
 def command_of(run, address):
     """The program behind a run's recipe, and its parameters."""
     if run.kind == "testcase" and run.project == "p3":
-        return [os.path.join(local.ROOT, "tools", "demos"), *run.words]
-    words = [os.path.join(local.ROOT, "tools", TOOLS[run.kind]), run.project, *run.words]
+        return [os.path.join(local.ROOT, "tools", "course", "demos"), *run.words]
+    words = [os.path.join(local.ROOT, "tools", "course", TOOLS[run.kind]), run.project, *run.words]
     if address:
         words.append(address)
     if run.kind == "bench" and "calls" in run.group:

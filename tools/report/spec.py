@@ -86,7 +86,7 @@ class Run:
 
 def operation_us(wload, clients, replicas):
     """How long a client waits for an operation: what it takes alone, and for each client that the machine
-    works for beside it. Fitted to the figures in tools/bench/README.md, with something for the clients' pipes."""
+    works for beside it. Fitted to runs on two slow cores, with something for the clients' pipes."""
     reads, writes, scans = MIXES[wload]
     return (reads * (250 + 70 * clients) + scans * (450 + 220 * clients)
             + writes * (350 + 155 * replicas + (70 + 5.5 * replicas) * clients))

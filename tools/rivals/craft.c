@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <uv.h>
 
-#include "wire/pack.h"
+#include "wire/base/pack.h"
 
 enum {
     ARGUMENTS_MAX = 3,

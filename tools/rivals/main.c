@@ -7,8 +7,8 @@
 
 #include "tools/bench/run.h"
 #include "tools/rivals/rival.h"
-#include "wire/flags.h"
-#include "wire/say.h"
+#include "wire/cli/flags.h"
+#include "wire/cli/say.h"
 
 enum { LOADERS = 16 };
 

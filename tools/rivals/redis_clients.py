@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
 from lab import cluster as local
-from lab.measured import Measured, Progress
+from lab.measured import Measured, Progress, median
 from lab.processes import execute, running, wait_listening
 from lab.story import say, say_head, say_row
 # pylint: enable=wrong-import-position
@@ -19,6 +19,7 @@ from lab.story import say, say_head, say_row
 CONNECTIONS = (1, 50, 200)
 DEPTHS = (1, 16)        # commands that a connection sends before it reads an answer
 KEYS = 100_000
+FEW_KEYS = 10_000       # for short runs, whose SETs have to make the keys that their GETs read
 VALUE_BYTES = 1000
 PROBE_CALLS = 20        # of each connection, before the run that counts
 RUN_LIMIT_S = 120.0
@@ -40,11 +41,11 @@ def run(port: int, point: Point, calls: int, keys: int = KEYS) -> tuple[float, f
     return float(rows[0]["rps"]), float(rows[0]["p99_latency_ms"])
 
 
-def measure(port: int, point: Point, seconds: int) -> tuple[float, float]:
+def measure(port: int, point: Point, seconds: float, keys: int = KEYS) -> tuple[float, float]:
     """The same for about that time: redis-benchmark only counts."""
     _, depth, connections = point
-    rate, _ = run(port, point, PROBE_CALLS * depth * connections)
-    return run(port, point, max(int(rate * seconds), depth * connections))
+    rate, _ = run(port, point, PROBE_CALLS * depth * connections, keys)
+    return run(port, point, max(int(rate * seconds), depth * connections), keys)
 
 
 class Door(NamedTuple):
@@ -70,7 +71,19 @@ def door_before_cluster() -> Iterator[tuple[Measured, Door]]:
         yield cluster, Door(process.pid, port)
 
 
-def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: int) -> None:
+def medians(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: float,
+            runs: int) -> dict[str, dict[str, tuple[float, float]]]:
+    """The median run of each command with 50 connections, by server. The two servers take turns."""
+    points = {command + (f" -P {depth}" if depth > 1 else ""): (command, depth, connections)
+              for command, depth, connections in POINTS if connections == CONNECTIONS[1]}
+    with madkv_redis() as ours, redis() as theirs:
+        ports = {"madkv": ours, "redis": theirs}
+        turns = [{(server, name): measure(port, point, seconds, FEW_KEYS)
+                  for name, point in points.items() for server, port in ports.items()} for _ in range(runs)]
+    return {server: {name: median([turn[server, name] for turn in turns]) for name in points} for server in ports}
+
+
+def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: float) -> None:
     """Prints the table. `redis`: starts one and yields its port."""
     stores = {"MadKV, 3 replicas, through madkv-redis": madkv_redis, "*Redis, one server, not replicated*": redis}
     progress = Progress(len(stores) * len(POINTS))

@@ -9,8 +9,8 @@
 #define MADKV_TOOLS_RIVALS_RIVAL_H
 
 #include "tools/bench/caller.h"
-#include "wire/stream.h"
-#include "wire/words.h"
+#include "wire/net/stream.h"
+#include "wire/cli/words.h"
 
 enum rival_event {
     RIVAL_NOTHING, /* the input ends before the next event does: come again with more */

@@ -9,15 +9,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/aside.h"
-#include "actors/database.h"
-#include "actors/lock.h"
-#include "actors/renew.h"
+#include "actors/storage/aside.h"
+#include "actors/storage/database.h"
+#include "actors/storage/lock.h"
+#include "actors/storage/renew.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
-#include "wire/hash.h"
-#include "wire/random.h"
+#include "wire/base/hash.h"
+#include "wire/base/random.h"
 
 enum { LINE_STATUS = 6 }; /* WIRE_EXIT_STORAGE */
 

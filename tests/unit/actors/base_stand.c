@@ -4,9 +4,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
-#include "smr/image.h"
-#include "smr/scrub.h"
-#include "wire/pack.h"
+#include "smr/applier/image.h"
+#include "smr/snapshot/scrub.h"
+#include "wire/base/pack.h"
 
 char base_directory[64];
 char base_problem[STORE_PROBLEM_BYTES];

@@ -4,7 +4,7 @@
 
 #include <check.h>
 
-#include "actors/base.h"
+#include "actors/storage/base.h"
 #include "smr/machine.h"
 
 extern char base_directory[64]; /* a fresh one per test, removed afterwards */
@@ -27,7 +27,7 @@ void base_assert_scan(const struct smr_base *base, const char *from, bool after,
 void base_put_counted(const struct smr_base *base, const char *key, const char *value, struct smr_totals *totals);
 /* A commit with an image that can be decoded. */
 void base_commit_whole(const struct smr_base *base);
-/* Compares the base with what its pairs should be, as the streamer does now and then (smr/scrub.h). Returns if they
+/* Compares the base with what its pairs should be, as the streamer does now and then (smr/snapshot/scrub.h). Returns if they
  * are those. */
 void base_compare(const struct smr_base *base, const struct smr_totals *totals);
 /* Bytes of files that are mapped and present in this process; proc(5). */

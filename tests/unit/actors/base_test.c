@@ -1,6 +1,6 @@
 /* The base on LMDB. What its interface promises it must do like the one in memory; the rest is
  * about the disk, and about the two threads that use it at once. */
-#include "actors/base.h"
+#include "actors/storage/base.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -13,9 +13,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/aside.h"
-#include "actors/database.h"
-#include "smr/memory_base.h"
+#include "actors/storage/aside.h"
+#include "actors/storage/database.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/dead_reader.h"
 #include "tests/unit/actors/small_disk.h"

@@ -5,8 +5,8 @@
 
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/hash.h"
+#include "wire/log/batch.h"
+#include "wire/base/hash.h"
 
 #define MARK UINT64_C(0x1234567890abcdef)
 

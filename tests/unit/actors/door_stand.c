@@ -8,10 +8,10 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "actors/clock.h"
-#include "actors/socket.h"
+#include "actors/os/clock.h"
+#include "actors/net/socket.h"
 #include "tests/unit/actors/toy.h"
-#include "wire/zmtp.h"
+#include "wire/net/zmtp.h"
 
 enum {
     ROUND_MS = 10 /* waits no longer for something to come */

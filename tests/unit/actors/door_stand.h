@@ -5,7 +5,7 @@
 
 #include <check.h>
 
-#include "actors/door.h"
+#include "actors/net/door.h"
 
 enum {
     STAND_GREETING_BYTES = 64, /* of the door, ... */

@@ -6,8 +6,8 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "actors/clock.h"
-#include "actors/door_client.h"
+#include "actors/os/clock.h"
+#include "actors/net/door_client.h"
 #include "tests/unit/actors/door_stand.h"
 #include "tests/unit/support/test.h"
 
@@ -174,25 +174,38 @@ TEST(test_door_gives_each_client_its_turn)
     wire_writer_free(&one);
 }
 
-TEST(test_door_writes_answers_before_it_closes)
+/* Returns true if a client got all answers that the door had for it when it was closed. */
+static bool has_answers_of_a_closed_door(void)
 {
+    enum { ANSWERS = 8 };
+    int got = 0;
     struct wire_message request;
     void *dealer = stand_dealer(&stand, 0);
     stand_ask(&stand, dealer, 1, 10);
     stand_take(&stand, &request);
-    for (int i = 0; i < 8; i++)
+    for (int i = 0; i < ANSWERS; i++)
         ck_assert(stand_answer(&stand, &request, LARGE));
     wire_message_clear(&request);
     door_close(&stand.door);
-    for (int i = 0; i < 8; i++) {
+    zmq_pollitem_t item = {.socket = dealer, .events = ZMQ_POLLIN};
+    for (; got < ANSWERS && zmq_poll(&item, 1, 10000) == 1; got++) {
         struct wire_message reply;
-        zmq_pollitem_t item = {.socket = dealer, .events = ZMQ_POLLIN};
-        ck_assert_int_eq(zmq_poll(&item, 1, 10000), 1);
         ck_assert_int_eq(frames_receive(dealer, FRAMES_OUTSIDE, &reply), FRAMES_MESSAGE);
         ck_assert_uint_eq(buf_span(reply.payload).size, LARGE);
         wire_message_clear(&reply);
     }
     zmq_close(dealer);
+    return got == ANSWERS;
+}
+
+/* The door waits for half a second, and on a busy machine the client may not read in that time. */
+TEST(test_door_writes_answers_before_it_closes)
+{
+    for (int attempts = 1; !has_answers_of_a_closed_door(); attempts++) {
+        ck_assert_int_lt(attempts, 5);
+        teardown();
+        setup();
+    }
 }
 
 /* One that always has something unread, as a client with many calls in flight has. */

@@ -25,7 +25,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "wire/random.h"
+#include "wire/base/random.h"
 
 /* No file may grow past it. */
 #define FRAIL_DISK_BYTES ((uint64_t)16 << 20)

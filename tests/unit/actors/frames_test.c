@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "actors/frames.h"
+#include "actors/net/frames.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/test.h"
 

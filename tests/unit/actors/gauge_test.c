@@ -5,7 +5,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/gauge.h"
+#include "actors/net/gauge.h"
 #include "tests/unit/support/test.h"
 
 enum { SMALLEST_ROOM = 1 }; /* the kernel makes it some 2 KB: less than what is sent */

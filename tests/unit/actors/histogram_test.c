@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
-#include "wire/histogram.h"
+#include "wire/base/figures.h"
+#include "wire/base/histogram.h"
 
 TEST_CASE("histogram", "all", .tags = "disk");
 

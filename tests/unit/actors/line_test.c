@@ -5,8 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/line.h"
-#include "actors/socket.h"
+#include "actors/net/line.h"
+#include "actors/net/socket.h"
 #include "tests/unit/support/test.h"
 
 static const char *const hosts[] = {"127.0.0.1", "[::1]"};

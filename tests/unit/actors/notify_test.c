@@ -7,7 +7,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "actors/notify.h"
+#include "actors/os/notify.h"
 #include "tests/unit/support/test.h"
 
 /* A socket under `name`, as a service manager holds it. */

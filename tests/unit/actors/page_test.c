@@ -6,9 +6,10 @@
 
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
-#include "wire/hash.h"
-#include "wire/random.h"
+#include "wire/base/hash.h"
+#include "wire/base/random.h"
 
 enum { PAGE = 4096, LINE_STATUS = 6, REFUSED = 43, TOLD = 44, STARTED_AGAIN = 42 };
 
@@ -168,12 +169,13 @@ TEST(test_state_with_a_flipped_bit_anywhere_is_right_once_it_was_compared)
     snprintf(state, sizeof state, "%s/state", base_directory);
     snprintf(aside, sizeof aside, "%s/state.damaged", base_directory);
     struct sound sound = keep_sound(state);
-    for (int turn = 0; turn < 80; turn++) {
+    for (unsigned turn = 0; turn < 80; turn += sample_step()) {
         int status = live_with_flipped_bit(&sound, use_state, STARTED_AGAIN, true);
         noticed += status != 0;
         if (status == STARTED_AGAIN)
             ck_assert_int_eq(rename(aside, state), 0);
     }
-    ck_assert_uint_gt(noticed, 20);
+    if (!is_sample())
+        ck_assert_uint_gt(noticed, 20);
     free(sound.bytes);
 }

@@ -1,6 +1,6 @@
 /* A replica's files, log and state, whose list of free pages is wrong, and what a start makes of
  * them. */
-#include "actors/renew.h"
+#include "actors/storage/renew.h"
 
 #include <fcntl.h>
 #include <stdio.h>
@@ -8,9 +8,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "actors/base.h"
-#include "actors/crash.h"
-#include "actors/database.h"
+#include "actors/storage/base.h"
+#include "actors/os/crash.h"
+#include "actors/storage/database.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/capture.h"

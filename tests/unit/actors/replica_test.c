@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "actors/actor.h"
-#include "actors/frames.h"
-#include "actors/replica.h"
+#include "actors/runtime/actor.h"
+#include "actors/net/frames.h"
+#include "actors/runtime/replica.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/test.h"
 

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
-#include "actors/clock.h"
-#include "actors/runtime.h"
-#include "actors/socket.h"
+#include "actors/os/clock.h"
+#include "actors/runtime/runtime.h"
+#include "actors/net/socket.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/files.h"
 #include "tests/unit/support/test.h"
@@ -75,8 +75,10 @@ static void return_ball(struct toy *self, wire_time now, const struct wire_messa
                         struct smr_out *out)
 {
     (void)now;
+    size_t right = 0; /* counted, because each ck_assert writes to a file */
     for (size_t i = 0; i < message->payload->size; i++)
-        ck_assert_uint_eq(message->payload->data[i], message->submit.tag & 0xff);
+        right += message->payload->data[i] == (message->submit.tag & 0xff);
+    ck_assert_uint_eq(right, message->payload->size);
     toy_send(self, out, SMR_SEND, WIRE_MESSAGE_REFUSED, WIRE_ROLE_API, 0)->refused.tag =
         message->submit.tag;
 }

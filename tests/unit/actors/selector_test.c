@@ -3,8 +3,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "actors/clock.h"
-#include "actors/selector.h"
+#include "actors/os/clock.h"
+#include "actors/os/selector.h"
 #include "tests/unit/support/signals.h"
 #include "tests/unit/support/test.h"
 

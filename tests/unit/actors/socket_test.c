@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "actors/socket.h"
+#include "actors/net/socket.h"
 #include "tests/unit/support/test.h"
 
 enum {

@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "actors/actor_private.h"
-#include "actors/clock.h"
-#include "actors/socket.h"
+#include "actors/runtime/actor_private.h"
+#include "actors/os/clock.h"
+#include "actors/net/socket.h"
 #include "tests/unit/actors/toy.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
@@ -21,12 +21,12 @@ static const struct speech {
     const char *name;            /* of whom people are told; NULL: of nothing */
 } speeches[] = {
     {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
+     {1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      NULL},
     /* Left of a connection that its peer has replaced since. */
-    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1}, {0}, FRAMES_STALE, NULL},
+    {WIRE_MESSAGE_LEARN, {1, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1}, {0}, FRAMES_STALE, NULL},
     /* A peer that has heard nothing from here yet, or a node that wants to know who is here. */
     {WIRE_MESSAGE_STATUS_ASK,
      {.role = WIRE_ROLE_CLIENT},
@@ -34,27 +34,33 @@ static const struct speech {
      FRAMES_MESSAGE,
      NULL},
     {WIRE_MESSAGE_LEARN,
-     {1, 0, WIRE_ROLE_LEARNER, 4, 0, {0}, 1},
+     {1, 0, WIRE_ROLE_LEARNER, 4, 0, 0, {0}, 1},
      {.size = 2, .bytes = "L\5"},
      FRAMES_BAD_SENDER,
      "s0.4"},
     {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
+     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1},
      {0},
      FRAMES_BAD_SENDER,
      "s0.1 of another cluster"},
     /* Under the routing id of a peer it reaches the role, which answers questions and drops the
        rest. */
     {WIRE_MESSAGE_LEARN,
-     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
+     {OTHER_CLUSTER, 0, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s0.1 of another cluster"},
     {WIRE_MESSAGE_LEARN,
-     {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, 0, {0}, 1},
+     {1, OTHER_GROUP, WIRE_ROLE_LEARNER, 1, 0, 0, {0}, 1},
      {.size = 2, .bytes = "L\2"},
      FRAMES_MESSAGE,
      "s3.1"},
+    /* Of another incarnation. */
+    {WIRE_MESSAGE_LEARN,
+     {1, 0, WIRE_ROLE_LEARNER, 1, 7, 0, {0}, 1},
+     {.size = 2, .bytes = "L\2"},
+     FRAMES_MESSAGE,
+     NULL},
     {WIRE_MESSAGE_LEARN, {.role = WIRE_ROLE_CLIENT}, {0}, FRAMES_BAD_SENDER, "a client"},
 };
 

@@ -8,8 +8,8 @@
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
-#include "wire/hash.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
 
 enum {
     SLOTS = 30000,                     /* appended and cut */

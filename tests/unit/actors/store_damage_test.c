@@ -9,9 +9,10 @@
 
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/random.h"
+#include "wire/log/batch.h"
+#include "wire/base/random.h"
 
 enum {
     CUT = 30,      /* slots up to it are cut */
@@ -169,7 +170,7 @@ TEST_LOOP(test_log_with_a_flipped_bit_anywhere_forgets_no_vote, 0, 2)
     make_log();
     keep_file(&files[0], "data.mdb");
     keep_file(&files[1], "journal");
-    for (int turn = 0; turn < TURNS; turn++) {
+    for (unsigned turn = 0; turn < TURNS; turn += sample_step()) {
         struct file *file = &files[_i];
         size_t at = draw_byte(file, &random);
         uint8_t bit = (uint8_t)(1u << wire_random_below(&random, 8));
@@ -181,7 +182,8 @@ TEST_LOOP(test_log_with_a_flipped_bit_anywhere_forgets_no_vote, 0, 2)
         told += status == TOLD;
         refused += status == REFUSED;
     }
-    ck_assert_uint_gt(told, TURNS / 10);
+    if (!is_sample())
+        ck_assert_uint_gt(told, TURNS / 10);
     ck_assert_uint_lt(refused, TURNS / 10); /* only few bytes say whose it is */
     free(files[0].bytes);
     free(files[1].bytes);

@@ -8,7 +8,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 struct past *past_new(void)
 {

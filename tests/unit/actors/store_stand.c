@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 void store_stand_reopen(struct store_stand *self)
 {

@@ -7,12 +7,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/store_private.h"
+#include "actors/storage/store_private.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/message.h"
+#include "wire/log/batch.h"
+#include "wire/log/message.h"
 
 enum { ON_DISK, IN_MEMORY, KINDS };
 

@@ -4,8 +4,8 @@
 #include <errno.h>
 #include <time.h>
 
-#include "wire/batch.h"
-#include "wire/figures.h"
+#include "wire/log/batch.h"
+#include "wire/base/figures.h"
 
 /* --- tallies ---------------------------------------------------------------------------------- */
 

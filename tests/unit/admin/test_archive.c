@@ -5,12 +5,12 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "smr/snapshot.h"
+#include "smr/snapshot/snapshot.h"
 #include "tests/unit/support/test.h"
-#include "tools/admin/archive.h"
-#include "wire/error.h"
-#include "wire/hash.h"
-#include "wire/random.h"
+#include "tools/admin/backup/archive.h"
+#include "wire/base/error.h"
+#include "wire/base/hash.h"
+#include "wire/base/random.h"
 
 enum { PAIRS = 40, BLOCKS = 3 };
 
@@ -88,6 +88,23 @@ TEST(test_backup_is_read_as_it_was_written)
 {
     ck_assert_int_eq(read_all(), WIRE_EXIT_OK);
     ck_assert_uint_eq(archive.parts[1].totals.pairs, (uint64_t)PAIRS * BLOCKS);
+}
+
+TEST(test_manifest_keeps_tags_and_what_is_missing)
+{
+    static struct archive read;
+    struct wire_writer bytes = {0};
+    archive.tags = ARCHIVE_TAGS_ON;
+    archive.missing_slots = 16;
+    archive.undecided = 3;
+    archive.parts[1].version = UINT64_MAX / 3;
+    wire_partitions_add(&archive.lost, WIRE_PARTITION_COUNT_MAX - 1);
+    archive_encode(&archive, &bytes);
+    ck_assert_int_eq(archive_decode(wire_writer_span(&bytes), &read), WIRE_OK);
+    ck_assert(read.tags == ARCHIVE_TAGS_ON && read.missing_slots == 16 && read.undecided == 3);
+    ck_assert_uint_eq(read.parts[1].version, UINT64_MAX / 3);
+    ck_assert_mem_eq(&read.lost, &archive.lost, sizeof read.lost);
+    wire_writer_free(&bytes);
 }
 
 /* Each file, at every byte. */

@@ -8,27 +8,38 @@
 #include <unistd.h>
 
 #include "actors/node.h"
-#include "client/ask.h"
-#include "client/net.h"
+#include "client/net/ask.h"
+#include "client/net/net.h"
 #include "server/guest.h"
-#include "smr/image.h"
-#include "smr/snapshot.h"
+#include "smr/applier/image.h"
+#include "smr/snapshot/snapshot.h"
 #include "tests/unit/admin/command.h"
 #include "tests/unit/admin/world.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
-#include "tools/admin/archive.h"
-#include "wire/error.h"
-#include "wire/fill.h"
+#include "tools/admin/backup/archive.h"
+#include "wire/base/error.h"
+#include "wire/kv/fill.h"
 
 enum {
     PAIRS = 60,
     VALUE_BYTES = 20000, /* so that a restore needs several messages */
     STEPS_MAX = 100,     /* of a command */
     BACKUP = 6,          /* its id */
-    AT_ONCE = 16,        /* worlds */
     TEXT_BYTES = 2048,
     ARGUMENTS_MAX = 8,
 };
+
+/* AT_ONCE: worlds that run at a time. Under a sanitizer more of them would starve madkv-admin for
+ * longer than its timeouts. MAY_SAMPLE: each step leads madkv-admin along another path, on which it
+ * may leak, but the threads of the nodes do much the same in all of them. */
+#if defined(__SANITIZE_THREAD__)
+enum { AT_ONCE = 5, MAY_SAMPLE = true };
+#elif defined(__SANITIZE_ADDRESS__)
+enum { AT_ONCE = 8, MAY_SAMPLE = false };
+#else
+enum { AT_ONCE = 16, MAY_SAMPLE = false };
+#endif
 
 static char directory[64]; /* of the test, with a backup in `backup` */
 
@@ -104,12 +115,12 @@ static int be_guest(struct world *world, const char *own)
 {
     const char *managers[] = {world_managers(world)};
     struct node node = {.replica = 2, .replica_count = 3, .seats = 3, .backer_path = own};
-    struct wire_map map;
+    struct wire_shape shape = {0};
     enum wire_map_verdict verdict;
-    if (client_read_map(managers, 1, false, -1, &verdict, &map) != WIRE_OK)
+    if (client_read_shape(managers, 1, false, -1, &verdict, &shape) != WIRE_OK)
         return WIRE_EXIT_FAILED;
-    guest_catch_up(&node, &map);
-    wire_map_free(&map);
+    guest_catch_up(&node, &shape);
+    wire_shape_free(&shape);
     base_close(&node.base);
     return WIRE_EXIT_OK;
 }
@@ -297,7 +308,7 @@ TEST_EACH(test_command_survives_trouble_at_each_step, COMMANDS)
     ck_assert_msg(outcomes[0].problem[0] == '\0', "%s: %s", command->words, outcomes[0].problem);
     ck_assert_uint_gt(steps, 0);
     ck_assert_uint_le(steps, STEPS_MAX);
-    for (unsigned i = steps; i < WEATHER_KINDS * steps; i++) {
+    for (unsigned i = steps; i < WEATHER_KINDS * steps; i += MAY_SAMPLE ? sample_step() : 1) {
         begin(command, (enum weather_kind)(i / steps), i % steps, &outcomes[i]);
         if (++open == AT_ONCE) {
             wait(NULL);
@@ -323,8 +334,8 @@ static void begin_restore(const struct world *world)
     wire_fill_add(
         &(struct wire_fill_pair){.key = span_text("k00"), .value = span_of(value, sizeof value)},
         &pairs);
-    wire_fill_encode(&(struct wire_fill){.id = BACKUP, .era = 1, .pairs = wire_writer_span(&pairs)},
-                     &body);
+    wire_fill_encode(
+        &(struct wire_fill){.id = BACKUP, .floor = 1, .pairs = wire_writer_span(&pairs)}, &body);
     call(world, &(struct client_call){
                     .op = WIRE_KV_FILL, .key = span_text("k00"), .value = wire_writer_span(&body)});
     wire_writer_free(&pairs);

@@ -8,8 +8,8 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "wire/address.h"
-#include "wire/message.h"
+#include "wire/base/address.h"
+#include "wire/log/message.h"
 
 enum { PATHS_MAX = 64, FRAMES_MAX = 3, ID_BYTES = 256, ENDPOINT_BYTES = WIRE_ADDRESS_TEXT_MAX + 8 };
 

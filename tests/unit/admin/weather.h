@@ -32,7 +32,7 @@ void weather_order(struct weather *self, enum weather_kind kind, unsigned step);
 /* How many steps there were since then. */
 unsigned weather_steps(const struct weather *self);
 /* Whether a state was asked for of which the program was not told that its pause was still in force
- * when it ended (smr/pause.h). */
+ * when it ended (smr/applier/pause.h). */
 bool weather_saw_wrong_point(const struct weather *self);
 /* Ends the thread. */
 void weather_stop(struct weather **self_p);

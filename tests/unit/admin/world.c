@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <zmq.h>
 
-#include "actors/replica.h"
-#include "client/ask.h"
+#include "actors/runtime/replica.h"
+#include "client/net/ask.h"
 #include "manager/map_machine.h"
-#include "server/courier.h"
-#include "server/kv_machine.h"
+#include "server/coordinator/courier.h"
+#include "server/machine/kv_machine.h"
 #include "smr/group.h"
-#include "smr/memory_base.h"
-#include "smr/memory_log.h"
-#include "wire/map.h"
+#include "smr/memory/memory_base.h"
+#include "smr/memory/memory_log.h"
+#include "wire/cluster/map.h"
 
 enum { SERVERS_MAX = WEATHER_FRONTS_MAX - 1, STATUS_MS = 1000, POLL_MS = 10 };
 

@@ -4,7 +4,7 @@
 #define MADKV_TESTS_ADMIN_WORLD_H
 
 #include "tests/unit/admin/weather.h"
-#include "wire/limits.h"
+#include "wire/base/limits.h"
 
 #define WORLD_CLUSTER 99
 

@@ -4,7 +4,7 @@
 
 #include "tests/unit/support/test.h"
 #include "tools/bench/ycsb.h"
-#include "wire/kv.h"
+#include "wire/kv/kv.h"
 
 enum {
     DRAWS = 1000000, /* of a distribution: a share of 4 % is then within 0.1 % by five sigma */

@@ -2,7 +2,7 @@
 #include <stdlib.h>
 
 #include "tests/unit/support/test.h"
-#include "wire/random.h"
+#include "wire/base/random.h"
 #include "tools/bench/result.h"
 
 static const struct bench_about about = {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "wire/hash.h"
+#include "wire/base/hash.h"
 
 enum {
     PARTITIONS = 3,

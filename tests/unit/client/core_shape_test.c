@@ -1,19 +1,20 @@
 /* The client core in a cluster that gets more or fewer replicas and partitions. */
 #include <stdio.h>
 
-#include "client/core_watch.h"
+#include "client/core/core_watch.h"
 #include "tests/unit/client/world.h"
 #include "tests/unit/support/test.h"
-#include "wire/move.h"
+#include "wire/kv/move.h"
 
 static struct world *world;
-static struct sent sent; /* the last send that was looked at */
-static uint32_t bygone;  /* of the second partition */
+static struct sent sent;             /* the last send that was looked at */
+static uint32_t bygone;              /* of the second partition */
+static wire_incarnation incarnation; /* likewise */
 
 static void setup(void)
 {
     world = world_new(1, 3);
-    bygone = 0;
+    bygone = incarnation = 0;
 }
 
 static void teardown(void)
@@ -45,6 +46,9 @@ static void give_shape(uint64_t orders, uint32_t partitions, uint8_t rf)
     wire_shape_of_map(&shape, &map);
     shape.orders = orders;
     shape.bygone[1] = bygone;
+    shape.has_lifecycles = incarnation != 0;
+    shape.lifecycles[0].stage = WIRE_STAGE_SERVING;
+    shape.lifecycles[1] = (struct wire_lifecycle){incarnation, WIRE_STAGE_SERVING, 0};
     shape.founded_partitions = 1;
     shape.founded_replicas = 3;
     for (wire_replica i = 0; i < rf && partitions == 1 && orders > 1; i++) {
@@ -236,6 +240,29 @@ TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
     world_expect_nothing(world); /* nor does it ask for a session there */
 }
 
+/* The shape comes while a send is on its way, long after the partition was stopped. */
+TEST(test_shape_takes_a_write_that_was_never_delivered_to_the_new_owner)
+{
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    give_shape(1, 2, 3);
+    world_give_session(world, 1, 9);
+    for (wire_time until = world->now + 11 * WIRE_SECOND; world->now < until;) {
+        if (world->sends[0].to.group == WIRE_GROUP_MANAGERS)
+            give_shape(1, 2, 3);
+        expect(WIRE_CALL_WRITE, 1);
+        world_unsent(world, &sent);
+        world_until_send(world);
+    }
+    struct sent write = world_sent_kind(world, WIRE_CALL_WRITE, 1);
+    doubt_shape();
+    give_shape(2, 1, 3);
+    world_expect_nothing(world);
+    world_unsent(world, &write);
+    sent_free(&write);
+    world_give_session(world, 0, 10);
+    finish_put(call, 0, 10, 1);
+}
+
 TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
 {
     finish_put(put_in_doubt(2), 1, 9, 1);
@@ -245,6 +272,30 @@ TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
     uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
     world_give_session(world, 1, 10);
     finish_put(call, 1, 10, 1);
+}
+
+/* _i: the incarnation that answers. */
+TEST_LOOP(test_shape_takes_no_answer_of_an_earlier_incarnation, 1, 4)
+{
+    struct wire_writer value = {0};
+    uint64_t call = world_call(world, WIRE_KV_GET, key_in(1), NULL);
+    incarnation = 2;
+    give_shape(3, 2, 3);
+    expect(WIRE_CALL_READ, 1);
+    wire_kv_answer_encode(WIRE_KV_GET, &(struct wire_kv_answer){0}, &value);
+    struct wire_message reply = {
+        .type = WIRE_MESSAGE_REPLY,
+        .sender = {.cluster = WORLD_CLUSTER, .group = 1, .incarnation = (wire_incarnation)_i},
+        .reply = {.tag = sent.message.request.tag, .leader = WIRE_NO_REPLICA},
+        .payload = wire_writer_take(&value)};
+    client_core_receive(world->core, world->now, sent.to, &reply, &world->out);
+    world_carry_out(world);
+    if (_i < incarnation)
+        ck_assert_uint_eq(world->done_count, 0);
+    else
+        world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
+    wire_message_clear(&reply);
+    wire_writer_free(&value);
 }
 
 TEST(test_shape_is_learned_again_for_a_leader_beyond_the_known_replicas)

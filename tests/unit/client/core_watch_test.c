@@ -1,5 +1,5 @@
 /* Watches of the client core: what it asks when, and of whom. The simulator judges the events. */
-#include "client/core_watch.h"
+#include "client/core/core_watch.h"
 #include "tests/unit/client/world.h"
 #include "tests/unit/support/test.h"
 

@@ -12,7 +12,7 @@
 #include "client/madkv.h"
 #include "tests/unit/client/fake.h"
 #include "tests/unit/support/test.h"
-#include "wire/names.h"
+#include "wire/net/names.h"
 
 /* A sanitizer's allocator may be locked in a child for ever, if another thread was using it. */
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)

@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "client/line.h"
+#include "client/cli/line.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
 

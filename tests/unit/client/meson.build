@@ -1,8 +1,11 @@
-unit_client = executable('unit-client', files(
+unit_client_pure = only_threads ? [] : files(
   'core_calls_test.c', 'core_leader_test.c', 'core_random_test.c', 'core_retry_test.c', 'core_route_test.c',
-  'core_scan_test.c', 'core_seats_test.c', 'core_shape_test.c', 'core_turns_test.c', 'core_watch_test.c', 'fake.c', 'fork_test.c', 'library_test.c', 'line_test.c', 'program_test.c',
-  'show_test.c', 'state_test.c', 'world.c', '../../../client/call.c', '../../../client/show.c', '../../../client/state.c',
-  '../../../client/where.c',
+  'core_scan_test.c', 'core_seats_test.c', 'core_shape_test.c', 'core_turns_test.c', 'core_watch_test.c', 'line_test.c',
+  'managers_test.c', 'show_test.c',
+)
+unit_client = executable('unit-client', unit_client_pure, files(
+  'fake.c', 'fork_test.c', 'library_test.c', 'program_test.c', 'state_test.c', 'world.c',
+  '../../../client/cli/call.c', '../../../client/cli/show.c', '../../../client/cli/state.c', '../../../client/cli/where.c',
 ), dependencies: [zmq_dep, client_dep, client_line_dep, support_dep, check_dep])
 test('unit-client', unit_client, depends: madkv_client_exe, timeout: 180, suite: 'threads',
      env: {'MADKV_CLIENT': madkv_client_exe.full_path()})

@@ -1,6 +1,6 @@
 /* How answers are shown. */
-#include "client/line.h"
-#include "client/show.h"
+#include "client/cli/line.h"
+#include "client/cli/show.h"
 
 #include "tests/unit/client/world.h"
 #include "tests/unit/support/test.h"

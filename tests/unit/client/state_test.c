@@ -1,5 +1,5 @@
 /* What the shell's prompt says of the cluster. */
-#include "client/state.h"
+#include "client/cli/state.h"
 
 #include <stdio.h>
 

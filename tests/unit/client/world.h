@@ -5,7 +5,7 @@
 
 #include <check.h>
 
-#include "client/core.h"
+#include "client/core/core.h"
 
 #define WORLD_CLUSTER 77u
 

@@ -10,28 +10,28 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "actors/base.h"
-#include "server/kv_store.h"
-#include "server/kv_value.h"
-#include "smr/image.h"
-#include "smr/session.h"
-#include "smr/snapshot.h"
-#include "wire/batch.h"
-#include "wire/check.h"
-#include "wire/feature.h"
-#include "wire/fill.h"
-#include "wire/hash.h"
-#include "wire/journal.h"
-#include "wire/kv.h"
+#include "actors/storage/base.h"
+#include "server/store/kv_store.h"
+#include "server/store/kv_value.h"
+#include "smr/applier/image.h"
+#include "smr/applier/session.h"
+#include "smr/snapshot/snapshot.h"
+#include "wire/log/batch.h"
+#include "wire/kv/check.h"
+#include "wire/log/feature.h"
+#include "wire/kv/fill.h"
+#include "wire/base/hash.h"
+#include "wire/log/journal.h"
+#include "wire/kv/kv.h"
 
 enum { LOG, IMAGE, FEATURES, SNAPSHOT }; /* whose format number a record has */
 
 /* What a developer changes to give records a new format number. */
 static const char *const numbers[] = {
-    [LOG] = "WIRE_RECORD_FORMAT in wire/record.h",
-    [IMAGE] = "IMAGE_FORMAT in smr/image.c",
-    [FEATURES] = "IMAGE_FORMAT_FEATURES in smr/image.c",
-    [SNAPSHOT] = "MARK_FORMAT in smr/snapshot.c",
+    [LOG] = "WIRE_RECORD_FORMAT in wire/log/record.h",
+    [IMAGE] = "IMAGE_FORMAT in smr/applier/image.c",
+    [FEATURES] = "IMAGE_FORMAT_FEATURES in smr/applier/image.c",
+    [SNAPSHOT] = "MARK_FORMAT in smr/snapshot/snapshot.c",
 };
 
 /* The last format numbers that were released, with commit c9a539e. Disks have them, so their lines
@@ -198,7 +198,7 @@ static void write_fill(struct wire_writer *out)
     struct wire_writer pairs = {0};
     struct wire_fill_pair pair = {span_text("k"), span_text("v"), 6, 7000};
     wire_fill_add(&pair, &pairs);
-    struct wire_fill fill = {.id = 3, .era = 2, .last = true, .pairs = wire_writer_span(&pairs)};
+    struct wire_fill fill = {.id = 3, .floor = 2, .last = true, .pairs = wire_writer_span(&pairs)};
     wire_fill_encode(&fill, out);
     wire_writer_free(&pairs);
 }

@@ -8,17 +8,18 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "actors/base.h"
-#include "actors/database.h"
-#include "actors/renew.h"
-#include "server/kv_value.h"
-#include "smr/image.h"
-#include "smr/session.h"
+#include "actors/storage/base.h"
+#include "actors/storage/database.h"
+#include "actors/storage/renew.h"
+#include "server/store/kv_value.h"
+#include "smr/applier/image.h"
+#include "smr/applier/session.h"
 #include "tests/unit/support/remove.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
 #include "tools/inspect/report.h"
-#include "wire/hash.h"
+#include "wire/base/hash.h"
 
 /* What LMDB had allocated when the guard left it in the middle is lost; the program ends soon after. */
 const char *__lsan_default_suppressions(void);
@@ -108,7 +109,7 @@ static void make_directory(void)
     ck_assert_int_eq(store_open(&config, &store, why), WIRE_OK);
     struct wire_identity identity = *store_identity(store);
     identity.birth = (struct wire_birth){1, 99};
-    identity.noted = true; /* as the log will hold notes of all features */
+    identity.format = WIRE_RECORD_FORMAT_NEWEST; /* as the log will hold notes of all features */
     ck_assert_int_eq(store_put_identity(store, &identity), WIRE_OK);
     fill_log(store_log(store), &random);
     ck_assert_int_eq(base_open(path, &base, why), WIRE_OK);
@@ -211,7 +212,7 @@ static void raise_format(MDB_txn *txn, MDB_dbi table, MDB_val *key)
 {
     MDB_val value;
     uint8_t *copy = copy_of(txn, table, key, &value);
-    copy[0] = WIRE_RECORD_FORMAT_ELECTORATE + 1;
+    copy[0] = WIRE_RECORD_FORMAT_NEWEST + 1;
     ck_assert_int_eq(mdb_put(txn, table, key, &value, 0), 0);
     free(copy);
 }
@@ -432,7 +433,7 @@ static void refuse_format(const char *expected)
 TEST(test_directory_of_another_format_is_refused_by_name)
 {
     char expected[32];
-    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_ELECTORATE + 1);
+    snprintf(expected, sizeof expected, "has format %d", WIRE_RECORD_FORMAT_NEWEST + 1);
     change_log("meta", name_of("identity"), raise_format);
     refuse_format(expected);
 }
@@ -650,7 +651,7 @@ TEST_LOOP(test_flipped_bits_crash_nobody, 0, 2)
     struct wire_writer whole = read_file(name), other = read_file(file_of(!_i));
     struct wire_random random = {.state = (uint64_t)_i + 7};
     int told = 0;
-    for (int turn = 0; turn < FLIPS; turn++) {
+    for (unsigned turn = 0; turn < FLIPS; turn += sample_step()) {
         size_t at = (size_t)wire_random_below(&random, turn % 2 ? whole.size : 16384);
         uint8_t bit = (uint8_t)(1u << wire_random_below(&random, 8));
         whole.data[at] ^= bit;
@@ -662,7 +663,8 @@ TEST_LOOP(test_flipped_bits_crash_nobody, 0, 2)
         }
         whole.data[at] ^= bit;
     }
-    ck_assert_int_gt(told, FLIPS / 20);
+    if (!is_sample())
+        ck_assert_int_gt(told, FLIPS / 20);
     wire_writer_free(&whole);
     wire_writer_free(&other);
 }

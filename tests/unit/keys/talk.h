@@ -3,7 +3,7 @@
 #ifndef MADKV_TESTS_KEYS_TALK_H
 #define MADKV_TESTS_KEYS_TALK_H
 
-#include "wire/zmtp_keys.h"
+#include "wire/net/zmtp_keys.h"
 
 struct talk_side {
     struct zmtp zmtp;

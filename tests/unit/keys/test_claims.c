@@ -5,9 +5,9 @@
 #include <unistd.h>
 
 #include "actors/placard.h"
-#include "manager/claim.h"
+#include "manager/registration.h"
 #include "tests/unit/support/test.h"
-#include "wire/seat.h"
+#include "wire/cluster/seat.h"
 
 static const char ELSEWHERE[] = "192.0.2.1"; /* only compared, never connected to */
 static const struct wire_birth NEW = {.generation = 3, .nonce = 77};
@@ -15,7 +15,7 @@ static const struct wire_birth NEW = {.generation = 3, .nonce = 77};
 static int holder; /* keeps the port from other processes */
 static struct wire_map_server servers[3];
 static struct wire_map map = {.cluster = 7, .server_count = 3, .servers = servers};
-static char line[CLAIM_LINE_BYTES];
+static char line[REGISTRATION_LINE_BYTES];
 
 static void setup(void)
 {
@@ -40,7 +40,8 @@ static void teardown(void)
 static bool passes(struct wire_writer *body, const char *from)
 {
     struct span bytes = wire_writer_span(body);
-    bool holds = !claim_is_one(bytes) || claim_holds(&map, bytes, from, line);
+    bool holds =
+        !registration_needs_proof(bytes) || registration_is_proven(&map, bytes, from, line);
     wire_writer_free(body);
     return holds;
 }

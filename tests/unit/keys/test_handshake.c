@@ -1,7 +1,7 @@
 /* CURVE between our own two sides, and what a person in the middle can do to it. */
 #include "tests/unit/keys/talk.h"
 #include "tests/unit/support/test.h"
-#include "wire/curve.h"
+#include "wire/net/curve.h"
 
 static struct wire_keys *cluster, *client;
 static struct talk talk;

@@ -7,16 +7,16 @@
 #include <unistd.h>
 #include <zmq.h>
 
-#include "actors/door.h"
-#include "actors/link.h"
-#include "actors/socket.h"
-#include "actors/warden.h"
+#include "actors/net/door.h"
+#include "actors/net/link.h"
+#include "actors/net/socket.h"
+#include "actors/net/warden.h"
 #include "tests/unit/keys/talk.h"
 #include "tests/unit/support/test.h"
-#include "wire/connection.h"
-#include "wire/dial.h"
-#include "wire/figures.h"
-#include "wire/key_files.h"
+#include "wire/net/connection.h"
+#include "wire/net/dial.h"
+#include "wire/base/figures.h"
+#include "wire/auth/key_files.h"
 
 enum { ROUNDS_MAX = 5000, ROUND_MS = 2 }; /* a guard against hangs */
 

@@ -1,31 +1,34 @@
 /* Every call with every right, at the API; and the ration of pauses for clients without a key. */
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/chain.h"
-#include "wire/feature.h"
-#include "wire/map.h"
-#include "wire/shape.h"
+#include "wire/cluster/chain.h"
+#include "wire/log/feature.h"
+#include "wire/cluster/map.h"
+#include "wire/cluster/restore.h"
+#include "wire/cluster/shape.h"
+#include "wire/kv/kv.h"
 
 #define R WIRE_RIGHT_READ
 #define W WIRE_RIGHT_WRITE
 #define A WIRE_RIGHT_ADMIN
 #define N WIRE_RIGHT_NODE
 
-static enum smr_body class; /* of every body */
+static enum smr_body class;                           /* of every body */
+static enum wire_right (*right_of)(struct span body); /* NULL: the machine names none */
 static struct smr_machine_ops machine;
 
-static enum smr_body classify(struct span body)
+static struct smr_traits describe(struct span body)
 {
-    (void)body;
-    return class;
+    return (struct smr_traits){.kind = class, .right = right_of == NULL ? 0 : right_of(body)};
 }
 
 /* A group of one that leads. */
 static void setup(void)
 {
     struct smr_config config = stand_config(1);
-    machine = (struct smr_machine_ops){.classify = classify, .features = WIRE_FEATURE_BACKUP};
+    right_of = NULL;
+    machine = (struct smr_machine_ops){.describe = describe, .features = WIRE_FEATURE_BACKUP};
     stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
                            .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
@@ -92,16 +95,19 @@ TEST(test_call_that_the_gate_holds_back_has_to_come_again)
 TEST(test_calls_of_servers_need_their_right)
 {
     static const enum wire_right table[WIRE_KV_OPS] = {
-        [WIRE_KV_WATCH] = R, [WIRE_KV_GET] = R,   [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
-        [WIRE_KV_PUT] = W,   [WIRE_KV_SWAP] = W,  [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
-        [WIRE_KV_FILL] = A,  [WIRE_KV_SWEEP] = N, [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
-        [WIRE_KV_END] = N,   [WIRE_KV_BEGIN] = N, [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
-        [WIRE_KV_DEALS] = N, [WIRE_KV_MOVE] = N,  [WIRE_KV_COPY] = N,   [WIRE_KV_PAGE] = N,
-        [WIRE_KV_SHARE] = R};
+        [WIRE_KV_WATCH] = R, [WIRE_KV_GET] = R,      [WIRE_KV_SCAN] = R,   [WIRE_KV_LOOK] = R,
+        [WIRE_KV_PUT] = W,   [WIRE_KV_SWAP] = W,     [WIRE_KV_DELETE] = W, [WIRE_KV_CHECK] = W,
+        [WIRE_KV_FILL] = A,  [WIRE_KV_SWEEP] = N,    [WIRE_KV_TRY] = N,    [WIRE_KV_DECIDE] = N,
+        [WIRE_KV_END] = N,   [WIRE_KV_BEGIN] = N,    [WIRE_KV_FORGET] = N, [WIRE_KV_HOW] = N,
+        [WIRE_KV_DEALS] = N, [WIRE_KV_MOVE] = N,     [WIRE_KV_COPY] = N,   [WIRE_KV_PAGE] = N,
+        [WIRE_KV_SHARE] = R, [WIRE_KV_WITHDRAW] = N, [WIRE_KV_FENCE] = N};
     struct wire_writer body = {0};
-    for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++)
-        ck_assert_msg(wire_right_of_op(op) == table[op], "op %d", op);
-    machine.right = wire_right_of_kv;
+    for (enum wire_kv_op op = 0; op < WIRE_KV_OPS; op++) {
+        wire_kv_call_encode(&(struct wire_kv_call){.op = op}, &body);
+        ck_assert_msg(wire_right_of_kv(wire_writer_span(&body)) == table[op], "op %d", op);
+        wire_writer_clear(&body);
+    }
+    right_of = wire_right_of_kv;
     for (enum wire_kv_op op = WIRE_KV_PUT; op <= WIRE_KV_SCAN; op++) {
         wire_kv_call_encode(
             &(struct wire_kv_call){.op = op, .key = span_text("k"), .value = span_text("v")},
@@ -119,7 +125,7 @@ TEST(test_calls_of_managers_need_their_right)
         .map = {.cluster = 1, .server_rf = 1, .server_count = 1, .servers = &server},
         .birth = {1, 1}};
     struct wire_writer body = {0};
-    machine.right = wire_right_of_map;
+    right_of = wire_right_of_map;
     for (call.op = 0; call.op < WIRE_MAP_OPS; call.op++) {
         bool reads = call.op == WIRE_MAP_GET || call.op == WIRE_MAP_SHOW;
         wire_map_call_encode(&call, &body);
@@ -141,6 +147,12 @@ TEST(test_calls_of_managers_need_their_right)
                      : asks                       ? R
                                                   : A,
                      asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
+    for (enum wire_restore_op op = WIRE_RESTORE_ASK; op < WIRE_RESTORE_OPS; op++) {
+        bool asks = op == WIRE_RESTORE_ASK;
+        wire_restore_call_encode(&(struct wire_restore_call){op, 0, op == WIRE_RESTORE_BEGIN},
+                                 &body);
+        assert_needs(asks ? R : A, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
     wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
     assert_needs(R, WIRE_CALL_READ, &body);

@@ -52,7 +52,7 @@ static void wish(uint8_t replicas)
 static struct wire_plan step(enum wire_electorate_op op, uint32_t number, uint8_t voters)
 {
     const struct wire_electorate_call call = {
-        op, CLUSTER, 0, {number, voters, 0, {1, 1, 1, 1, 1, 1, 1, 1, 1}}};
+        op, CLUSTER, 0, {number, voters, 0, {1, 1, 1, 1, 1, 1, 1, 1, 1}}, 0};
     return electorates_run(&shape, &call).plan;
 }
 
@@ -150,8 +150,8 @@ TEST(test_another_cluster_or_partition_has_no_plan)
 {
     found(3, WIRE_PROTOCOL_MULTIPAXOS);
     const struct wire_electorate_call calls[] = {
-        {WIRE_ELECTORATE_ASK, CLUSTER + 1, 0, {0}},
-        {WIRE_ELECTORATE_SETTLE, CLUSTER, UINT32_MAX, {0}}};
+        {WIRE_ELECTORATE_ASK, CLUSTER + 1, 0, {0}, 0},
+        {WIRE_ELECTORATE_SETTLE, CLUSTER, UINT32_MAX, {0}, 0}};
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++)
         ck_assert_uint_eq(electorates_run(&shape, &calls[i]).cluster, 0);
 }

@@ -1,8 +1,8 @@
 #include <stdio.h>
 #include "manager/map_machine.h"
-#include "smr/memory_base.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 static struct wire_map map_of(uint64_t cluster, uint8_t server_rf, uint32_t server_count)
 {
@@ -220,11 +220,11 @@ TEST(test_map_machine_classifies_by_bytes_alone)
         struct wire_writer body = {0};
         call.map = map_of(1, 1, 1);
         wire_map_call_encode(&call, &body);
-        ck_assert_int_eq(machine.ops->classify(wire_writer_span(&body)), expected[op]);
+        ck_assert_int_eq(machine.ops->describe(wire_writer_span(&body)).kind, expected[op]);
         wire_map_call_free(&call);
         wire_writer_free(&body);
     }
-    ck_assert_int_eq(machine.ops->classify(span_text("what")), SMR_BODY_MALFORMED);
+    ck_assert_int_eq(machine.ops->describe(span_text("what")).kind, SMR_BODY_MALFORMED);
     end(machine);
 }
 
@@ -351,13 +351,13 @@ TEST(test_map_machine_is_the_same_after_a_checkpoint)
     struct map_flags flags = {.base = &base};
     struct smr_machine machine = map_machine_new(&flags);
     struct wire_writer part = {0};
-    ck_assert_uint_eq(machine.ops->unsaved_bytes(machine.self), 0);
+    ck_assert_uint_eq(smr_summarize(&machine).unsaved_bytes, 0);
     found(machine, 11, 3, 6);
     ck_assert_int_eq(register_server(machine, 0, 1, 2, first_disk), WIRE_MAP_OK);
-    ck_assert_uint_gt(machine.ops->unsaved_bytes(machine.self), 0);
+    ck_assert_uint_gt(smr_summarize(&machine).unsaved_bytes, 0);
     uint64_t digest = machine.ops->digest(machine.self);
     machine.ops->freeze(machine.self, &part);
-    ck_assert_uint_eq(machine.ops->unsaved_bytes(machine.self), 0);
+    ck_assert_uint_eq(smr_summarize(&machine).unsaved_bytes, 0);
     ck_assert_int_eq(register_server(machine, 0, 0, 0, first_disk), WIRE_MAP_OK);
     uint64_t later = machine.ops->digest(machine.self);
     ck_assert_int_eq(machine.ops->save(machine.self, wire_writer_span(&part)), WIRE_OK);

@@ -3,7 +3,7 @@
 
 #include "manager/map_machine.h"
 #include "tests/unit/support/test.h"
-#include "wire/feature.h"
+#include "wire/log/feature.h"
 
 static struct smr_machine machine;
 static int moves_told;
@@ -82,8 +82,8 @@ static enum wire_seat_verdict move(uint32_t group, wire_replica replica, const c
     snprintf(call.seat.api, sizeof call.seat.api, "%s", api);
     snprintf(call.seat.p2p, sizeof call.seat.p2p, "%s", p2p);
     wire_seat_call_encode(&call, &body);
-    ck_assert_int_eq(machine.ops->classify(wire_writer_span(&body)), SMR_BODY_PLAIN);
-    ck_assert_uint_eq(machine.ops->needs(wire_writer_span(&body)), WIRE_FEATURE_SEATS);
+    ck_assert_int_eq(machine.ops->describe(wire_writer_span(&body)).kind, SMR_BODY_PLAIN);
+    ck_assert_uint_eq(machine.ops->describe(wire_writer_span(&body)).needs, WIRE_FEATURE_SEATS);
     ck_assert_int_eq(apply(wire_writer_span(&body), 0, &answer), WIRE_STATUS_MALFORMED);
     ck_assert_int_eq(apply(wire_writer_span(&body), WIRE_FEATURE_SEATS, &answer), WIRE_STATUS_OK);
     ck_assert_int_eq(wire_seat_answer_decode(wire_writer_span(&answer), &verdict, &seats), WIRE_OK);

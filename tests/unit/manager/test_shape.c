@@ -1,191 +1,17 @@
-/* Other numbers of replicas and partitions, as the managers' state machine has them. Each command is
- * followed by a checkpoint, and a new machine goes on from that. */
-#include <stdio.h>
-
-#include "manager/map_machine.h"
+/* Other numbers of replicas and partitions, as the managers apply them in a log without the feature
+ * LIFE_CYCLE. test_lifecycle.c has what that feature changes. */
+#include "manager/shape.h"
+#include "tests/unit/manager/shape_stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/feature.h"
-#include "wire/shape.h"
 
-enum { CLUSTER = 11, HOUR_MS = 3600 * 1000 };
+enum { HOUR_MS = 3600 * 1000 };
 
-static struct smr_machine machine;
-static struct wire_map_call founding;   /* two partitions of three servers each */
-static struct wire_shape shape;         /* of the last answer */
-static struct wire_shape_answer answer; /* likewise */
-static struct wire_seats named;         /* for the next RESHAPE */
-static uint32_t caller_disk;            /* the generation of a server that claims a move */
-static struct wire_writer body, bytes;  /* of the last call, and its answer */
-
-static void fail_on_conflict(void *context, const struct wire_map *founded,
-                             const struct wire_map *flags)
+static void setup(void)
 {
-    (void)context, (void)founded, (void)flags;
-    ck_abort_msg("the flags are held against another shape than the founded one");
+    features = WIRE_FEATURES_FORMAT_6;
 }
 
-static struct smr_machine new_machine(void)
-{
-    const struct map_flags flags = {.map = &founding.map, .conflict = fail_on_conflict};
-    return map_machine_new(&flags);
-}
-
-static void restart(void)
-{
-    struct wire_writer part = {0};
-    struct smr_machine next = new_machine();
-    machine.ops->freeze(machine.self, &part);
-    ck_assert(next.ops->restore(next.self, wire_writer_span(&part)));
-    ck_assert_uint_eq(next.ops->digest(next.self), machine.ops->digest(machine.self));
-    machine.ops->destroy(machine.self);
-    machine = next;
-    wire_writer_free(&part);
-}
-
-static struct span run_at(uint64_t time_ms)
-{
-    const struct smr_moment moment = {.slot = 1, .features = WIRE_FEATURES_KNOWN};
-    struct span call = wire_writer_span(&body);
-    wire_writer_clear(&bytes);
-    if (machine.ops->classify(call) == SMR_BODY_QUERY) {
-        ck_assert_int_eq(machine.ops->query(machine.self, time_ms, call, &bytes), WIRE_STATUS_OK);
-    } else {
-        ck_assert_int_eq(machine.ops->apply(machine.self, &moment, call, &bytes), WIRE_STATUS_OK);
-        restart();
-    }
-    wire_writer_clear(&body);
-    return wire_writer_span(&bytes);
-}
-
-/* *seats: how many the answer's map has. */
-static enum wire_map_verdict call_map(struct wire_map_call call, uint32_t *seats)
-{
-    enum wire_map_verdict verdict;
-    struct wire_map map;
-    wire_map_call_encode(&call, &body);
-    ck_assert_int_eq(wire_map_answer_decode(run_at(0), &verdict, &map), WIRE_OK);
-    *seats = map.server_count;
-    wire_map_free(&map);
-    return verdict;
-}
-
-static enum wire_shape_verdict call_shape(struct wire_shape_call call)
-{
-    wire_shape_free(&shape);
-    wire_shape_call_encode(&call, &body);
-    ck_assert_int_eq(wire_shape_answer_decode(run_at(0), &answer, &shape), WIRE_OK);
-    return answer.verdict;
-}
-
-static uint32_t partitions_in_use(void)
-{
-    ck_assert_int_eq(call_shape((struct wire_shape_call){.op = WIRE_SHAPE_GET}), WIRE_SHAPE_OK);
-    return wire_map_partition_count(&shape.map);
-}
-
-static void found(enum wire_protocol protocol, bool has_tags)
-{
-    uint32_t seats;
-    founding = (struct wire_map_call){.op = WIRE_MAP_FOUND, .has_tags = has_tags};
-    founding.map =
-        (struct wire_map){CLUSTER, 3, protocol, 6, wire_calloc(6, sizeof(struct wire_map_server))};
-    for (unsigned i = 0; i < 6; i++)
-        snprintf(founding.map.servers[i].address, WIRE_ADDRESS_TEXT_MAX, "s%u-%u:1", i / 3, i % 3);
-    machine = new_machine();
-    ck_assert_int_eq(call_shape((struct wire_shape_call){.op = WIRE_SHAPE_GET}),
-                     WIRE_SHAPE_NOT_FOUNDED);
-    ck_assert_int_eq(call_map(founding, &seats), WIRE_MAP_OK);
-    ck_assert_uint_eq(partitions_in_use(), 2);
-}
-
-static void teardown(void)
-{
-    caller_disk = 0;
-    machine.ops->destroy(machine.self);
-    wire_map_call_free(&founding);
-    wire_shape_free(&shape);
-    wire_writer_free(&body);
-    wire_writer_free(&bytes);
-}
-
-static struct wire_seat *name_seat(uint32_t partition, wire_replica replica)
-{
-    struct wire_seat seat = {.group = partition, .replica = replica};
-    snprintf(seat.api, sizeof seat.api, "s%u-%u:1", partition, replica);
-    snprintf(seat.p2p, sizeof seat.p2p, "s%u-%u:2", partition, replica);
-    wire_seats_put(&named, &seat);
-    return wire_seats_find(&named, partition, replica);
-}
-
-static void name_partition(uint32_t partition)
-{
-    for (wire_replica i = 0; i < 3; i++)
-        name_seat(partition, i);
-}
-
-static enum wire_shape_verdict order(struct wire_shape_call call)
-{
-    call.op = WIRE_SHAPE_RESHAPE;
-    call.orders += shape.orders;
-    call.seats = named;
-    enum wire_shape_verdict verdict = call_shape(call);
-    wire_seats_free(&named);
-    return verdict;
-}
-
-static void wish(uint32_t partitions)
-{
-    ck_assert_int_eq(order((struct wire_shape_call){.partitions = partitions}), WIRE_SHAPE_OK);
-}
-
-static struct wire_errand errand_of(enum wire_shape_op op, uint32_t partition, uint64_t id,
-                                    bool is_owned)
-{
-    const struct wire_shape_call call = {.op = op,
-                                         .cluster = CLUSTER,
-                                         .partition = partition,
-                                         .id = id,
-                                         .is_owned = is_owned,
-                                         .generation = caller_disk};
-    struct wire_errand errand;
-    wire_shape_call_encode(&call, &body);
-    ck_assert_int_eq(wire_errand_answer_decode(run_at(0), &answer, &errand), WIRE_OK);
-    return errand;
-}
-
-static struct wire_claim claim(uint32_t partition)
-{
-    return errand_of(WIRE_SHAPE_CLAIM, partition, 0, false).claim;
-}
-
-static void move_all(void)
-{
-    uint32_t count;
-    for (uint32_t i = 0; (count = partitions_in_use()) > 0 && wire_shape_is_moving(&shape); i++) {
-        uint32_t partition = i % count;
-        ck_assert_uint_lt(i, 100);
-        errand_of(WIRE_SHAPE_MOVED, partition, claim(partition).id, true);
-    }
-}
-
-static enum wire_map_verdict register_disk(uint32_t partition, uint32_t generation, uint32_t *seats)
-{
-    return call_map((struct wire_map_call){.op = WIRE_MAP_REGISTER,
-                                           .partition = partition,
-                                           .birth = {generation, 100 + generation}},
-                    seats);
-}
-
-static uint64_t figure(const char *name)
-{
-    struct wire_figure found;
-    wire_writer_clear(&bytes);
-    machine.ops->figures(machine.self, &bytes);
-    ck_assert(wire_figure_find(wire_writer_span(&bytes), name, &found));
-    return found.number;
-}
-
-TEST_CASE("shape", "shape", .teardown = teardown, .timeout_s = 60);
+TEST_CASE("shape", "shape", .setup = setup, .teardown = teardown, .timeout_s = 60);
 
 TEST(test_shape_stays_the_founded_one_for_released_programs)
 {
@@ -214,15 +40,6 @@ TEST(test_shape_stays_the_founded_one_for_released_programs)
     ck_assert_str_eq(wire_shape_address(&shape, 1, 2), "s1-2:1");
     ck_assert(call_map((struct wire_map_call){.op = WIRE_MAP_SHOW}, &seats) == WIRE_MAP_OK &&
               seats == 6);
-}
-
-static void refused(struct wire_shape_call call, enum wire_shape_verdict verdict, uint32_t group,
-                    wire_replica replica)
-{
-    uint64_t digest = machine.ops->digest(machine.self);
-    ck_assert_int_eq(order(call), verdict);
-    ck_assert(answer.group == group && answer.replica == replica);
-    ck_assert_uint_eq(machine.ops->digest(machine.self), digest);
 }
 
 TEST(test_shape_refuses_bad_orders_and_changes_nothing)
@@ -277,23 +94,56 @@ TEST_LOOP(test_shape_keeps_a_partition_in_one_move_until_that_is_reported, 0, 2)
     wish(3);
     ck_assert(!errand_of(WIRE_SHAPE_ERRAND, 0, 0, false).is_due);
     ck_assert(errand_of(WIRE_SHAPE_ERRAND, 2, 0, false).is_due);
-    struct wire_claim first = claim(2);
+    struct wire_migration first = claim(2);
     ck_assert(first.id == 1 && first.source == 0 && first.target == 2);
     ck_assert_uint_eq(claim(2).id, 1);
     ck_assert(errand_of(WIRE_SHAPE_ERRAND, 0, 0, false).is_wanted);
     wish(2);
     ck_assert_uint_eq(partitions_in_use(), 3);
     ck_assert(!errand_of(WIRE_SHAPE_ERRAND, 2, 0, false).is_wanted);
-    ck_assert_uint_eq(errand_of(WIRE_SHAPE_MOVED, 2, 7, true).claim.id, 1);
-    ck_assert_uint_eq(errand_of(WIRE_SHAPE_MOVED, 2, 1, _i == 1).claim.id, 0);
+    ck_assert_uint_eq(errand_of(WIRE_SHAPE_MOVED, 2, 7, true).migration.id, 1);
+    ck_assert_uint_eq(errand_of(WIRE_SHAPE_MOVED, 2, 1, _i == 1).migration.id, 0);
     ck_assert_uint_eq(partitions_in_use(), 2 + (uint32_t)_i);
     if (_i == 1) { /* it was too late to break off: they move back */
-        struct wire_claim back = claim(0);
+        struct wire_migration back = claim(0);
         ck_assert(back.id == 2 && back.source == 2 && wire_slots_equal(&back.slots, &first.slots));
         errand_of(WIRE_SHAPE_MOVED, 2, 1, true); /* a copy that comes late */
         move_all();
     }
     ck_assert(partitions_in_use() == 2 && !wire_shape_is_moving(&shape));
+}
+
+/* Returns true if a manager would accept a snapshot with that shape. */
+static bool is_accepted(const struct shape *sent)
+{
+    struct wire_writer image = {0};
+    struct shape read = {0};
+    struct wire_map founded = shape_founded_map(sent);
+    shape_encode(sent, &image);
+    struct wire_reader in = wire_reader_of(wire_writer_span(&image));
+    shape_found(&read, &founded, false);
+    bool accepted = shape_decode(&read, &in);
+    shape_free(&read);
+    wire_map_free(&founded);
+    wire_writer_free(&image);
+    return accepted;
+}
+
+TEST_LOOP(test_shape_refuses_a_snapshot_that_breaks_an_invariant, 0, 3)
+{
+    features = WIRE_FEATURES_KNOWN;
+    found(WIRE_PROTOCOL_MULTIPAXOS, false);
+    wish(1);
+    const struct wire_migration move = claim(0);
+    struct shape broken = *map_machine_shape(machine); /* shares the machine's arrays */
+    ck_assert(move.id != 0 && is_accepted(&broken));
+    if (_i == 0)
+        broken.last_claim = 0;
+    else if (_i == 1)
+        wire_table_assign(&broken.all.table, &move.slots, move.target);
+    else
+        broken.all.lifecycles[0].stage = WIRE_STAGE_ABSENT;
+    ck_assert(!is_accepted(&broken));
 }
 
 TEST(test_shape_lets_one_source_give_to_one_target_at_a_time)

@@ -147,7 +147,8 @@ class Program(unittest.TestCase):
             picture = json.loads(done.stdout.splitlines()[-1])
             self.assertEqual(picture["version"], 1)
             self.assertIs(picture["healthy"], False)
-            self.assertEqual(picture["reason"], "managers: majority lost")
+            self.assertEqual(picture["reason"], "cannot see the cluster: wrong addresses, or all nodes are down")
+            self.assertIs(picture["groups"][0]["majority_lost"], False)
             self.assertIsNone(picture["cluster"])
             self.assertEqual([group["group"] for group in picture["groups"]], ["m"])
             replicas = picture["groups"][0]["replicas"]

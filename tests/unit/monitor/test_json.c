@@ -3,8 +3,8 @@
 
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
-#include "wire/json.h"
-#include "tools/monitor/render.h"
+#include "wire/cli/json.h"
+#include "tools/monitor/view/render.h"
 
 static struct canned canned;
 static struct wire_writer out;
@@ -76,7 +76,7 @@ TEST(test_json_of_a_small_cluster)
         "\"pid\":77,\"role\":null,\"chosen_slot\":null,\"applied_slot\":null,\"lag_slots\":null,"
         "\"figures\":"
         "{\"process.pid\":77}}]}],\"problems\":[{\"problem\":\"silent\",\"group\":\"m\",\"node\":\"m.1\","
-        "\"text\":\"m.1 does not answer\",\"remedy\":\"start it; if it runs, read its log\"}]}\n");
+        "\"text\":\"m.1 does not answer\",\"remedy\":\"start it; if it runs, read its log\"}],\"notices\":[]}\n");
 }
 
 TEST(test_json_of_a_whole_cluster_is_read_by_python)

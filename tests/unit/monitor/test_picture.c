@@ -1,5 +1,6 @@
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
+#include "tools/monitor/view/render.h"
 #include "tools/monitor/change.h"
 #include "tools/monitor/trouble.h"
 
@@ -153,6 +154,72 @@ TEST(test_picture_counts_nobody_who_knows_only_an_older_chain)
     in_chain(S02, 1);
     picture = canned_picture(&canned);
     ck_assert_uint_eq(picture->groups[1].can_lose, 1);
+}
+
+static bool metrics_have(const char *text)
+{
+    struct wire_writer out = {0};
+    render_metrics(picture, &out);
+    bool found = memmem(out.data, out.size, text, strlen(text)) != NULL;
+    wire_writer_free(&out);
+    return found;
+}
+
+static void lose_the_map(void)
+{
+    canned.plan.map_problem = "they do not name the servers";
+    canned.plan.server_count = 0;
+    canned.plan.cluster = 0;
+}
+
+TEST(test_picture_takes_a_refused_key_for_no_outage)
+{
+    for (int node = S00; node <= S02; node++) {
+        canned_silence(&canned, node);
+        canned.answers[node].refusal = "does not list this key";
+    }
+    ck_assert_unhealthy("cannot see s0.0: it does not list this key");
+    ck_assert_uint_eq(picture->trouble_count, 3);
+    ck_assert(picture->groups[1].is_unseen && !picture->groups[1].majority_lost);
+    ck_assert(metrics_have("problem=\"key_refused\"} 1"));
+    ck_assert(!metrics_have("madkv_group_has_leader{group=\"s0\"}"));
+    ck_assert(!metrics_have("madkv_up{group=\"s0\""));
+    ck_assert(metrics_have("madkv_group_stopped{group=\"s1\"} 0"));
+}
+
+TEST(test_picture_sees_a_lost_majority_beside_a_refused_key)
+{
+    for (int node = S00; node <= S02; node++)
+        canned_silence(&canned, node);
+    canned.answers[S00].refusal = "requires a key";
+    ck_assert_unhealthy("cannot see s0.0: it requires a key");
+    ck_assert(metrics_have("madkv_group_stopped{group=\"s0\"} 1"));
+}
+
+TEST(test_picture_doubts_addresses_at_which_no_node_ever_answered)
+{
+    for (int node = 0; node < CANNED_NODES; node++)
+        canned_silence(&canned, node);
+    ck_assert_unhealthy("managers: majority lost");
+    picture_free(&picture);
+    lose_the_map();
+    ck_assert_unhealthy("cannot see the cluster: wrong addresses, or all nodes are down");
+    ck_assert(!picture->groups[0].majority_lost && !metrics_have("madkv_group_stopped{"));
+}
+
+TEST(test_picture_names_ports_for_peers_among_the_managers_addresses)
+{
+    for (int node = M0; node <= M2; node++)
+        canned.answers[node].sender.role = WIRE_ROLE_ACCEPTOR;
+    lose_the_map();
+    ck_assert_unhealthy("cannot see the cluster: an address is that of m.0 for its peers");
+}
+
+TEST(test_picture_names_a_manager_of_another_cluster)
+{
+    wire_writer_clear(&canned.answers[M2].figures);
+    wire_figure_number(&canned.answers[M2].figures, "map.cluster", 7);
+    ck_assert_unhealthy("m.2 is a manager of another cluster, 0000000000000007");
 }
 
 TEST(test_picture_takes_no_answer_of_another_node)

@@ -4,7 +4,7 @@
 
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
-#include "tools/monitor/screen.h"
+#include "tools/monitor/view/screen.h"
 
 static struct canned canned;
 static struct watch *watch;

@@ -3,7 +3,7 @@
 
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
-#include "tools/monitor/render.h"
+#include "tools/monitor/view/render.h"
 
 static struct canned canned;
 static struct wire_writer out;

@@ -3,8 +3,10 @@
 
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
-#include "tools/monitor/render.h"
+#include "tools/monitor/compare.h"
+#include "tools/monitor/view/render.h"
 #include "tools/monitor/trouble.h"
+#include "wire/log/feature.h"
 
 static struct canned canned;
 
@@ -25,6 +27,25 @@ static void say(int node, const char *figure, uint64_t value)
 
 /* --- how each comes about ------------------------------------------------------------------------
  */
+
+static void refuse_key(void)
+{
+    canned_silence(&canned, S02);
+    canned.answers[S02].refusal = "requires a key";
+}
+
+static void never_answer(void)
+{
+    for (int node = 0; node < CANNED_NODES; node++)
+        canned_silence(&canned, node);
+    canned.plan.cluster = 0;
+}
+
+static void mix_clusters(void)
+{
+    wire_writer_clear(&canned.answers[M2].figures);
+    say(M2, "map.cluster", CANNED_CLUSTER + 1);
+}
 
 static void lose_chain(void)
 {
@@ -121,16 +142,96 @@ static void keep_key(void)
     wire_figure_text(&canned.answers[S12].figures, "deals.oldest_key", "bob");
 }
 
+static void own_slots(uint64_t first, uint64_t second)
+{
+    say(M0, "map.partitions", 2);
+    say(S01, "kv.slots", first);
+    say(S12, "kv.slots", second);
+}
+
+static void lose_slots(void)
+{
+    own_slots(2048, 1024);
+}
+
+/* As a program of commit 3015e02. */
+static void run_too_old(void)
+{
+    for (int node = S00; node <= S01; node++) {
+        say(node, "api.features_known", WIRE_FEATURES_KNOWN);
+        say(node, "applier.features", WIRE_FEATURES_KNOWN);
+    }
+    say(S02, "api.watches", 0);
+    say(S02, "applier.features", 0);
+}
+
+static void garble_topology(void)
+{
+    say(S02, "topology.malformed", 1);
+}
+
+static void miss_managers(void)
+{
+    say(M0, "api.leading_ms", 60000);
+    say(S01, "api.leading_ms", 60000);
+    say(S01, "topology.managers_reachable", 0);
+}
+
+static void miss_partition(void)
+{
+    say(S12, "api.leading_ms", 60000);
+    say(S01, "api.leading_ms", 60000);
+    say(S01, "probe.partition", 1);
+    say(S01, "probe.unanswered_ms", 60000);
+}
+
+static void spoil_list(void)
+{
+    say(S02, "keys.list_is_bad", 1);
+}
+
+static void miss_list(void)
+{
+    for (int node = M0; node <= S12; node++)
+        say(node, "keys.list_hash", node == M0 ? 7 : 8);
+}
+
+static void leave_running(void)
+{
+    for (int node = M0; node <= M2; node++)
+        say(node, "lifecycle.s0.incarnation", 1);
+    say(S02, "replica.cluster", 1);
+}
+
 static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
-    [TROUBLE_CHAIN_LOST] = lose_chain,    [TROUBLE_REFUSES_WRITES] = refuse_writes,
-    [TROUBLE_STOPPED] = silence_majority, [TROUBLE_NO_LEADER] = depose_leader,
-    [TROUBLE_NO_ADDRESS] = lack_address,  [TROUBLE_NO_MAP] = lack_map,
-    [TROUBLE_SILENT] = silence_one,       [TROUBLE_STRANGER] = send_stranger,
-    [TROUBLE_GARBLED] = garble,           [TROUBLE_DISK_FULL] = fill_disk,
-    [TROUBLE_DISK_STALLS] = stall_disk,   [TROUBLE_NO_VOTE] = take_vote,
-    [TROUBLE_STATE_LOST] = lose_state,    [TROUBLE_DAMAGED] = damage,
-    [TROUBLE_CATCHES_UP] = leave_chain,   [TROUBLE_UNHEARD] = cut_link,
+    [TROUBLE_CHAIN_LOST] = lose_chain,
+    [TROUBLE_REFUSES_WRITES] = refuse_writes,
+    [TROUBLE_STOPPED] = silence_majority,
+    [TROUBLE_NO_LEADER] = depose_leader,
+    [TROUBLE_NO_ADDRESS] = lack_address,
+    [TROUBLE_NO_MAP] = lack_map,
+    [TROUBLE_SILENT] = silence_one,
+    [TROUBLE_KEY_REFUSED] = refuse_key,
+    [TROUBLE_UNSEEN] = never_answer,
+    [TROUBLE_OTHER_CLUSTER] = mix_clusters,
+    [TROUBLE_STRANGER] = send_stranger,
+    [TROUBLE_GARBLED] = garble,
+    [TROUBLE_DISK_FULL] = fill_disk,
+    [TROUBLE_DISK_STALLS] = stall_disk,
+    [TROUBLE_NO_VOTE] = take_vote,
+    [TROUBLE_STATE_LOST] = lose_state,
+    [TROUBLE_DAMAGED] = damage,
+    [TROUBLE_CATCHES_UP] = leave_chain,
+    [TROUBLE_UNHEARD] = cut_link,
     [TROUBLE_KEYS_WAIT] = keep_key,
+    [TROUBLE_SLOTS_ASTRAY] = lose_slots,
+    [TROUBLE_LEFT_OVER] = leave_running,
+    [TROUBLE_TOO_OLD] = run_too_old,
+    [TROUBLE_BAD_TOPOLOGY] = garble_topology,
+    [TROUBLE_MISSES_MANAGERS] = miss_managers,
+    [TROUBLE_MISSES_PARTITION] = miss_partition,
+    [TROUBLE_BAD_LIST] = spoil_list,
+    [TROUBLE_OTHER_LIST] = miss_list,
 };
 
 /* --- where it is told ----------------------------------------------------------------------------
@@ -211,4 +312,106 @@ TEST(test_disks_without_any_room_are_no_lost_majority)
     struct picture *picture = canned_picture(&canned);
     ck_assert_str_eq(picture->reason, "s0: writes are refused, the disks are full");
     picture_free(&picture);
+}
+
+/* The picture has just this trouble; NULL: none. */
+static void assert_only(const char *text)
+{
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_str_eq(picture->reason, text == NULL ? "" : text);
+    ck_assert_uint_eq(picture->trouble_count, text == NULL ? 0 : 1);
+    picture_free(&picture);
+}
+
+TEST_LOOP(test_hash_slots_have_one_owner_each_unless_they_move, 0, 6)
+{
+    static const struct {
+        uint64_t first, second, moving;
+        const char *trouble;
+    } cases[] = {
+        {2048, 2048, 0, NULL},
+        {2048, 1024, 0, "no partition owns 1024 of the 4096 hash slots"},
+        {4096, 2048, 0, "several partitions own 2048 of the 4096 hash slots"},
+        {2048, 1024, 1024, NULL}, /* given, and not yet owned */
+        {2048, 3072, 1024, NULL}, /* the source answered earlier than the target */
+        {2048, 1000, 1024, "no partition owns 24 of the 4096 hash slots"},
+    };
+    own_slots(cases[_i].first, cases[_i].second);
+    say(S12, "move.slots", cases[_i].moving);
+    assert_only(cases[_i].trouble);
+}
+
+TEST(test_hash_slots_are_not_counted_while_the_map_is_out_of_date)
+{
+    say(M0, "map.partitions", 3);
+    lose_slots();
+    assert_only(NULL);
+}
+
+TEST(test_too_old_replica_gets_no_other_advice_and_is_no_spare)
+{
+    run_too_old();
+    say(S02, "acceptor.admitted", 0);
+    assert_only("s0.2 runs an older version than its group needs, and takes no part");
+    canned_say(&canned, S02, "following", 4, 1, 120, 0); /* of commit d6bf024, on its first disk */
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(find(picture, TROUBLE_TOO_OLD)->replica, 2);
+    ck_assert_uint_eq(picture->groups[1].can_lose, 0);
+    picture_free(&picture);
+}
+
+TEST(test_silent_replica_is_not_called_old)
+{
+    run_too_old();
+    canned_silence(&canned, S02);
+    assert_only("s0.2 does not answer");
+}
+
+TEST(test_versions_that_differ_are_a_notice_everywhere)
+{
+    struct wire_writer out = {0};
+    for (int node = M0; node <= S12; node++)
+        wire_figure_text(&canned.answers[node].figures, "replica.version",
+                         node < S11 ? "0.10.0" : "0.9.0");
+    struct picture *picture = canned_picture(&canned);
+    ck_assert(picture->healthy);
+    render_text(picture, false, NULL, &out);
+    assert_has(&out, "\nNOTICES\ns1.1 runs an older version than m.0: 0.9.0\n  finish the upgrade: "
+                     "replace its program, and restart it\n  likewise 1 more");
+    render_json(picture, &out);
+    assert_has(&out, "{\"notice\":\"older_version\",\"group\":\"s1\",\"node\":\"s1.2\",");
+    render_metrics(picture, &out);
+    assert_has(&out, "\nmadkv_notice{group=\"s1\",node=\"s1.1\",notice=\"older_version\"} 1\n");
+    picture_free(&picture);
+    wire_writer_free(&out);
+}
+
+TEST_LOOP(test_lists_may_differ_while_a_new_one_is_copied, 0, 2)
+{
+    miss_list();
+    say(S12, "keys.list_changed_ms", COMPARE_LIST_SETTLES_MS - 1 + (uint64_t)_i);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert_uint_eq(picture->trouble_count, _i);
+    if (_i == 1)
+        ck_assert_uint_eq(find(picture, TROUBLE_OTHER_LIST)->group, WIRE_GROUP_MANAGERS);
+    picture_free(&picture);
+}
+
+/* The first figure of a name counts. */
+TEST(test_new_leaders_have_time_to_find_each_other)
+{
+    say(M0, "api.leading_ms", 500);
+    say(S12, "api.leading_ms", 500);
+    miss_managers();
+    miss_partition();
+    assert_only(NULL);
+}
+
+TEST(test_key_is_locked_for_long_though_log_time_stands_still)
+{
+    say(S12, "deals.oldest_ms", 0);
+    keep_key();
+    assert_only(NULL);
+    say(S12, "applier.idle_ms", WIRE_DEAL_STUCK_MS);
+    assert_only("s1: 1 key waits for s0 ('bob')");
 }

@@ -2,33 +2,33 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "client/redis/gather.h"
-#include "client/redis/kinds.h"
+#include "client/redis/commands/gather.h"
+#include "client/redis/commands/command.h"
 #include "tests/unit/support/test.h"
-#include "wire/hash.h"
+#include "wire/base/hash.h"
 
 enum { READS = 200, PARTITIONS = 2 };
 
 static struct gather *gather;
 static struct wire_writer room;
-static struct work_place place;
-static struct work *works[READS]; /* GET 0, GET 1 and so on */
-static size_t looks, gets;        /* calls that were made */
-static size_t largest;            /* keys of one of them */
-static size_t ends;               /* of reads */
+static struct execution_place place;
+static struct execution *executions[READS]; /* GET 0, GET 1 and so on */
+static size_t looks, gets;                  /* calls that were made */
+static size_t largest;                      /* keys of one of them */
+static size_t ends;                         /* of reads */
 
 static void setup(void)
 {
     gather = gather_new();
     room = (struct wire_writer){0};
-    place = (struct work_place){.partitions = 1, .now = WIRE_SECOND, .room = &room};
+    place = (struct execution_place){.partitions = 1, .now = WIRE_SECOND, .room = &room};
     looks = gets = largest = ends = 0;
 }
 
 static void teardown(void)
 {
     for (size_t i = 0; i < READS; i++)
-        work_free(&works[i]);
+        execution_free(&executions[i]);
     wire_writer_free(&room);
     gather_free(&gather);
 }
@@ -42,11 +42,12 @@ static void begin_between(size_t from, size_t to)
         char text[32];
         struct span in = span_of(text, (size_t)snprintf(text, sizeof text, "GET %zu\n", i));
         ck_assert_int_eq(resp_read(&reader, &in), RESP_COMMAND);
-        work_free(&works[i]);
-        works[i] = work_new(statement_new(kind_find(span_text("get")), &reader), false, 0);
+        execution_free(&executions[i]);
+        executions[i] =
+            execution_new(statement_new(command_find(span_text("get")), &reader), false, 0);
         resp_reader_free(&reader);
-        ck_assert(!work_step(works[i], &place, &none));
-        ck_assert(work_next_call(works[i], &place, &call));
+        ck_assert(!execution_step(executions[i], &place, &none));
+        ck_assert(execution_next_call(executions[i], &place, &call));
         gather_add(gather, &place, &call);
     }
 }
@@ -61,7 +62,7 @@ static void take(void *argument, struct client_done *done)
     (void)argument;
     if (gather_take(gather, &place, done, take, NULL))
         return;
-    work_take(done);
+    execution_take(done);
     ends++;
 }
 
@@ -123,8 +124,8 @@ static void end_well(void)
 static void expect(size_t read, const char *answer)
 {
     struct wire_writer said = {0};
-    ck_assert(work_is_due(works[read]));
-    ck_assert(work_step(works[read], &place, &said));
+    ck_assert(execution_is_due(executions[read]));
+    ck_assert(execution_step(executions[read], &place, &said));
     ck_assert_msg(span_equal(wire_writer_span(&said), span_text(answer)), "read %zu: %.*s", read,
                   (int)said.size, (const char *)said.data);
     wire_writer_free(&said);

@@ -1,4 +1,4 @@
-#include "client/redis/glob.h"
+#include "client/redis/base/glob.h"
 #include "tests/unit/support/test.h"
 
 static const struct {

@@ -1,8 +1,8 @@
 /* Subscriptions and the table of cached keys. That their messages are those of Redis,
- * tests/cluster/redis_notify_tests.py checks. */
+ * tests/cluster/madkv_redis/redis_notify_tests.py checks. */
 #include <stdio.h>
 
-#include "client/redis/session.h"
+#include "client/redis/commands/session.h"
 #include "tests/unit/support/test.h"
 
 #define IN_7 "\377\377db07:"
@@ -60,11 +60,11 @@ static void say(struct session *session, const char *lines)
     struct span in = span_text(lines);
     while (resp_read(&reader, &in) == RESP_COMMAND) {
         wire_writer_clear(&said);
-        struct work *work = session_take(session, kind_find(resp_word(&reader, 0)), &reader,
-                                         &(struct resp_answer){.out = &said});
+        struct execution *execution = session_take(session, command_find(resp_word(&reader, 0)),
+                                                   &reader, &(struct resp_answer){.out = &said});
         if (session->is_cached)
-            tracking_note(&tracking, session, work);
-        work_free(&work);
+            tracking_note(&tracking, session, execution);
+        execution_free(&execution);
     }
     resp_reader_free(&reader);
 }
@@ -167,7 +167,7 @@ TEST(test_roster_finds_each_of_many_seats)
     for (int i = 0; i < COUNT; i++) {
         snprintf(name, sizeof name, "%d", i);
         ck_assert_uint_eq(roster_find(&tracking.keys, span_text(name))->count, 1);
-        ck_assert_ptr_nonnull(roster_find_seat(&two.tracker.keys, span_text(name)));
+        ck_assert_ptr_nonnull(roster_find_subscription(&two.tracker.keys, span_text(name)));
     }
     ck_assert_uint_eq(one.tracker.keys.bytes, 0);
 }

@@ -1,6 +1,6 @@
 #include <stdlib.h>
 
-#include "client/redis/resp.h"
+#include "client/redis/base/resp.h"
 #include "tests/unit/support/test.h"
 
 /* Reads all commands of a text that arrives in pieces, and writes their words with | behind each

@@ -1,20 +1,27 @@
-/* Every order of events of a few deals, over the calls that partitions apply (server/kv_deal.h).
+/* Every order of events of a few deals, over the calls that partitions apply (server/machine/kv_deal.h).
  *
  * A partition is one state here, as its replicas agree, with one key. A call moves 1 from the key
  * of one partition to that of another, and is made at its home up to twice, as a client that gets
  * no answer asks again. Leaders of homes die at any time. What was sent is applied at any later
- * time; END as often as you like. Others write to a key, or read all keys twice.
+ * time; END as often as you like. Others write to a key, or read all keys twice. In some scenes a
+ * coordinator aborts a waiting transaction and withdraws its TRYs from the lock queue, or its calls
+ * time out, and it ends its reign without any END.
  *
  * In each state: no call is decided twice, and none by guards that hold no more. Where nothing more
  * can happen: no key is kept, nothing is open, and each key has the sum of what was decided. A
- * reader that finds the same twice never misses what was moved. */
+ * reader that finds the same twice never misses what was moved.
+ *
+ * In some scenes the home owns no key and retires (wire/kv/lifecycle.h). The others log their fences
+ * at any time. Once all have reported, the home may run on, or give way to a new incarnation. From
+ * then on no partition ever keeps a key for it. */
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "server/kv_deal.h"
-#include "wire/hash.h"
+#include "server/machine/kv_deal.h"
+#include "server/machine/kv_turn.h"
+#include "wire/base/hash.h"
 
-enum { PARTS = 3, CALLS = 2, TRIES = 2, DEALS = CALLS * TRIES, BLOB = 80, ABSENT = 99, READS = 4 };
+enum { PARTS = 3, CALLS = 2, TRIES = 2, DEALS = CALLS * TRIES, BLOB = 112, ABSENT = 99, READS = 4 };
 enum { STATES_MAX = 1 << 20, PLACES = 1 << 21 };
 
 enum phase { NEW, ASKS, DECIDES, OVER };
@@ -28,15 +35,32 @@ static const struct scene {
     uint8_t reigns;        /* of each home */
     uint8_t patient;       /* bits: calls that wait in line */
     bool writes, reads;    /* others do */
+    bool aborts;           /* coordinators give up, and partitions keep a lock queue */
+    bool retires;          /* the home of the first call does */
 } scenes[] = {
-    {"one call, tried twice, and a death", {0}, {3}, {0}, 2, 2, 0, false, false},
-    {"a guard that others break", {0}, {3}, {2}, 2, 2, 0, true, false},
-    {"a guard of the home that others break", {1}, {3}, {2}, 2, 2, 0, true, false},
-    {"over three partitions, with a guard", {0}, {7}, {4}, 2, 2, 0, true, false},
-    {"two calls from both sides, tried twice", {0, 1}, {3, 3}, {0}, 2, 2, 0, false, false},
-    {"two patient calls", {0, 1}, {3, 3}, {0}, 1, 2, 3, true, false},
-    {"a patient call and another one", {0, 1}, {3, 3}, {0, 1}, 2, 1, 1, true, false},
-    {"a reader of two calls", {0, 2}, {3, 7}, {0}, 1, 2, 0, false, true},
+    {"one call, tried twice, and a death", {0}, {3}, {0}, 2, 2, 0, false, false, false, false},
+    {"a guard that others break", {0}, {3}, {2}, 2, 2, 0, true, false, false, false},
+    {"a guard of the home that others break", {1}, {3}, {2}, 2, 2, 0, true, false, false, false},
+    {"over three partitions, with a guard", {0}, {7}, {4}, 2, 2, 0, true, false, false, false},
+    {"two calls from both sides, tried twice",
+     {0, 1},
+     {3, 3},
+     {0},
+     2,
+     2,
+     0,
+     false,
+     false,
+     false,
+     false},
+    {"two patient calls", {0, 1}, {3, 3}, {0}, 1, 2, 3, true, false, false, false},
+    {"a patient call and another one", {0, 1}, {3, 3}, {0, 1}, 2, 1, 1, true, false, false, false},
+    {"a reader of two calls", {0, 2}, {3, 7}, {0}, 1, 2, 0, false, true, false, false},
+    {"one call that times out", {0}, {7}, {0}, 2, 3, 0, false, false, true, false},
+    {"two patient calls that give up", {0, 1}, {3, 3}, {0}, 1, 2, 3, false, false, true, false},
+    {"a home that retires", {2}, {3}, {0}, 2, 2, 0, false, false, false, true},
+    {"a patient call of a home that retires", {2}, {3}, {2}, 2, 2, 1, true, false, true, true},
+    {"a home that retires beside another", {2, 0}, {3, 3}, {0}, 1, 2, 0, false, false, false, true},
 };
 static const struct scene *scene;
 
@@ -59,6 +83,8 @@ struct state {
     uint8_t result[CALLS];      /* what the session table remembers: 1 + outcome */
     struct deal deals[DEALS];   /* TRIES for each call */
     bool written;               /* the write of others was applied */
+    uint8_t reported;           /* bits: partitions whose fence the managers know of */
+    bool is_replaced;           /* the retired home has a new incarnation, which conducts nothing */
     uint8_t step;               /* of the reader */
     int8_t seen[2];             /* by it */
 };
@@ -132,10 +158,18 @@ static void leave(struct state *s, int p)
         memcpy(s->known[p], inner.data, inner.size);
 }
 
+static bool is_new_incarnation(int p)
+{
+    return now.is_replaced && p == scene->home[0];
+}
+
 static struct kv_dealing dealing(int p)
 {
-    return (struct kv_dealing){
-        .store = &store, .room = &room, .part = &part, .partition = (uint32_t)p};
+    return (struct kv_dealing){.store = &store,
+                               .room = &room,
+                               .part = &part,
+                               .partition = (uint32_t)p,
+                               .incarnation = is_new_incarnation(p)};
 }
 
 static int amount(int p)
@@ -197,7 +231,14 @@ static void conduct(const struct state *s, int t)
             add(&next);
             deal->asked = s->deals[t].asked;
         }
-        if (!patient || deal->said[WIRE_TRIED_NO] != 0 || !leads) { /* it may give up at any time */
+        if (scene->aborts && leads && s->reigns[scene->home[call]] < scene->reigns) {
+            struct state timed_out = *s;
+            timed_out.deals[t].phase = OVER;
+            timed_out.leader[scene->home[call]] = 0;
+            add(&timed_out);
+        }
+        bool is_refused = (deal->said[WIRE_TRIED_NO] | deal->said[WIRE_TRIED_BUSY]) != 0;
+        if (!patient || scene->aborts || is_refused || !leads) { /* it may give up at any time */
             deal->phase = OVER;
             deal->sends_no = true;
             add(&next);
@@ -210,7 +251,16 @@ static void conduct(const struct state *s, int t)
 
 /* --- what is applied -------------------------------------------------------------------------- */
 
-static void apply_try(const struct state *s, int t, int p)
+static void withdraw(const struct wire_kv_call *try)
+{
+    struct wire_writer bytes = {0};
+    wire_withdrawal_encode(&(struct wire_withdrawal){1, {kv_turn_id(try)}}, &bytes);
+    kv_turn_withdraw(&store, wire_writer_span(&bytes), &answer);
+    wire_writer_free(&bytes);
+}
+
+/* withdraws: its WITHDRAW is applied instead. */
+static void apply_try(const struct state *s, int t, int p, bool withdraws)
 {
     struct state next = *s;
     enum wire_tried said;
@@ -226,10 +276,21 @@ static void apply_try(const struct state *s, int t, int p)
     try.patient = (scene->patient >> (t / TRIES) & 1) != 0;
     wire_try_encode(&try, &body);
     struct kv_dealing on = dealing(p);
-    if (kv_deal_try(&on, wire_writer_span(&body), &answer) != WIRE_STATUS_OK)
-        return; /* it waits */
-    wire_tried_open(wire_writer_span(&answer), &said, &outcome, &which);
-    next.deals[t].said[said] |= (uint8_t)(1 << p);
+    const struct wire_kv_call call = {.op = WIRE_KV_TRY, .value = wire_writer_span(&body)};
+    bool was_withdrawn = kv_turn_is_withdrawn(&store, &call);
+    enum wire_status status = SMR_NOT_NOW;
+    if (withdraws)
+        withdraw(&call);
+    else
+        status = kv_deal_try(&on, call.value, &answer);
+    if (scene->aborts && !withdraws)
+        kv_turn_note(&store, &call, &part, status);
+    if (status == WIRE_STATUS_OK) {
+        wire_tried_open(wire_writer_span(&answer), &said, &outcome, &which);
+        next.deals[t].said[said] |= (uint8_t)(1 << p);
+    }
+    if (was_withdrawn && !withdraws && (next.deals[t].said[WIRE_TRIED_BUSY] >> p & 1) == 0)
+        fail("a withdrawn TRY goes on waiting, or locks its key");
     leave(&next, p);
     add(&next);
 }
@@ -241,7 +302,7 @@ static void write_decision(const struct state *s, int t)
     uint8_t guards[PARTS], effects[PARTS];
     const struct deal *deal = &s->deals[t];
     int call = t / TRIES, home = scene->home[call];
-    bool own = (asked_of(call) >> home & 1) == 0;
+    bool own = ((scene->parts[call] & ~asked_of(call)) >> home & 1) != 0;
     size_t guard_count = 0, effect_count = 0;
     struct wire_writer items = {0};
     struct wire_decide decide = {.reign = deal->reign, .number = (uint64_t)t};
@@ -318,15 +379,15 @@ static void apply_end(const struct state *s, int t, int p, bool yes)
     add(&next);
 }
 
-static enum wire_fate fate_of(const struct state *s, int t)
+static enum wire_decision fate_of(const struct state *s, int t)
 {
-    enum wire_fate fate = WIRE_FATE_UNDECIDED;
+    enum wire_decision fate = WIRE_DECISION_UNDECIDED;
     int home = scene->home[t / TRIES];
     enter(s, home);
     wire_how_encode(s->deals[t].reign, (uint64_t)t, &body);
     struct kv_dealing on = dealing(home);
     kv_deal_how(&on, wire_writer_span(&body), &answer);
-    wire_fate_decode(wire_writer_span(&answer), &fate);
+    wire_decision_decode(wire_writer_span(&answer), &fate);
     return fate;
 }
 
@@ -339,18 +400,18 @@ static void end_parts(const struct state *s, int t)
     uint8_t yes = deal->said[WIRE_TRIED_YES];
     if (deal->phase == NEW)
         return;
-    enum wire_fate fate = fate_of(s, t);
+    enum wire_decision fate = fate_of(s, t);
     for (int p = 0; p < PARTS; p++) {
         if ((yes >> p & 1) == 0)
             continue;
         if (deal->sends_no)
             apply_end(s, t, p, false);
-        if (fate != WIRE_FATE_UNDECIDED && (deal->ended >> p & 1) == 0)
-            apply_end(s, t, p, fate == WIRE_FATE_YES);
+        if (fate != WIRE_DECISION_UNDECIDED && (deal->ended >> p & 1) == 0)
+            apply_end(s, t, p, fate == WIRE_DECISION_YES);
         if (deal->decided && (deal->ended >> p & 1) != 0)
             apply_end(s, t, p, true); /* late once more */
     }
-    if (fate == WIRE_FATE_YES && (deal->ended & yes) == yes && s->leader[home] != 0) {
+    if (fate == WIRE_DECISION_YES && (deal->ended & yes) == yes && s->leader[home] != 0) {
         struct state next = *s;
         struct wire_deal name = name_of(s, t);
         enter(s, home);
@@ -367,6 +428,8 @@ static void end_parts(const struct state *s, int t)
 static void lead(const struct state *s, int p)
 {
     struct state next = *s;
+    if (is_new_incarnation(p))
+        return;
     if (s->leader[p] != 0 && s->reigns[p] < scene->reigns) {
         next.leader[p] = 0;
         add(&next);
@@ -412,6 +475,48 @@ static void read_twice(const struct state *s)
     add(&next);
 }
 
+static void fence(const struct state *s, int p)
+{
+    struct state next = *s;
+    struct wire_fences fences = {0};
+    fences.below[scene->home[0]] = 1;
+    enter(s, p);
+    wire_fences_write(&fences, &body);
+    struct kv_dealing on = dealing(p);
+    kv_deal_fence(&on, wire_writer_span(&body), &answer);
+    wire_fences_decode(wire_writer_span(&answer), &fences);
+    next.reported |= (uint8_t)((fences.below[scene->home[0]] != 0) << p);
+    leave(&next, p);
+    add(&next);
+}
+
+static void check_no_locks_of(const struct state *s, int home)
+{
+    const struct kv_prepared *kept;
+    for (int p = 0; p < PARTS; p++) {
+        enter(s, p);
+        TAILQ_FOREACH(kept, &store.deals.kept, link)
+        if (kept->deal.home == (uint32_t)home)
+            fail("a key is kept for a home that is absent");
+    }
+}
+
+static void retire(const struct state *s)
+{
+    struct state next = *s;
+    int home = scene->home[0];
+    for (int p = 0; p < PARTS; p++)
+        if (p != home && (s->reported >> p & 1) == 0)
+            fence(s, p);
+    if ((s->reported | 1 << home) != (1 << PARTS) - 1)
+        return;
+    check_no_locks_of(s, home);
+    next.is_replaced = true;
+    next.leader[home] = next.size[home] = 0;
+    memset(next.known[home], 0, BLOB);
+    add(&next);
+}
+
 /* --- the search ------------------------------------------------------------------------------- */
 
 static void check_end(const struct state *s)
@@ -425,6 +530,8 @@ static void check_end(const struct state *s)
         enter(s, p);
         if (store.deals.kept_count > 0)
             fail("a key stays kept");
+        if (store.deals.lock_queue.count > 0)
+            fail("a TRY stays in the lock queue");
         if (store.deals.open_count > 0)
             fail("a deal stays open");
         if ((s->value[p] == ABSENT ? 0 : s->value[p]) != sum)
@@ -451,8 +558,11 @@ static void go_on(const struct state *s)
         conduct(s, t);
         apply_decision(s, t);
         end_parts(s, t);
-        for (int p = 0; p < PARTS; p++)
-            apply_try(s, t, p);
+        for (int p = 0; p < PARTS; p++) {
+            apply_try(s, t, p, false);
+            if (scene->aborts && s->deals[t].phase == OVER)
+                apply_try(s, t, p, true);
+        }
     }
     for (int c = 0; c < CALLS; c++)
         if (scene->parts[c] != 0)
@@ -461,6 +571,8 @@ static void go_on(const struct state *s)
         write_once(s);
     if (scene->reads)
         read_twice(s);
+    if (scene->retires)
+        retire(s);
 }
 
 static void search(void)

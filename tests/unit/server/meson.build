@@ -1,14 +1,24 @@
-unit_server = executable('unit-server', files(
-  'test_conductor.c', 'test_courier.c', 'test_kv_check.c', 'test_kv_checkpoint.c', 'test_kv_deals.c', 'test_kv_expiry.c', 'test_kv_fill.c', 'test_kv_frees.c', 'test_kv_machine.c', 'test_kv_move.c', 'test_kv_room.c', 'test_kv_store.c',
-  'test_kv_threads.c', 'test_kv_tree.c', 'test_kv_watch.c', 'test_mover.c', 'two_machines.c',
-), dependencies: [support_dep, server_dep, client_core_dep, actors_dep, threads_dep,
-                   check_dep])
+unit_server_pure = only_threads ? [] : files(
+  'test_conductor.c', 'test_courier.c', 'test_kv_check.c', 'test_kv_checkpoint.c', 'test_kv_deals.c', 'test_kv_expiry.c', 'test_kv_fill.c', 'test_kv_frees.c', 'test_kv_machine.c', 'test_kv_move.c', 'test_kv_operations.c', 'test_kv_room.c', 'test_kv_store.c',
+  'test_kv_tree.c', 'test_kv_watch.c', 'test_mover.c', 'test_probe.c', 'test_topology.c', 'two_machines.c',
+)
+unit_server = executable('unit-server', unit_server_pure, 'test_kv_threads.c',
+                         dependencies: [support_dep, server_dep, client_core_dep, actors_dep, threads_dep, check_dep])
 test('unit-server', unit_server, timeout: 120, suite: 'threads')
+if only_threads
+  subdir_done()
+endif
 
 # Every order of events of a few deals: an exhaustive search over what partitions apply.
 deal_model = executable('deal-model', 'deal_model.c', dependencies: [server_dep])
-test('deal-model', deal_model, timeout: 120)
+if is_plain_release
+  test('deal-model', deal_model, timeout: 120, suite: 'slow')
+endif
 
 # Likewise of one move of hash slots, on a model.
 move_model = executable('move-model', 'move_model.c', dependencies: [wire_dep])
 test('move-model', move_model, timeout: 300)
+
+# Likewise of a key with a TTL that moves while the two log times go on independently.
+expiry_model = executable('expiry-model', 'expiry_model.c', dependencies: [wire_dep])
+test('expiry-model', expiry_model, timeout: 120)

@@ -1,4 +1,4 @@
-/* Every order of events in one move of hash slots (server/kv_move.h), on a model.
+/* Every order of events in one move of hash slots (server/machine/kv_move.h), on a model.
  *
  * Each partition is one state machine here, since its replicas agree. There is one moving key. A
  * client adds to it once, and repeats its call under two numbers at the source and one at the
@@ -11,8 +11,8 @@
  * for each of the mistakes below: otherwise it would prove nothing. */
 #include <stdio.h>
 #include <stdlib.h>
-#include "wire/buf.h"
-#include "wire/hash.h"
+#include "wire/base/buf.h"
+#include "wire/base/hash.h"
 
 enum { ROUNDS = 2, COPIES = 3, NUMBERS = 2, MOVERS = 2, STATES_MAX = 1 << 21 };
 

@@ -1,13 +1,15 @@
 /* The conductor of partition 0 of two: what it asks whom, in what order, and what it makes of late,
  * odd and missing answers. */
-#include "server/conductor.h"
+#include "server/coordinator/conductor.h"
 
 #include <stdio.h>
+#include "server/machine/kv_turn.h"
 #include "tests/unit/support/test.h"
-#include "wire/deal.h"
-#include "wire/hash.h"
-#include "wire/kv.h"
-#include "wire/map.h"
+#include "wire/kv/deal.h"
+#include "wire/base/hash.h"
+#include "wire/kv/kv.h"
+#include "wire/cluster/map.h"
+#include "wire/kv/move.h"
 
 enum { PARTITIONS = 2, CALL = 7, REIGN = 77 };
 
@@ -15,6 +17,8 @@ static struct smr_role conductor;
 static struct smr_out out;
 static size_t next; /* effect that no test has looked at */
 static wire_time now;
+static struct wire_errand errand; /* that the managers have for the mover */
+static int polls;                 /* how often the mover has asked for it */
 
 /* --- the world
  * ------------------------------------------------------------------------------------ */
@@ -58,7 +62,12 @@ static void give_map(const struct wire_message *request)
     struct wire_map map = {
         .cluster = 7, .server_rf = 1, .server_count = PARTITIONS, .servers = servers};
     struct wire_writer answer = {0};
-    wire_map_answer_encode(WIRE_MAP_OK, &map, &answer);
+    bool is_poll = wire_shape_op_of(buf_span(request->payload)) == WIRE_SHAPE_ERRAND;
+    polls += is_poll;
+    if (is_poll)
+        wire_errand_answer_encode(&(struct wire_shape_answer){0}, &errand, &answer);
+    else
+        wire_map_answer_encode(WIRE_MAP_OK, &map, &answer);
     reply(request, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
     wire_writer_free(&answer);
 }
@@ -73,6 +82,8 @@ static const struct wire_message *said(void)
         bool is_known = kept.type == WIRE_MESSAGE_REQUEST && kept.payload->size > 0 &&
                         kept.sender.group != WIRE_GROUP_MANAGERS &&
                         wire_kv_op_of(buf_span(kept.payload)) == WIRE_KV_DEALS;
+        if (kept.type == WIRE_MESSAGE_STATUS_ASK)
+            continue;
         if (kept.type == WIRE_MESSAGE_REQUEST && kept.sender.group == WIRE_GROUP_MANAGERS)
             give_map(&kept);
         else if (kept.type == WIRE_MESSAGE_REQUEST && kept.request.kind == WIRE_CALL_OPEN)
@@ -121,6 +132,7 @@ static void begin(void)
                                 .timing = smr_timing_default()};
     now = WIRE_SECOND;
     next = 0;
+    errand = (struct wire_errand){0};
     conductor = conductor_new(&config, managers, 1);
     lead(true);
 }
@@ -145,8 +157,9 @@ static struct span key_of(uint32_t partition)
 }
 
 /* A CHECK that adds to a key of each partition, or a LOOK at both. */
-static void conduct(uint64_t tag, bool reads)
+static void conduct_as(struct wire_conduct_body how)
 {
+    bool reads = how.reads;
     struct wire_check check = {.effect_count = PARTITIONS};
     struct wire_writer body = {0}, call = {0};
     for (uint32_t i = 0; i < PARTITIONS; i++)
@@ -157,12 +170,16 @@ static void conduct(uint64_t tag, bool reads)
                                                .value = wire_writer_span(&body)},
                         &call);
     struct wire_message m = {.type = WIRE_MESSAGE_CONDUCT, .sender.role = WIRE_ROLE_API};
-    m.conduct.tag = tag;
-    m.conduct.reads = reads;
+    m.conduct = how;
     m.payload = wire_writer_take(&call);
     receive(&m);
     wire_writer_free(&body);
     wire_writer_free(&call);
+}
+
+static void conduct(uint64_t tag, bool reads)
+{
+    conduct_as((struct wire_conduct_body){.tag = tag, .reads = reads});
 }
 
 static void ordered(uint64_t tag, const struct wire_ordered_body *result, struct span answer)
@@ -362,6 +379,18 @@ static void answer_looks(uint64_t version)
     }
 }
 
+/* The last reads find the client core full, so they have no RPC whose reply would free them. */
+TEST(test_read_that_ends_before_its_first_rpc_is_freed)
+{
+    enum { READS = CLIENT_CALLS_MAX / PARTITIONS };
+    begin();
+    for (uint64_t tag = 1; tag <= READS; tag++)
+        conduct(tag, true);
+    ordered(READS, &(struct wire_ordered_body){.status = WIRE_STATUS_NOT_LEADER}, span_of(NULL, 0));
+    pass(5 * WIRE_SECOND);
+    ck_assert_uint_eq(conductor_open(conductor), 0);
+}
+
 TEST(test_read_looks_until_nothing_has_changed)
 {
     begin();
@@ -378,4 +407,241 @@ TEST(test_read_looks_until_nothing_has_changed)
     ck_assert(wire_checked_next(&items, &item) && item.version == 1);
     ck_assert(wire_checked_next(&items, &item) && item.version == 2);
     ck_assert_uint_eq(conductor_open(conductor), 0);
+}
+
+/* --- every wait ends -------------------------------------------------------------------------- */
+
+enum { QUEUE_MAX = 128 };
+
+/* Partitions whose keys stay locked, and what they and the API were sent. */
+struct locked {
+    bool is_silent;                       /* the second partition answers nothing */
+    struct wire_message queue[QUEUE_MAX]; /* patient TRYs that wait */
+    size_t queue_count;                   /* how many */
+    int calls[WIRE_KV_OPS];               /* sends, by op */
+    int begins;                           /* of reigns */
+    int busy;                             /* answers to clients ... */
+    uint64_t busy_tag;                    /* ... and the call of the last one */
+};
+
+static struct wire_kv_call call_of(const struct wire_message *request)
+{
+    struct wire_kv_call call;
+    ck_assert_int_eq(wire_kv_call_decode(buf_span(request->payload), &call), WIRE_OK);
+    return call;
+}
+
+static void take_try(struct locked *self, const struct wire_message *m)
+{
+    static struct wire_check part;
+    struct wire_try try;
+    ck_assert_int_eq(wire_try_decode(call_of(m).value, &try, &part), WIRE_OK);
+    if (!try.patient) {
+        say_tried(m, WIRE_TRIED_BUSY);
+        return;
+    }
+    size_t at = 0;
+    while (at < self->queue_count && self->queue[at].request.number != m->request.number)
+        at++;
+    ck_assert_uint_lt(at, QUEUE_MAX);
+    self->queue[at] = *m;
+    self->queue_count += at == self->queue_count;
+}
+
+static void take_withdrawal(struct locked *self, const struct wire_message *m)
+{
+    struct wire_withdrawal withdrawal;
+    ck_assert_int_eq(wire_withdrawal_decode(call_of(m).value, &withdrawal), WIRE_OK);
+    reply(m, WIRE_STATUS_OK, 0, span_text("?"));
+    for (size_t at = self->queue_count; at-- > 0;) {
+        const struct wire_message try = self->queue[at];
+        const struct wire_kv_call call = call_of(&try);
+        for (size_t i = 0; i < withdrawal.count; i++) {
+            if (withdrawal.ids[i] != kv_turn_id(&call))
+                continue;
+            self->queue[at] = self->queue[--self->queue_count];
+            say_tried(&try, WIRE_TRIED_BUSY);
+        }
+    }
+}
+
+/* A LOOK finds no key, so the read becomes a transaction. The second partition offers a move. */
+static void answer_read(const struct wire_message *m, enum wire_kv_op op)
+{
+    struct wire_writer answer = {0};
+    const struct wire_share share = {.id = errand.migration.id,
+                                     .phase = m->sender.group == 1 ? WIRE_PHASE_OFFERS
+                                                                   : WIRE_PHASE_TAKES};
+    if (op == WIRE_KV_PAGE) {
+        wire_page_answer_encode(&share, &(struct wire_page){0}, &answer);
+    } else if (op == WIRE_KV_SHARE) {
+        wire_share_write(&share, &answer);
+    } else {
+        wire_checked_begin(&answer, WIRE_CHECK_HELD, 0, 1);
+        wire_checked_add(&answer, &(struct wire_item){0});
+    }
+    reply(m, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
+    wire_writer_free(&answer);
+}
+
+static void take(struct locked *self, const struct wire_message *m)
+{
+    if (m->type == WIRE_MESSAGE_CONDUCTED && m->conducted.tag == 0) {
+        give_reign(REIGN + (uint64_t)++self->begins);
+        return;
+    }
+    if (m->type == WIRE_MESSAGE_CONDUCTED) {
+        ck_assert(!m->conducted.order && m->conducted.status == WIRE_STATUS_BUSY);
+        self->busy++;
+        self->busy_tag = m->conducted.tag;
+        return;
+    }
+    enum wire_kv_op op = wire_kv_op_of(buf_span(m->payload));
+    self->calls[op]++;
+    if (self->is_silent && m->sender.group == 1)
+        return;
+    if (op == WIRE_KV_TRY)
+        take_try(self, m);
+    else if (op == WIRE_KV_WITHDRAW)
+        take_withdrawal(self, m);
+    else if (wire_kv_is_read(op))
+        answer_read(m, op);
+}
+
+static void live(struct locked *self, wire_time time)
+{
+    for (wire_time until = now + time; now < until;) {
+        for (const struct wire_message *m = said(); m != NULL; m = said()) {
+            const struct wire_message copy = *m;
+            take(self, &copy);
+        }
+        wire_time step_end = now + 10 * WIRE_MS;
+        pass(step_end - now);
+        now = now > step_end ? now : step_end;
+    }
+}
+
+/* As a client without an answer does. The API takes a repeated read for another call. */
+static void repeat_for(struct locked *self, bool reads, int seconds)
+{
+    for (int i = 1; i <= seconds; i++) {
+        live(self, CLIENT_TRY_TIMEOUT);
+        conduct_as((struct wire_conduct_body){
+            .tag = reads ? CALL + (uint64_t)i : CALL, .reads = reads, .again = !reads});
+    }
+}
+
+/* Else each would lock its keys in turn, and a client that is still there would wait for them all. */
+TEST_LOOP(test_transaction_leaves_the_lock_queue_when_its_client_is_gone, 0, 2)
+{
+    struct locked locked = {0};
+    bool reads = _i == 1;
+    begin();
+    conduct(CALL, reads);
+    live(&locked, WIRE_SECOND);
+    uint64_t first = locked.queue[0].request.number;
+    repeat_for(&locked, reads, 12);
+    ck_assert(locked.queue_count >= 1 && locked.queue_count <= (reads ? 5 : 1));
+    ck_assert_uint_eq(locked.queue[0].request.number, first);
+    live(&locked, 4 * WIRE_SECOND);
+    ck_assert_int_eq(locked.busy, reads ? 13 : 1);
+    ck_assert(locked.queue_count == 0 && conductor_open(conductor) == 0);
+    ck_assert_int_eq(locked.begins, 1); /* so no other transaction was disturbed */
+}
+
+TEST(test_read_of_another_client_keeps_no_transaction_in_the_lock_queue)
+{
+    struct locked locked = {0};
+    begin();
+    conduct(CALL, true);
+    live(&locked, 2 * WIRE_SECOND);
+    conduct_as((struct wire_conduct_body){.tag = CALL + 1, .reads = true, .connection = 1});
+    live(&locked, 2 * WIRE_SECOND);
+    ck_assert(locked.busy == 1 && locked.busy_tag == CALL);
+}
+
+TEST(test_wait_for_a_lock_ends_although_the_client_stays)
+{
+    struct locked locked = {0};
+    begin();
+    conduct(CALL, false);
+    repeat_for(&locked, false, 19);
+    ck_assert_int_eq(locked.busy, 0);
+    repeat_for(&locked, false, 2);
+    ck_assert(locked.busy == 1 && locked.queue_count == 0 && conductor_open(conductor) == 0);
+}
+
+/* The TRY or the END no may never have arrived. So the partition has to learn the fate by HOW. */
+TEST_LOOP(test_aborted_transaction_of_a_silent_partition_ends_with_its_reign, 0, 2)
+{
+    struct locked locked = {.is_silent = true};
+    if (_i == 0) {
+        begin_deal();
+    } else {
+        order_deal();
+        decided(WIRE_CHECK_NOT_HELD, false);
+    }
+    live(&locked, 9 * WIRE_SECOND);
+    ck_assert(locked.begins == 1 && conductor_open(conductor) == 0);
+    locked = (struct locked){.is_silent = true};
+    live(&locked, 5 * WIRE_SECOND);
+    ck_assert_int_eq(locked.calls[WIRE_KV_TRY] + locked.calls[WIRE_KV_END] + locked.begins, 0);
+}
+
+TEST(test_committed_transaction_is_ended_when_its_silent_partition_returns)
+{
+    struct locked locked = {.is_silent = true};
+    order_deal();
+    decided(WIRE_CHECK_HELD, false);
+    live(&locked, 5 * WIRE_SECOND);
+    locked.calls[WIRE_KV_END] = 0;
+    live(&locked, 30 * WIRE_SECOND);
+    ck_assert(locked.calls[WIRE_KV_END] == 0 && locked.begins == 0);
+    locked.is_silent = false;
+    live(&locked, WIRE_SECOND);
+    ck_assert_int_gt(locked.calls[WIRE_KV_END], 0);
+}
+
+TEST(test_no_transaction_begins_while_its_partition_is_silent)
+{
+    struct locked locked = {.is_silent = true};
+    begin_deal();
+    live(&locked, 5 * WIRE_SECOND);
+    locked = (struct locked){.is_silent = true};
+    conduct(CALL + 1, false);
+    live(&locked, WIRE_SECOND);
+    ck_assert(locked.calls[WIRE_KV_TRY] == 0 && locked.busy == 1);
+    locked.is_silent = false;
+    conduct(CALL + 2, false);
+    live(&locked, WIRE_SECOND);
+    ck_assert(locked.calls[WIRE_KV_TRY] > 0 && locked.busy == 1);
+}
+
+TEST(test_transactions_leave_the_mover_its_places)
+{
+    struct locked locked = {0};
+    begin();
+    live(&locked, 900 * WIRE_MS);
+    for (uint64_t i = 0; i < CLIENT_CALLS_MAX / PARTITIONS; i++)
+        conduct(CALL + i, true);
+    polls = 0;
+    pass(200 * WIRE_MS);
+    while (said() != NULL)
+        continue;
+    ck_assert_int_eq(polls, 1);
+}
+
+/* The waiting TRYs have all numbers of the session's window. */
+TEST(test_transactions_in_the_lock_queue_give_way_to_a_move)
+{
+    struct locked locked = {0};
+    begin();
+    for (uint64_t i = 0; i < WIRE_SESSION_WINDOW; i++)
+        conduct(CALL + i, false);
+    live(&locked, 500 * WIRE_MS);
+    ck_assert_uint_eq(locked.queue_count, WIRE_SESSION_WINDOW);
+    errand = (struct wire_errand){.migration = {.id = 1, .source = 1}, .is_wanted = true};
+    wire_slots_add(&errand.migration.slots, WIRE_HASH_SLOT_COUNT - 1);
+    live(&locked, 2500 * WIRE_MS);
+    ck_assert(locked.calls[WIRE_KV_COPY] > 0 && locked.busy == 0);
 }

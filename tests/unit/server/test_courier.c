@@ -1,8 +1,8 @@
 /* The courier: whom it asks, and what becomes of a question that nobody answers. */
-#include "server/courier.h"
+#include "server/coordinator/courier.h"
 
 #include "tests/unit/support/test.h"
-#include "wire/chain.h"
+#include "wire/cluster/chain.h"
 
 static struct smr_role courier;
 static struct smr_out out;

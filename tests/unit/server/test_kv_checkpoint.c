@@ -1,11 +1,11 @@
 /* The key-value machine through checkpoints: what one life saved, the next one has. */
 #include <stdio.h>
-#include "server/kv_machine.h"
-#include "smr/memory_base.h"
+#include "server/machine/kv_machine.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
-#include "wire/check.h"
-#include "wire/feature.h"
-#include "wire/kv.h"
+#include "wire/kv/check.h"
+#include "wire/log/feature.h"
+#include "wire/kv/kv.h"
 
 static struct smr_base base;
 static struct smr_machine machine;
@@ -77,10 +77,10 @@ TEST(test_kv_checkpoint_brings_back_the_state_it_froze)
     call(WIRE_KV_PUT, "b", "2", NULL);
     call(WIRE_KV_PUT, "c", "3", NULL);
     call(WIRE_KV_DELETE, "b", "", "");
-    ck_assert_uint_gt(machine.ops->unsaved_bytes(machine.self), 0);
+    ck_assert_uint_gt(smr_summarize(&machine).unsaved_bytes, 0);
     uint64_t digest = machine.ops->digest(machine.self);
     freeze();
-    ck_assert_uint_eq(machine.ops->unsaved_bytes(machine.self), 0);
+    ck_assert_uint_eq(smr_summarize(&machine).unsaved_bytes, 0);
     call(WIRE_KV_SWAP, "a", "later", "1");
     call(WIRE_KV_DELETE, "c", "", "");
     call(WIRE_KV_PUT, "d", "4", NULL);
@@ -247,6 +247,6 @@ TEST(test_kv_machine_without_a_base_has_nothing_to_save)
 {
     struct smr_machine plain = kv_machine_new(0, 1);
     ck_assert_ptr_null(plain.base);
-    ck_assert_uint_eq(plain.ops->unsaved_bytes(plain.self), 0);
+    ck_assert_uint_eq(smr_summarize(&plain).unsaved_bytes, 0);
     plain.ops->destroy(plain.self);
 }

@@ -1,14 +1,15 @@
 /* Deals on a partition: two replicas are told the same, and one of them starts again after each
  * step, so that all it knows of deals is in its checkpoints. */
 #include <stdio.h>
-#include "server/kv_deals.h"
-#include "server/kv_machine.h"
-#include "smr/memory_base.h"
+#include "server/store/kv_deals.h"
+#include "server/machine/kv_machine.h"
+#include "server/machine/kv_turn.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
-#include "wire/deal.h"
-#include "wire/feature.h"
-#include "wire/kv.h"
-#include "wire/watch.h"
+#include "wire/kv/deal.h"
+#include "wire/log/feature.h"
+#include "wire/kv/kv.h"
+#include "wire/kv/watch.h"
 
 static struct smr_base base;           /* of the second replica */
 static struct smr_machine replicas[2]; /* the first one never starts again */
@@ -167,13 +168,13 @@ static uint64_t begin(void)
     return reign;
 }
 
-static enum wire_fate fate(uint64_t reign, uint64_t number)
+static enum wire_decision fate(uint64_t reign, uint64_t number)
 {
-    enum wire_fate said;
+    enum wire_decision said;
     struct wire_writer body = {0};
     wire_how_encode(reign, number, &body);
     ck_assert_int_eq(call(WIRE_KV_HOW, "", wire_writer_span(&body)), WIRE_STATUS_OK);
-    ck_assert_int_eq(wire_fate_decode(wire_writer_span(&answer), &said), WIRE_OK);
+    ck_assert_int_eq(wire_decision_decode(wire_writer_span(&answer), &said), WIRE_OK);
     wire_writer_free(&body);
     return said;
 }
@@ -181,6 +182,76 @@ static enum wire_fate fate(uint64_t reign, uint64_t number)
 /* --- other partitions' deals ------------------------------------------------------------------ */
 
 TEST_CASE("kv_deals", "kv_deals", .setup = setup, .teardown = teardown);
+
+/* Fences the first `below` incarnations of that home. Returns what the answer says of it. */
+static wire_incarnation fence(uint32_t home, wire_incarnation below)
+{
+    struct wire_writer body = {0};
+    struct wire_fences fences = {0};
+    fences.below[home] = below;
+    wire_fences_write(&fences, &body);
+    ck_assert_int_eq(call(WIRE_KV_FENCE, "", wire_writer_span(&body)), WIRE_STATUS_OK);
+    ck_assert_int_eq(wire_fences_decode(wire_writer_span(&answer), &fences), WIRE_OK);
+    wire_writer_free(&body);
+    return fences.below[home];
+}
+
+TEST(test_fence_refuses_late_parts_and_is_reported_once_no_key_is_kept)
+{
+    struct wire_deal late = {.home = one.home, .reign = one.reign, .number = 2};
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    assert_tried(&one, WIRE_TRIED_YES);
+    ck_assert_uint_eq(fence(one.home, 1), 0);
+    effect(WIRE_EFFECT_PUT, "b", "1", 0);
+    assert_tried(&late, WIRE_TRIED_BUSY);
+    effect(WIRE_EFFECT_PUT, "a", "2", 0);
+    ck_assert_int_eq(try_for(&late, true), WIRE_STATUS_OK); /* it does not wait in line */
+    effect(WIRE_EFFECT_PUT, "c", "1", 0);
+    assert_tried(&other, WIRE_TRIED_YES);
+    late.number += wire_deal_first_number(1);
+    effect(WIRE_EFFECT_PUT, "b", "1", 0);
+    assert_tried(&late, WIRE_TRIED_YES);
+    assert_ended(&one, true, true);
+    assert_there("a", "1");
+    ck_assert_uint_eq(fence(one.home, 1), 1);
+}
+
+TEST(test_fence_never_falls_and_outlasts_restarts_alone)
+{
+    ck_assert_uint_eq(fence(one.home, 2), 2);
+    ck_assert_uint_eq(fence(one.home, 1), 2);
+    effect(WIRE_EFFECT_PUT, "a", "1", 0);
+    assert_tried(&one, WIRE_TRIED_BUSY);
+}
+
+TEST(test_fence_needs_its_feature)
+{
+    moment.features = WIRE_FEATURES_FORMAT_6;
+    ck_assert_int_eq(call(WIRE_KV_FENCE, "", span_text("\x91\x01")), WIRE_STATUS_MALFORMED);
+}
+
+TEST(test_incarnation_speaks_for_no_other_one)
+{
+    uint64_t reign = begin();
+    ck_assert_int_eq(fate(reign + 1, 5), WIRE_DECISION_NO);
+    ck_assert_int_eq(fate(reign + 1, wire_deal_first_number(1) + 5), WIRE_DECISION_UNDECIDED);
+    ck_assert_uint_eq(fence(0, 1), 0); /* the managers would take that for the later one's report */
+}
+
+TEST(test_partition_without_slots_does_not_confirm_an_end)
+{
+    struct wire_writer end = {0}, body = {0};
+    struct smr_machine empty =
+        kv_machine_found(NULL, &(struct kv_founding){.partition = 1, .partitions = 1});
+    wire_end_encode(&one, true, &end);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_END, .value = wire_writer_span(&end)},
+                        &body);
+    ck_assert_int_eq(empty.ops->apply(empty.self, &moment, wire_writer_span(&body), &answer),
+                     WIRE_STATUS_WRONG_GROUP);
+    empty.ops->destroy(empty.self);
+    wire_writer_free(&end);
+    wire_writer_free(&body);
+}
 
 TEST_LOOP(test_part_takes_effect_when_its_deal_ends_with_yes, 0, 2)
 {
@@ -250,9 +321,9 @@ TEST(test_calls_on_a_kept_key_wait)
     effect(WIRE_EFFECT_ADD, "b", "", 0);
     effect(WIRE_EFFECT_PUT, "a", "x", 0);
     ck_assert_int_eq(run_check(), SMR_NOT_NOW);
-    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    uint64_t turns = smr_summarize(&replicas[0]).turns;
     assert_ended(&one, true, true);
-    ck_assert_uint_gt(replicas[0].ops->turns(replicas[0].self), turns);
+    ck_assert_uint_gt(smr_summarize(&replicas[0]).turns, turns);
     assert_there("b", "new");
 }
 
@@ -318,6 +389,20 @@ TEST(test_no_more_parts_are_kept_than_may_be)
     assert_ended(&deal, false, true);
     guard(WIRE_GUARD_ABSENT, "a");
     assert_tried(&one, WIRE_TRIED_YES);
+}
+
+/* One small part stays all the time, so that the partition is never idle. */
+TEST(test_ended_parts_give_their_bytes_back)
+{
+    static char value[WIRE_VALUE_BYTES_MAX / 2];
+    memset(value, 'v', sizeof value - 1);
+    guard(WIRE_GUARD_ABSENT, "b");
+    assert_tried(&other, WIRE_TRIED_YES);
+    for (size_t bytes = 0; bytes <= (size_t)WIRE_DEALS_KEPT_BYTES_MAX; bytes += sizeof value) {
+        effect(WIRE_EFFECT_PUT, "a", value, 0);
+        assert_tried(&one, WIRE_TRIED_YES);
+        assert_ended(&one, false, true);
+    }
 }
 
 /* --- the line --------------------------------------------------------------------------------- */
@@ -391,9 +476,9 @@ TEST(test_waiting_commands_get_a_hot_key_in_the_order_in_which_they_came)
     ck_assert_int_eq(add_to(2, "a", true), WIRE_STATUS_OK);
     end(2);
     ck_assert_int_eq(add_to(3, "a", true), SMR_NOT_NOW);
-    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    uint64_t turns = smr_summarize(&replicas[0]).turns;
     ck_assert_int_eq(put("a", "10"), WIRE_STATUS_OK);
-    ck_assert(replicas[0].ops->turns(replicas[0].self) > turns && !waits(last));
+    ck_assert(smr_summarize(&replicas[0]).turns > turns && !waits(last));
     ck_assert_int_eq(add_to(5, "a", true), SMR_NOT_NOW);
     ck_assert_int_eq(add_to(3, "a", true), WIRE_STATUS_OK);
     end(3);
@@ -423,15 +508,15 @@ TEST_LOOP(test_place_in_line_lapses_unless_its_command_is_ordered_again, 0, 2)
     ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
     struct buf *second = wire_writer_take(&sent);
     ck_assert(waits(second));
-    moment.log_time_ms += KV_LINE_RENEW_MS;
-    uint64_t turns = replicas[0].ops->turns(replicas[0].self);
+    moment.log_time_ms += KV_LOCK_QUEUE_RENEW_MS;
+    uint64_t turns = smr_summarize(&replicas[0]).turns;
     put("c", "time passes");
-    ck_assert(replicas[0].ops->turns(replicas[0].self) > turns && !waits(second));
+    ck_assert(smr_summarize(&replicas[0]).turns > turns && !waits(second));
     if (renews)
         ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
     end(1);
-    ck_assert_int_eq(replicas[1].ops->urge(replicas[1].self), SMR_URGE_SOON);
-    moment.log_time_ms += KV_LINE_LAPSE_MS - KV_LINE_RENEW_MS;
+    ck_assert_int_eq(smr_summarize(&replicas[1]).urge, SMR_URGE_SOON);
+    moment.log_time_ms += KV_LOCK_QUEUE_LAPSE_MS - KV_LOCK_QUEUE_RENEW_MS;
     put("c", "time passes");
     ck_assert_int_eq(add_to(3, "a", false), renews ? WIRE_STATUS_BUSY : WIRE_STATUS_OK);
     buf_unref(&second);
@@ -445,6 +530,54 @@ TEST(test_command_whose_session_has_ended_leaves_the_line)
         replicas[i].ops->drop(replicas[i].self, wire_writer_span(&sent));
     end(1);
     ck_assert_int_eq(add_to(3, "a", false), WIRE_STATUS_OK);
+}
+
+static enum wire_status withdraw(const struct buf *try)
+{
+    struct wire_kv_call waiting;
+    struct wire_writer body = {0};
+    ck_assert_int_eq(wire_kv_call_decode(buf_span(try), &waiting), WIRE_OK);
+    wire_withdrawal_encode(&(struct wire_withdrawal){2, {1, kv_turn_id(&waiting)}}, &body);
+    enum wire_status status = call(WIRE_KV_WITHDRAW, "", wire_writer_span(&body));
+    wire_writer_free(&body);
+    return status;
+}
+
+/* With _i == 1 the key is free by the time that the TRY is ordered again. */
+TEST_LOOP(test_withdrawn_part_holds_up_no_other_and_is_told_busy, 0, 2)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    struct buf *second = wire_writer_take(&sent);
+    ck_assert_int_eq(add_to(3, "a", true), SMR_NOT_NOW);
+    struct buf *third = wire_writer_take(&sent);
+    uint64_t turns = smr_summarize(&replicas[0]).turns;
+    ck_assert_int_eq(withdraw(second), WIRE_STATUS_OK);
+    ck_assert(smr_summarize(&replicas[0]).turns > turns && !waits(second) && waits(third));
+    if (_i == 0)
+        ck_assert_int_eq(add_to(2, "a", true), WIRE_STATUS_BUSY);
+    end(1);
+    ck_assert(!waits(third));
+    if (_i == 1)
+        ck_assert_int_eq(add_to(2, "a", true), WIRE_STATUS_BUSY);
+    ck_assert_int_eq(add_to(3, "a", true), WIRE_STATUS_OK);
+    ck_assert_int_eq(withdraw(third), WIRE_STATUS_OK); /* too late: it changes nothing */
+    end(3);
+    assert_there("a", "2");
+    buf_unref(&second);
+    buf_unref(&third);
+}
+
+TEST(test_withdrawal_needs_its_feature_and_a_part)
+{
+    ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
+    ck_assert_int_eq(add_to(2, "a", true), SMR_NOT_NOW);
+    struct buf *second = wire_writer_take(&sent);
+    ck_assert_int_eq(call(WIRE_KV_WITHDRAW, "", span_text("\x90")), WIRE_STATUS_MALFORMED);
+    moment.features = WIRE_FEATURES_FORMAT_6;
+    ck_assert_int_eq(withdraw(second), WIRE_STATUS_MALFORMED);
+    ck_assert(waits(second));
+    buf_unref(&second);
 }
 
 TEST(test_command_that_waits_for_a_dead_home_holds_up_no_other_key)
@@ -575,9 +708,9 @@ TEST(test_decision_answers_the_client_in_its_order)
     assert_answer(WIRE_CHECK_NO_NUMBER, 0);
     ck_assert_int_eq(decide(reign, 5, WIRE_CHECK_NO_NUMBER), WIRE_STATUS_OK);
     assert_answer(WIRE_CHECK_NO_NUMBER, 1);
-    ck_assert_int_eq(fate(reign, 1), WIRE_FATE_YES);
+    ck_assert_int_eq(fate(reign, 1), WIRE_DECISION_YES);
     for (uint64_t number = 2; number < 7; number++)
-        ck_assert_int_eq(fate(reign, number), WIRE_FATE_UNDECIDED);
+        ck_assert_int_eq(fate(reign, number), WIRE_DECISION_UNDECIDED);
 }
 
 TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
@@ -591,7 +724,7 @@ TEST(test_decision_counts_only_in_its_reign_and_on_free_keys)
     ck_assert_int_eq(decide(second, 1, WIRE_CHECK_HELD), WIRE_STATUS_BUSY);
     guard(WIRE_GUARD_PRESENT, "a");
     ck_assert_int_eq(decide(second, 1, WIRE_CHECK_NOT_HELD), WIRE_STATUS_BUSY);
-    ck_assert_int_eq(fate(second, 1), WIRE_FATE_UNDECIDED);
+    ck_assert_int_eq(fate(second, 1), WIRE_DECISION_UNDECIDED);
     ck_assert_int_eq(decide(second, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
 }
 
@@ -602,10 +735,10 @@ TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
     size_t open, kept;
     uint64_t first = begin(), reign;
     ck_assert_int_eq(decide(first, 1, WIRE_CHECK_HELD), WIRE_STATUS_OK);
-    ck_assert_int_eq(fate(first, 2), WIRE_FATE_UNDECIDED);
+    ck_assert_int_eq(fate(first, 2), WIRE_DECISION_UNDECIDED);
     uint64_t second = begin();
-    ck_assert_int_eq(fate(first, 1), WIRE_FATE_YES);
-    ck_assert_int_eq(fate(first, 2), WIRE_FATE_NO);
+    ck_assert_int_eq(fate(first, 1), WIRE_DECISION_YES);
+    ck_assert_int_eq(fate(first, 2), WIRE_DECISION_NO);
     guard(WIRE_GUARD_ABSENT, "a");
     assert_tried(&one, WIRE_TRIED_YES);
     moment.log_time_ms += 60;
@@ -619,7 +752,7 @@ TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
     ck_assert_uint_eq(deal.age_ms, 60);
     wire_forget_encode(&(struct wire_deal){.reign = first, .number = 1}, 1, &body);
     ck_assert_int_eq(call(WIRE_KV_FORGET, "", wire_writer_span(&body)), WIRE_STATUS_OK);
-    ck_assert_int_eq(fate(first, 1), WIRE_FATE_NO);
+    ck_assert_int_eq(fate(first, 1), WIRE_DECISION_NO);
     wire_writer_free(&body);
 }
 

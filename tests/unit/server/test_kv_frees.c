@@ -1,16 +1,18 @@
 /* Which commands go on while disks are full. */
-#include "server/kv_frees.h"
-#include "server/kv_machine.h"
+#include "server/machine/kv_machine.h"
 #include "tests/unit/support/test.h"
-#include "wire/check.h"
-#include "wire/kv.h"
+#include "wire/kv/check.h"
+#include "wire/kv/deal.h"
+#include "wire/kv/kv.h"
 
 static bool call_frees(const struct wire_kv_call *call)
 {
     struct wire_writer body = {0};
     struct smr_machine machine = kv_machine_new(0, 1);
     wire_kv_call_encode(call, &body);
-    bool frees = machine.ops->frees_room(wire_writer_span(&body));
+    bool is_plain = wire_kv_is_plain(call->op);
+    bool frees = smr_passes_full_disk(machine.ops, is_plain ? WIRE_CALL_PLAIN : WIRE_CALL_WRITE,
+                                      wire_writer_span(&body));
     machine.ops->destroy(machine.self);
     wire_writer_free(&body);
     return frees;
@@ -37,7 +39,9 @@ TEST(test_deletes_and_sweeps_free_room_and_writes_do_not)
     ck_assert(call_frees(&(struct wire_kv_call){.op = WIRE_KV_SWEEP}));
     ck_assert(!call_frees(&(struct wire_kv_call){.op = WIRE_KV_PUT, .key = key, .value = value}));
     ck_assert(!call_frees(&(struct wire_kv_call){.op = WIRE_KV_SWAP, .key = key, .value = value}));
-    ck_assert(!kv_frees_room(span_of(NULL, 0)));
+    struct smr_machine machine = kv_machine_new(0, 1);
+    ck_assert(!machine.ops->describe(span_of(NULL, 0)).frees_room);
+    machine.ops->destroy(machine.self);
 }
 
 /* Effects on a key whose value a guard says to be "old". */
@@ -72,4 +76,34 @@ TEST(test_a_check_frees_room_if_no_effect_takes_any)
                           (cases[i].frees && cases[i].effect.kind != WIRE_EFFECT_PUT),
                       "case %zu", i);
     }
+}
+
+/* So a transaction that only deletes goes on while the disks of all its partitions are full. */
+TEST_LOOP(test_part_of_a_transaction_frees_room_if_it_only_deletes, 0, 2)
+{
+    struct wire_writer part = {0};
+    struct wire_writer try = {0};
+    struct wire_writer decide = {0};
+    bool deletes = _i == 0;
+    struct wire_check check = {.effect_count = 1};
+    check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_DELETE, .key = span_text("k")};
+    if (!deletes) {
+        check.effects[0].kind = WIRE_EFFECT_PUT;
+        check.effects[0].value = span_text("v");
+    }
+    wire_check_encode(&check, &part);
+    wire_try_encode(&(struct wire_try){.deal = {.reign = 1}, .part = wire_writer_span(&part)},
+                    &try);
+    wire_decide_encode(&(struct wire_decide){.reign = 1,
+                                             .outcome = WIRE_CHECK_HELD,
+                                             .effects = span_text("\1"),
+                                             .part = wire_writer_span(&part)},
+                       &decide);
+    struct wire_kv_call call = {.op = WIRE_KV_TRY, .value = wire_writer_span(&try)};
+    ck_assert(call_frees(&call) == deletes);
+    call = (struct wire_kv_call){.op = WIRE_KV_DECIDE, .value = wire_writer_span(&decide)};
+    ck_assert(call_frees(&call) == deletes);
+    wire_writer_free(&part);
+    wire_writer_free(&try);
+    wire_writer_free(&decide);
 }

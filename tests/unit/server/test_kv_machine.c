@@ -1,13 +1,13 @@
 #include <stdio.h>
 #include <stdlib.h>
-#include "server/kv_machine.h"
+#include "server/machine/kv_machine.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
-#include "wire/feature.h"
-#include "wire/figures.h"
-#include "wire/hash.h"
-#include "wire/kv.h"
-#include "wire/map.h"
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
+#include "wire/kv/kv.h"
+#include "wire/cluster/map.h"
 
 enum {
     TWIN_KEYS = 40,
@@ -97,10 +97,10 @@ TEST(test_kv_machine_classifies_by_bytes_alone)
         struct wire_kv_call call = call_of((enum wire_kv_op)op, span_text("a"), span_text("b"));
         struct wire_writer body = {0};
         wire_kv_call_encode(&call, &body);
-        ck_assert_int_eq(machine.ops->classify(wire_writer_span(&body)), expected[op]);
+        ck_assert_int_eq(machine.ops->describe(wire_writer_span(&body)).kind, expected[op]);
         wire_writer_free(&body);
     }
-    ck_assert_int_eq(machine.ops->classify(span_text("what")), SMR_BODY_MALFORMED);
+    ck_assert_int_eq(machine.ops->describe(span_text("what")).kind, SMR_BODY_MALFORMED);
     end(machine);
 }
 
@@ -168,7 +168,7 @@ TEST(test_kv_machine_changes_nothing_for_a_command_whose_feature_is_not_in_use)
     uint64_t before = machine.ops->digest(machine.self);
     wire_kv_call_encode(&call, &body);
     struct span bytes = wire_writer_span(&body);
-    ck_assert_uint_eq(machine.ops->needs(bytes), WIRE_FEATURE_ANY_BYTES);
+    ck_assert_uint_eq(machine.ops->describe(bytes).needs, WIRE_FEATURE_ANY_BYTES);
     ck_assert_int_eq(machine.ops->apply(machine.self, &moment, bytes, &answer), WIRE_STATUS_MALFORMED);
     ck_assert_uint_eq(answer.size, 0);
     ck_assert_uint_eq(machine.ops->digest(machine.self), before);

@@ -1,8 +1,9 @@
 /* The steps of a move at two machines, in the right order and in wrong ones. */
-#include "server/kv_reach.h"
+#include <stdio.h>
+#include "server/machine/kv_reach.h"
 #include "tests/unit/server/two_machines.h"
 #include "tests/unit/support/test.h"
-#include "wire/feature.h"
+#include "wire/log/feature.h"
 
 #define MOVES two_key(true, 0)
 #define STAYS two_key(false, 0)
@@ -105,7 +106,7 @@ static void finish(void)
 static void purge(int side)
 {
     while (two_store(side)->share.is_purging) {
-        ck_assert(sides[side].machine.ops->urge(sides[side].machine.self) != SMR_URGE_NONE);
+        ck_assert(smr_summarize(&sides[side].machine).urge != SMR_URGE_NONE);
         two_chore(side);
     }
 }
@@ -179,7 +180,7 @@ TEST_LOOP(test_pairs_and_their_changes_arrive, 0, 2)
     uint64_t bytes = two_figure(SOURCE, "kv.bytes");
     purge(SOURCE);
     ck_assert(two_store(SOURCE)->records == 500 && two_store(SOURCE)->bytes == bytes);
-    ck_assert_int_eq(sides[SOURCE].machine.ops->urge(sides[SOURCE].machine.self), SMR_URGE_NONE);
+    ck_assert_int_eq(smr_summarize(&sides[SOURCE].machine).urge, SMR_URGE_NONE);
 }
 
 TEST(test_largest_pairs_travel_alone)
@@ -267,17 +268,17 @@ TEST(test_hold_keeps_writes_waiting_for_a_while)
     ck_assert_int_eq(two_put(SOURCE, MOVES, "v"), SMR_NOT_NOW);
     ck_assert_int_eq(two_put(SOURCE, STAYS, "v"), WIRE_STATUS_OK);
     ck_assert_str_eq(two_get(SOURCE, MOVES), "absent");
-    uint64_t turns = machine.ops->turns(machine.self);
+    uint64_t turns = smr_summarize(&machine).turns;
     sides[SOURCE].moment.log_time_ms += 1000;
     two_chore(SOURCE);
-    ck_assert_uint_gt(machine.ops->turns(machine.self), turns);
+    ck_assert_uint_gt(smr_summarize(&machine).turns, turns);
     ck_assert_int_eq(two_put(SOURCE, MOVES, "v"), WIRE_STATUS_OK);
     close_round(1000);
-    ck_assert_int_eq(machine.ops->urge(machine.self), SMR_URGE_SOON); /* or it would never end */
-    turns = machine.ops->turns(machine.self);
+    ck_assert_int_eq(smr_summarize(&machine).urge, SMR_URGE_SOON); /* or it would never end */
+    turns = smr_summarize(&machine).turns;
     copy_all();
     give();
-    ck_assert_uint_gt(machine.ops->turns(machine.self), turns);
+    ck_assert_uint_gt(smr_summarize(&machine).turns, turns);
     ck_assert_int_eq(two_put(SOURCE, MOVES, "w"), WIRE_STATUS_WRONG_GROUP);
 }
 
@@ -343,6 +344,88 @@ TEST(test_pair_that_was_found_gone_does_not_return)
     sides[TARGET].moment.log_time_ms += shown[TARGET].wait_ms;
     ck_assert_int_eq(own(), WIRE_PHASE_TOOK);
     ck_assert_str_eq(two_get(TARGET, MOVES), "absent");
+}
+
+static void renew(void)
+{
+    STEP(TARGET, RENEW, .copies = shown[TARGET].copies);
+}
+
+/* The first pair expires during the target's outage. The second one expires behind the renewal,
+ * and with _i == 1 before GIVE, too. */
+TEST_LOOP(test_own_waits_only_for_copies_that_were_not_renewed, 0, 2)
+{
+    enum { OUTAGE_MS = 5000, LATER_MS = WIRE_RENEW_AHEAD_MS + 2000 };
+    put_for(SOURCE, MOVES, 100);
+    put_for(SOURCE, two_key(true, 1), OUTAGE_MS + LATER_MS - 1000);
+    begin();
+    copy_all();
+    sides[SOURCE].moment.log_time_ms += OUTAGE_MS;
+    close_round(0);
+    copy_all();
+    ck_assert_uint_ge(shown[TARGET].wait_ms, OUTAGE_MS);
+    renew();
+    two_restart(TARGET);
+    while (shown[TARGET].bookmark.renewed_ms < two_store(SOURCE)->now_ms + WIRE_RENEW_AHEAD_MS)
+        copy(read_page(1));
+    ck_assert_uint_eq(shown[TARGET].wait_ms, 0);
+    for (int side = 0; side < SIDES && _i == 1; side++)
+        sides[side].moment.log_time_ms += LATER_MS;
+    ck_assert_int_eq(give(), WIRE_PHASE_GAVE);
+    two_restart(TARGET);
+    ck_assert_int_eq(own(), _i == 0 ? WIRE_PHASE_TOOK : WIRE_PHASE_TAKES);
+    sides[TARGET].moment.log_time_ms += shown[TARGET].wait_ms;
+    ck_assert_int_eq(own(), WIRE_PHASE_TOOK);
+    ck_assert_str_eq(two_get(TARGET, MOVES), "absent");
+    ck_assert_str_eq(two_get(TARGET, two_key(true, 1)), _i == 0 ? "v" : "absent");
+}
+
+TEST(test_renewal_counts_no_late_step_and_no_earlier_page)
+{
+    put_for(SOURCE, MOVES, 100);
+    begin();
+    renew();
+    ck_assert(!shown[TARGET].bookmark.is_renewing); /* the walk comes first */
+    copy_all();
+    struct buf *early = read_page(1);
+    renew();
+    copy(early);
+    ck_assert(shown[TARGET].bookmark.is_renewing && shown[TARGET].bookmark.renewed_ms == 0);
+    copy(read_page(1));
+    STEP(TARGET, RENEW, .copies = shown[TARGET].copies - 1);
+    ck_assert_uint_gt(shown[TARGET].bookmark.renewed_ms, 0);
+}
+
+TEST(test_renewal_waits_until_a_restarted_source_has_listed_its_expiries)
+{
+    put_for(SOURCE, MOVES, 100);
+    begin();
+    copy_all();
+    renew();
+    two_restart(SOURCE);
+    copy(read_page(1));
+    ck_assert_uint_eq(shown[TARGET].bookmark.renewed_ms, 0);
+    two_chore(SOURCE);
+    copy(read_page(1));
+    ck_assert_uint_gt(shown[TARGET].bookmark.renewed_ms, 0);
+}
+
+/* Replicas of an older version could decode neither. */
+TEST(test_renewal_needs_its_feature)
+{
+    struct wire_writer body = {0};
+    begin();
+    copy_all();
+    sides[TARGET].moment.features = WIRE_FEATURES_FORMAT_6;
+    wire_move_encode(&(struct wire_move){WIRE_MOVE_RENEW, id, .copies = shown[TARGET].copies},
+                     &body);
+    ck_assert(two_call(TARGET, WIRE_KV_MOVE, MOVES, wire_writer_span(&body)) ==
+              WIRE_STATUS_MALFORMED);
+    shown[TARGET].bookmark.is_renewing = true;
+    struct buf *page = read_page(1);
+    ck_assert(two_call(TARGET, WIRE_KV_COPY, MOVES, buf_span(page)) == WIRE_STATUS_MALFORMED);
+    buf_unref(&page);
+    wire_writer_free(&body);
 }
 
 /* --- moves that are broken off ---------------------------------------------------------------- */
@@ -451,6 +534,28 @@ TEST_LOOP(test_watcher_of_moving_keys_begins_anew_and_sees_no_foreign_pair, 0, 2
     ck_assert(watch(&all) == 1 && watch(&one) == 1);
 }
 
+/* The key leaves and returns, so it may have changed elsewhere. The last move is of another slot. */
+TEST(test_watcher_of_one_key_begins_anew_after_several_moves)
+{
+    struct wire_question one = {.topic.key = MOVES};
+    struct wire_slots other = {0};
+    char key[32];
+    snprintf(key, sizeof key, "%.*s", (int)one.topic.key.size, (const char *)one.topic.key.data);
+    one.topic.key = span_text(key);
+    ck_assert_int_eq(watch(&one), 0);
+    begin();
+    finish();
+    purge(SOURCE);
+    id++;
+    ck_assert_int_eq(PLAIN(SOURCE, TAKE), WIRE_PHASE_TAKES);
+    ck_assert_int_eq(PLAIN(SOURCE, OWN), WIRE_PHASE_TOOK);
+    id++;
+    wire_slots_add(&other, 0);
+    STEP(SOURCE, OFFER, .slots = other);
+    ck_assert_int_eq(PLAIN(SOURCE, GIVE), WIRE_PHASE_GAVE);
+    ck_assert_int_eq(watch(&one), -1);
+}
+
 static struct buf *check_of(const char *first, const char *second)
 {
     struct wire_writer check = {0};
@@ -488,7 +593,7 @@ static enum smr_reach reach_of(const char *first, const char *second)
     const struct smr_machine machine = sides[SOURCE].machine;
     struct wire_writer division = {0};
     struct buf *body = check_of(first, second);
-    if (machine.ops->divisions(machine.self) != 0)
+    if (smr_summarize(&machine).divisions != 0)
         machine.ops->divide(machine.self, &division);
     enum smr_reach reach = kv_reach(buf_span(body), 1, wire_writer_span(&division));
     buf_unref(&body);
@@ -537,7 +642,7 @@ TEST(test_nothing_has_another_form_before_the_first_move)
     sides[SOURCE].machine.ops->destroy(sides[SOURCE].machine.self);
     sides[SOURCE].machine = half;
     ck_assert_int_eq(two_put(SOURCE, MOVES, "v"), WIRE_STATUS_WRONG_GROUP);
-    ck_assert(sides[SOURCE].answer.size == 0 && half.ops->divisions(half.self) == 0);
+    ck_assert(sides[SOURCE].answer.size == 0 && smr_summarize(&half).divisions == 0);
     sides[SOURCE].moment.features &= ~(uint64_t)WIRE_FEATURE_SLOTS;
     wire_move_encode(&(struct wire_move){.step = WIRE_MOVE_DROP, .id = 1}, &body);
     ck_assert(two_call(SOURCE, WIRE_KV_MOVE, MOVES, wire_writer_span(&body)) ==

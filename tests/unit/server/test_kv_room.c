@@ -1,10 +1,10 @@
-#include "server/kv_room.h"
+#include "server/store/kv_room.h"
 
 #include <stddef.h>
 #include <stdint.h>
 #include <string.h>
-#include "server/kv_store.h"
-#include "smr/memory_base.h"
+#include "server/store/kv_store.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
 
 enum { RECORDS = 200, LARGEST = 100 * 1000 };

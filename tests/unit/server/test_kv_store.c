@@ -1,9 +1,9 @@
 /* The store on its levels against a naive twin: an array of what each key holds. The base is in
  * memory and refuses a commit now and then, as a full disk does. */
-#include "server/kv_store.h"
+#include "server/store/kv_store.h"
 
 #include <stdio.h>
-#include "smr/memory_base.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
 

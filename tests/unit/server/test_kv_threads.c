@@ -6,8 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "actors/base.h"
-#include "server/kv_store.h"
+#include "actors/storage/base.h"
+#include "server/store/kv_store.h"
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/remove.h"
 #include "tests/unit/support/test.h"

@@ -1,4 +1,4 @@
-#include "server/kv_tree.h"
+#include "server/store/kv_tree.h"
 #include "tests/unit/support/test.h"
 
 static void set(struct kv_tree *tree, const char *key, const char *value)

@@ -1,12 +1,12 @@
 /* Watchers at the key-value machine: answers, places, and questions that wait. */
 #include <stdio.h>
-#include "server/kv_machine.h"
-#include "server/kv_topics.h"
-#include "smr/memory_base.h"
+#include "server/machine/kv_machine.h"
+#include "server/machine/kv_topics.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/support/test.h"
-#include "wire/check.h"
-#include "wire/feature.h"
-#include "wire/kv.h"
+#include "wire/kv/check.h"
+#include "wire/log/feature.h"
+#include "wire/kv/kv.h"
 
 static struct smr_base base;
 static struct smr_machine machine;

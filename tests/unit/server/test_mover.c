@@ -1,8 +1,9 @@
 /* A mover between two real machines and made-up managers. Every call takes a millisecond. */
-#include "server/mover.h"
+#include "server/coordinator/mover.h"
 #include "tests/unit/server/two_machines.h"
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
 
 enum { TURNS_MAX = 3000 }; /* of a test */
 
@@ -11,13 +12,16 @@ static struct caller caller;
 static struct mover *mover;
 static struct smr_out out;
 static wire_time now;
-static struct wire_errand errand;        /* of the managers */
-static int reports[2];                   /* MOVED, by whether the target owns the slots */
-static enum wire_status refusals[SIDES]; /* of commands, at each partition */
+static struct wire_errand errand;         /* of the managers */
+static int reports[2];                    /* MOVED, by whether the target owns the slots */
+static enum wire_status refusals[SIDES];  /* of commands, at each partition */
+static enum wire_status refusal_of_renew; /* likewise */
 static bool are_managers_down;
-static int calls[SIDES];        /* that each got */
-static void (*meanwhile)(void); /* clients do that before each call; or NULL */
-static int next_key;            /* that they write */
+static struct wire_fences fenced; /* of the last FENCED */
+static int fence_reports;         /* how many came */
+static int calls[SIDES];          /* that each got */
+static void (*meanwhile)(void);   /* clients do that before each call; or NULL */
+static int next_key;              /* that they write */
 
 static void start_mover(uint32_t partition)
 {
@@ -42,9 +46,10 @@ static void setup(void)
     now = WIRE_SECOND;
     errand = (struct wire_errand){.is_due = true};
     reports[false] = reports[true] = calls[SOURCE] = calls[TARGET] = next_key = turns = 0;
-    refusals[SOURCE] = refusals[TARGET] = WIRE_STATUS_OK;
+    refusals[SOURCE] = refusals[TARGET] = refusal_of_renew = WIRE_STATUS_OK;
     meanwhile = NULL;
     are_managers_down = false;
+    fence_reports = 0;
     two_put(SOURCE, two_key(true, 0), "v");
     start_mover(TARGET);
 }
@@ -68,12 +73,17 @@ static void answer_managers(struct span body, struct wire_writer *answer)
         return;
     }
     if (call.op == WIRE_SHAPE_CLAIM && errand.is_due)
-        errand = (struct wire_errand){.claim = {1, SOURCE, TARGET, two_moving()},
+        errand = (struct wire_errand){.migration = {1, SOURCE, TARGET, two_moving()},
                                       .is_wanted = true,
                                       .rate_mb = errand.rate_mb};
-    if (call.op == WIRE_SHAPE_MOVED && call.id == errand.claim.id) {
+    if (call.op == WIRE_SHAPE_MOVED && call.id == errand.migration.id) {
         reports[call.is_owned]++;
         errand = (struct wire_errand){0};
+    }
+    if (call.op == WIRE_SHAPE_FENCED) {
+        fenced = call.fences;
+        fence_reports++;
+        errand.must_fence = !wire_fences_cover(&fenced, &errand.fences);
     }
     wire_errand_answer_encode(&(struct wire_shape_answer){0}, &errand, answer);
     wire_shape_call_free(&call);
@@ -87,6 +97,9 @@ static enum wire_status answer_partition(int side, const struct wire_message *re
         return WIRE_STATUS_OK;
     if (request->request.kind != WIRE_CALL_READ && refusals[side] != WIRE_STATUS_OK)
         return refusals[side];
+    if (wire_kv_needs(buf_span(request->payload)) == WIRE_FEATURE_WAITS &&
+        refusal_of_renew != WIRE_STATUS_OK)
+        return refusal_of_renew;
     if (meanwhile != NULL)
         meanwhile();
     enum wire_status status = two_send(side, buf_span(request->payload));
@@ -186,6 +199,40 @@ TEST(test_mover_without_an_errand_calls_no_partition)
     ck_assert_int_eq(calls[SOURCE] + calls[TARGET], 0);
     mover_lead(mover, now, false);
     ck_assert(mover_deadline(mover) == WIRE_NEVER);
+}
+
+TEST(test_mover_reports_fences_only_once_they_are_logged)
+{
+    errand = (struct wire_errand){.must_fence = true, .fences.below[5] = 2};
+    refusals[TARGET] = WIRE_STATUS_BUSY;
+    run(10 * WIRE_SECOND);
+    ck_assert_int_eq(fence_reports, 0);
+    refusals[TARGET] = WIRE_STATUS_OK;
+    run(10 * WIRE_SECOND);
+    ck_assert(fence_reports == 1 && fenced.below[5] == 2);
+    ck_assert_uint_eq(two_store(TARGET)->deals.fences.below[5], 2);
+}
+
+TEST(test_mover_trusts_only_a_later_word_that_a_partition_is_empty)
+{
+    errand = (struct wire_errand){0};
+    wire_partitions_add(&errand.empty, 5);
+    run(WIRE_SECOND / 2);
+    wire_time locked = now;
+    ck_assert(!mover_knows_empty(mover, 5, locked));
+    run(3 * WIRE_SECOND);
+    ck_assert(mover_knows_empty(mover, 5, locked) && !mover_knows_empty(mover, 4, locked));
+}
+
+TEST(test_mover_calls_no_partition_whose_incarnation_its_shape_lacks)
+{
+    errand = (struct wire_errand){.migration = {1, SOURCE, TARGET, two_moving()},
+                                  .is_wanted = true,
+                                  .fences.below[SOURCE] = 1};
+    run(5 * WIRE_SECOND);
+    ck_assert_int_eq(calls[SOURCE], 0);
+    errand.fences.below[SOURCE] = 0;
+    assert_moved();
 }
 
 static void write_one(void)
@@ -335,16 +382,70 @@ TEST(test_slots_that_are_given_arrive_although_the_wish_has_changed)
     assert_moved();
 }
 
-/* A pair was copied, and has expired at the source during the target's outage of 20 s. */
-TEST(test_move_begins_anew_rather_than_leave_the_slots_without_an_owner)
+/* Pairs were copied, and most expire at the source during the target's outage of 20 s. A
+ * transaction has held up the hand-over until then. */
+static void copy_before_an_outage(void)
 {
-    two_effect(SOURCE, (struct wire_effect){WIRE_EFFECT_PUT, two_key(true, 1), span_text("v"),
-                                            .life = 10000});
+    for (int i = 1; i <= 30; i++)
+        two_effect(SOURCE, (struct wire_effect){WIRE_EFFECT_PUT, two_key(true, i), span_text("v"),
+                                                .life = 1000 * (uint64_t)i});
     two_try(1, two_key(true, 0));
     run(2 * WIRE_SECOND);
     sides[SOURCE].moment.log_time_ms += 20000;
     two_end(1);
-    run(5 * WIRE_SECOND);
+}
+
+/* The next mover dies after _i turns. */
+TEST_LOOP(test_move_goes_on_after_an_outage_of_the_target, 0, 24)
+{
+    copy_before_an_outage();
+    stop_mover();
+    start_mover(TARGET);
+    mover_bound_pages(mover, 200);
+    for (int i = 0; i < _i && two_store(TARGET)->share.now.phase != WIRE_PHASE_TOOK; i++)
+        turn();
+    stop_mover();
+    start_mover(TARGET);
+    ck_assert_int_lt(run(60 * WIRE_SECOND), WIRE_SECOND); /* so OWN has not waited */
+    ck_assert(reports[true] == 1 && reports[false] == 0);
+    ck_assert_str_eq(two_get(TARGET, two_key(true, 21)), "absent");
+    ck_assert_str_eq(two_get(TARGET, two_key(true, 25)), "v");
+}
+
+/* Nothing changes at the source, so only the new mover's own page tells it of the outage. */
+TEST(test_new_mover_finds_out_how_long_own_would_wait)
+{
+    two_effect(SOURCE, (struct wire_effect){WIRE_EFFECT_PUT, two_key(true, 1), span_text("v"),
+                                            .life = 900});
+    while (!two_store(TARGET)->share.now.bookmark.has_walked)
+        turn();
+    stop_mover();
+    sides[SOURCE].moment.log_time_ms += 20000;
+    two_put(SOURCE, two_key(false, 0), "time passes");
+    start_mover(TARGET);
+    ck_assert_int_lt(run(60 * WIRE_SECOND), WIRE_SECOND);
+    ck_assert_int_eq(reports[true], 1);
+}
+
+TEST(test_mover_rests_while_a_restarted_source_lists_its_expiries)
+{
+    copy_before_an_outage();
+    two_restart(SOURCE);
+    calls[SOURCE] = 0;
+    run(3 * WIRE_SECOND);
+    ck_assert(reports[true] + reports[false] == 0 && calls[SOURCE] < 30);
+    ck_assert_uint_eq(two_store(SOURCE)->share.held_until_ms, 0);
+    two_chore(SOURCE);
+    ck_assert_int_lt(run(60 * WIRE_SECOND), WIRE_SECOND);
+    ck_assert_int_eq(reports[true], 1);
+}
+
+/* A replica of the target is of an older version, or down since the upgrade. */
+TEST_LOOP(test_move_without_a_renewal_begins_anew_rather_than_leave_the_slots_without_owner, 0, 2)
+{
+    refusal_of_renew = _i == 0 ? WIRE_STATUS_MALFORMED : WIRE_STATUS_BUSY;
+    copy_before_an_outage();
+    run(10 * WIRE_SECOND);
     ck_assert(reports[true] == 0 && reports[false] == 1);
     ck_assert(two_store(SOURCE)->share.owns_all);
 }

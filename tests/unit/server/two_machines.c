@@ -2,9 +2,9 @@
 
 #include <check.h>
 #include <stdio.h>
-#include "smr/memory_base.h"
-#include "wire/feature.h"
-#include "wire/figures.h"
+#include "smr/memory/memory_base.h"
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
 
 struct side sides[SIDES];
 

@@ -3,10 +3,10 @@
 #ifndef MADKV_TESTS_SERVER_TWO_MACHINES_H
 #define MADKV_TESTS_SERVER_TWO_MACHINES_H
 
-#include "server/kv_machine.h"
-#include "server/kv_store.h"
-#include "wire/check.h"
-#include "wire/kv.h"
+#include "server/machine/kv_machine.h"
+#include "server/store/kv_store.h"
+#include "wire/kv/check.h"
+#include "wire/kv/kv.h"
 
 enum { SOURCE, TARGET, SIDES };
 

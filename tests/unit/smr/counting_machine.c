@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include "wire/figures.h"
-#include "wire/hash.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
 
 struct counting {
     uint64_t count;              /* commands applied */
@@ -13,7 +13,7 @@ struct counting {
     const struct smr_base *base; /* where it goes, or NULL */
 };
 
-enum smr_body counting_machine_classify(struct span body)
+static enum smr_body kind_of(struct span body)
 {
     if (body.size == 0)
         return SMR_BODY_MALFORMED;
@@ -21,6 +21,11 @@ enum smr_body counting_machine_classify(struct span body)
            : body.data[0] == 'p' ? SMR_BODY_PLAIN
            : body.data[0] == 'q' ? SMR_BODY_QUERY
                                  : SMR_BODY_MALFORMED;
+}
+
+struct smr_traits counting_machine_describe(struct span body)
+{
+    return (struct smr_traits){.kind = kind_of(body)};
 }
 
 static bool second_is(struct span body, char letter)
@@ -34,14 +39,14 @@ static enum wire_status counting_query(void *self, uint64_t time_ms, struct span
     const struct counting *machine = self;
     static const uint8_t large[COUNTING_LARGE_BYTES];
     char text[24];
-    if (counting_machine_classify(body) == SMR_BODY_MALFORMED)
+    if (kind_of(body) == SMR_BODY_MALFORMED)
         return WIRE_STATUS_MALFORMED;
     if (second_is(body, '!'))
         return WIRE_STATUS_WRONG_GROUP;
     snprintf(text, sizeof text, "%" PRIu64, machine->count);
     if (second_is(body, 'l'))
         wire_write_raw(answer, span_of(large, sizeof large));
-    else if (second_is(body, 'f')) /* as a CHECK whose guard did not hold (wire/check.h) */
+    else if (second_is(body, 'f')) /* as a CHECK whose guard did not hold (wire/kv/check.h) */
         wire_write_raw(answer, span_text("?\1"));
     else if (!second_is(body, 's'))
         wire_write_raw(answer, span_text(text));
@@ -52,7 +57,7 @@ static enum wire_status counting_apply(void *self, const struct smr_moment *mome
                                        struct span body, struct wire_writer *answer)
 {
     struct counting *machine = self;
-    bool counts = counting_machine_classify(body) != SMR_BODY_MALFORMED && body.data[0] != 'q' &&
+    bool counts = kind_of(body) != SMR_BODY_MALFORMED && body.data[0] != 'q' &&
                   !second_is(body, '!');
     machine->count += counts;
     machine->unsaved += counts;
@@ -69,9 +74,9 @@ static void counting_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "machine.count", ((const struct counting *)self)->count);
 }
 
-static size_t counting_unsaved(const void *self)
+static struct smr_summary counting_summarize(const void *self)
 {
-    return 10 * ((const struct counting *)self)->unsaved;
+    return (struct smr_summary){.unsaved_bytes = 10 * ((const struct counting *)self)->unsaved};
 }
 
 static void counting_freeze(void *self, struct wire_writer *part)
@@ -117,13 +122,13 @@ static bool counting_fits(struct span part, const struct smr_totals *totals)
 }
 
 static const struct smr_machine_ops counting_ops = {
-    .classify = counting_machine_classify,
+    .describe = counting_machine_describe,
     .apply = counting_apply,
     .query = counting_query,
     .digest = counting_digest,
     .figures = counting_figures,
     .destroy = free,
-    .unsaved_bytes = counting_unsaved,
+    .summarize = counting_summarize,
     .freeze = counting_freeze,
     .save = counting_save,
     .thaw = counting_thaw,

@@ -18,6 +18,6 @@
 struct smr_machine counting_machine_new(void);
 /* Over a base, which stays the caller's; a command counts as 10 changed bytes. */
 struct smr_machine counting_machine_new_on(const struct smr_base *base);
-enum smr_body counting_machine_classify(struct span body);
+struct smr_traits counting_machine_describe(struct span body);
 
 #endif

@@ -2,9 +2,9 @@
 
 #include <stdio.h>
 
-#include "smr/image.h"
-#include "smr/session.h"
-#include "smr/snapshot.h"
+#include "smr/applier/image.h"
+#include "smr/applier/session.h"
+#include "smr/snapshot/snapshot.h"
 
 /* Checks of a part: its totals, as a machine with pairs has them. */
 static bool listing_fits(struct span part, const struct smr_totals *totals)

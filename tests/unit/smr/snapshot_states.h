@@ -2,7 +2,7 @@
 #ifndef MADKV_TESTS_SMR_SNAPSHOT_STATES_H
 #define MADKV_TESTS_SMR_SNAPSHOT_STATES_H
 
-#include "smr/memory_base.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/smr/stand.h"
 
 enum {

@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/paxos/proposer.h"
-#include "wire/batch.h"
-#include "wire/entry.h"
-#include "wire/figures.h"
+#include "wire/log/batch.h"
+#include "wire/log/entry.h"
+#include "wire/base/figures.h"
 
 /* --- lives -------------------------------------------------------------------------------------- */
 

@@ -1,16 +1,18 @@
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/figures.h"
+#include "wire/log/batch.h"
+#include "wire/base/figures.h"
 
-static bool frees_room(struct span body)
+static struct smr_traits describe(struct span body)
 {
-    return body.size > 1 && body.data[1] == 'd';
+    struct smr_traits traits = counting_machine_describe(body);
+    traits.frees_room = body.size > 1 && body.data[1] == 'd';
+    return traits;
 }
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify, .frees_room = frees_room};
+static const struct smr_machine_ops machine = {.describe = describe};
 
 static struct stand *api_new(uint32_t group, bool reads_through_log)
 {
@@ -132,7 +134,7 @@ TEST(test_api_says_which_calls_go_on_while_disks_are_full)
         bool frees;               /* it goes on */
     } calls[] = {
         {WIRE_CALL_WRITE, "wd", true}, {WIRE_CALL_WRITE, "w", false}, {WIRE_CALL_PLAIN, "pd", true},
-        {WIRE_CALL_PLAIN, "p", false}, {WIRE_CALL_OPEN, "", true},    {WIRE_CALL_CLOSE, "", true},
+        {WIRE_CALL_PLAIN, "p", true},  {WIRE_CALL_OPEN, "", true},    {WIRE_CALL_CLOSE, "", true},
     };
     for (size_t i = 0; i < sizeof calls / sizeof calls[0]; i++) {
         ask(calls[i].kind, i, calls[i].body);

@@ -1,16 +1,18 @@
 /* A backup reads the state through the API, which hands questions and pieces on. */
-#include "smr/api.h"
-#include "smr/snapshot.h"
-#include "smr/streamer.h"
+#include "smr/api/api.h"
+#include "smr/applier/image.h"
+#include "smr/snapshot/snapshot.h"
+#include "smr/snapshot/streamer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/snapshot_states.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/feature.h"
 
 static struct stand *api;
 
 static void setup(void)
 {
-    static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+    static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
     struct smr_config config = stand_config(3);
     api = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
 }
@@ -89,4 +91,33 @@ TEST(test_streamer_sends_a_backup_the_snapshot_that_peers_get)
     ck_assert_uint_eq(m->snapshot.checksum, smr_snapshot_checksum(m));
     stand_free(streamer);
     smr_memory_base_free(&base);
+}
+
+/* A backup, a guest and a peer ask for the image of a paused group. */
+TEST_LOOP(test_only_a_backup_gets_an_image_that_released_tools_read, 0, 3)
+{
+    struct smr_config config = stand_config(3);
+    struct smr_base base = smr_memory_base_new();
+    struct smr_machine machine = {.ops = &snapshot_machine_ops, .base = &base};
+    struct smr_image image = {
+        .applied = SLOT, .features = WIRE_FEATURES_KNOWN, .pause.id = 9, .preferred = 2};
+    struct wire_writer bytes = {0};
+    smr_image_encode(&image, &bytes);
+    base.ops->begin(base.self);
+    ck_assert_int_eq(base.ops->commit(base.self, wire_writer_span(&bytes)), WIRE_OK);
+    struct stand *streamer =
+        stand_new(&config, smr_streamer_new(&config, machine), (struct smr_log){0});
+    struct wire_snapshot_ask_body body = {
+        .from = _i == 1 ? SLOT - 1 : SLOT, .snapshot = SLOT, .image = true};
+    stand_feed(streamer,
+               _i < 2
+                   ? FROM(API, 0, SNAPSHOT_ASK, .snapshot_ask = body, .payload = no_bytes())
+                   : FROM(LEARNER, 1, SNAPSHOT_ASK, .snapshot_ask = body, .payload = no_bytes()));
+    struct span sent = buf_span(stand_find(streamer, WIRE_MESSAGE_SNAPSHOT)->payload);
+    ck_assert_int_eq(smr_image_decode(sent, &image), WIRE_OK);
+    ck_assert_uint_eq(image.features, _i == 0 ? WIRE_FEATURES_FORMAT_4 : WIRE_FEATURES_KNOWN);
+    ck_assert_uint_eq(image.preferred, _i == 0 ? 0 : 2);
+    stand_free(streamer);
+    smr_memory_base_free(&base);
+    wire_writer_free(&bytes);
 }

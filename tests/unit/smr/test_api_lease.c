@@ -1,11 +1,11 @@
 /* The API and the lease of its proposer; what it names sessions after. */
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
 
 static struct stand *api_new(enum smr_reads reads)
 {

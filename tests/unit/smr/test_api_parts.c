@@ -1,11 +1,13 @@
-/* The API tells the conductor whenever this partition may have begun to keep a part of a deal. */
-#include "smr/api.h"
+/* The API tells the conductor whenever this partition may have begun to keep a part of a deal, and
+ * whenever a client repeats a call that it conducts. */
+#include "smr/api/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/feature.h"
+#include "wire/log/feature.h"
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe,
+                                               .conduct_needs = WIRE_FEATURE_DEALS};
 
 static void lead(bool leading, uint64_t round)
 {
@@ -46,4 +48,35 @@ TEST_LOOP(test_conductor_hears_of_a_command_that_outlived_its_call_once_deals_ar
     lead(false, 3);
     lead(true, 4);
     ck_assert_int_eq(conductor_hears_of(tag), _i);
+}
+
+static enum smr_reach reach_others(struct span body, uint32_t partitions, struct span division)
+{
+    (void)body;
+    (void)partitions;
+    (void)division;
+    return SMR_REACH_OTHERS;
+}
+
+static struct wire_conduct_body conduct_write(uint64_t client_tag)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = client_tag, .kind = WIRE_CALL_WRITE,
+                                  .session = 1024, .number = 1));
+    return stand_find(stand, WIRE_MESSAGE_CONDUCT)->conduct;
+}
+
+TEST(test_conductor_hears_that_a_client_still_waits)
+{
+    static const struct smr_machine_ops divided = {.describe = counting_machine_describe,
+                                                   .conduct_needs = WIRE_FEATURE_DEALS,
+                                                   .reach = reach_others};
+    struct smr_config config = stand_config(3);
+    config.conducts = 2;
+    stand = stand_new(&config, smr_api_new(&config, &divided), (struct smr_log){0});
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = WIRE_FEATURES_KNOWN}));
+    lead(true, 3);
+    struct wire_conduct_body first = conduct_write(5);
+    struct wire_conduct_body second = conduct_write(6);
+    ck_assert(!first.again && second.again && second.tag == first.tag);
 }

@@ -1,10 +1,10 @@
 /* Writes that a client sends again while the first copy is under way. */
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
 
 /* It leads. */
 static void setup(void)

@@ -1,8 +1,8 @@
-#include "smr/applier.h"
+#include "smr/applier/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static struct stand *applier_new(wire_replica replica, uint64_t start)
 {

@@ -2,14 +2,14 @@
  * memory. */
 #include <stdlib.h>
 
-#include "smr/applier.h"
-#include "smr/checkpointer.h"
-#include "smr/image.h"
-#include "smr/memory_base.h"
+#include "smr/applier/applier.h"
+#include "smr/snapshot/checkpointer.h"
+#include "smr/applier/image.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 enum { COMMAND_BYTES = 10 }; /* what a command counts as changed */
 
@@ -48,9 +48,9 @@ static void saving_figures(const void *self, struct wire_writer *out)
     (void)self, (void)out;
 }
 
-static size_t saving_unsaved(const void *self)
+static struct smr_summary saving_summarize(const void *self)
 {
-    return ((const struct saving *)self)->unsaved * COMMAND_BYTES;
+    return (struct smr_summary){.urge = urge, .unsaved_bytes = ((const struct saving *)self)->unsaved * COMMAND_BYTES};
 }
 
 static void saving_freeze(void *self, struct wire_writer *part)
@@ -97,12 +97,6 @@ static bool saving_restore(void *self, struct span part)
     return true;
 }
 
-static enum smr_urge saving_urge(const void *self)
-{
-    (void)self;
-    return urge;
-}
-
 static void saving_chore(void *self, bool for_reads, struct wire_writer *command)
 {
     (void)self, (void)for_reads;
@@ -112,18 +106,17 @@ static void saving_chore(void *self, bool for_reads, struct wire_writer *command
 static struct smr_machine saving_machine_new(const struct smr_base *base)
 {
     static const struct smr_machine_ops ops = {
-        .classify = counting_machine_classify,
+        .describe = counting_machine_describe,
         .apply = saving_apply,
         .digest = saving_digest,
         .figures = saving_figures,
         .destroy = free,
-        .unsaved_bytes = saving_unsaved,
+        .summarize = saving_summarize,
         .freeze = saving_freeze,
         .save = saving_save,
         .thaw = saving_thaw,
         .unfreeze = saving_unfreeze,
         .restore = saving_restore,
-        .urge = saving_urge,
         .chore = saving_chore,
     };
     struct saving *self = wire_calloc(1, sizeof *self);

@@ -1,17 +1,17 @@
 /* Chores: what a machine wants ordered, from its applier by way of the API to the proposer. */
-#include "smr/api.h"
-#include "smr/applier.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static enum smr_urge urge; /* of the machine */
 
-static enum smr_urge urge_of(const void *self)
+static struct smr_summary summarize(const void *self)
 {
     (void)self;
-    return urge;
+    return (struct smr_summary){.urge = urge};
 }
 
 static void chore_of(void *self, bool for_reads, struct wire_writer *command)
@@ -27,7 +27,7 @@ static void setup(void)
     struct smr_config config = stand_config(3);
     struct smr_machine machine = counting_machine_new();
     ops = *machine.ops;
-    ops.urge = urge_of;
+    ops.summarize = summarize;
     ops.chore = chore_of;
     machine.ops = &ops;
     urge = SMR_URGE_NONE;
@@ -137,7 +137,7 @@ static uint64_t ordered(void)
 /* While nothing can be ordered they would pile up. */
 TEST(test_api_has_chores_ordered_one_at_a_time_while_it_leads)
 {
-    static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+    static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
     struct smr_config config = stand_config(3);
     api = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
     feed_chore();

@@ -2,7 +2,7 @@
  * change, and which ballots an acceptor answers. */
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "smr/paxos/proposer.h"
 #include "smr/proposer/proposer.h"
 #include "tests/unit/smr/fixture.h"
@@ -355,6 +355,22 @@ TEST(test_acceptor_votes_in_an_electorate_once_that_is_on_its_disk)
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PROMISE)->sender.stamp, stamp);
     stand_restart_acceptor(stand, true);
     ck_assert_uint_eq(stand_figure(stand, "acceptor.voters"), 5);
+}
+
+/* After a change to one replica, a seat that no longer votes may still lead on the voter's lease. */
+TEST_LOOP(test_only_voter_waits_after_a_restart_if_another_seat_led, 0, 2)
+{
+    const struct wire_electorate one = {2, 1, 0, {1, 1, 1}};
+    wire_replica leader = _i == 0 ? 0 : 2;
+    begin_acceptor(&one, 1);
+    feed(FROM(PROPOSER, leader, PREPARE, .prepare = {BALLOT(ROUND(2, 2), leader), .from = 1}));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
+    stand_commit(stand);
+    stand_restart_acceptor(stand, true);
+    stand->now -= smr_lease_granted(SMR_LEASE_MAX); /* back to the moment of the restart */
+    ck_assert_int_eq(is_promised(ROUND(2, 3)), leader == 0);
+    stand->now += smr_lease_granted(SMR_LEASE_MAX);
+    ck_assert(is_promised(ROUND(2, 4)));
 }
 
 /* It takes the next round above what it has seen, and would count two of three. */

@@ -1,14 +1,14 @@
 /* Events, and what the roles say of themselves that depends on the time. */
 #include <stdio.h>
 
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "smr/events.h"
 #include "smr/proposer/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 static void assert_figure(struct wire_reader *in, const char *name, const char *text)
 {
@@ -57,7 +57,7 @@ TEST(test_events_forget_the_oldest_and_keep_their_numbers)
     wire_writer_free(&out);
 }
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
 
 TEST(test_api_measures_calls_from_taking_to_answering)
 {

@@ -1,5 +1,5 @@
 /* The leader's process has ended, and its machine says so. */
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
@@ -176,7 +176,7 @@ TEST(test_evidence_that_leads_to_nothing_is_dropped)
 
 /* --- an API ----------------------------------------------------------------------------------- */
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
 
 static void leadership(bool leading, struct wire_ballot leader, bool vacant)
 {

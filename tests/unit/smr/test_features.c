@@ -1,40 +1,70 @@
 /* Commands that older programs do not know: the API's quest, what acceptors and appliers answer,
  * and from where on such a command does something. */
-#include "smr/api.h"
-#include "smr/applier.h"
-#include "smr/image.h"
-#include "smr/quest.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
+#include "smr/applier/image.h"
+#include "smr/api/quest.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/feature.h"
+#include "wire/log/batch.h"
+#include "wire/log/feature.h"
 
-enum { NEW = WIRE_FEATURE_ANY_BYTES };
+enum {
+    NEW = WIRE_FEATURE_LIFE_CYCLE, /* an upgraded group uses it on demand */
+    RELEASED = WIRE_FEATURE_DEALS, /* and this one as soon as it can */
+    ALL = NEW | RELEASED,
+};
 
 /* --- the API ---------------------------------------------------------------------------------- */
 
-static uint64_t needs(struct span body)
+static struct smr_traits describe(struct span body)
 {
-    return body.size > 1 && body.data[1] == 'n' ? NEW : 0;
+    struct smr_traits traits = counting_machine_describe(body);
+    traits.needs = body.size > 1 && body.data[1] == 'n' ? NEW : 0;
+    return traits;
 }
 
-static struct stand *api_leading(uint8_t replica_count, struct wire_ballot ballot)
+static struct stand *api_following(uint8_t replica_count, uint64_t features, uint64_t start)
 {
-    static const struct smr_machine_ops machine = {
-        .classify = counting_machine_classify, .features = NEW, .needs = needs};
+    static struct smr_machine_ops machine = {.describe = describe};
     struct smr_config config = stand_config(replica_count);
-    struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
-    stand_feed(stand,
-               FROM(PROPOSER, 0, LEADERSHIP, .leadership = {.leading = true, .ballot = ballot}));
-    return stand;
+    machine.features = features;
+    config.self.start = start;
+    return stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
 }
 
+static void lead(struct stand *stand, uint64_t round, bool begins_log, uint64_t members)
+{
+    stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
+                           .leadership = {.leading = true,
+                                          .ballot = BALLOT(round, 0),
+                                          .begins_log = begins_log,
+                                          .members = members}));
+}
+
+/* It leads a group that has served before. */
 static struct stand *api_new(uint8_t replica_count)
 {
-    struct stand *stand = api_leading(replica_count, BALLOT(3, 0));
+    struct stand *stand = api_following(replica_count, NEW, 1);
+    lead(stand, 3, false, 0);
     stand_nothing(stand);
     return stand;
+}
+
+/* The features of the USE that the API has ordered; 0: it has ordered nothing. Forgets all it sent. */
+static uint64_t ordered(struct stand *stand)
+{
+    uint64_t features = 0;
+    if (stand_count(stand, WIRE_MESSAGE_SUBMIT) > 0) {
+        ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 1);
+        struct buf *entry = stand_find(stand, WIRE_MESSAGE_SUBMIT)->payload;
+        struct buf *bytes = wire_batch_build(&(struct wire_batch){0}, &entry, 1);
+        features = wire_batch_features(buf_span(bytes));
+        buf_unref(&bytes);
+    }
+    stand_forget(stand);
+    return features;
 }
 
 static void ask(struct stand *stand, const char *body)
@@ -72,15 +102,7 @@ TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
     hear(stand, 9, NEW, 0); /* there is none */
     stand_nothing(stand);
     hear(stand, 1, NEW, 0);
-    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
-    struct buf *entry = m->payload;
-    struct buf *bytes = wire_batch_build(&(struct wire_batch){0}, &entry, 1);
-    struct wire_batch batch = wire_batch_open(buf_span(bytes));
-    struct wire_command command;
-    ck_assert(wire_batch_next(&batch, &command));
-    ck_assert_int_eq(command.kind, WIRE_CALL_USE);
-    ck_assert_uint_eq(command.number, NEW);
-    buf_unref(&bytes);
+    ck_assert_uint_eq(ordered(stand), NEW);
     ask(stand, "wn"); /* ordered is not applied */
     assert_refused(stand, WIRE_STATUS_BUSY);
     hear(stand, 0, NEW, NEW);
@@ -90,7 +112,7 @@ TEST(test_api_orders_a_use_once_all_replicas_know_the_feature)
     stand_free(stand);
 }
 
-TEST(test_api_refuses_a_new_command_while_a_replica_is_silent_or_older)
+TEST(test_api_refuses_a_new_command_while_a_replica_is_older)
 {
     struct stand *stand = api_new(3);
     ask(stand, "wn");
@@ -104,35 +126,72 @@ TEST(test_api_refuses_a_new_command_while_a_replica_is_silent_or_older)
     assert_refused(stand, WIRE_STATUS_MALFORMED);
     ask(stand, "w"); /* all else goes on */
     stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
-    stand->now += SMR_QUEST_PATIENCE;
-    ask(stand, "wn"); /* another quest, in which what was said before counts for nothing */
-    assert_refused(stand, WIRE_STATUS_BUSY);
+    stand_free(stand);
+}
+
+/* Odd loop index: the replica was older when it last answered, and may be down for its upgrade. */
+TEST_LOOP(test_new_command_waits_for_a_silent_replica, 0, 2)
+{
+    struct stand *stand = api_new(3);
+    if (_i == 1)
+        hear(stand, 1, 0, 0);
+    for (int turn = 0; turn < 10; turn++) {
+        stand->now += SMR_QUEST_PATIENCE / 2;
+        ask(stand, "wn");
+        assert_refused(stand, WIRE_STATUS_BUSY);
+        hear(stand, 0, NEW, 0);
+        hear(stand, 2, NEW, 0);
+        stand_nothing(stand);
+    }
     hear(stand, 1, NEW, 0);
+    ck_assert_uint_eq(ordered(stand), NEW);
+    stand_free(stand);
+}
+
+TEST(test_upgraded_group_uses_the_released_features_without_a_client)
+{
+    struct stand *stand = api_following(3, ALL, 2);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
+    stand_nothing(stand); /* a follower */
+    lead(stand, 3, false, 0);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
+    ck_assert_uint_ge(stand_count(stand, WIRE_MESSAGE_FEATURES_ASK), 4); /* two actors each time */
+    hear(stand, 0, ALL, 0);
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0);
+    hear(stand, 2, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), RELEASED); /* the way back stays open */
+    hear(stand, 0, ALL, RELEASED);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
     stand_nothing(stand);
     stand_free(stand);
 }
 
-/* What is needed when a replica is dead, and cannot say any more that it knows it. */
-TEST(test_every_leader_has_some_features_used_without_a_client)
+/* Replica 2 answered while this one was a follower, and has been down since. */
+TEST(test_replica_need_only_have_answered_once)
 {
-    static const struct smr_machine_ops machine = {
-        .classify = counting_machine_classify, .features = NEW, .at_once = NEW, .needs = needs};
-    struct smr_config config = stand_config(3);
-    struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
-    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
-    stand_nothing(stand); /* a follower */
-    stand_feed(stand, FROM(PROPOSER, 0, LEADERSHIP,
-                           .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
-    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
-    ck_assert_uint_ge(stand_count(stand, WIRE_MESSAGE_FEATURES_ASK),
-                      4); /* two actors each time: a word may get lost */
-    stand_forget(stand);
-    for (wire_replica i = 0; i < 3; i++)
-        hear(stand, i, NEW, 0);
-    stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
-    hear(stand, 0, NEW, NEW);
-    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
-    stand_nothing(stand);
+    struct stand *stand = api_following(3, ALL, 2);
+    hear(stand, 1, ALL, 0);
+    hear(stand, 2, ALL, 0);
+    stand_pass(stand, 100 * SMR_QUEST_PATIENCE);
+    lead(stand, 3, false, 0);
+    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
+    hear(stand, 0, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0); /* both others may have gone back since */
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), RELEASED);
+    stand_free(stand);
+}
+
+TEST(test_last_answer_of_a_replica_counts)
+{
+    struct stand *stand = api_following(3, ALL, 2);
+    lead(stand, 3, false, 0);
+    hear(stand, 2, ALL, 0);
+    hear(stand, 2, 0, 0);
+    hear(stand, 0, ALL, 0);
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0);
     stand_free(stand);
 }
 
@@ -169,36 +228,90 @@ TEST(test_api_that_leads_no_more_orders_no_use)
     stand_free(stand);
 }
 
-TEST(test_first_leader_of_a_group_has_all_features_used_without_a_client)
+TEST(test_founder_orders_all_features_first_while_a_replica_is_down)
 {
-    struct stand *stand = api_leading(3, BALLOT(1, 0));
-    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
-    stand_forget(stand);
-    hear(stand, 0, NEW, 0);
-    hear(stand, 1, NEW, 0);
-    stand_nothing(stand);
-    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK); /* as long as a replica is missing */
-    stand_forget(stand);
-    hear(stand, 2, NEW, 0);
-    hear(stand, 0, NEW, 0);
-    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 0); /* it was said too long ago */
-    hear(stand, 1, NEW, 0);
-    stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
-    hear(stand, 0, NEW, NEW);
-    stand->now += 2 * SMR_QUEST_PATIENCE;
-    stand_settle(stand);
+    struct stand *stand = api_following(3, ALL, 1);
+    hear(stand, 1, ALL, 0);
+    lead(stand, 2, true, 0);
+    ck_assert_uint_eq(ordered(stand), ALL);
+    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK); /* the order may have been lost */
+    hear(stand, 0, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), ALL);
+    hear(stand, 0, ALL, ALL);
+    stand_pass(stand, 3 * SMR_QUEST_PATIENCE);
     stand_nothing(stand);
     stand_free(stand);
 }
 
-TEST(test_client_has_its_time_while_a_group_is_founded)
+TEST(test_founder_waits_for_a_majority)
 {
-    struct stand *stand = api_leading(3, BALLOT(1, 0));
+    struct stand *stand = api_following(5, ALL, 1);
+    lead(stand, 1, true, 0);
+    stand_find(stand, WIRE_MESSAGE_FEATURES_ASK);
+    hear(stand, 3, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0);
+    hear(stand, 4, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), ALL);
+    stand_free(stand);
+}
+
+/* A member that drops a slot stops a chain. Replica 2 is no member. */
+TEST_LOOP(test_founder_of_a_chain_waits_for_all_members, 0, 2)
+{
+    struct stand *stand = api_following(5, ALL, 1);
+    hear(stand, 2, ALL, 0);
+    hear(stand, 3, ALL, 0);
+    lead(stand, 1, true, _i == 0 ? 1 : 1 | 1 << 4);
+    if (_i == 1) {
+        ck_assert_uint_eq(ordered(stand), 0);
+        hear(stand, 4, ALL, 0);
+    }
+    ck_assert_uint_eq(ordered(stand), ALL);
+    stand_free(stand);
+}
+
+TEST(test_founder_does_not_shut_out_an_older_replica_that_is_there)
+{
+    struct stand *stand = api_following(3, ALL, 1);
+    hear(stand, 1, ALL, 0);
+    hear(stand, 2, RELEASED, 0);
+    lead(stand, 1, true, 0);
+    ck_assert_uint_eq(ordered(stand), RELEASED);
+    hear(stand, 0, ALL, RELEASED);
+    stand->now += 3 * SMR_QUEST_PATIENCE;
+    for (wire_replica i = 0; i < 3; i++)
+        hear(stand, i, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0); /* from here on it is an upgraded group */
+    stand_free(stand);
+}
+
+/* The first leader was lost before its USE was chosen, or (odd loop index) after. Replica 2 is down. */
+TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 2)
+{
+    static struct smr_machine_ops machine = {.describe = counting_machine_describe,
+                                             .features = ALL};
+    struct smr_config config = stand_config(3);
+    config.is_founder = true;
+    config.self.start = 2;
+    struct stand *stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    lead(stand, 4, false, 0);
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0); /* its applier has not answered yet */
     stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
-    stand->now += SMR_QUEST_PATIENCE + SMR_QUEST_PATIENCE / 2;
-    stand_forget(stand);
-    ask(stand, "wn");
-    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_BUSY);
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = _i == 0 ? 0 : RELEASED}));
+    hear(stand, 0, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), _i == 0 ? ALL : 0);
+    stand_free(stand);
+}
+
+/* An older program may have led there, without ever getting a call. */
+TEST(test_restarted_replica_founds_no_group_that_had_a_leader)
+{
+    struct stand *stand = api_following(1, ALL, 2);
+    lead(stand, 2, true, 1);
+    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
+    hear(stand, 0, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), RELEASED);
     stand_free(stand);
 }
 
@@ -210,6 +323,8 @@ TEST(test_acceptor_passes_the_question_and_the_answers_on)
     struct stand *stand = stand_acceptor(3);
     stand_forget(stand);
     stand_feed(stand, FROM(API, 0, FEATURES_ASK, .payload = NULL));
+    ck_assert_uint_eq(stand_sent(stand, WIRE_MESSAGE_FEATURES, WIRE_ROLE_API, 0)->features.replica,
+                      0);
     stand_sent(stand, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR, 1);
     stand_sent(stand, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR, 2);
     stand_nothing(stand);
@@ -224,6 +339,28 @@ TEST(test_acceptor_passes_the_question_and_the_answers_on)
     ck_assert_uint_eq(m->features.replica, 0);
     ck_assert_uint_eq(m->features.known, 0); /* no machine of this stand knows any */
     stand_nothing(stand);
+    stand_free(stand);
+}
+
+/* Replica 1 answers the BIRTH that goes with a repeated question, and replica 2 is down. Odd loop index: replica 1 answers the questions, too. */
+TEST_LOOP(test_acceptor_tells_a_program_that_drops_the_question_from_a_silent_one, 0, 2)
+{
+    struct stand *stand = stand_acceptor(3);
+    unsigned verdicts = 0;
+    for (int turn = 0; turn < 4; turn++) {
+        stand_feed(stand, FROM(API, 0, FEATURES_ASK, .payload = NULL));
+        if (_i == 1)
+            stand_feed(stand, FROM(ACCEPTOR, 1, FEATURES, .features = {.known = NEW}));
+        stand_forget(stand);
+        stand_feed(stand, FROM(ACCEPTOR, 1, BIRTH_KNOWN, .birth_known = {.recorded = true}));
+        verdicts += stand_count(stand, WIRE_MESSAGE_FEATURES);
+    }
+    ck_assert_uint_eq(verdicts, _i == 0 ? 1 : 0);
+    if (_i == 0) {
+        const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_FEATURES);
+        ck_assert_uint_eq(m->features.replica, 1);
+        ck_assert_uint_eq(m->features.known, 0);
+    }
     stand_free(stand);
 }
 

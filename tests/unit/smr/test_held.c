@@ -1,9 +1,9 @@
 /* Calls that a machine puts off: here all of them, from a command "p+" to the next "p-". */
-#include "smr/applier.h"
+#include "smr/applier/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static struct smr_machine_ops ops; /* of a counting machine that keeps something */
 static enum wire_status (*count_up)(void *, const struct smr_moment *, struct span,
@@ -20,10 +20,10 @@ static bool waits(void *self, struct span body)
     return keeps && !span_equal(body, span_text("p-"));
 }
 
-static uint64_t turns_of(const void *self)
+static struct smr_summary summarize(const void *self)
 {
     (void)self;
-    return turns;
+    return (struct smr_summary){.turns = turns};
 }
 
 static enum wire_status apply(void *self, const struct smr_moment *moment, struct span body,
@@ -93,7 +93,7 @@ static void setup(void)
     count_of = ops.query;
     ops.apply = apply;
     ops.query = query;
-    ops.turns = turns_of;
+    ops.summarize = summarize;
     ops.waits = waits;
     machine.ops = &ops;
     keeps = false;

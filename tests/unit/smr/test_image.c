@@ -1,11 +1,11 @@
 /* What a checkpoint holds beside keys and values: the image, and the session table in it. Both come
  * from a disk, so whatever stands there must be read in bounds and without a leak. */
-#include "smr/image.h"
+#include "smr/applier/image.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-#include "wire/random.h"
-#include "smr/session.h"
+#include "wire/base/random.h"
+#include "smr/applier/session.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
 

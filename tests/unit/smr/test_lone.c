@@ -1,5 +1,5 @@
 /* When a client counts as alone. */
-#include "smr/lone.h"
+#include "smr/api/lone.h"
 #include "tests/unit/support/test.h"
 
 static struct smr_lone lone;

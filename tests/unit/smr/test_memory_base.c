@@ -1,4 +1,4 @@
-#include "smr/memory_base.h"
+#include "smr/memory/memory_base.h"
 
 #include <stdio.h>
 #include "tests/unit/smr/stand.h"

@@ -1,5 +1,5 @@
 /* The log in memory when it is cut: more than test_memory_log.c has. */
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
 

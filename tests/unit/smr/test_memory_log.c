@@ -1,4 +1,4 @@
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
 

@@ -1,10 +1,10 @@
 /* Effects, counters, and the four roles put together. */
 #include "smr/group.h"
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 TEST_CASE("out", "out");
 

@@ -1,8 +1,8 @@
 /* The pace of a snapshot, against a made-up machine: a fetch that takes pieces as fast as that goes, beside
  * clients whose writes fill a log. */
-#include "smr/pace.h"
+#include "smr/snapshot/pace.h"
 #include "tests/unit/support/test.h"
-#include "wire/limits.h"
+#include "wire/base/limits.h"
 
 #define PIECE 1000000             /* bytes */
 #define MB_PER_S(n) ((n) * 1e6)

@@ -1,12 +1,12 @@
-/* A paused group (smr/pause.h), as its applier has it. */
-#include "smr/applier.h"
-#include "smr/image.h"
-#include "smr/memory_base.h"
+/* A paused group (smr/applier/pause.h), as its applier has it. */
+#include "smr/applier/applier.h"
+#include "smr/applier/image.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/feature.h"
+#include "wire/log/batch.h"
+#include "wire/log/feature.h"
 
 enum { ID = 77, OTHER = 78, GIVER = 0, NO_GIVER = 2 };
 

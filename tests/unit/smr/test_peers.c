@@ -44,6 +44,16 @@ TEST(test_peers_drop_another_cluster_and_group_and_unknown_replicas)
     ck_assert_uint_eq(counters.foreign_messages, 3);
 }
 
+TEST(test_peers_drop_other_incarnations_whatever_their_disks_are)
+{
+    struct wire_sender sender = peer(9, 1, 1);
+    peers.self.incarnation = 2;
+    for (sender.incarnation = 0; sender.incarnation < 4; sender.incarnation++)
+        ck_assert_int_eq(smr_peers_belongs(&peers, &sender, &counters), sender.incarnation == 2);
+    ck_assert(!admits(sender));
+    ck_assert_uint_eq(peers.known[1].birth.generation, 0);
+}
+
 TEST(test_peers_drop_an_older_disk_once_a_newer_spoke)
 {
     ck_assert(admits(peer(1, 11, 1)));

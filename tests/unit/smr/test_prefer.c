@@ -1,17 +1,17 @@
 /* A preferred leader (smr/proposer/prefer.c): when the leader hands over, how the log has the
  * preference, and which orders the API takes. */
-#include "smr/api.h"
-#include "smr/applier.h"
-#include "smr/image.h"
-#include "smr/memory_base.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
+#include "smr/applier/image.h"
+#include "smr/memory/memory_base.h"
 #include "smr/paxos/proposer.h"
-#include "smr/quest.h"
+#include "smr/api/quest.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/feature.h"
+#include "wire/log/batch.h"
+#include "wire/log/feature.h"
 
 enum { REPLICAS = 3, PREFERRED = 1, CHOSEN = 1000 };
 
@@ -270,7 +270,7 @@ TEST(test_preference_outlives_the_process)
 TEST(test_image_has_a_preference_beside_or_without_a_pause)
 {
     for (int i = 0; i < 4; i++) {
-        struct smr_image image = {.features = WIRE_FEATURES_KNOWN}, read;
+        struct smr_image image = {.features = WIRE_FEATURE_PREFER}, read;
         image.pause.id = (i & 1) != 0 ? 9 : 0;
         image.preferred = (i & 2) != 0 ? 3 : 0;
         struct wire_writer out = {0};
@@ -289,7 +289,7 @@ TEST(test_image_has_a_preference_beside_or_without_a_pause)
 /* --- the API -----------------------------------------------------------------------------------
  */
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify,
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe,
                                                .features = WIRE_FEATURES_KNOWN};
 
 static void api_leading(enum wire_protocol protocol, uint64_t round)
@@ -391,13 +391,13 @@ TEST(test_order_to_prefer_fails_if_a_replica_does_not_know_it)
     assert_done(WIRE_ADMIN_UNFIT);
 }
 
-/* Programs of commit c9a539e can take over the directories of a group that never asked for it. */
-TEST(test_first_leader_of_a_group_uses_no_preference_by_itself)
+TEST(test_order_to_prefer_does_not_wait_for_a_silent_replica)
 {
-    teardown_stand();
-    api_leading(WIRE_PROTOCOL_MULTIPAXOS, 1);
-    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
-    for (int i = 0; i < REPLICAS; i++)
-        hear(i, WIRE_FEATURES_KNOWN, 0);
-    ck_assert_uint_eq(submitted().number, WIRE_FEATURES_KNOWN & ~(unsigned)WIRE_FEATURES_ASKED_FOR);
+    order(2);
+    assert_done(WIRE_ADMIN_BUSY);
+    hear(0, WIRE_FEATURES_KNOWN, 0);
+    hear(2, WIRE_FEATURES_KNOWN, 0);
+    stand->now += SMR_QUEST_PATIENCE;
+    order(2);
+    assert_done(WIRE_ADMIN_UNKNOWN);
 }

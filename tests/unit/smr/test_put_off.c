@@ -1,9 +1,9 @@
 /* Reads that the machine puts off: "not now". */
-#include "smr/applier.h"
+#include "smr/applier/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static struct smr_machine_ops ops; /* of a counting machine that puts reads off ... */
 static wire_slot answers_after;    /* ... until so many batches are applied */

@@ -1,4 +1,4 @@
-#include "smr/session.h"
+#include "smr/applier/session.h"
 
 #include <stdio.h>
 #include "tests/unit/smr/stand.h"

@@ -2,10 +2,10 @@
  * it over: test_takeover.c). The test stands where the acceptor does: it carries what they say to each other. */
 #include <stdio.h>
 
-#include "smr/checkpointer.h"
-#include "smr/memory_base.h"
-#include "smr/snapshot.h"
-#include "smr/streamer.h"
+#include "smr/snapshot/checkpointer.h"
+#include "smr/memory/memory_base.h"
+#include "smr/snapshot/snapshot.h"
+#include "smr/snapshot/streamer.h"
 #include "tests/unit/smr/snapshot_states.h"
 #include "tests/unit/support/test.h"
 

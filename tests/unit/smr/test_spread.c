@@ -1,13 +1,13 @@
 /* Reads at replicas that do not lead: what a follower asks, what its leader lends, and what the API
  * lets go. */
-#include "smr/api.h"
+#include "smr/api/api.h"
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
 
-static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
 
 static uint64_t start; /* of the process under test; 0: its first */
 

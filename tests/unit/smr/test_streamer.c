@@ -1,7 +1,7 @@
 /* Who sends a snapshot (who fetches it: test_snapshot.c). */
-#include "smr/streamer.h"
+#include "smr/snapshot/streamer.h"
 
-#include "smr/snapshot.h"
+#include "smr/snapshot/snapshot.h"
 #include "tests/unit/smr/snapshot_states.h"
 #include "tests/unit/support/test.h"
 

@@ -1,8 +1,8 @@
 /* The applier and its base: a snapshot is taken over between two batches, and a checkpoint made for a peer
  * that has no state. */
-#include "smr/applier.h"
-#include "smr/image.h"
-#include "smr/memory_base.h"
+#include "smr/applier/applier.h"
+#include "smr/applier/image.h"
+#include "smr/memory/memory_base.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"

@@ -4,10 +4,10 @@
  * that is gone. The right answer must change something, or the tests would show nothing.
  *
  * What a client takes for an answer: tests/unit/client/core_retry_test.c. */
-#include "smr/api.h"
-#include "smr/applier.h"
-#include "smr/memory_base.h"
-#include "smr/memory_log.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
+#include "smr/memory/memory_base.h"
+#include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/paxos/proposer.h"
 #include "tests/unit/smr/chain/members.h"
@@ -265,7 +265,7 @@ static void install_again(struct scene *scene)
 
 static void begin_api(struct scene *scene)
 {
-    static const struct smr_machine_ops machine = {.classify = counting_machine_classify};
+    static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
     struct smr_config config = stand_config(3);
     config.allow_admin = true;
     scene->stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});

@@ -1,7 +1,7 @@
 /* Watches at the API and the applier, with a machine to which a query that begins with qw is one.
  */
-#include "smr/api.h"
-#include "smr/applier.h"
+#include "smr/api/api.h"
+#include "smr/applier/applier.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
@@ -71,7 +71,7 @@ static void setup_api(void)
     config.api_calls_max = 1;
     config.reads = SMR_READS_LOG;
     machine_ops =
-        (struct smr_machine_ops){.classify = counting_machine_classify, .watches = &watch_ops};
+        (struct smr_machine_ops){.describe = counting_machine_describe, .watches = &watch_ops};
     stand = stand_new(&config, smr_api_new(&config, &machine_ops), (struct smr_log){0});
     lead(true, false);
 }

@@ -5,8 +5,8 @@
 #define MADKV_TESTS_DECODERS_H
 
 #include "tests/unit/support/random.h"
-#include "wire/error.h"
-#include "wire/pack.h"
+#include "wire/base/error.h"
+#include "wire/base/pack.h"
 
 #define DECODERS(X)                                                                                \
     X(message)                                                                                     \
@@ -33,8 +33,11 @@
     X(shape_call) \
     X(shape_answer) \
     X(errand) \
+    X(topology) \
     X(electorate_call)                                                                             \
     X(plan)                                                                                        \
+    X(restore_call)                                                                                \
+    X(restore_answer)                                                                              \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

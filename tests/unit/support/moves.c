@@ -1,8 +1,8 @@
-/* Good inputs of the decoders of wire/move.h, and how each is run. */
+/* Good inputs of the decoders of wire/kv/move.h, and how each is run. */
 #include "tests/unit/support/moves.h"
 
 #include "tests/unit/support/seeds.h"
-#include "wire/move.h"
+#include "wire/kv/move.h"
 
 static const char *const keys[] = {"a", "{tag}b", "a longer key"};
 
@@ -26,6 +26,11 @@ static struct wire_bookmark some_bookmark(struct wire_random *random)
     bookmark.is_amid_round = wire_random_below(random, 2) != 0;
     wire_cursor_set(&bookmark.walked, some_key(random));
     wire_cursor_set(&bookmark.noted, some_key(random));
+    bookmark.is_renewing = wire_random_below(random, 2) != 0;
+    if (bookmark.is_renewing) {
+        bookmark.renewed_ms = wire_random_below(random, 1000);
+        wire_cursor_set(&bookmark.renewed, some_key(random));
+    }
     return bookmark;
 }
 

@@ -1,9 +1,9 @@
-/* Moves of hash slots (wire/move.h) among the decoders of decoders.h. */
+/* Moves of hash slots (wire/kv/move.h) among the decoders of decoders.h. */
 #ifndef MADKV_TESTS_MOVES_H
 #define MADKV_TESTS_MOVES_H
 
 #include "tests/unit/support/random.h"
-#include "wire/kv.h"
+#include "wire/kv/kv.h"
 
 /* Appends a call with that op, which is one of moves. */
 void seed_kv_move(struct wire_random *random, enum wire_kv_op op, struct wire_writer *out);

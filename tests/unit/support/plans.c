@@ -1,4 +1,4 @@
-/* Good inputs of the decoders of wire/electorate.h, and how each is run. */
+/* Good inputs of the decoders of wire/log/electorate.h, and how each is run. */
 #include "tests/unit/support/plans.h"
 
 #include "tests/unit/support/seeds.h"

@@ -1,9 +1,9 @@
-/* Electorates (wire/electorate.h) among the decoders of decoders.h. */
+/* Electorates (wire/log/electorate.h) among the decoders of decoders.h. */
 #ifndef MADKV_TESTS_PLANS_H
 #define MADKV_TESTS_PLANS_H
 
-#include "wire/electorate.h"
-#include "wire/random.h"
+#include "wire/log/electorate.h"
+#include "wire/base/random.h"
 
 struct wire_electorate random_electorate(struct wire_random *random);
 

@@ -3,8 +3,8 @@
 #ifndef MADKV_TESTS_RANDOM_H
 #define MADKV_TESTS_RANDOM_H
 
-#include "wire/random.h"
-#include "wire/span.h"
+#include "wire/base/random.h"
+#include "wire/base/span.h"
 
 /* 0 .. max, with many small ones and many near the edges of the encoding's sizes. */
 uint64_t random_value(struct wire_random *self, uint64_t max);

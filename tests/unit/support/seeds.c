@@ -2,25 +2,26 @@
 
 #include <assert.h>
 #include <stdio.h>
-#include "client/redis/resp.h"
-#include "smr/image.h"
-#include "smr/session.h"
+#include "client/redis/base/resp.h"
+#include "smr/applier/image.h"
+#include "smr/applier/session.h"
 #include "tests/unit/support/moves.h"
 #include "tests/unit/support/plans.h"
-#include "wire/batch.h"
-#include "wire/check.h"
-#include "wire/deal.h"
-#include "wire/entry.h"
-#include "wire/feature.h"
-#include "wire/figures.h"
-#include "wire/fill.h"
-#include "wire/hash.h"
-#include "wire/journal.h"
-#include "wire/kv.h"
-#include "wire/map.h"
-#include "wire/seat.h"
-#include "wire/watch.h"
-#include "wire/zmtp.h"
+#include "wire/log/batch.h"
+#include "wire/kv/check.h"
+#include "wire/kv/deal.h"
+#include "wire/log/entry.h"
+#include "wire/log/feature.h"
+#include "wire/base/figures.h"
+#include "wire/kv/fill.h"
+#include "wire/base/hash.h"
+#include "wire/log/journal.h"
+#include "wire/kv/kv.h"
+#include "wire/kv/lifecycle.h"
+#include "wire/cluster/map.h"
+#include "wire/cluster/seat.h"
+#include "wire/kv/watch.h"
+#include "wire/net/zmtp.h"
 
 enum {
     SEED_TEXT_MAX = 40 /* bytes of keys and values: short, so that all of a seed can be mutated */
@@ -331,7 +332,7 @@ static void seed_kv_fill(struct wire_random *random, struct wire_writer *out)
         wire_fill_add(&pair, &pairs);
     }
     struct wire_fill fill = {.id = 1 + wire_random_below(random, 9), .pairs = wire_writer_span(&pairs)};
-    fill.era = wire_random_below(random, 9);
+    fill.floor = wire_random_below(random, 2 * WIRE_ERA_MAX);
     fill.last = random_flag(random);
     wire_fill_encode(&fill, &body);
     struct wire_kv_call call = {.op = WIRE_KV_FILL, .value = wire_writer_span(&body)};
@@ -387,6 +388,10 @@ static void seed_kv_deal(struct wire_random *random, enum wire_kv_op op, struct 
         wire_begin_encode(deal.reign, &body);
     else if (op == WIRE_KV_FORGET)
         wire_forget_encode(&deal, 1, &body);
+    else if (op == WIRE_KV_WITHDRAW)
+        wire_withdrawal_encode(&(struct wire_withdrawal){2, {deal.reign, deal.number}}, &body);
+    else if (op == WIRE_KV_FENCE)
+        wire_fences_write(&(struct wire_fences){.below = {1, 0, (wire_incarnation)deal.number}}, &body);
     else if (op == WIRE_KV_HOW)
         wire_how_encode(deal.reign, deal.number, &body);
     struct wire_kv_call call = {.op = op, .value = wire_writer_span(&body)};

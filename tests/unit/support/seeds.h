@@ -3,8 +3,8 @@
 #define MADKV_TESTS_SEEDS_H
 
 #include "tests/unit/support/decoders.h"
-#include "wire/message.h"
-#include "wire/record.h"
+#include "wire/log/message.h"
+#include "wire/log/record.h"
 
 /* Every field random; no payload, no client. */
 struct wire_message seed_message_of(struct wire_random *random, enum wire_type type);

@@ -1,10 +1,10 @@
-/* Good inputs of the decoders of wire/shape.h, and how each is run. */
+/* Good inputs of the decoders of wire/cluster/shape.h, and how each is run. */
 #include "tests/unit/support/shapes.h"
 
 #include <stdio.h>
 
 #include "tests/unit/support/seeds.h"
-#include "wire/shape.h"
+#include "wire/cluster/topology.h"
 
 static struct wire_seats some_seats(struct wire_random *random)
 {
@@ -21,6 +21,7 @@ void seed_shape_call(struct wire_random *random, struct wire_writer *out)
     struct wire_shape_call call = {.seats = some_seats(random)};
     call.op = WIRE_SHAPE_GET + wire_random_below(random, WIRE_SHAPE_OPS - WIRE_SHAPE_GET);
     call.partition = call.partitions = (uint32_t)wire_random_below(random, 5);
+    call.fences.below[2] = (wire_incarnation)wire_random_below(random, 3);
     call.id = wire_random_below(random, UINT64_MAX);
     wire_shape_call_encode(&call, out);
     wire_shape_call_free(&call);
@@ -37,17 +38,38 @@ void seed_shape_answer(struct wire_random *random, struct wire_writer *out)
     wire_shape_of_map(&shape, &map);
     shape.seats = some_seats(random);
     shape.bygone[1] = (uint32_t)wire_random_below(random, 3);
+    shape.has_lifecycles = wire_random_below(random, 4) != 0;
+    for (uint32_t i = 0; i < shape.founded_partitions; i++)
+        shape.lifecycles[i] = (struct wire_lifecycle){
+            .incarnation = (wire_incarnation)wire_random_below(random, 3),
+            .stage = (uint8_t)(1 + wire_random_below(random, WIRE_STAGE_COUNT - 1))};
     shape.claims = wire_calloc(1, sizeof *shape.claims);
-    shape.claims[0] = (struct wire_claim){.id = 1, .target = 1};
+    shape.claims[0] = (struct wire_migration){.id = 1, .target = 1};
     shape.claim_count = (uint32_t)wire_random_below(random, 2);
     wire_shape_answer_encode(&answer, &shape, out);
     wire_shape_free(&shape);
 }
 
+void seed_topology(struct wire_random *random, struct wire_writer *out)
+{
+    const struct wire_seat manager = {.group = WIRE_GROUP_MANAGERS, .replica = 1, .api = "m:1"};
+    struct wire_topology topology = {.manager_count = 3};
+    struct wire_shape_answer answer;
+    struct wire_writer bytes = {0};
+    wire_seats_put(&topology.managers, &manager);
+    seed_shape_answer(random, &bytes);
+    wire_shape_answer_decode(wire_writer_span(&bytes), &answer, &topology.shape);
+    wire_topology_encode(&topology, out);
+    wire_topology_free(&topology);
+    wire_writer_free(&bytes);
+}
+
 void seed_errand(struct wire_random *random, struct wire_writer *out)
 {
     struct wire_shape_answer answer = {.verdict = wire_random_below(random, WIRE_SHAPE_VERDICTS)};
-    struct wire_errand errand = {.claim = {.id = wire_random_below(random, 2), .target = 1}};
+    struct wire_errand errand = {.migration = {.id = wire_random_below(random, 2), .target = 1}};
+    errand.fences.below[1] = (wire_incarnation)wire_random_below(random, 3);
+    errand.empty.bits[0] = wire_random_below(random, 8);
     wire_errand_answer_encode(&answer, &errand, out);
 }
 
@@ -78,12 +100,22 @@ enum wire_error run_shape_answer(struct span input)
     return WIRE_OK;
 }
 
+enum wire_error run_topology(struct span input)
+{
+    struct wire_topology topology;
+    if (wire_topology_decode(input, &topology) != WIRE_OK)
+        return WIRE_MALFORMED;
+    assert(topology.managers.count <= WIRE_REPLICA_COUNT_MAX);
+    wire_topology_free(&topology);
+    return WIRE_OK;
+}
+
 enum wire_error run_errand(struct span input)
 {
     struct wire_shape_answer answer;
     struct wire_errand errand;
     if (wire_errand_answer_decode(input, &answer, &errand) != WIRE_OK)
         return WIRE_MALFORMED;
-    assert(errand.claim.id == 0 || errand.claim.source != errand.claim.target);
+    assert(errand.migration.id == 0 || errand.migration.source != errand.migration.target);
     return WIRE_OK;
 }

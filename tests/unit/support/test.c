@@ -1,10 +1,14 @@
 /* main() of every program of unit tests: hands Check the cases and tests that test.h registered. */
 #include "tests/unit/support/test.h"
 
+#include <ctype.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#ifdef __SANITIZE_THREAD__
+#include <sanitizer/common_interface_defs.h>
+#endif
 
 static struct test_entry *entries;
 static size_t entry_count;
@@ -36,6 +40,31 @@ static _Noreturn void refuse(const struct test_entry *entry, const char *why)
     exit(EXIT_FAILURE);
 }
 
+static int folded(char letter)
+{
+    return letter == '-' ? '_' : tolower((unsigned char)letter);
+}
+
+/* Returns true if `text` holds `part`. Upper and lower case are the same, and so are - and _. */
+static bool holds(const char *text, const char *part)
+{
+    for (;; text++) {
+        size_t same = 0;
+        while (part[same] != '\0' && folded(text[same]) == folded(part[same]))
+            same++;
+        if (part[same] == '\0' || *text == '\0')
+            return part[same] == '\0';
+    }
+}
+
+/* Returns true unless MADKV_TEST is set and is no part of the test's name, file, suite or case. */
+static bool is_wanted(const struct test_entry *entry, const struct test_case *in)
+{
+    const char *wanted = getenv("MADKV_TEST");
+    return wanted == NULL || holds(entry->test->name, wanted) || holds(entry->file, wanted) ||
+           holds(in->suite, wanted) || holds(in->name, wanted);
+}
+
 static void add_test(TCase *tests, const struct test_entry *entry)
 {
     if (entry->signal != 0)
@@ -48,23 +77,44 @@ static void add_test(TCase *tests, const struct test_entry *entry)
         refuse(entry, "this test would never run; expected a loop, signal or status that is not 0");
 }
 
-/* The case that entries[index] begins, with its tests. */
-static TCase *make_case(size_t index)
+static TCase *empty_case(const struct test_entry *entry)
 {
-    const struct test_entry *entry = &entries[index];
     TCase *tests = tcase_create(entry->begins.name);
     tcase_add_checked_fixture(tests, entry->begins.setup, entry->begins.teardown);
     if (entry->begins.timeout_s != 0)
         tcase_set_timeout(tests, entry->begins.timeout_s);
     if (entry->begins.tags != NULL)
         tcase_set_tags(tests, entry->begins.tags);
+    return tests;
+}
+
+/* Returns the case that entries[index] begins, with its wanted tests; NULL if it has none. */
+static TCase *make_case(size_t index)
+{
+    const struct test_entry *entry = &entries[index];
+    TCase *tests = NULL;
     while (is_in_file_of(index, entry) && entries[index].test == NULL)
         index++;
     if (!is_in_file_of(index, entry))
         refuse(entry, "this case is empty; expected a test below it");
-    while (is_in_file_of(index, entry) && entries[index].test != NULL)
-        add_test(tests, &entries[index++]);
+    for (; is_in_file_of(index, entry) && entries[index].test != NULL; index++) {
+        if (!is_wanted(&entries[index], &entry->begins))
+            continue;
+        if (tests == NULL)
+            tests = empty_case(entry);
+        add_test(tests, &entries[index]);
+    }
     return tests;
+}
+
+/* ThreadSanitizer reads the debug information of all libraries before it can suppress a report about
+ * libzmq. That takes half a second, so the tests' processes inherit the result from this one. */
+static void load_debug_information(void)
+{
+#ifdef __SANITIZE_THREAD__
+    char name[128];
+    __sanitizer_symbolize_pc(__builtin_return_address(0), "%f", name, sizeof name);
+#endif
 }
 
 int main(void)
@@ -84,15 +134,24 @@ int main(void)
                 refuse(entry, "this test is in no case; expected a TEST_CASE above it");
             continue;
         }
+        TCase *tests = make_case(i);
+        if (tests == NULL)
+            continue;
         if (suite == NULL || strcmp(entry->begins.suite, suite_name) != 0) {
             suite_name = entry->begins.suite;
             suite = suite_create(suite_name);
             srunner_add_suite(runner, suite);
         }
-        suite_add_tcase(suite, make_case(i));
+        suite_add_tcase(suite, tests);
     }
+    load_debug_information();
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);
+    int run = srunner_ntests_run(runner);
     srunner_free(runner);
+    if (run == 0) {
+        fputs("no test ran: check CK_RUN_SUITE, CK_RUN_CASE, the tags and MADKV_TEST\n", stderr);
+        return EXIT_FAILURE;
+    }
     return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
 }

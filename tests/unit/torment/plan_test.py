@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Tests of the schedule of tools/torment: it keeps what torment promises, and a seed repeats it."""
 
+import itertools
 import os
 import sys
 import unittest
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools"))
-from lab import schedule as plan  # pylint: disable=wrong-import-position
+from lab import changes, schedule as plan  # pylint: disable=wrong-import-position
 
 SEEDS = 60
 SECONDS = 120.0
@@ -69,14 +70,43 @@ class PlanTest(unittest.TestCase):
             self.assertEqual({event.kind for event in events}, set(plan.KINDS))
             self.assertEqual({event.node for event in events}, set(sum(groups.values(), [])))
 
-    def test_actions_are_in_order_and_each_end_follows_its_beginning(self):
+    def test_events_are_in_order_and_each_end_follows_its_beginning(self):
         for _, events in schedules():
-            actions = plan.actions(events)
-            self.assertEqual([at for at, _, _ in actions], sorted(at for at, _, _ in actions))
-            begun = set()
-            for _, event, begins in actions:
-                self.assertEqual(event.number in begun, not begins)
-                begun.add(event.number)
+            self.assertEqual(events, sorted(events, key=lambda event: event.begin_s))
+            self.assertTrue(all(event.begin_s <= event.end_s for event in events))
+
+
+def changes_of(seed, count=60):
+    """The first changes of a cluster of two partitions of three replicas."""
+    return [change for _, change in itertools.islice(changes.Planner(seed, 3, 2, 3).changes(), count)]
+
+
+class ChangesTest(unittest.TestCase):
+    """See tools/lab/changes.py."""
+
+    def test_a_seed_repeats_its_changes_and_another_does_not(self):
+        self.assertEqual(changes_of(1), changes_of(1))
+        self.assertNotEqual(changes_of(1), changes_of(2))
+
+    def test_every_kind_comes_soon(self):
+        for seed in range(SEEDS):
+            self.assertEqual(len({type(change) for change in changes_of(seed, len(changes.DECK))}), 4)
+
+    def test_partitions_return_in_every_way_and_only_onto_directories_that_fit(self):
+        ways = set()   # (left running, on old directories)
+        for seed in range(SEEDS):
+            partitions, replicas, emptied = 2, 3, {}
+            for change in changes_of(seed):
+                if isinstance(change, changes.Replicate):
+                    replicas = change.count
+                elif isinstance(change, changes.Resize):
+                    self.assertTrue(all(emptied[group][0] == replicas for group in change.reused))
+                    back = [f"s{number}" for number in range(partitions, change.count)]
+                    ways.update((emptied[group][1], group in change.reused) for group in back if group in emptied)
+                    emptied.update({f"s{number}": (replicas, change.leaves_running)
+                                    for number in range(change.count, partitions)})
+                    partitions = change.count
+        self.assertEqual(len(ways), 4)
 
 
 if __name__ == "__main__":

@@ -63,7 +63,7 @@ class VersionTest(unittest.TestCase):
         for name in ("tools/version", "meson.build", ".gitattributes"):
             os.makedirs(os.path.dirname(self.tree.path(name)), exist_ok=True)
             shutil.copy(os.path.join(TOP, name), self.tree.path(name))
-        self.tree.write("wire/kv.c", "int one;\n")
+        self.tree.write("wire/kv/kv.c", "int one;\n")
         for name in ("README.md", "wire/README.md"):
             self.tree.write(name, "one\n")
         self.tree.git("init", "--quiet")
@@ -94,7 +94,7 @@ class VersionTest(unittest.TestCase):
         for name in ("README.md", "wire/README.md"):   # no sources
             self.tree.write(name, "two\n")
         self.assertEqual(self.tree.version(), committed)
-        self.tree.write("wire/kv.c", "int two;\n")
+        self.tree.write("wire/kv/kv.c", "int two;\n")
         self.assertEqual(self.tree.version(), committed + "+")
         self.tree.git("add", "--all")
         self.assertEqual(self.tree.version(), committed + "+")
@@ -114,7 +114,7 @@ class VersionTest(unittest.TestCase):
         for path, _, names in os.walk(self.tree.directory):
             for name in names:
                 os.utime(os.path.join(path, name), (FIRST_S, FIRST_S))
-        os.utime(self.tree.path("wire/kv.c"), (FIRST_S + 1, FIRST_S + 1))
+        os.utime(self.tree.path("wire/kv/kv.c"), (FIRST_S + 1, FIRST_S + 1))
         expected = r"^\d+\.\d+\.\d+\+20260102\.030406$"
         os.mkdir(os.path.join(self.directory, "bin"))
         os.symlink(sys.executable, os.path.join(self.directory, "bin/python3"))
@@ -140,7 +140,7 @@ class VersionTest(unittest.TestCase):
         self.assertEqual(os.stat(header).st_mtime, 0)
         with open(depfile, encoding="utf-8") as file:
             needed = file.read()
-        for name in ("wire/kv.c", "wire/a\\ \\#1\\ $$.c", "meson.build", ".git/HEAD", ".git/logs/HEAD"):
+        for name in ("wire/kv/kv.c", "wire/a\\ \\#1\\ $$.c", "meson.build", ".git/HEAD", ".git/logs/HEAD"):
             self.assertIn(self.tree.path("").replace(" ", "\\ ") + name, needed)
 
     def test_programs_say_the_version_of_this_tree(self):

@@ -1,5 +1,5 @@
 #include "tests/unit/support/test.h"
-#include "wire/address.h"
+#include "wire/base/address.h"
 
 TEST_CASE("address", "address");
 

@@ -1,8 +1,8 @@
 #include <stdlib.h>
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/entry.h"
+#include "wire/log/batch.h"
+#include "wire/log/entry.h"
 
 static struct buf *entry_of(const struct wire_command *command)
 {

@@ -1,7 +1,7 @@
 #include "tests/unit/support/test.h"
-#include "wire/deal.h"
-#include "wire/feature.h"
-#include "wire/kv.h"
+#include "wire/kv/deal.h"
+#include "wire/log/feature.h"
+#include "wire/kv/kv.h"
 
 static struct wire_writer part, body, items;
 
@@ -140,7 +140,7 @@ TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
                      deal;
     struct wire_kv_call call;
     struct wire_check check;
-    enum wire_fate fate;
+    enum wire_decision fate;
     uint64_t reign, number;
     size_t count;
     bool yes;
@@ -165,9 +165,9 @@ TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
     ck_assert_int_eq(read_call(WIRE_KV_DEALS, &call, &check), WIRE_MALFORMED);
     wire_writer_clear(&body);
     ck_assert_int_eq(read_call(WIRE_KV_DEALS, &call, &check), WIRE_OK);
-    wire_fate_encode(WIRE_FATE_UNDECIDED, &body);
-    ck_assert_int_eq(wire_fate_decode(wire_writer_span(&body), &fate), WIRE_OK);
-    ck_assert_int_eq(fate, WIRE_FATE_UNDECIDED);
+    wire_decision_encode(WIRE_DECISION_UNDECIDED, &body);
+    ck_assert_int_eq(wire_decision_decode(wire_writer_span(&body), &fate), WIRE_OK);
+    ck_assert_int_eq(fate, WIRE_DECISION_UNDECIDED);
 }
 
 TEST(test_list_of_deals_is_whole_or_bad)
@@ -185,4 +185,75 @@ TEST(test_list_of_deals_is_whole_or_bad)
     ck_assert(wire_deals_next(&in, &read) && wire_deal_equal(&read.deal, &deal.deal) &&
               read.age_ms == 4);
     ck_assert(wire_deals_next(&in, &read) && !wire_deals_next(&in, &read));
+}
+
+/* Requires that `body` holds the bytes of a string literal, and empties it. */
+#define REQUIRE_BYTES(literal) require_bytes(span_of(literal, sizeof(literal) - 1), __LINE__)
+
+static void require_bytes(struct span expected, int line)
+{
+    ck_assert_msg(span_equal(wire_writer_span(&body), expected), "line %d: other bytes", line);
+    wire_writer_clear(&body);
+}
+
+/* Logs, checkpoints and released programs hold these bytes. */
+TEST(test_bytes_of_deals_stay_as_they_are)
+{
+    const struct wire_deal deals[] = {{.home = 255, .reign = 7, .number = 300}, {1, 2, 3}};
+    const struct wire_partitions partitions = {{1, 2, 0, 128}};
+    const struct wire_decide decision = {.reign = 7,
+                                         .number = 8,
+                                         .partitions = partitions,
+                                         .outcome = WIRE_CHECK_NOT_HELD,
+                                         .which = 5,
+                                         .guards = span_text("g"),
+                                         .effects = span_text("h"),
+                                         .items = span_text("i"),
+                                         .part = span_text("p")};
+    wire_try_encode(&(struct wire_try){deals[0], true, span_text("p")}, &body);
+    REQUIRE_BYTES("\x95\xcc\xff\x07\xcd\x01\x2c\xc3\xc4\x01p");
+    wire_tried_encode(WIRE_TRIED_NO, span_text("k"), &body);
+    REQUIRE_BYTES("\x92\x01\xc4\x01k");
+    wire_decide_encode(&decision, &body);
+    REQUIRE_BYTES("\x9c\x07\x08\x01\x02\x00\xcc\x80\x01\x05\xc4\x01g\xc4\x01h\xc4\x01i\xc4\x01p");
+    wire_withdrawal_encode(&(struct wire_withdrawal){.count = 2, .ids = {9, UINT64_MAX}}, &body);
+    REQUIRE_BYTES("\x92\x09\xcf\xff\xff\xff\xff\xff\xff\xff\xff");
+    wire_end_encode(&deals[1], false, &body);
+    REQUIRE_BYTES("\x94\x01\x02\x03\xc2");
+    wire_begin_encode(4, &body);
+    REQUIRE_BYTES("\x91\x04");
+    wire_begun_encode(5, &body);
+    REQUIRE_BYTES("\x91\x05");
+    wire_forget_encode(deals, 2, &body);
+    REQUIRE_BYTES("\x94\x07\xcd\x01\x2c\x02\x03");
+    wire_how_encode(4, 5, &body);
+    REQUIRE_BYTES("\x92\x04\x05");
+    wire_decision_encode(WIRE_DECISION_UNDECIDED, &body);
+    REQUIRE_BYTES("\x91\x02");
+    wire_deals_begin(&body, 9, 1, 0);
+    wire_deals_add(&body, &(struct wire_known_deal){deals[1], partitions, 6});
+    REQUIRE_BYTES("\x94\x09\x01\x00\x98\x01\x02\x03\x01\x02\x00\xcc\x80\x06");
+}
+
+static void write_ones(uint32_t count)
+{
+    wire_writer_clear(&body);
+    wire_write_array(&body, count);
+    for (uint32_t i = 0; i < count; i++)
+        wire_write_uint(&body, 1);
+}
+
+TEST(test_withdraw_and_forget_take_only_lists_that_fit)
+{
+    struct wire_deal deals[WIRE_FORGET_DEALS_MAX];
+    struct wire_withdrawal withdrawal;
+    size_t count;
+    for (uint32_t values = 0; values <= 2 * WIRE_FORGET_DEALS_MAX + 2; values++) {
+        write_ones(values);
+        bool withdraws = wire_withdrawal_decode(wire_writer_span(&body), &withdrawal) == WIRE_OK;
+        bool forgets = wire_forget_decode(wire_writer_span(&body), deals, &count) == WIRE_OK;
+        ck_assert(withdraws == (values > 0 && values <= WIRE_WITHDRAW_TRIES_MAX));
+        ck_assert(forgets == (values % 2 == 0 && values <= 2 * WIRE_FORGET_DEALS_MAX));
+        ck_assert((!withdraws || withdrawal.count == values) && (!forgets || count == values / 2));
+    }
 }

@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "tests/unit/support/test.h"
-#include "wire/dial.h"
+#include "wire/net/dial.h"
 
 #define BEGIN (100 * WIRE_SECOND)
 

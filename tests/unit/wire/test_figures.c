@@ -1,5 +1,5 @@
 #include "tests/unit/support/test.h"
-#include "wire/figures.h"
+#include "wire/base/figures.h"
 
 TEST_CASE("figures", "figures");
 

@@ -2,9 +2,9 @@
 #include <stdlib.h>
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
-#include "wire/error.h"
-#include "wire/flags.h"
-#include "wire/version.h"
+#include "wire/base/error.h"
+#include "wire/cli/flags.h"
+#include "wire/base/version.h"
 
 enum { ARGUMENTS_MAX = 8 };
 

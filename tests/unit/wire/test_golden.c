@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
-#include "wire/hash.h"
-#include "wire/kv.h"
-#include "wire/map.h"
-#include "wire/journal.h"
+#include "wire/log/batch.h"
+#include "wire/base/hash.h"
+#include "wire/kv/kv.h"
+#include "wire/cluster/map.h"
+#include "wire/log/journal.h"
 
 static void assert_bytes(struct span bytes, const char *expected)
 {

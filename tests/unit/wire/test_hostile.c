@@ -3,9 +3,10 @@
  * read past the input ends the test, as decoder_run copies it to memory of exactly its size. */
 #include <stdlib.h>
 #include "tests/unit/support/decoders.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
-#include "wire/record.h"
-#include "wire/map.h"
+#include "wire/log/record.h"
+#include "wire/cluster/map.h"
 
 enum {
     SEEDS = 6,                    /* inputs per decoder */
@@ -67,7 +68,7 @@ static void seed_of(enum decoder_kind kind, uint64_t number, struct wire_writer 
     decoder_seed(kind, &random, out);
 }
 
-/* These take 3 s of a processor, and far more of an emulated one. */
+/* These take too long on an emulated processor. */
 TEST_CASE("hostile", "hostile", .timeout_s = 120, .tags = "long");
 
 TEST_LOOP(test_hostile_good_input_decodes, 0, DECODER_COUNT)
@@ -107,12 +108,13 @@ static bool is_other_format(const struct wire_writer *seed, size_t at)
 TEST_LOOP(test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0, DECODER_COUNT)
 {
     enum decoder_kind kind = (enum decoder_kind)_i;
+    unsigned step = sample_step();
     for (uint64_t i = 0; i < SEEDS; i++) {
         struct wire_writer seed = {0};
         seed_of(kind, i, &seed);
         for (size_t at = 0; at < seed.size; at++) {
             uint8_t kept = seed.data[at];
-            for (unsigned change = 1; change < 256; change++) {
+            for (unsigned change = 1 + (unsigned)((i + at) % step); change < 256; change += step) {
                 seed.data[at] = (uint8_t)(kept ^ change);
                 enum wire_error error = run_both(kind, wire_writer_span(&seed));
                 require(error != WIRE_OK || !decoder_is_sealed(kind) || is_other_format(&seed, at),

@@ -1,6 +1,6 @@
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
-#include "wire/journal.h"
+#include "wire/log/journal.h"
 
 enum { COMMITS = 5, LAP_BYTES = 1 << 20 };
 #define MARK 0x1122334455667788

@@ -1,8 +1,8 @@
 #include <stdlib.h>
 #include "tests/unit/support/test.h"
-#include "wire/check.h"
-#include "wire/feature.h"
-#include "wire/kv.h"
+#include "wire/kv/check.h"
+#include "wire/log/feature.h"
+#include "wire/kv/kv.h"
 
 TEST_CASE("kv", "kv");
 

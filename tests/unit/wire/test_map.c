@@ -1,6 +1,6 @@
 #include <stdio.h>
 #include "tests/unit/support/test.h"
-#include "wire/map.h"
+#include "wire/cluster/map.h"
 
 static struct wire_map map_of(uint8_t server_rf, uint32_t server_count)
 {

@@ -1,7 +1,7 @@
 #include <stdlib.h>
 #include "tests/unit/support/random.h"
 #include "tests/unit/support/test.h"
-#include "wire/pack.h"
+#include "wire/base/pack.h"
 
 static struct wire_reader reader_of(const struct wire_writer *out)
 {

@@ -1,6 +1,6 @@
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 enum { ROUNDS = 200 };
 
@@ -100,6 +100,18 @@ TEST(test_hard_state_round_trips)
         for (int replica = 0; replica < WIRE_REPLICA_COUNT_MAX; replica++)
             ck_assert(birth_equal(read.births[replica], state.births[replica]));
     }
+}
+
+TEST_LOOP(test_identity_of_a_founder_keeps_older_programs_out, 0, 2)
+{
+    struct wire_identity identity = {.replica_count = 3, .incarnation = (wire_incarnation)_i, .is_founder = true};
+    struct wire_identity read;
+    struct wire_writer out = {0};
+    wire_identity_encode(&identity, &out);
+    ck_assert_int_eq(wire_identity_decode(wire_writer_span(&out), &read), WIRE_OK);
+    ck_assert(read.is_founder && read.incarnation == identity.incarnation);
+    ck_assert_uint_eq(read.format, WIRE_RECORD_FORMAT_LIFE_CYCLE);
+    wire_writer_free(&out);
 }
 
 TEST(test_identity_round_trips)

@@ -14,8 +14,8 @@
 #include <unistd.h>
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
-#include "wire/error.h"
-#include "wire/say.h"
+#include "wire/base/error.h"
+#include "wire/cli/say.h"
 
 #define TIME_PATTERN "20[0-9]{2}-[01][0-9]-[0-3][0-9]T[0-2][0-9]:[0-5][0-9]:[0-6][0-9]\\.[0-9]{3}Z"
 

@@ -1,7 +1,7 @@
 #include "tests/unit/support/test.h"
-#include "wire/hash.h"
-#include "wire/map.h"
-#include "wire/slots.h"
+#include "wire/base/hash.h"
+#include "wire/cluster/map.h"
+#include "wire/base/slots.h"
 
 enum { SLOTS = WIRE_HASH_SLOT_COUNT };
 

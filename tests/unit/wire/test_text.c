@@ -1,7 +1,7 @@
 #include <string.h>
 
 #include "tests/unit/support/test.h"
-#include "wire/text.h"
+#include "wire/cli/text.h"
 
 #define TEXT(literal)                                                                              \
     {                                                                                              \

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "tests/unit/support/test.h"
-#include "wire/zmtp.h"
+#include "wire/net/zmtp.h"
 
 enum {
     HELLO_BYTES = 64,

@@ -9,6 +9,14 @@ groups:
         annotations:
           summary: "madkv-monitor does not answer: the cluster is not watched"
 
+      # The cluster may be well. While the monitor cannot see a group, the alerts about that group are silent.
+      - alert: MadkvUnseen
+        expr: madkv_problem{problem=~"key_refused|unseen|other_cluster"} == 1
+        for: 15s
+        labels: {severity: page}
+        annotations:
+          summary: "madkv-monitor cannot see the cluster ({{ $labels.problem }}): check its key and its addresses, then the managers"
+
       - alert: MadkvNoLeader
         expr: madkv_group_has_leader == 0
         for: 15s
@@ -72,11 +80,18 @@ groups:
 
       # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
       - alert: MadkvProblem
-        expr: madkv_problem{problem!~"stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost"} == 1
+        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
+
+      - alert: MadkvUpgradeUnfinished
+        expr: madkv_notice == 1
+        for: 1d
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.notice }}: `madkv-monitor --once` says what to do"
 
       - alert: MadkvClientsRefused
         expr: increase(madkv_clients_refused_total[15m]) > 0

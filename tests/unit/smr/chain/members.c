@@ -3,15 +3,15 @@
 #include "smr/chain/forwarder.h"
 #include "tests/unit/smr/paxos/campaign.h"
 
-static uint64_t subject(struct span body)
+static struct smr_traits describe(struct span body)
 {
     (void)body;
-    return SMR_SUBJECT_ALL;
+    return (struct smr_traits){.subject = SMR_SUBJECT_ALL};
 }
 
 struct smr_role members_forwarder(const struct smr_config *config)
 {
-    return smr_forwarder_new(config, subject);
+    return smr_forwarder_new(config, describe);
 }
 
 void members_view(struct stand *stand, const struct wire_chain *chain)

@@ -4,7 +4,7 @@
 #define MADKV_TESTS_SMR_MEMBERS_H
 
 #include "tests/unit/smr/stand.h"
-#include "wire/chain.h"
+#include "wire/cluster/chain.h"
 
 /* A forwarder that takes every command to touch all keys. */
 struct smr_role members_forwarder(const struct smr_config *config);

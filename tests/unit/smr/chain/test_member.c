@@ -1,7 +1,7 @@
 /* The acceptor of a chain: what it refuses, and what must be durable before it says so. */
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 

@@ -1,5 +1,5 @@
 /* A replica's disk: who writes it down, whether it is the first one, and when it may vote. */
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/fixture.h"

@@ -1,5 +1,5 @@
 /* Lives of an acceptor after its log was cut, or beside a state from another time. */
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
 #include "tests/unit/smr/fixture.h"
@@ -80,6 +80,29 @@ TEST(test_acceptor_with_a_cut_log_says_so_to_candidates_and_learners)
     stand_feed(stand, FROM(PROPOSER, 2, PREPARE, .prepare = {.ballot = BALLOT(4, 2), .from = 20}));
     m = stand_find(stand, WIRE_MESSAGE_PROMISE);
     ck_assert_uint_eq(m->promise.cut, 50);
+}
+
+static enum wire_verdict verdict_on(wire_slot chosen)
+{
+    stand_pass(stand, 5 * WIRE_SECOND); /* no lease is left */
+    stand_forget(stand);
+    stand_feed(stand, FROM(PROPOSER, 2, ASK, .ask = {.ballot = BALLOT(4, 2), .chosen = chosen}));
+    return stand_find(stand, WIRE_MESSAGE_ASKED)->asked.verdict;
+}
+
+/* Else that candidate campaigns in vain until it has a snapshot, and no other replica may campaign meanwhile. */
+TEST(test_acceptor_sends_a_candidate_that_needs_cut_slots_to_catch_up)
+{
+    begin(50);
+    hear_applied(50, 50);
+    hear_leader(50, 50);
+    accept_one(51);
+    assert_log_begins_with(51);
+    ck_assert_int_eq(verdict_on(49), WIRE_VERDICT_BEHIND);
+    ck_assert_int_eq(verdict_on(50), WIRE_VERDICT_YES);
+    stand_restart_acceptor(stand, true);
+    hear_applied(0, 0); /* without its state this replica can neither lead nor send a snapshot */
+    ck_assert_int_eq(verdict_on(49), WIRE_VERDICT_YES);
 }
 
 /* The state was damaged and set aside, or is from another time. */

@@ -3,7 +3,7 @@
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 #define GATHER (1 * WIRE_MS)
 

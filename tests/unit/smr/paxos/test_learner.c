@@ -1,10 +1,10 @@
 /* What is chosen: bars, slots from peers, and the way to the applier. */
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
-#include "wire/entry.h"
+#include "wire/log/entry.h"
 
 static struct buf *small; /* a batch for tests that need any */
 

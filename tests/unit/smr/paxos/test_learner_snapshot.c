@@ -2,10 +2,10 @@
  * others, and what an installed one does to its log. */
 #include <stdio.h>
 
-#include "smr/memory_log.h"
+#include "smr/memory/memory_log.h"
 #include "smr/group.h"
 #include "smr/keeper/keeper.h"
-#include "smr/snapshot.h"
+#include "smr/snapshot/snapshot.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/support/test.h"
 

@@ -5,7 +5,7 @@
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/paxos/campaign.h"
 #include "tests/unit/support/test.h"
-#include "wire/batch.h"
+#include "wire/log/batch.h"
 
 static const struct smr_counters *counters(void)
 {

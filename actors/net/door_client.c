@@ -1,0 +1,41 @@
+#include "actors/net/door_client.h"
+
+enum {
+    ROOM_MIN = 2048,             /* bytes; most calls fit */
+    READ_MAX = 64 * 1024,        /* read at a time, so that every client has its turn */
+    READS_MAX = 16,              /* reads that drain the input before a close */
+    ROOM_SLACK = READ_MAX + 1024 /* beyond the largest message */
+};
+
+bool door_client_fill(struct door_client *self)
+{
+    struct wire_stream *stream = &self->tcp.stream;
+    enum wire_intake intake = wire_stream_receive(stream, ROOM_MIN, ROOM_MIN / 2, READ_MAX);
+    self->ends |= intake == WIRE_INTAKE_ENDED;
+    return intake != WIRE_INTAKE_BROKEN && stream->in.size < 2 * WIRE_FRAME_BYTES_MAX + ROOM_SLACK;
+}
+
+enum zmtp_event door_client_next(struct door_client *self, struct wire_message *message)
+{
+    struct wire_stream *stream = &self->tcp.stream;
+    if (door_client_untaken(self) == 0)
+        return ZMTP_NOTHING;
+    struct span rest = wire_stream_rest(stream);
+    enum zmtp_event event = zmtp_read(&self->zmtp, &rest, &stream->out, message);
+    stream->in_read = stream->in.size - rest.size;
+    /* Shrink the buffer: after a large message it might stay large for long. */
+    if (event == ZMTP_NOTHING || rest.size == 0)
+        wire_stream_shrink(stream, WIRE_PORT_KEPT_BYTES);
+    return event;
+}
+
+/* Drains the input first. Closing a socket with unread input resets the connection, and the client
+ * would lose its unread answers. */
+void door_client_hang_up(const struct door_client *self)
+{
+    char rest[READ_MAX];
+    int file = self->tcp.stream.descriptor;
+    shutdown(file, SHUT_WR);
+    for (int i = 0; i < READS_MAX && recv(file, rest, sizeof rest, MSG_DONTWAIT) > 0; i++)
+        continue;
+}

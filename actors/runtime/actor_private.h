@@ -1,0 +1,150 @@
+/* What actor.c (rounds), actor_link.c (sockets, routes) and actor_figures.c share. Nobody else
+ * includes it. */
+#ifndef MADKV_ACTORS_ACTOR_PRIVATE_H
+#define MADKV_ACTORS_ACTOR_PRIVATE_H
+
+#include "actors/runtime/actor.h"
+#include "actors/net/frames.h"
+#include "actors/net/link.h"
+#include "smr/events.h"
+#include "wire/base/histogram.h"
+#include "wire/cli/say.h"
+
+struct actor_socket {
+    void *handle;         /* the ZeroMQ socket, owned; CLIENTS: the door, GROUPS: the outlet, likewise */
+    enum actor_link link; /* who may be there */
+    enum wire_role role;  /* of SIBLING and PEER: who is */
+    wire_replica replica; /* likewise */
+    bool ready;           /* there is more to take, whatever the descriptor says */
+    bool sent;            /* something was sent since it was last looked at */
+    struct frames_inbox inbox; /* of a SIBLING: what came and was not taken up yet; of others: the last head */
+};
+
+/* How to reach one actor of one replica. */
+struct actor_route {
+    void *handle;          /* through which socket, or door; NULL: not at all */
+    size_t socket;         /* its place among the actor's */
+    bool is_sibling;       /* the messages of a round go in one parcel ... */
+    struct frames_parcel *parcel; /* ... this one; NULL: nothing is in it */
+    wire_time parcel_due;  /* when it is to be posted; 0: at the end of this round */
+    size_t parcel_bytes;   /* payloads in it */
+    bool routed;           /* that socket is a ROUTER: `to` comes first */
+    struct wire_client to; /* the identity there; size 0: the message names the client */
+    struct link *link;     /* through a connection of its own to another process; else NULL; owned */
+    uint64_t sent;         /* messages taken by the transport */
+    uint64_t sent_bytes;   /* of those taken by a transport out of this process */
+    uint64_t refused;      /* messages it would not take; lost */
+};
+
+struct actor {
+    struct smr_role role;                                           /* the core */
+    struct wire_sender self;                                        /* who it is */
+    struct door *door;                                              /* of the clients, or NULL */
+    struct actor_outlet outlet;                                     /* to other groups, or ops NULL */
+    uint8_t replica_count;                                          /* seats that its group may have */
+    uint8_t seats;                                                  /* that it has */
+    struct actor_reach reach;                                       /* as configured */
+    bool wants_peers;                                               /* its port for peers is to be opened ... */
+    wire_time listen_again;                                         /* ... but not tried again before */
+    wire_time link_patience;                                        /* as configured */
+    bool asks_peers;                                                /* likewise */
+    struct wire_seat seat;                                          /* likewise */
+    wire_time started;                                              /* its first round */
+    wire_time links_due;                                            /* the next look at them; WIRE_NEVER: it has none */
+    wire_time lines_due;                                            /* likewise, at whether peers' processes have ended */
+    wire_time company;                                              /* as configured */
+    struct smr_log log;                                             /* ops NULL: none */
+    void (*log_figures)(const void *self, struct wire_writer *out); /* NULL: none */
+    const void *log_figures_self;                                   /* its argument */
+
+    struct actor_socket sockets[ACTOR_SOCKETS_MAX]; /* all of them */
+    size_t socket_count;                            /* how many */
+    size_t first_socket;                            /* where the next round begins to drain */
+    struct actor_route routes[WIRE_ROLE_COUNT][WIRE_REPLICA_COUNT_MAX]; /* [to][to_replica] */
+
+    struct actor_route *open[WIRE_ROLE_COUNT];                          /* routes with something packed */
+    size_t open_count;                                                  /* how many */
+
+    struct smr_out out;         /* what the role wanted in this round */
+    struct smr_out held;        /* SEND_DURABLEs that wait for a commit */
+    bool dirty;                 /* something was put and is not durable yet */
+    uint64_t dirty_bytes;       /* batches among it */
+    wire_time dirty_since;      /* since when */
+    bool full;                  /* the last commit found no room */
+    wire_time retry;            /* while full: when to try again */
+    enum smr_room room;         /* as the role was told */
+    wire_time room_due;         /* when to look for that again */
+    wire_time compact_at;       /* when the log may give disk space back next */
+    uint64_t unwatched_bytes;   /* batches made durable since the last look */
+    struct wire_writer scratch; /* room to encode in */
+
+    bool leads;                    /* of a proposer: it said so last ... */
+    struct wire_ballot leads_with; /* ... of this ballot */
+    wire_time birth_asked;         /* of an acceptor: when it first asked to be admitted; 0: never */
+    unsigned birth_said;           /* bit per peer that people were told it waits for */
+    enum wire_standing standing;   /* of an acceptor: as people were told last */
+
+    uint64_t senseless_places;               /* HEREs that made no sense */
+    uint64_t relinked;                       /* times a DEALER was connected afresh */
+    uint64_t rounds;                         /* rounds that had a cause */
+    uint64_t received[FRAMES_OUTCOME_COUNT]; /* messages taken off sockets, by what they were */
+    uint64_t dropped_full;                   /* messages dropped because the disk is full */
+    struct wire_histogram commit_us;         /* how long commits took */
+    struct wire_histogram round_us;          /* how long rounds took, from the first message on */
+    struct smr_events events;                /* what happened lately to the log */
+    struct wire_say_gate gate;               /* for lines that outsiders cause */
+};
+
+/* Whether it is one of ZeroMQ's. */
+static inline bool actor_socket_is_zmq(const struct actor_socket *socket)
+{
+    return socket->link != ACTOR_LINK_CLIENTS && socket->link != ACTOR_LINK_GROUPS;
+}
+
+/* Puts a message on the way; a refusal is counted as a loss. */
+void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
+                const struct wire_message *message);
+
+/* To a sibling, soon: SEND_LAZY of smr/out.h. */
+void actor_send_lazy(struct actor *self, enum wire_role to, const struct wire_message *message);
+
+/* Posts what is packed: now siblings see it. What may wait for company waits. */
+void actor_flush(struct actor *self);
+/* When it will not wait any longer; WIRE_NEVER: nothing waits. */
+wire_time actor_flush_due(const struct actor *self);
+
+/* At the end: destroys what is packed and was not posted. */
+void actor_drop_packed(struct actor *self);
+
+/* After sends: which sockets have something that their descriptors may no longer tell of. */
+void actor_look_again(struct actor *self);
+
+/* Takes one message off a socket and judges who sent it. Faults are counted and said here. */
+enum frames_outcome actor_receive(struct actor *self, struct actor_socket *socket,
+                                  struct wire_message *message);
+
+/* A bit for each peer that it is to be connected to: the group's seats, and those that are about to join. It is, as far as
+ * their addresses are known. */
+unsigned actor_reach_all(struct actor *self);
+/* Of a message for the role: what it says about the size of the group. */
+void actor_reach_note(struct actor *self, const struct wire_message *message);
+/* Opens the port for peers, if it is time. */
+void actor_reach_listen(struct actor *self, wire_time now);
+
+/* Asks peers that say nothing who they are, if it is time for that. */
+void actor_look_at_links(struct actor *self, wire_time now);
+/* Something happened on a connection to a peer: it may have ended. */
+void actor_watch_soon(struct actor *self);
+/* Tells the role of peers whose processes have ended, if it is time to look. True: there was something to tell. */
+bool actor_watch_lines(struct actor *self, wire_time now);
+/* Whether a message is not for the role, but about who and where replicas are: a question, an answer or a notice. */
+bool actor_take_outside(struct actor *self, const struct actor_socket *socket, const struct wire_message *message);
+
+/* The answer to a STATUS_ASK in the name of the role; the caller clears it. */
+struct wire_message actor_status(struct actor *self, const struct wire_message *ask);
+/* Sends it to another actor of this replica. */
+void actor_answer_status(struct actor *self, const struct wire_message *ask);
+/* The API's answer to a client with this actor's own figures behind it. */
+void actor_extend_status(struct actor *self, struct wire_message *status);
+
+#endif

@@ -1,0 +1,368 @@
+#include "actors/storage/base_private.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "actors/storage/aside.h"
+#include "actors/os/clock.h"
+#include "actors/os/disk.h"
+#include "smr/machine.h"
+#include "wire/base/hash.h"
+#include "wire/cli/say.h"
+
+#define BASE_MAP_BYTES ((size_t)256 << 30) /* address space only; the file grows as it fills */
+#define MAP_STEP_BYTES ((ptrdiff_t)4 << 20)
+#define MAP_AHEAD_LIMIT (200 * WIRE_MS)
+
+const char *const base_names[BASE_TABLES] = {[KV] = "kv", [KV2] = "kv2", [META] = "meta"};
+
+/* --- damage ----------------------------------------------------------------------------------- */
+
+static void (*start_again_after_damage)(void); /* or NULL */
+static atomic_bool losing;                     /* damage was met; this process ends */
+
+void base_on_damage(void (*start_again)(void))
+{
+    start_again_after_damage = start_again;
+}
+
+/* A second thread that meets damage waits for the end of the process. */
+_Noreturn void base_damaged(const struct base *self, const char *what)
+{
+    while (atomic_exchange(&losing, true))
+        pause();
+    if (start_again_after_damage == NULL)
+        wire_say_die(
+            WIRE_EXIT_STORAGE,
+            "backer_path '%s': state/data.mdb is damaged: %s: alone in its group this replica "
+            "has no peer to take another state from; restore the whole directory from one copy",
+            self->directory, what);
+    wire_warn("backer_path '%s': state/data.mdb is damaged: %s: it is set aside as state.damaged, "
+              "and this "
+              "replica starts again and takes its state from its log and its peers",
+              self->directory, what);
+    int code = aside_put(self->directory);
+    if (code != 0)
+        wire_say_die(WIRE_EXIT_STORAGE, "backer_path '%s': its state cannot be set aside: %s",
+                     self->directory, strerror(code));
+    start_again_after_damage();
+    abort();
+}
+
+void base_on_assertion(MDB_env *env, const char *text)
+{
+    base_damaged(mdb_env_get_userctx(env), text);
+}
+
+static void base_lose(void *base, const char *what)
+{
+    base_damaged(base, what);
+}
+
+void base_drop_aside(struct base *self)
+{
+    if (atomic_load(&losing))
+        return; /* what was just written went with the state that is being set aside */
+    int code = self->has_aside ? aside_remove(self->directory) : 0;
+    if (code != 0)
+        wire_warn("backer_path '%s': the damaged state in state.damaged cannot be removed: %s",
+                  self->directory, strerror(code));
+    else if (self->has_aside)
+        wire_say("backer_path '%s': its state is whole again; the damaged one in state.damaged is "
+                 "removed",
+                 self->directory);
+    self->has_aside = false;
+}
+
+_Noreturn void base_die(const struct base *self, const char *what, int code)
+{
+    if (database_is_damage(code))
+        base_damaged(self, mdb_strerror(code));
+    wire_say_die(WIRE_EXIT_STORAGE, "the state in %s: %s: %s", self->path, what,
+                 mdb_strerror(code));
+}
+
+/* --- records ---------------------------------------------------------------------------------- */
+
+static struct span value_in(struct span record)
+{
+    return span_of(record.data + BASE_HASH_BYTES, record.size - BASE_HASH_BYTES);
+}
+
+bool base_is_sound(const char *table, struct span key, struct span record)
+{
+    (void)table;
+    return record.size >= BASE_HASH_BYTES &&
+           smr_pair_hash(key, value_in(record)) == wire_get_u64(record.data);
+}
+
+struct span base_open_record(const struct base *self, struct span key, struct span record)
+{
+    if (!base_is_sound(NULL, key, record))
+        base_damaged(self, "the checksum of a record does not fit");
+    return value_in(record);
+}
+
+struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key)
+{
+    MDB_val at = base_val(key), record;
+    int code = mdb_get(txn, table, &at, &record);
+    if (code == MDB_NOTFOUND)
+        return (struct span){0};
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return base_open_record(self, key, base_span(record));
+}
+
+struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *name)
+{
+    struct span value = base_find(self, txn, self->tables[META], span_text(name));
+    return value.data == NULL ? NULL : buf_copy(value);
+}
+
+int base_put_record(const struct base *self, MDB_dbi table, struct span key, struct span value,
+                    unsigned flags)
+{
+    MDB_val at = base_val(key);
+    MDB_val room = {.mv_size = BASE_HASH_BYTES + value.size};
+    int code = mdb_put(self->writer, table, &at, &room, MDB_RESERVE | flags);
+    if (code != 0)
+        return code;
+    uint8_t *to = room.mv_data;
+    wire_put_u64(to, smr_pair_hash(key, value));
+    memcpy(to + BASE_HASH_BYTES, value.data, value.size);
+    return 0;
+}
+
+enum table base_current(const struct base *self, MDB_txn *txn)
+{
+    struct span word = base_find(self, txn, self->tables[META], span_text("current"));
+    if (word.data == NULL)
+        base_damaged(self, "the record that names the base is gone");
+    return span_equal(word, span_text(base_names[KV2])) ? KV2 : KV;
+}
+
+/* --- what others see --------------------------------------------------------------------------- */
+
+static const struct smr_base_ops base_ops = {
+    .get = base_get,
+    .weigh = base_weigh,
+    .scan = base_scan,
+    .image = base_image,
+    .begin = base_begin,
+    .put = base_put,
+    .commit = base_commit,
+    .stage = base_stage,
+    .stage_commit = base_stage_commit,
+    .staged = base_staged,
+    .install = base_install,
+    .unstage = base_unstage,
+    .need = base_need,
+    .room = base_free_bytes,
+    .compaction = &base_compaction_ops,
+    .lose = base_lose,
+    .view_open = base_view_open,
+    .view_image = base_view_image,
+    .view_pairs = base_view_pairs,
+    .view_bytes = base_view_bytes,
+    .view_scan = base_view_scan,
+    .view_is_dear = base_view_is_dear,
+    .view_starves = base_view_starves,
+    .view_close = base_view_close,
+};
+
+/* --- open and close --------------------------------------------------------------------------- */
+
+uint64_t base_count(const struct base *self, MDB_dbi table)
+{
+    MDB_stat stat;
+    int code = mdb_stat(self->writer, table, &stat);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return stat.ms_entries;
+}
+
+static bool has_record(const struct base *self, const char *name)
+{
+    return base_find(self, self->writer, self->tables[META], span_text(name)).data != NULL;
+}
+
+/* A bit that flips in a key hides a record or a table, and then a state would pass for a new one.
+ * So there must be no others than those that are known, and no pairs without an image. */
+static bool is_whole(const struct base *self, MDB_dbi table_of_tables)
+{
+    bool has_image = has_record(self, "image");
+    size_t found = (size_t)has_image + has_record(self, "current") + has_record(self, "mark");
+    return base_count(self, table_of_tables) == BASE_TABLES &&
+           base_count(self, self->tables[META]) == found &&
+           (has_image || base_count(self, self->tables[base_current(self, self->writer)]) == 0);
+}
+
+/* Before a snapshot was installed for the first time, earlier versions did not write down which
+ * table is the base. */
+static int name_base(const struct base *self)
+{
+    if (has_record(self, "current"))
+        return 0;
+    return base_put_record(self, self->tables[META], span_text("current"), span_text(base_names[KV]), 0);
+}
+
+static int open_tables(struct base *self)
+{
+    MDB_dbi table_of_tables;
+    int code = database_begin(self->env, &self->writer);
+    if (code != 0)
+        return code;
+    for (int i = 0; i < BASE_TABLES && code == 0; i++)
+        code = mdb_dbi_open(self->writer, base_names[i], MDB_CREATE, &self->tables[i]);
+    if (code == 0)
+        code = mdb_dbi_open(self->writer, NULL, 0, &table_of_tables);
+    if (code == 0)
+        code = name_base(self);
+    if (code == 0 && !is_whole(self, table_of_tables)) {
+        snprintf(self->problem, sizeof self->problem,
+                 "data.mdb is damaged: a table or record of it is not found");
+        code = MDB_CORRUPTED;
+    }
+    MDB_txn *txn = self->writer;
+    self->writer = NULL;
+    if (code == 0)
+        return database_commit(self->env, txn);
+    mdb_txn_abort(txn);
+    return code;
+}
+
+static int open_file(struct base *self)
+{
+    mdb_env_set_userctx(self->env, self);
+    mdb_env_set_assert(self->env, base_on_assertion);
+    switch (database_open(self->env, self->path, MDB_NOTLS, self->problem, sizeof self->problem)) {
+    case WIRE_OK:
+        return 0;
+    case WIRE_FULL:
+        return ENOSPC;
+    case WIRE_DAMAGED:
+        return MDB_CORRUPTED;
+    default:
+        return EIO;
+    }
+}
+
+static int open_environment(struct base *self, const char *parent)
+{
+    if (mkdir(self->path, 0700) != 0 && errno != EEXIST)
+        return errno;
+    int code = mdb_env_create(&self->env);
+    self->room = (struct base_room){.path = self->path};
+    if (code == 0)
+        code = mdb_env_set_mapsize(self->env, BASE_MAP_BYTES);
+    if (code == 0)
+        code = mdb_env_set_maxdbs(self->env, BASE_TABLES);
+    if (code == 0)
+        code = open_file(self);
+    if (code == 0)
+        code = open_tables(self);
+    return code == 0 ? disk_sync_directory(parent) : code;
+}
+
+enum wire_error base_open(const char *directory, struct base **base,
+                          char problem[STORE_PROBLEM_BYTES])
+{
+    struct base *self = wire_calloc(1, sizeof *self);
+    size_t size = strlen(directory) + sizeof "/state";
+    self->interface = (struct smr_base){.ops = &base_ops, .self = self};
+    pthread_mutex_init(&self->view_lock, NULL);
+    pthread_mutex_init(&self->read_lock, NULL);
+    self->has_aside = aside_is_there(directory);
+    self->directory = wire_alloc(size);
+    snprintf(self->directory, size, "%s", directory);
+    self->path = wire_alloc(size);
+    snprintf(self->path, size, "%s/state", directory);
+    int code = open_environment(self, directory);
+    if (code != 0) {
+        snprintf(problem, STORE_PROBLEM_BYTES,
+                 "backer_path '%s': its state cannot be opened: %s; look at it with madkv-inspect",
+                 directory, self->problem[0] != '\0' ? self->problem : mdb_strerror(code));
+        base_close(&self);
+        return base_is_full(code) ? WIRE_FULL : database_is_damage(code) ? WIRE_DAMAGED : WIRE_FAILED;
+    }
+    base_sweep(self);
+    struct buf *image = base_image(self);
+    if (image != NULL)
+        base_drop_aside(self); /* an earlier process had no time to */
+    buf_unref(&image);
+    *base = self;
+    return WIRE_OK;
+}
+
+void base_set_log_spare(struct base *self, const _Atomic uint64_t *spare)
+{
+    self->room.log_spare = spare;
+}
+
+/* Step by step from one place in the map to another. What is not there, or not in the map, ends it: all this is only
+ * advice. */
+static void show(const uint8_t *from, ptrdiff_t step, uint64_t bytes, wire_time end)
+{
+    for (uint64_t done = 0; done < bytes && clock_now() < end; done += MAP_STEP_BYTES, from += step)
+        if (madvise((void *)(uintptr_t)from, MAP_STEP_BYTES, MADV_POPULATE_READ) != 0)
+            return;
+}
+
+/* LMDB does not say where its map is, but each value that it gives lies in it. So it goes from one of them to both
+ * sides. */
+static void map_ahead(const struct base *self)
+{
+    MDB_txn *txn;
+    MDB_cursor *cursor;
+    MDB_val key, record;
+    wire_time now = clock_now();
+    uint64_t extent = database_extent(self->env);
+    if (mdb_txn_begin(self->env, NULL, MDB_RDONLY, &txn) != 0)
+        return;
+    if (mdb_cursor_open(txn, self->tables[base_current(self, txn)], &cursor) == 0) {
+        if (mdb_cursor_get(cursor, &key, &record, MDB_FIRST) == 0) {
+            const uint8_t *at = record.mv_data;
+            at -= (uintptr_t)at % MAP_STEP_BYTES;
+            show(at, MAP_STEP_BYTES, extent, now + MAP_AHEAD_LIMIT);
+            show(at - MAP_STEP_BYTES, -MAP_STEP_BYTES, extent, now + MAP_AHEAD_LIMIT);
+        }
+        mdb_cursor_close(cursor);
+    }
+    mdb_txn_abort(txn);
+}
+
+void base_map_ahead(struct base *self)
+{
+    pthread_mutex_lock(&self->view_lock);
+    map_ahead(self);
+    pthread_mutex_unlock(&self->view_lock);
+}
+
+const struct smr_base *base_interface(const struct base *base)
+{
+    return &base->interface;
+}
+
+void base_close(struct base **base)
+{
+    struct base *self = *base;
+    *base = NULL;
+    if (self == NULL)
+        return;
+    compaction_end(&self->compaction);
+    if (self->reader != NULL)
+        mdb_txn_abort(self->reader);
+    if (self->env != NULL)
+        mdb_env_close(self->env);
+    pthread_mutex_destroy(&self->view_lock);
+    pthread_mutex_destroy(&self->read_lock);
+    free(self->directory);
+    free(self->path);
+    free(self);
+}

@@ -1,0 +1,131 @@
+/* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
+ * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
+ * snapshots, base_compact.c gives disk space back. */
+#ifndef MADKV_ACTORS_BASE_PRIVATE_H
+#define MADKV_ACTORS_BASE_PRIVATE_H
+
+#include <lmdb.h>
+#include <stdatomic.h>
+
+#include "actors/storage/base.h"
+#include "actors/storage/base_room.h"
+#include "actors/storage/compaction.h"
+#include "actors/storage/database.h"
+
+enum { BASE_TABLES = 3, BASE_HASH_BYTES = 8 /* in front of each value */ };
+
+/* The LMDB tables. One of KV and KV2 holds the base's pairs, the other those of a snapshot that is
+ * being staged. META holds all other records. */
+enum table { KV, KV2, META };
+
+extern const char *const base_names[BASE_TABLES];
+
+struct base {
+    struct smr_base interface;     /* the public operations */
+    char *directory;               /* the replica's directory */
+    char *path;                    /* the state's directory inside it */
+    MDB_env *env;                  /* the environment */
+    MDB_dbi tables[BASE_TABLES];   /* by enum table */
+    MDB_txn *reader;               /* the applier's; reset between reads */
+    size_t reader_id;              /* id of the transaction that it saw last ... */
+    MDB_dbi reader_table;          /* ... and which table was the base then */
+    MDB_txn *writer;               /* of the checkpoint or stage under way, or NULL */
+    enum table target;             /* the table of pairs it changes */
+    int code;                      /* that transaction's first error */
+    struct base_room room;         /* the disk space that it needs */
+    atomic_bool full;              /* the last one failed for lack of space */
+    atomic_uint fillings;          /* how often `full` became true */
+    atomic_bool viewed;            /* a view is open */
+    _Atomic uint64_t tree, unused; /* as base_room_need asks for them */
+    _Atomic uint64_t extent;       /* bytes of the file after the last transaction; of them ... */
+    _Atomic uint64_t pairs;        /* ... those of the base's pairs, ... */
+    _Atomic uint64_t beside;       /* ... and those of the image and of a staged snapshot */
+    _Atomic uint64_t added;        /* bytes of new pages that the last checkpoint may have needed */
+    _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
+    enum table current;            /* the table of pairs that is the base */
+    bool has_staged;               /* the staging table is not empty */
+    struct compaction compaction;  /* of the file */
+    /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
+    pthread_mutex_t view_lock; /* held while a view is being opened */
+    pthread_mutex_t read_lock; /* held while the applier reads */
+    bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
+    char problem[DATABASE_PROBLEM_BYTES]; /* why its file cannot be opened, if that is known; else
+                                             empty */
+};
+
+/* --- base.c ----------------------------------------------------------------------------------- */
+
+/* Sets the damaged state aside and ends the process. */
+_Noreturn void base_damaged(const struct base *self, const char *what);
+/* The environment's handler of failed assertions. */
+void base_on_assertion(MDB_env *env, const char *text);
+/* Ends the process after an error of LMDB. what: the action that failed. code: LMDB's. */
+_Noreturn void base_die(const struct base *self, const char *what, int code);
+/* Removes the damaged state that was set aside; call it once the base is whole again. */
+void base_drop_aside(struct base *self);
+
+static inline MDB_val base_val(struct span bytes)
+{
+    return (MDB_val){.mv_size = bytes.size, .mv_data = (void *)(uintptr_t)bytes.data};
+}
+
+static inline struct span base_span(MDB_val val)
+{
+    return span_of(val.mv_data, val.mv_size);
+}
+
+/* Checks the record's hash and returns its value. A record with a wrong hash ends the process. */
+struct span base_open_record(const struct base *self, struct span key, struct span record);
+/* Returns a key's value, valid until the transaction ends; .data is NULL if there is none. */
+struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key);
+/* Returns a copy of a record in META, or NULL if there is none. */
+struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *name);
+/* flags: MDB_APPEND for a key above all others, so that pages are filled whole. */
+int base_put_record(const struct base *self, MDB_dbi table, struct span key, struct span value,
+                    unsigned flags);
+/* Which of the two tables of pairs is the base, as this transaction sees it. */
+enum table base_current(const struct base *self, MDB_txn *txn);
+/* Records in a table, as the transaction that writes sees it. */
+uint64_t base_count(const struct base *self, MDB_dbi table);
+
+/* --- base_read.c: as smr/base.h says ---------------------------------------------------------- */
+
+struct buf *base_get(void *base, struct span key);
+size_t base_weigh(void *base, struct span key, uint64_t *hash);
+struct buf *base_image(void *base);
+void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context);
+void *base_view_open(void *base);
+struct buf *base_view_image(void *self);
+uint64_t base_view_pairs(void *self);
+uint64_t base_view_bytes(void *self);
+void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context);
+bool base_view_is_dear(void *self);
+bool base_view_starves(void *self);
+void base_view_close(void *self);
+
+/* --- base_write.c: likewise ------------------------------------------------------------------- */
+
+uint64_t base_need(void *base, size_t bytes, uint64_t *spare);
+uint64_t base_free_bytes(void *base);
+void base_begin(void *base);
+void base_put(void *base, struct span key, struct span value);
+enum wire_error base_commit(void *base, struct span image);
+void base_stage(void *base, bool afresh);
+enum wire_error base_stage_commit(void *base, struct span mark);
+struct buf *base_staged(void *base);
+void base_unstage(void *base);
+enum wire_error base_install(void *base, struct span image);
+
+/* Returns true if that error of LMDB or the system means that the disk or the map is full. */
+bool base_is_full(int code);
+/* Empties the staging table if a crash left pairs of an install or a refused snapshot in it. */
+void base_sweep(struct base *self);
+
+/* --- base_compact.c ---------------------------------------------------------------------------- */
+
+extern const struct smr_compaction_ops base_compaction_ops;
+
+/* Notes how large the file and its tables are now. Call it after each transaction that writes. */
+void base_measure(struct base *self);
+
+#endif

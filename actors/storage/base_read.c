@@ -1,0 +1,216 @@
+/* Reads the base, for the applier and for views. */
+#include <stdlib.h>
+
+#include "actors/storage/base_private.h"
+#include "actors/storage/store.h"
+#include "wire/base/hash.h"
+
+/* --- reading: the applier's thread ------------------------------------------------------------ */
+
+static MDB_txn *begin_reading(struct base *self)
+{
+    pthread_mutex_lock(&self->read_lock);
+    int code = self->reader == NULL ? mdb_txn_begin(self->env, NULL, MDB_RDONLY, &self->reader)
+                                    : mdb_txn_renew(self->reader);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return self->reader;
+}
+
+static void end_reading(struct base *self)
+{
+    mdb_txn_reset(self->reader);
+    pthread_mutex_unlock(&self->read_lock);
+}
+
+/* Returns the table that is the base. Only a write transaction can change that, so the answer is
+ * cached by the transaction's id. */
+static MDB_dbi table_to_read(struct base *self, MDB_txn *txn)
+{
+    size_t id = mdb_txn_id(txn);
+    if (id != self->reader_id || self->reader_table == 0)
+        self->reader_table = self->tables[base_current(self, txn)];
+    self->reader_id = id;
+    return self->reader_table;
+}
+
+/* The value of a key in the base, good until end_reading, or .data NULL: there is none. */
+static struct span look_up(struct base *self, struct span key)
+{
+    MDB_txn *txn = begin_reading(self);
+    return base_find(self, txn, table_to_read(self, txn), key);
+}
+
+struct buf *base_get(void *base, struct span key)
+{
+    struct base *self = base;
+    struct span value = look_up(self, key);
+    struct buf *copy = value.data == NULL ? NULL : buf_copy(value);
+    end_reading(self);
+    return copy;
+}
+
+size_t base_weigh(void *base, struct span key, uint64_t *hash)
+{
+    struct base *self = base;
+    struct span value = look_up(self, key);
+    if (value.data != NULL)
+        *hash = wire_get_u64(value.data - BASE_HASH_BYTES); /* base_find has checked it */
+    end_reading(self);
+    return value.size;
+}
+
+struct buf *base_image(void *base)
+{
+    struct base *self = base;
+    struct buf *image = base_read_record(self, begin_reading(self), "image");
+    end_reading(self);
+    return image;
+}
+
+/* Where a scan begins, and how it goes on. */
+struct start {
+    MDB_dbi table;    /* in which table */
+    struct span from; /* the first key */
+    bool after;       /* without it */
+    bool looks_up;    /* check that LMDB's index leads to each key */
+};
+
+/* Searches for a key that a cursor has found. A cursor walks from record to record, and so does not
+ * notice a damaged index. */
+static void look_up_again(const struct base *self, MDB_txn *txn, MDB_dbi table, MDB_val key,
+                          const MDB_val *record)
+{
+    MDB_val found;
+    int code = mdb_get(txn, table, &key, &found);
+    if (code != 0 && code != MDB_NOTFOUND)
+        base_die(self, "cannot read", code);
+    if (code != 0 || found.mv_data != record->mv_data)
+        base_damaged(self, "its index does not lead to a record that is there");
+}
+
+static struct span open_visited(const struct base *self, MDB_txn *txn, const struct start *start,
+                                MDB_val key, MDB_val record)
+{
+    if (start->looks_up)
+        look_up_again(self, txn, start->table, key, &record);
+    return base_open_record(self, base_span(key), base_span(record));
+}
+
+static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_base_visit *visit,
+                 void *context)
+{
+    MDB_cursor *cursor;
+    MDB_val key = base_val(start.from), record;
+    int code = mdb_cursor_open(txn, start.table, &cursor);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    /* LMDB refuses an empty key, also in a search. */
+    code = mdb_cursor_get(cursor, &key, &record, start.from.size == 0 ? MDB_FIRST : MDB_SET_RANGE);
+    if (code == 0 && start.after && span_equal(base_span(key), start.from))
+        code = mdb_cursor_get(cursor, &key, &record, MDB_NEXT);
+    while (code == 0 &&
+           visit(context, base_span(key), open_visited(self, txn, &start, key, record)))
+        code = mdb_cursor_get(cursor, &key, &record, MDB_NEXT);
+    if (code != 0 && code != MDB_NOTFOUND)
+        base_die(self, "cannot read", code);
+    mdb_cursor_close(cursor);
+}
+
+void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context)
+{
+    struct base *self = base;
+    MDB_txn *txn = begin_reading(self);
+    scan(self, txn, (struct start){table_to_read(self, txn), from, after, false}, visit, context);
+    end_reading(self);
+}
+
+/* --- views: any thread ------------------------------------------------------------------------ */
+
+struct view {
+    struct base *base; /* of what */
+    MDB_txn *txn;      /* as of when */
+    MDB_dbi table;     /* which table was the base then */
+    uint64_t extent;   /* how far the file was in use then */
+    uint64_t unused;   /* bytes of that which were free */
+    unsigned fillings; /* base->fillings at that time */
+};
+
+void *base_view_open(void *base)
+{
+    struct base *self = base;
+    struct view *view = wire_calloc(1, sizeof *view);
+    view->base = self;
+    pthread_mutex_lock(&self->view_lock);
+    atomic_store(&self->viewed, true);
+    pthread_mutex_unlock(&self->view_lock);
+    view->unused = atomic_load(&self->unused);
+    view->extent = database_extent(self->env);
+    view->fillings = atomic_load(&self->fillings);
+    int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    view->table = self->tables[base_current(self, view->txn)];
+    return view;
+}
+
+struct buf *base_view_image(void *self)
+{
+    const struct view *view = self;
+    return base_read_record(view->base, view->txn, "image");
+}
+
+static MDB_stat stat_view(const struct view *view)
+{
+    MDB_stat stat;
+    int code = mdb_stat(view->txn, view->table, &stat);
+    if (code != 0)
+        base_die(view->base, "cannot read", code);
+    return stat;
+}
+
+uint64_t base_view_pairs(void *self)
+{
+    return stat_view(self).ms_entries;
+}
+
+uint64_t base_view_bytes(void *self)
+{
+    MDB_stat stat = stat_view(self);
+    return (uint64_t)(stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
+           stat.ms_psize;
+}
+
+void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context)
+{
+    const struct view *view = self;
+    scan(view->base, view->txn, (struct start){view->table, from, after, .looks_up = true}, visit,
+         context);
+}
+
+/* Returns true if the pages that the view pins endanger the disk's free space. They cost nothing
+ * until the file has to grow. */
+bool base_view_is_dear(void *self)
+{
+    const struct view *view = self;
+    uint64_t grown = database_extent(view->base->env) - view->extent;
+    if (atomic_load(&view->base->full))
+        return true;
+    if (grown == 0 && view->unused >= 2 * STORE_LOW_BYTES)
+        return false;
+    return base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES;
+}
+
+bool base_view_starves(void *self)
+{
+    const struct view *view = self;
+    return atomic_load(&view->base->full) && atomic_load(&view->base->fillings) != view->fillings;
+}
+
+void base_view_close(void *self)
+{
+    struct view *view = self;
+    mdb_txn_abort(view->txn);
+    atomic_store(&view->base->viewed, false);
+    free(view);
+}

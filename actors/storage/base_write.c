@@ -1,0 +1,218 @@
+/* Checkpoints, snapshots, and the room that they need: the checkpointer's thread. */
+#include <assert.h>
+#include <errno.h>
+
+#include "actors/storage/base_private.h"
+#include "actors/os/crash.h"
+#include "actors/storage/lock.h"
+#include "actors/storage/store.h"
+
+enum {
+    ROOM_EVERY = 16384, /* changes between checks of free space: LMDB may write before a commit */
+};
+
+static int delete_record(const struct base *self, MDB_dbi table, struct span key)
+{
+    MDB_val at = base_val(key);
+    int code = mdb_del(self->writer, table, &at, NULL);
+    return code == MDB_NOTFOUND ? 0 : code;
+}
+
+/* --- room ------------------------------------------------------------------------------------- */
+
+uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
+{
+    struct base *self = base;
+    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->unused), spare);
+}
+
+uint64_t base_free_bytes(void *base)
+{
+    return base_room_free(&((const struct base *)base)->room);
+}
+
+/* --- checkpoints: the checkpointer's thread --------------------------------------------------- */
+
+/* staged: changes the table that is not the base. */
+static void begin_writing(struct base *self, bool staged)
+{
+    assert(self->writer == NULL);
+    self->code = database_begin(self->env, &self->writer);
+    if (self->code != 0)
+        return;
+    enum table current = base_current(self, self->writer);
+    self->target = !staged ? current : current == KV ? KV2 : KV;
+    uint64_t unused = database_unused(self->writer, self->tables, BASE_TABLES);
+    base_room_begin(&self->room, staged, mdb_txn_id(self->writer),
+                    database_tree(self->writer, self->tables[self->target]), unused,
+                    atomic_load(&self->viewed));
+}
+
+void base_begin(void *base)
+{
+    begin_writing(base, false);
+}
+
+void base_put(void *base, struct span key, struct span value)
+{
+    struct base *self = base;
+    if (self->code != 0)
+        return;
+    base_room_note_change(&self->room, key, value);
+    compaction_note(&self->compaction, key, value.size);
+    MDB_dbi table = self->tables[self->target];
+    self->code = value.size == 0 ? delete_record(self, table, key)
+                                 : base_put_record(self, table, key, value,
+                                                   self->room.ascending ? MDB_APPEND : 0);
+    if (self->code == 0 && self->room.changes % ROOM_EVERY == 0 &&
+        !base_room_suffices(&self->room, 0))
+        self->code = ENOSPC;
+}
+
+bool base_is_full(int code)
+{
+    return code == MDB_MAP_FULL || code == ENOSPC || code == EDQUOT;
+}
+
+/* Commits or aborts. Returns true if the disk was full. */
+static bool end_transaction(struct base *self)
+{
+    MDB_txn *txn = self->writer;
+    self->writer = NULL;
+    if (self->code != 0 && txn != NULL) {
+        mdb_txn_abort(txn);
+    } else if (self->code == 0) {
+        self->code = database_commit(self->env, txn);
+        if (self->code != 0 && !base_is_full(self->code) && !database_is_damage(self->code))
+            lock_note(LOCK_STATE_FAILED);
+    }
+    if (self->code != 0 && !base_is_full(self->code))
+        base_die(self, "a checkpoint or snapshot cannot be written", self->code);
+    return self->code != 0;
+}
+
+/* Commits a transaction that changes nothing. LMDB reuses freed pages only from the second
+ * transaction after, and a nearly full disk needs them counted as free now. */
+static void pass_room_on(struct base *self)
+{
+    if (!base_room_has_any(&self->room))
+        return;
+    begin_writing(self, false);
+    if (self->code == 0)
+        self->code = base_put_record(self, self->tables[META], span_text("current"),
+                                     span_text(base_names[self->target]), 0);
+    end_transaction(self);
+}
+
+static enum wire_error end_writing(struct base *self)
+{
+    bool full = end_transaction(self);
+    bool was_full = atomic_exchange(&self->full, full);
+    atomic_fetch_add(&self->fillings, full && !was_full);
+    if (full || base_room_free(&self->room) < 2 * STORE_LOW_BYTES)
+        pass_room_on(self);
+    atomic_store(&self->unused, self->room.unused);
+    if (full)
+        compaction_abandon(&self->compaction); /* the next try may need the copy's space */
+    base_measure(self);
+    return full ? WIRE_FULL : WIRE_OK;
+}
+
+/* Adds a record to META, if the disk has space for it and the rest of the transaction. */
+static void put_beside(struct base *self, const char *name, struct span text)
+{
+    if (self->code == 0 && !base_room_suffices(&self->room, text.size))
+        self->code = ENOSPC;
+    if (self->code == 0)
+        self->code = base_put_record(self, self->tables[META], span_text(name), text, 0);
+}
+
+enum wire_error base_commit(void *base, struct span image)
+{
+    struct base *self = base;
+    put_beside(self, "image", image);
+    atomic_store(&self->added, self->room.added);
+    crash_at(CRASH_CHECKPOINT_BEFORE);
+    enum wire_error error = end_writing(self);
+    crash_at(CRASH_CHECKPOINT_AFTER);
+    if (error == WIRE_OK)
+        base_drop_aside(self);
+    return error;
+}
+
+/* --- snapshots: the checkpointer's thread --------------------------------------------------------
+ */
+
+void base_stage(void *base, bool afresh)
+{
+    struct base *self = base;
+    compaction_abandon(&self->compaction);
+    begin_writing(self, true);
+    if (self->code == 0 && afresh)
+        self->code = mdb_drop(self->writer, self->tables[self->target], 0);
+}
+
+enum wire_error base_stage_commit(void *base, struct span mark)
+{
+    struct base *self = base;
+    put_beside(self, "mark", mark);
+    crash_at(CRASH_STAGE_BEFORE);
+    enum wire_error error = end_writing(self);
+    crash_at(CRASH_STAGE_AFTER);
+    return error;
+}
+
+struct buf *base_staged(void *base)
+{
+    struct base *self = base;
+    begin_writing(self, true); /* a transaction of this thread; it changes nothing */
+    if (self->code != 0)
+        base_die(self, "cannot read", self->code);
+    struct buf *mark = base_read_record(self, self->writer, "mark");
+    mdb_txn_abort(self->writer);
+    self->writer = NULL;
+    return mark;
+}
+
+/* If there is no room for it, the old pairs stay in the staging table; base_sweep empties it at the
+ * next start. */
+void base_unstage(void *base)
+{
+    struct base *self = base;
+    base_stage(self, true);
+    if (self->code == 0)
+        self->code = delete_record(self, self->tables[META], span_text("mark"));
+    end_writing(self);
+}
+
+enum wire_error base_install(void *base, struct span image)
+{
+    struct base *self = base;
+    compaction_abandon(&self->compaction);
+    begin_writing(self, true);
+    put_beside(self, "image", image);
+    put_beside(self, "current", span_text(base_names[self->target]));
+    if (self->code == 0)
+        self->code = delete_record(self, self->tables[META], span_text("mark"));
+    crash_at(CRASH_INSTALL_BEFORE);
+    enum wire_error error = end_writing(self);
+    crash_at(CRASH_INSTALL_AFTER);
+    if (error == WIRE_OK) {
+        base_drop_aside(self);
+        base_unstage(self); /* drops the old base's pairs */
+    }
+    return error;
+}
+
+void base_sweep(struct base *self)
+{
+    uint64_t left = 0;
+    begin_writing(self, true);
+    if (self->code == 0)
+        left = base_count(self, self->tables[self->target]);
+    end_writing(self);
+    struct buf *mark = base_staged(self);
+    if (mark == NULL && left > 0)
+        base_unstage(self);
+    buf_unref(&mark);
+}

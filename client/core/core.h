@@ -1,0 +1,306 @@
+/* The client as a pure state machine: routing by the cluster map, leader discovery, sessions,
+ * retries. No socket, clock, thread or rand in here: net.c drives it over TCP, the simulator
+ * over a made-up network, and neither knows anything it does.
+ *
+ * A call (put, swap, get, delete, scan) becomes one request to the group that owns its key, a scan
+ * one request after another to every group, and so does a watch (core_watch.h). A request is sent
+ * as often as it takes; every send has a tag of its own, so that its answer, early, late or doubled,
+ * is told from any other.
+ *
+ *   - Writes go under a session (Ongaro's thesis, 6.3): (session, number) stays the same over all
+ *     sends of one write, so it is applied at most once. Reads have no session.
+ *   - A send is *resolved* by an answer that says it was not proposed (NOT_LEADER, BUSY, FULL) or
+ * by the transport, which could not take it (client_core_unsent). Any other end of it (time-out,
+ *     connection lost, IN_DOUBT) leaves the write *in doubt* for good: it may have been proposed,
+ * or may yet be, whatever becomes of later sends. Only what was never in doubt may fail as
+ *     "definitely not applied" or go out again under another session.
+ *   - A partition whose slots have moved remembers its WRONG_GROUP like any answer. So that ends the doubt: the write was not applied there
+ *     and never will be, and goes to the key's new owner under a new number. It never goes there before that answer.
+ *   - This relies on the transport delivering a send at most once, as TCP does. A simulator that
+ *     doubles or resends messages must do so to answers only.
+ *   - Redirects cannot loop: a leader hint is followed at once only if its ballot is newer than
+ * every ballot seen of that group, and at most CLIENT_HOPS_MAX times in a row. All else waits, with
+ *     jittered exponential back-off, and takes the next replica in turn; a hint that repeats the
+ *     newest ballot is worth a visit after such a pause, between two replicas in turn, so that a
+ * leader that was not ready yet is soon asked again and still every replica has its turn.
+ *   - While a leader is silent other replicas are asked who leads, now and then: one question, however many calls
+ *     wait. All of them move to a newer leader at once, and to nobody else: if the others name the silent one, it
+ *     is tried again.
+ *   - Where every replica answers reads, they take turns: one that refuses a read or is silent rests for a while, the
+ *     longer the longer it is silent, and the read is soon asked elsewhere. Only if all rest do reads go where writes
+ *     go. Of a chain the map says so, of other groups the last answer to a read.
+ *   - Calls of one client on the same key are sent one after the other, in the order submitted, but for
+ *     those that are said to be unordered.
+ *
+ * `now` never goes back. Effects are appended to `out`; the caller carries them out in order. One
+ * thread. The same seed and the same events give the same effects. */
+#ifndef MADKV_CLIENT_CORE_H
+#define MADKV_CLIENT_CORE_H
+
+#include "client/core/managers.h"
+#include "wire/kv/kv.h"
+#include "wire/log/message.h"
+#include "wire/cluster/shape.h"
+
+#define CLIENT_CALLS_MAX                                                                           \
+    1024                  /* unfinished calls of one client; more: submit says 0, ask again later */
+#define CLIENT_HOPS_MAX 3 /* hints followed in a row without back-off */
+#define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: it is tried again */
+#define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
+#define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
+#define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest pause, before jitter */
+#define CLIENT_SCAN_BYTES_MAX (1024u * 1024 * 1024) /* a scan's result past it: FAILED, TOO_LARGE  \
+                                                     */
+
+/* One replica of one group: what a connection leads to. */
+struct client_endpoint {
+    uint32_t group;       /* partition, or WIRE_GROUP_MANAGERS */
+    wire_replica replica; /* by the map; of managers and fixed servers: place in the list given */
+};
+
+struct client_core_config {
+    const char *const *managers; /* addresses of some or all, in any order; copied. NULL: no managers */
+    size_t manager_count;        /* 1 .. WIRE_REPLICA_COUNT_MAX, or 0 */
+    const char *const *servers;  /* without managers: the replicas of the only partition; copied */
+    size_t server_count;         /* 1 .. WIRE_REPLICA_COUNT_MAX, or 0 */
+    uint32_t partition;          /* of these servers, as messages name it */
+    uint64_t seed;               /* of the own random generator (jitter, first replica to ask) */
+    wire_time try_timeout;       /* 0: CLIENT_TRY_TIMEOUT */
+    wire_time backoff_min;       /* 0: CLIENT_BACKOFF_MIN */
+    wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
+    uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
+    bool keeps_list;             /* the transport has one connection for each given manager: none is added */
+};
+
+/* What to do. Keys and values must be legal (wire_kv_key_ok, wire_kv_value_ok); they are copied. */
+struct client_call {
+    enum wire_kv_op op; /* which */
+    struct span key;    /* the key; of SCAN: from; of CHECK and LOOK: the first of their keys; of FILL: any of the partition */
+    struct span value;  /* of PUT and SWAP: the value; of SCAN: to; of CHECK, LOOK and FILL: the body (wire/kv/check.h, fill.h) */
+    wire_time timeout;  /* give up that long after submit; 0: never */
+    bool one_page;      /* of SCAN: end with the first page of a partition; the last key says how far that is */
+    bool after;         /* of SCAN: leave `key` itself out */
+    bool keys_only;     /* of SCAN: leave the values out, as if they were empty */
+    uint64_t limit;     /* of SCAN: end after so many pairs; 0: do not */
+    bool peeks;         /* of LOOK: as of struct wire_kv_call */
+    bool unordered;     /* it may pass other calls on its key: the caller keeps what order it needs */
+    void *context;      /* handed back with the end of the call */
+};
+
+/* A call as it is, on the managers or on one partition: for those who speak another language than put and get. */
+struct client_ask {
+    enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE */
+    struct span body;         /* the command or query; copied */
+    wire_time timeout;        /* give up that long after submit; 0: never */
+    bool of_partition;        /* it is not for the managers, but for ... */
+    uint32_t partition;       /* ... this one; if the cluster never had it, or its slots have moved: FAILED, WRONG_GROUP */
+    void *context;            /* handed back with the end of the call */
+};
+
+/* How a call ended. */
+#define CLIENT_OUTCOMES(X)                                                                         \
+    X(OK, "done")                                                                                  \
+    X(FAILED, "not applied, and never will be")                                                    \
+    X(UNKNOWN, "may or may not have been applied, and may still be")
+
+enum client_outcome {
+#define X(name, text) CLIENT_##name,
+    CLIENT_OUTCOMES(X)
+#undef X
+};
+
+/* Why it did not end well. */
+#define CLIENT_REASONS(X)                                                                          \
+    X(NONE, "no reason")                                                                           \
+    X(TIMEOUT, "timeout")                                                                          \
+    X(NO_ROOM, "timeout: no room on the disk")                                                     \
+    X(REFUSED, "the service does not know this call")                                              \
+    X(OLDER, "a replica is down, or of a version that does not know this call")                    \
+    X(NO_WATCH, "a server is of a version that does not know watches")                             \
+    X(APART, "the keys belong to different partitions")                                            \
+    X(SESSION_GONE, "the session ended while the call was in doubt")                               \
+    X(STALE, "the service has answered this call before")                                          \
+    X(MOVED, "the key moved to another group while the call was in doubt")                         \
+    X(WRONG_GROUP, "these servers do not hold that key")                                           \
+    X(BAD_ANSWER, "the answer is malformed")                                                       \
+    X(TOO_LARGE, "the result is too large")                                                        \
+    X(DENIED, "this client's key lacks the right for the call")                                    \
+    X(KEY, "the service refuses this client's key, or requires one")                               \
+    X(CLOSED, "the client was closed")
+
+enum client_reason {
+#define X(name, text) CLIENT_REASON_##name,
+    CLIENT_REASONS(X)
+#undef X
+};
+
+/* The end of a call. */
+struct client_done {
+    uint64_t call;               /* what submit returned */
+    void *context;               /* as it was given */
+    bool is_ask;                 /* of client_core_ask: result is the answer as it is */
+    enum wire_kv_op op;          /* else: which it was */
+    enum client_outcome outcome; /* of reads never UNKNOWN */
+    enum client_reason reason;   /* NONE if OK */
+    bool found;                  /* OK: was there a value; of a SCAN that ended early: is there more behind it */
+    struct span value;           /* OK, GET and SWAP where found: the value; CHECK and LOOK: the answer
+                                  * (wire/kv/check.h); points into result */
+    struct buf *result;          /* OK: the bytes of value, of SCAN the pairs; one reference, owned;
+                                  * of an ask NULL if the answer has no bytes */
+};
+
+enum client_effect_kind {
+    CLIENT_SEND, /* hand message to the transport towards `to`; if it cannot: client_core_unsent */
+    CLIENT_DONE, /* a call has ended */
+};
+
+struct client_effect {
+    enum client_effect_kind kind; /* which of the below */
+    struct client_endpoint to;    /* of SEND */
+    union {
+        struct wire_message message; /* of SEND: a REQUEST with its payload (maybe empty); owned */
+        struct client_done done;     /* of DONE */
+    };
+};
+
+/* A list of effects. Zero-initialised is empty. While it is carried out by index further events may
+ * append to it; pointers into it are good until then. */
+struct client_out {
+    struct client_effect *effects; /* in order */
+    size_t count;                  /* how many */
+    size_t capacity;               /* room at effects */
+};
+
+/* Drops all effects and what they own; keeps the room. An effect whose message.payload or
+ * done.result was taken must have it set to NULL. */
+void client_out_clear(struct client_out *out);
+void client_out_free(struct client_out *out);
+
+struct client_core;
+
+/* Exactly one of managers and servers must be given. Nothing is sent before the first call, unless it follows a cluster. */
+struct client_core *client_core_new(const struct client_core_config *config);
+/* Before the first event: begins with a stored topology, so that calls need no manager. Takes its shape. */
+void client_core_restore(struct client_core *core, struct wire_topology *stored);
+/* Drops everything, tells nobody; *core becomes NULL. */
+void client_core_destroy(struct client_core **core);
+
+/* Starts a call. Its id, or 0: CLIENT_CALLS_MAX are unfinished already, or the core is closed. */
+uint64_t client_core_submit(struct client_core *core, wire_time now, const struct client_call *call,
+                            struct client_out *out);
+/* Starts such a call; as submit. A PLAIN one may be applied more than once. */
+uint64_t client_core_ask(struct client_core *core, wire_time now, const struct client_ask *ask,
+                         struct client_out *out);
+/* A message came in over the connection to that endpoint. Anything but a fitting REPLY is counted
+ * and dropped. The caller keeps the message. */
+void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
+                         const struct wire_message *message, struct client_out *out);
+/* The connection to that endpoint broke: sends it had taken may or may not have arrived. */
+void client_core_lost(struct client_core *core, wire_time now, struct client_endpoint endpoint,
+                      struct client_out *out);
+/* The transport did not take the send with that tag: it surely did not arrive, nor ever will. */
+void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
+                        struct client_out *out);
+/* That group does not let this client in: the calls that need it, and all watches, fail with reason KEY. */
+void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, struct client_out *out);
+/* The deadline has passed. Harmless at any other time. */
+void client_core_wake(struct client_core *core, wire_time now, struct client_out *out);
+/* When to wake it next; WIRE_NEVER if only an event can change anything. */
+wire_time client_core_deadline(const struct client_core *core);
+/* Ends every unfinished call (FAILED or UNKNOWN, reason CLOSED), drops every watch, and sends a CLOSE, once, for every
+ * open session. From then on submit says 0 and answers are dropped. */
+void client_core_close(struct client_core *core, wire_time now, struct client_out *out);
+
+/* The text address of an endpoint, or NULL if there is none (any more). Good until the next event.
+ */
+const char *client_core_address(const struct client_core *core, struct client_endpoint endpoint);
+/* How many calls are unfinished. */
+size_t client_core_unfinished(const struct client_core *core);
+/* Whether that call is a write which waits because the window of its session is full. */
+bool client_core_lacks_number(struct client_core *core, uint64_t id);
+/* The map in use, or NULL: none yet, or a fixed server list. Good until the next event. */
+const struct wire_map *client_core_map(const struct client_core *core);
+/* Likewise the whole shape, with the table by which calls are routed. */
+const struct wire_shape *client_core_shape(const struct client_core *core);
+/* The managers' addresses. Good until the next event. */
+const struct client_managers *client_core_managers(const struct client_core *core);
+/* How new the shape is. */
+struct client_freshness {
+    wire_time confirmed; /* when the managers last gave it; -1: never */
+    wire_time period;    /* a core that follows a cluster asks again after so long */
+    bool is_malformed;   /* their last answer did not decode */
+};
+struct client_freshness client_core_freshness(const struct client_core *core);
+/* The caller has a sign that the shape has changed: the managers are asked for it soon. */
+void client_core_doubt_shape(struct client_core *core, wire_time now, struct client_out *out);
+
+/* --- how things stand, for people ------------------------------------------------------------- */
+
+#define CLIENT_TROUBLES(X)                                                                         \
+    X(NONE, "all is well")                                                                         \
+    X(UNREACHABLE, "no replica answers")                                                           \
+    X(NO_LEADER, "there is no leader")                                                             \
+    X(NOT_GIVEN, "no address given is the leader's; give those of all")                            \
+    X(BAD_MAP, "the managers' map of the cluster is malformed")                                    \
+    X(BUSY, "the service is overloaded")                                                           \
+    X(FULL, "the service has no room left on its disks")                                           \
+    X(IN_DOUBT, "the leader changes again and again")                                              \
+    X(NOT_FOUNDED, "the managers have no cluster map yet")                                         \
+    X(WRONG_GROUP, "the servers and the cluster map disagree")                                     \
+    X(SESSION, "the service ends the client's session again and again")                            \
+    X(STRANGE, "these addresses belong to something else")
+
+enum client_trouble {
+#define X(name, text) CLIENT_TROUBLE_##name,
+    CLIENT_TROUBLES(X)
+#undef X
+};
+
+/* The group that has been in trouble longest. What makes it well again is a useful answer. */
+struct client_health {
+    enum client_trouble trouble; /* NONE: no group with unfinished requests is in trouble */
+    uint32_t group;              /* which group */
+    wire_time since;             /* when its trouble began */
+};
+struct client_health client_core_health(const struct client_core *core);
+
+#define CLIENT_COUNTERS(X)                                                                         \
+    X(calls, "calls submitted")                                                                    \
+    X(sends, "messages handed to the transport")                                                   \
+    X(retries, "of them, sends of a request that had been sent before")                            \
+    X(redirects, "hints to a leader with a newer ballot followed")                                 \
+    X(questions, "questions to other replicas who leads, as the leader did not answer")            \
+    X(hints_ignored, "refusals whose hint was old, empty or about the replica itself")             \
+    X(timeouts, "sends without an answer in time")                                                 \
+    X(lost, "sends whose connection broke")                                                        \
+    X(unsent, "sends the transport could not take")                                                \
+    X(busy, "refusals: overloaded")                                                                \
+    X(full, "refusals: no room")                                                                   \
+    X(in_doubt, "answers: in doubt")                                                               \
+    X(gone, "answers: the session is gone")                                                        \
+    X(wrong_group, "answers: not the group of that key")                                           \
+    X(sessions, "sessions opened")                                                                 \
+    X(maps, "cluster maps received")                                                               \
+    X(moved, "addresses of managers that were added to the given ones")                            \
+    X(late, "answers to an earlier send of a request that was still open, used")                   \
+    X(duplicates, "answers to requests already finished, or refusals of earlier sends, dropped")   \
+    X(strangers, "messages that are no reply or of another group or cluster, dropped")             \
+    X(malformed, "answers that make no sense")                                                     \
+    X(failed, "calls that failed")                                                                 \
+    X(unknown, "calls that ended with an unknown outcome")
+
+struct client_counters {
+#define X(name, text) uint64_t name; /* text above */
+    CLIENT_COUNTERS(X)
+#undef X
+};
+const struct client_counters *client_core_counters(const struct client_core *core);
+
+const char *client_outcome_text(enum client_outcome outcome);
+const char *client_reason_text(enum client_reason reason);
+const char *client_trouble_text(enum client_trouble trouble);
+
+/* The pairs of a SCAN's result, in byte order, without repeats: open a reader on buf_span(result)
+ * with wire_reader_of, then take pairs with wire_kv_page_next until it is false. */
+
+#endif

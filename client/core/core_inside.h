@@ -1,0 +1,452 @@
+/* Inside the client core: its structures, and what its files offer each other. Nobody else includes
+ * it.
+ *
+ *     core.c          lifetime, events, calls and how they end
+ *     core_request.c  requests: queues, sends, back-off, which replica next
+ *     core_reply.c    answers, by status
+ *     core_leader.c   other replicas are asked who leads while the leader is silent
+ *     core_seats.c    finding the managers
+ *     core_session.c  sessions: numbers, window, opening, losing, closing
+ *     core_route.c    which group a call belongs to
+ *     core_shape.c    the cluster's shape: asking for it, and living with another one
+ *     core_turns.c    reads where every replica answers them
+ *     core_scan.c     scans: pages of every partition merged into one result
+ *     core_watch.c    watches: questions to every partition, and their events
+ *     core_place.c    how far a watch is, as text
+ *
+ * The life of a request:
+ *
+ *     WAITING --number--> READY --send--> FLIGHT --answer--> gone
+ *     (writes only)         ^                |
+ *                           +--refused, lost, timed out
+ *
+ * While an event is handled core->now and core->out hold its time and its list of effects. */
+#ifndef MADKV_CLIENT_CORE_INSIDE_H
+#define MADKV_CLIENT_CORE_INSIDE_H
+
+#include <sys/queue.h>
+
+#include "client/core/core.h"
+#include "wire/base/random.h"
+
+/* Which queue of its group a request is in. */
+enum request_state {
+    REQUEST_HELD,    /* none: it waits for a new map, or is being handled */
+    REQUEST_WAITING, /* a write without a number: no session yet, or its window is full */
+    REQUEST_READY,   /* to be sent as soon as the group's pause is over */
+    REQUEST_FLIGHT,  /* sent, no answer yet; in `watches` if it is of one, else in `turns` if it is spread */
+};
+
+/* What a request is for. */
+enum request_purpose {
+    REQUEST_FOR_CALL, /* the only request of a put, swap, get or delete */
+    REQUEST_FOR_PAGE, /* a page of a scan */
+    REQUEST_FOR_OPEN, /* a session of its group */
+    REQUEST_FOR_MAP,  /* the cluster map */
+    REQUEST_FOR_ASK,  /* somebody's own call (struct client_ask) */
+    REQUEST_FOR_WATCH, /* a question of a watch */
+};
+
+struct request {
+    TAILQ_ENTRY(request) link;    /* in the queue that state names */
+    enum request_state state;     /* see above */
+    enum request_purpose purpose; /* see above */
+    enum wire_call_kind kind;     /* as on the wire */
+    struct call *call;            /* of CALL and PAGE: whose */
+    struct watch *watch;          /* of WATCH: whose */
+    uint32_t part;                /* of PAGE and WATCH: which part */
+    uint64_t share;               /* likewise: that it names */
+    uint32_t group;               /* where it goes */
+    uint32_t place;               /* index in core->requests; part of every tag */
+    struct buf *payload;          /* the machine's command or query; one reference */
+    uint64_t first_serial;        /* of its first send; 0: not sent yet */
+    uint64_t last_serial;         /* of its last one */
+    wire_time sent;               /* when that was */
+    wire_time due;                /* for how long its answer is waited for */
+    wire_replica to;              /* to which replica */
+    uint64_t epoch;               /* of the group at that time */
+    bool spread;                  /* that was any replica's turn, not the target */
+    bool is_for_leader;           /* a replica that answers reads cannot answer this one */
+    bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
+    uint64_t session;             /* of a write with a number, else 0 */
+    uint64_t life;                /* likewise: which session of its group, by group.life */
+    uint64_t number;              /* likewise; of WATCH: which of the client's */
+    uint64_t lowest;              /* as it was when it got its number */
+};
+TAILQ_HEAD(request_queue, request);
+
+struct group {
+    uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
+    uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX */
+    bool has_founded_slots;    /* the table gives it those of its founding, so a scan need not name them */
+    bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
+    uint64_t share;            /* that scans and watches expect of it (wire/kv/move.h) */
+    wire_replica target;       /* whom to ask now */
+    wire_replica turn;         /* whose turn it was last, hints apart */
+    unsigned skipped;          /* a bit for each that has no turn: a former address of a manager */
+    bool spreads;              /* every replica answers reads */
+    wire_replica read_turn;    /* whose turn it was last, of reads */
+    wire_time rests[WIRE_REPLICA_COUNT_MAX];       /* by replica: how long it rests from reads; 0: it does not */
+    wire_time rests_until[WIRE_REPLICA_COUNT_MAX]; /* ... and when one is to try it */
+    unsigned hushed;           /* a bit for each that rests for its silence, and was not tried since */
+    wire_time patience;        /* with a replica whose turn it is; see turn_patience */
+    struct wire_ballot ballot; /* newest one heard of in a hint */
+    struct wire_ballot served; /* newest one in which a target is known to have led */
+    wire_time heard;           /* when the target last answered anything */
+    wire_time asked;           /* when another replica was last asked who leads ... */
+    wire_time ask_gap;         /* ... and for how long no other one is; 0: the target has answered since */
+    wire_replica ask_turn;     /* who that was */
+    wire_time confirmed;       /* when another replica last said that the target leads */
+    bool misplaced;            /* replicas have other numbers than the places of their addresses */
+    uint32_t hops;             /* hints followed since the last useful answer or pause */
+    uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
+    wire_time renewed;         /* when a newer ballot last made pauses short again */
+    wire_time not_before;      /* nothing is sent before it */
+    uint64_t epoch;            /* counts changes of target and pause: older news changes nothing */
+    enum client_trouble trouble;  /* NONE: the last answer was useful, or nothing was asked yet */
+    wire_time trouble_since;      /* when it began */
+    wire_time trouble_last;       /* when a replica last gave that reason */
+    struct request_queue waiting; /* by call, oldest first */
+    struct request_queue ready;   /* any order */
+    struct request_queue flight;  /* those to a target, by time of sending */
+    struct request_queue turns;   /* reads that were a replica's turn, by `due` */
+    struct request_queue watches; /* questions of watches, to any replica, by `due` */
+    struct request *opening;      /* the OPEN on its way, or NULL */
+    uint64_t session;             /* the open session, or 0 */
+    uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
+    uint64_t next_number;         /* next to be given, from 1 */
+    uint64_t lowest;              /* lowest number without an end; <= next_number */
+    uint64_t ended;               /* bit i: number lowest + i has ended; bit 0 is never set */
+};
+
+/* A scan's part: what one partition has of it. */
+struct part {
+    struct request *request;          /* the page asked for, or NULL */
+    struct buf *page;                 /* the page that is being merged, or NULL */
+    struct wire_reader unread;        /* its pairs behind `key` */
+    bool more;                        /* there are pages behind it */
+    int refusals;                     /* questions for a page that its server did not understand */
+    bool has_pair;                    /* key and value hold the part's next pair */
+    struct span key;                  /* points into page */
+    struct span value;                /* likewise */
+    uint16_t last_size;               /* bytes of the last key of the pages so far; 0: none */
+    uint8_t last[WIRE_KEY_BYTES_MAX]; /* that key: the next page begins behind it */
+};
+
+struct scan {
+    uint32_t part_count;       /* partitions that own slots, up to the last one; 0: it is halted */
+    struct part *parts;        /* by partition */
+    struct wire_writer result; /* the pairs merged so far */
+    uint64_t count;            /* how many */
+    size_t last_at;            /* where in `result` the last of them begins */
+    bool is_cut;               /* they are enough */
+};
+
+struct call {
+    TAILQ_ENTRY(call) link;  /* in core->calls, oldest first */
+    uint64_t id;             /* as submit returned it */
+    bool is_ask;             /* a call as it is, in `value`; has no op and no key */
+    enum wire_call_kind kind; /* of an ask */
+    uint32_t group;          /* of an ask: for whom */
+    bool unordered;          /* may pass others on its key */
+    void *context;           /* the caller's */
+    enum wire_kv_op op;      /* which */
+    bool peeks;              /* of LOOK: as submitted */
+    bool one_page;           /* of SCAN: likewise, and so are the next ones */
+    bool after;              /* without `key` */
+    bool keys_only;          /* without values */
+    uint64_t limit;          /* 0: there is none */
+    uint64_t key_hash;       /* of key */
+    struct span key;         /* points behind the struct */
+    struct span value;       /* likewise */
+    wire_time deadline;      /* give up then; WIRE_NEVER */
+    bool blocked;            /* an older call has the same key */
+    bool homeless;           /* waits for a map */
+    struct request *request; /* of all but SCAN, once routed; of an ask always */
+    struct scan *scan;       /* of SCAN, once routed */
+};
+TAILQ_HEAD(call_queue, call);
+
+/* It has nothing to do with partitions and their map. */
+static inline bool call_is_for_managers(const struct call *call)
+{
+    return call->is_ask && call->group == WIRE_GROUP_MANAGERS;
+}
+
+struct client_core {
+    struct client_managers list; /* the managers, or the fixed servers */
+    uint64_t follows;      /* see config */
+    bool keeps_list;       /* see config */
+    bool fixed;            /* no managers: the addresses are the only partition's */
+    uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
+    bool closed;           /* close was called */
+    wire_time try_timeout;                                         /* see config */
+    wire_time backoff_min;                                         /* see config */
+    wire_time backoff_max;                                         /* see config */
+    struct wire_random random; /* for pauses and first targets */
+
+    wire_time now;          /* of the event at hand */
+    struct client_out *out; /* effects of the event at hand */
+
+    struct group managers;  /* unused if fixed */
+    struct group **servers; /* by partition, also of those that are not in use any more */
+    uint32_t server_groups; /* how many; 0: no map yet */
+    uint64_t table_name;    /* a hash of the table; 0: it is the founded one */
+    uint32_t owner_reach;   /* one more than the highest partition that owns hash slots */
+    struct wire_shape shape; /* as received; zero: none */
+
+    wire_time seats_due;         /* managers are not asked for each other's addresses before */
+    wire_time list_due;          /* likewise while there is no trouble with them */
+    wire_time refresh_due;       /* the shape is asked for then without any sign; WIRE_NEVER: it is not */
+    bool is_map_malformed;       /* the last one that came did not decode */
+    struct request *map_request; /* the MAP on its way, or NULL */
+    uint32_t homeless_count;     /* calls that wait for a map */
+    uint32_t wrong_groups;       /* rounds of WRONG_GROUP since the last useful answer of a server */
+    wire_time wrong_since;       /* when the first came */
+    wire_time map_not_before;    /* do not ask for the map again before */
+    wire_time map_time;          /* when the last one came */
+    uint64_t map_calls;          /* id of the newest call at that time */
+    bool is_refused;             /* a server has answered WRONG_GROUP since then */
+    bool doubts_map;             /* there is a sign that it is out of date */
+    bool moving;                 /* a map is being adopted: calls stay homeless */
+
+    struct call_queue calls; /* all that are unfinished, oldest first */
+    uint32_t call_count;     /* how many */
+    uint32_t blocked_count;  /* how many are blocked */
+    uint64_t last_call;      /* id of the newest */
+    wire_time next_timeout;  /* no call's deadline is earlier */
+
+    struct watch **watches; /* by index; NULL: free */
+    uint32_t watch_room;    /* places at watches */
+    uint32_t watch_count;   /* how many are there and have not failed */
+
+    struct request **requests; /* by place; NULL: free */
+    uint32_t request_room;     /* places at requests */
+    uint32_t *free_places;     /* stack of free ones */
+    uint32_t free_count;       /* how many */
+    uint64_t last_serial;      /* of sends */
+
+    struct client_counters counters; /* what happened */
+};
+
+/* A call or a watch cannot go on without a map. */
+static inline bool core_needs_map(const struct client_core *core)
+{
+    return core->homeless_count > 0 || core->doubts_map || (core->watch_count > 0 && core->server_groups == 0);
+}
+
+/* Requests of it are to be sent, or wait for an answer. */
+static inline bool group_has_requests(const struct group *group)
+{
+    return !TAILQ_EMPTY(&group->ready) || !TAILQ_EMPTY(&group->flight) || !TAILQ_EMPTY(&group->turns) ||
+           !TAILQ_EMPTY(&group->watches);
+}
+
+/* --- core.c --- */
+/* Around each event. Finishing sends what can be sent. */
+void core_begin(struct client_core *core, wire_time now, struct client_out *out);
+void core_finish(struct client_core *core);
+/* Ends a call: the effect, its requests, the next call on its key. result: its reference is taken.
+ */
+void call_end(struct client_core *core, struct call *call, enum client_outcome outcome,
+              enum client_reason reason, struct client_done *done);
+/* Ends a call that did not get what it wanted: UNKNOWN if a write of it is in doubt, else FAILED.
+ */
+void call_fail(struct client_core *core, struct call *call, enum client_reason reason);
+/* The oldest call younger than that one, or NULL. Ending a call may end another one, which waited for it: its keys
+ * belong to different partitions. So links are not good for going on from there. */
+struct call *call_behind(struct client_core *core, uint64_t id);
+/* The pause number `pauses` (from 0): grows, is capped, and is jittered between half and whole. */
+wire_time core_pause(struct client_core *core, uint32_t pauses);
+struct client_effect *core_effect(struct client_core *core, enum client_effect_kind kind);
+
+/* --- core_request.c --- */
+void group_init(struct client_core *core, struct group *group, uint32_t id, uint8_t replica_count);
+/* A read that was one of many replicas' turn got nothing from it, not even a refusal if `silent`: the next one is asked
+ * at once, and that one rests. False: it was no such read. */
+bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent);
+/* The group has so many replicas from now on. Sends to those that are gone count as lost. */
+void group_resize(struct client_core *core, struct group *group, uint8_t replica_count);
+/* Drops its requests; calls must have let go of theirs before. */
+void group_clear(struct client_core *core, struct group *group);
+struct group *group_find(struct client_core *core, uint32_t id);
+/* A new request, HELD. Takes the reference to payload. */
+struct request *request_new(struct client_core *core, enum request_purpose purpose,
+                            enum wire_call_kind kind, uint32_t group, struct buf *payload);
+void request_free(struct client_core *core, struct request **request);
+/* A tag is the serial number of the send, then the place of the request. */
+#define REQUEST_PLACE_BITS 20
+#define REQUEST_PLACE_COUNT (1u << REQUEST_PLACE_BITS)
+/* Out of its queue: HELD. */
+void request_hold(struct client_core *core, struct request *request);
+/* Into READY, or WAITING if it is a write without a number. */
+void request_enqueue(struct client_core *core, struct request *request);
+/* The tag of questions who leads: no request has its place. */
+#define REQUEST_LEADER_TAG (REQUEST_PLACE_COUNT - 1)
+/* The request a tag belongs to, or NULL. */
+struct request *request_find(struct client_core *core, uint64_t tag);
+static inline uint64_t request_tag_serial(uint64_t tag)
+{
+    return tag >> REQUEST_PLACE_BITS;
+}
+/* Whether it changes anything over there, if it is applied. */
+static inline bool request_changes(const struct request *request)
+{
+    return request->kind == WIRE_CALL_WRITE || request->kind == WIRE_CALL_PLAIN;
+}
+/* In doubt as of now: an earlier send is, or one is on its way. */
+static inline bool request_maybe_proposed(const struct request *request)
+{
+    return request_changes(request) && (request->in_doubt || request->state == REQUEST_FLIGHT);
+}
+/* The last send of a request came to nothing: pause, then go to that replica; WIRE_NO_REPLICA: to
+ * the one whose turn it is. News about an earlier epoch changes nothing. */
+void group_retreat(struct client_core *core, struct group *group, uint64_t epoch, wire_replica to,
+                   enum client_trouble trouble);
+/* `from` says who leads. True: the hint is newer than all before, and the group goes there now, or
+ * after a pause if it followed too many in a row. */
+bool group_follow(struct client_core *core, struct group *group, wire_replica from,
+                  wire_replica leader, struct wire_ballot ballot);
+/* Goes to that leader, or after a pause if there were too many in a row. */
+void group_move(struct client_core *core, struct group *group, wire_replica leader,
+                struct wire_ballot ballot);
+/* Where a hint that was not followed leads all the same, after a pause: its leader if it repeats
+ * the newest ballot, else WIRE_NO_REPLICA. */
+wire_replica group_hinted(const struct group *group, wire_replica from, wire_replica leader,
+                          struct wire_ballot ballot);
+/* A useful answer came. */
+void group_well(struct group *group);
+void group_lose(struct client_core *core, struct group *group, wire_replica replica);
+void group_time_out(struct client_core *core, struct group *group);
+void group_pump(struct client_core *core, struct group *group);
+wire_time group_deadline(const struct group *group);
+/* The head of a REQUEST to the group's target. */
+struct wire_message *group_message(struct client_core *core, const struct group *group,
+                                   wire_replica to);
+
+/* --- core_leader.c --- */
+/* That replica has answered a call. */
+void leader_heard(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *message);
+/* When the next question is due; WIRE_NEVER: the target owes no answer, or there is nobody to ask. */
+wire_time leader_deadline(const struct group *group);
+/* Asks it, if it is. */
+void leader_ask(struct client_core *core, struct group *group);
+/* The answer. */
+void leader_learn(struct client_core *core, struct group *group, wire_replica from,
+                  const struct wire_message *answer);
+/* Whether another replica has named the one that the request was sent to since then. */
+bool leader_is_confirmed(const struct group *group, const struct request *request);
+
+/* --- core_reply.c --- */
+/* An answer to a send of that request came from that replica; last: to its last send, and nothing
+ * has become of that yet. May free the request. */
+void reply_handle(struct client_core *core, struct request *request, wire_replica from, bool last,
+                  const struct wire_message *message);
+
+/* --- core_seats.c --- */
+/* There is trouble with the managers: asks all of them for the others' addresses, now and then. */
+void seats_ask(struct client_core *core);
+/* A manager's answer. */
+void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status);
+/* A shape has come: takes the managers that were moved, and asks for those that the list may lack. */
+void seats_follow_shape(struct client_core *core);
+/* The list has changed: the managers' group follows. */
+void seats_fit_group(struct client_core *core);
+/* A manager's REPLY, with places in the list for the numbers of its sender and of the leader. A leader without a place
+ * is one beyond the group. The copy shares the payload. */
+struct wire_message seats_translate(struct client_core *core, wire_replica from, const struct wire_message *reply);
+
+/* --- core_session.c --- */
+/* Numbers waiting writes as far as the window goes; opens a session if there is none. */
+void session_advance(struct client_core *core, struct group *group);
+void session_opened(struct client_core *core, struct group *group, uint64_t session);
+/* The number of the request, if it has one, will not be asked for again. */
+void session_release(struct client_core *core, const struct request *request);
+/* Whether a write's number is of the session that is open now. */
+static inline bool session_is_current(const struct group *group, const struct request *request)
+{
+    return request->number != 0 && group->session != 0 && request->life == group->life;
+}
+/* The session of that life is gone: forget it, and take the numbers of its writes that are ready
+ * and not in doubt back. */
+void session_gone(struct client_core *core, struct group *group, uint64_t life);
+/* Takes the number back; the request is HELD. */
+void session_unnumber(struct client_core *core, struct request *request);
+void session_close(struct client_core *core, struct group *group);
+
+/* --- core_turns.c --- */
+/* Makes read_turn the next replica that answers reads; false: none does. *trial: one whose rest is over,
+ * or WIRE_NO_REPLICA. */
+bool turn_take(const struct client_core *core, struct group *group, wire_replica *trial);
+/* That one is tried, and rests on until it answers. */
+void turn_try(const struct client_core *core, struct group *group, wire_replica trial);
+/* A read was not answered there. */
+void turn_fail(const struct client_core *core, struct group *group, wire_replica replica,
+               bool silent);
+/* A replica has answered something. */
+void turn_heard(const struct client_core *core, struct group *group, wire_replica from,
+                enum wire_status status);
+/* A read was answered before it was asked elsewhere. */
+void turn_answered(struct group *group);
+/* For how long a read waits before it is asked elsewhere. */
+wire_time turn_patience(const struct client_core *core, const struct group *group);
+/* A read was answered. spread: it could have gone to any replica. */
+void turn_learn(const struct client_core *core, struct group *group, bool spread);
+
+/* --- core_route.c --- */
+/* The partition that owns a key; there has to be a map. */
+uint32_t route_group_of_key(const struct client_core *core, struct span key);
+/* Sends a call to where it belongs, or makes it homeless. */
+void route_call(struct client_core *core, struct call *call);
+/* The answer was WRONG_GROUP. has_moved: its partition says that it has not applied the request, and never will. */
+void route_wrong_group(struct client_core *core, struct request *request, bool has_moved);
+/* Drops the call's request, which was not applied and never will be. */
+void route_drop_request(struct client_core *core, struct call *call);
+/* The call waits for a map. */
+void route_make_homeless(struct client_core *core, struct call *call);
+/* Routes all calls that waited for one. */
+void route_house_calls(struct client_core *core);
+
+/* --- core_shape.c --- */
+/* Asks for the shape if a call needs it, or if it may be out of date. */
+void shape_advance(struct client_core *core);
+/* When it has to be called next. */
+wire_time shape_deadline(const struct client_core *core);
+/* There is a sign that it is. */
+void shape_doubt(struct client_core *core);
+/* A server has answered WRONG_GROUP: the shape is asked for after a pause, which grows with each round. */
+void shape_refused(struct client_core *core);
+/* The answer to the MAP request, which it frees or sends again. */
+void shape_answered(struct client_core *core, struct request *request, struct span answer);
+/* A manager did not understand the MAP request. True: it is asked again, as an older one knows it. */
+bool shape_ask_plainly(struct client_core *core, struct request *request);
+/* The call's last send was not delivered. Unless it is in doubt, it goes to the partition that owns its key now. */
+void shape_reroute(struct client_core *core, struct call *call);
+/* The MAP request is about to be sent there. The older question is only for the manager that refused the newer one. */
+void shape_aim(struct request *request, wire_replica to);
+/* Frees the groups of all partitions, which have no calls any more. */
+void shape_free_groups(struct client_core *core);
+
+/* --- core_scan.c --- */
+/* Begins a scan, or lets a halted one go on behind the last key that it has merged. */
+void scan_start(struct client_core *core, struct call *call);
+/* A page came, the bytes of payload, as the answer to that request, which it frees. False, and
+ * nothing changed: it makes no sense. May end the call. */
+bool scan_page(struct client_core *core, struct request *request, struct span page,
+               struct buf *payload);
+/* A server did not understand the question for a page. True: it is asked again, as an older one knows it. */
+bool scan_ask_plainly(struct client_core *core, struct request *request);
+/* Drops the scan's requests, and the pages that are not merged yet: hash slots have moved. */
+void scan_halt(struct client_core *core, struct call *call);
+/* Drops the scan's state and requests. */
+void scan_stop(struct client_core *core, struct call *call);
+
+/* --- core_denied.c ---------------------------------------------------------------------------- */
+
+/* The group answered DENIED to the last send of an OPEN, or of a request with a call. */
+void denied_request(struct client_core *core, struct group *group, struct request *request);
+/* See client_core_shut_out. */
+void denied_group(struct client_core *core, uint32_t group);
+
+#endif

@@ -1,0 +1,299 @@
+/* Answers, by status. See core_inside.h and enum wire_status.
+ *
+ * An answer that belongs to an earlier send counts only if it is the result itself. Refusals of
+ * earlier sends are dropped: such a send left the request in doubt, and nothing takes that back. */
+#include "client/core/core_watch_inside.h"
+
+#include <assert.h>
+
+#include "wire/kv/move.h"
+
+/* What an answer is about. */
+struct answer {
+    struct group *group;                /* who gave it */
+    struct request *request;            /* to what */
+    wire_replica from;                  /* which replica */
+    bool last;                          /* to the last send, of which nothing was known yet */
+    const struct wire_message *message; /* itself */
+};
+
+static struct span payload_of(const struct answer *answer)
+{
+    const struct buf *payload = answer->message->payload;
+    return payload == NULL || payload->size == 0 ? span_text("") : buf_span(payload);
+}
+
+/* Sends the request again after a pause; `to` as of group_retreat. */
+static void again(struct client_core *core, const struct answer *answer, wire_replica to,
+                  enum client_trouble trouble)
+{
+    group_retreat(core, answer->group, answer->request->epoch, to, trouble);
+    request_enqueue(core, answer->request);
+}
+
+/* --- OK --------------------------------------------------------------------------------------- */
+
+static void bad_answer(struct client_core *core, struct call *call, struct request *request)
+{
+    core->counters.malformed++;
+    /* It was applied, in some way. */
+    request->in_doubt = request_changes(request);
+    call_fail(core, call, CLIENT_REASON_BAD_ANSWER);
+}
+
+static void ok_call(struct client_core *core, const struct answer *answer)
+{
+    struct call *call = answer->request->call;
+    struct wire_kv_answer result;
+    if (wire_kv_answer_decode(call->op, payload_of(answer), &result) != WIRE_OK ||
+        ((call->op == WIRE_KV_PUT || call->op == WIRE_KV_DELETE) && result.value.size != 0)) {
+        bad_answer(core, call, answer->request);
+        return;
+    }
+    struct client_done done = {.found = result.found, .value = result.value};
+    done.result = buf_ref(answer->message->payload);
+    call_end(core, call, CLIENT_OK, CLIENT_REASON_NONE, &done);
+}
+
+static void ok_page(struct client_core *core, const struct answer *answer)
+{
+    struct call *call = answer->request->call;
+    if (!scan_page(core, answer->request, payload_of(answer), answer->message->payload))
+        bad_answer(core, call, answer->request);
+}
+
+static void ok_open(struct client_core *core, const struct answer *answer)
+{
+    uint64_t session = answer->message->reply.session;
+    if (session != 0) {
+        session_opened(core, answer->group, session);
+        return;
+    }
+    core->counters.malformed++;
+    if (answer->last)
+        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
+}
+
+static void ok_ask(struct client_core *core, const struct answer *answer)
+{
+    struct client_done done = {.result = buf_ref(answer->message->payload)};
+    call_end(core, answer->request->call, CLIENT_OK, CLIENT_REASON_NONE, &done);
+}
+
+static void on_ok(struct client_core *core, const struct answer *answer)
+{
+    core->counters.late += !answer->last;
+    if (answer->request->purpose == REQUEST_FOR_MAP) {
+        shape_answered(core, answer->request, payload_of(answer));
+        return;
+    }
+    /* A new session proves nothing yet: clients that end each other's sessions must back off. */
+    if (answer->request->purpose != REQUEST_FOR_OPEN || answer->group->trouble != CLIENT_TROUBLE_SESSION)
+        group_well(answer->group);
+    if (answer->request->kind == WIRE_CALL_READ)
+        turn_learn(core, answer->group, answer->message->reply.session != 0);
+    if (answer->last && answer->request->spread)
+        turn_answered(answer->group);
+    if (answer->last && !answer->request->spread && answer->from == answer->group->target)
+        watches_follow(core, answer->group);
+    if (answer->request->purpose == REQUEST_FOR_ASK) {
+        ok_ask(core, answer);
+        return;
+    }
+    core->wrong_groups = 0;
+    if (answer->request->purpose == REQUEST_FOR_WATCH)
+        watch_answered(core, answer->request, answer->from, answer->message->payload);
+    else if (answer->request->purpose == REQUEST_FOR_CALL)
+        ok_call(core, answer);
+    else if (answer->request->purpose == REQUEST_FOR_PAGE)
+        ok_page(core, answer);
+    else
+        ok_open(core, answer);
+}
+
+/* --- refusals --------------------------------------------------------------------------------- */
+
+/* Whether the leader is a manager whose address nobody gave. Numbers in a list that lacks some are not those of
+ * the managers, so that a single one may seem to name itself. */
+static bool is_outside(const struct answer *answer, wire_replica leader)
+{
+    wire_replica given = answer->group->replica_count;
+    return answer->request->group == WIRE_GROUP_MANAGERS && leader != WIRE_NO_REPLICA &&
+           (given == 1 || leader >= given);
+}
+
+/* The replica cannot answer this read, but others. So it keeps its turns. */
+static bool is_for_leader(const struct answer *answer)
+{
+    return answer->last && answer->request->spread && answer->message->reply.status == WIRE_STATUS_NOT_LEADER &&
+           answer->message->reply.session != 0;
+}
+
+/* NOT_LEADER and IN_DOUBT: elsewhere, at once if the hint is news. */
+static void on_elsewhere(struct client_core *core, const struct answer *answer)
+{
+    bool in_doubt = answer->message->reply.status == WIRE_STATUS_IN_DOUBT;
+    if (is_for_leader(answer)) {
+        answer->request->is_for_leader = true;
+        request_enqueue(core, answer->request);
+        return;
+    }
+    if (answer->last && group_shun(core, answer->group, answer->request, false))
+        return;
+    wire_replica leader = answer->message->reply.leader;
+    struct wire_ballot ballot = answer->message->reply.ballot;
+    bool followed = group_follow(core, answer->group, answer->from, leader, ballot);
+    wire_replica next = group_hinted(answer->group, answer->from, leader, ballot);
+    core->counters.hints_ignored += !followed;
+    core->counters.in_doubt += in_doubt;
+    if (!answer->last) {
+        core->counters.duplicates++;
+        return;
+    }
+    if (in_doubt && request_changes(answer->request))
+        answer->request->in_doubt = true;
+    if (followed)
+        request_enqueue(core, answer->request);
+    else
+        again(core, answer, next, in_doubt                     ? CLIENT_TROUBLE_IN_DOUBT
+                                  : is_outside(answer, leader) ? CLIENT_TROUBLE_NOT_GIVEN
+                                                               : CLIENT_TROUBLE_NO_LEADER);
+}
+
+static void on_overload(struct client_core *core, const struct answer *answer)
+{
+    bool full = answer->message->reply.status == WIRE_STATUS_FULL;
+    core->counters.full += full;
+    core->counters.busy += !full;
+    if (group_shun(core, answer->group, answer->request, false))
+        return;
+    again(core, answer, answer->from, full ? CLIENT_TROUBLE_FULL : CLIENT_TROUBLE_BUSY);
+}
+
+/* The session has ended, by count, size or age. What was never in doubt may go on under a new one.
+ */
+static void on_gone(struct client_core *core, const struct answer *answer)
+{
+    struct request *request = answer->request;
+    core->counters.gone++;
+    if (session_is_current(answer->group, request)) /* else the next one is on its way already */
+        group_retreat(core, answer->group, request->epoch, answer->from, CLIENT_TROUBLE_SESSION);
+    request_hold(core, request);
+    session_gone(core, answer->group, request->life);
+    if (request->in_doubt) {
+        call_fail(core, request->call, CLIENT_REASON_SESSION_GONE);
+        return;
+    }
+    session_unnumber(core, request);
+    request_enqueue(core, request);
+}
+
+static void on_stale(struct client_core *core, const struct answer *answer)
+{
+    group_well(answer->group);
+    answer->request->in_doubt = true;
+    call_fail(core, answer->request->call, CLIENT_REASON_STALE);
+}
+
+/* A group that is another one has no session for us: the writes that wait for one belong elsewhere. */
+static void refuse_session(struct client_core *core, struct group *group)
+{
+    struct request *request;
+    request_free(core, &group->opening);
+    while ((request = TAILQ_FIRST(&group->waiting)) != NULL) {
+        request_hold(core, request);
+        route_wrong_group(core, request, false);
+    }
+}
+
+/* The answer comes from the partition that was meant, not from another process at its address. */
+static bool is_meant(const struct client_core *core, const struct answer *answer)
+{
+    const struct wire_sender *sender = &answer->message->sender;
+    return core->fixed || (sender->group == answer->group->id && sender->cluster == core->shape.map.cluster);
+}
+
+/* Whether that partition has refused the request for good. */
+static bool has_moved(const struct client_core *core, const struct answer *answer)
+{
+    return is_meant(core, answer) && span_equal(payload_of(answer), WIRE_MOVED);
+}
+
+/* The key has left this partition, and its session table repeats a refusal from before the move. Sending the write
+ * again would get the same refusal for ever. */
+static bool stays_in_doubt(const struct client_core *core, const struct answer *answer)
+{
+    const struct request *request = answer->request;
+    return request->in_doubt && request->purpose == REQUEST_FOR_CALL && is_meant(core, answer) &&
+           !has_moved(core, answer) && request->group != route_group_of_key(core, request->call->key);
+}
+
+/* MALFORMED and WRONG_GROUP. */
+static void on_misfit(struct client_core *core, const struct answer *answer)
+{
+    struct request *request = answer->request;
+    bool wrong_group = answer->message->reply.status == WIRE_STATUS_WRONG_GROUP;
+    if (!wrong_group && request->purpose == REQUEST_FOR_MAP && shape_ask_plainly(core, request))
+        return;
+    core->counters.wrong_group += wrong_group;
+    core->counters.malformed += !wrong_group;
+    if (wrong_group && request->purpose == REQUEST_FOR_OPEN) {
+        refuse_session(core, answer->group);
+        return;
+    }
+    if (request->watch != NULL && wrong_group && has_moved(core, answer)) {
+        watch_moved(core, request);
+        return;
+    }
+    if (request->watch != NULL) {
+        if (wrong_group && !core->fixed) /* the map is asked for again if that lasts */
+            again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
+        else
+            watch_fail(core, request->watch, wrong_group ? CLIENT_REASON_WRONG_GROUP : CLIENT_REASON_NO_WATCH);
+        return;
+    }
+    if (request->call == NULL || (wrong_group && call_is_for_managers(request->call))) {
+        /* Whoever knows neither OPEN nor MAP, or is no manager, is not who we look for. */
+        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_STRANGE);
+        return;
+    }
+    if (!wrong_group && request->purpose == REQUEST_FOR_PAGE && scan_ask_plainly(core, request))
+        return;
+    struct span body = buf_span(request->payload);
+    bool is_new = wire_kv_is_any(body) || wire_kv_needs(body) != 0;
+    request_hold(core, request);
+    if (wrong_group && stays_in_doubt(core, answer))
+        call_fail(core, request->call, CLIENT_REASON_MOVED);
+    else if (wrong_group)
+        route_wrong_group(core, request, has_moved(core, answer));
+    else
+        call_fail(core, request->call, is_new ? CLIENT_REASON_OLDER : CLIENT_REASON_REFUSED);
+}
+
+void reply_handle(struct client_core *core, struct request *request, wire_replica from, bool last,
+                  const struct wire_message *message)
+{
+    const struct answer answer = {group_find(core, request->group), request, from, last, message};
+    enum wire_status status = (enum wire_status)message->reply.status;
+    bool elsewhere = status == WIRE_STATUS_NOT_LEADER || status == WIRE_STATUS_IN_DOUBT;
+    bool of_session = status == WIRE_STATUS_GONE || status == WIRE_STATUS_STALE;
+    if (status >= WIRE_STATUS_COUNT || (of_session && request->kind != WIRE_CALL_WRITE)) {
+        core->counters.malformed++; /* the send will time out */
+    } else if (status == WIRE_STATUS_OK) {
+        on_ok(core, &answer);
+    } else if (elsewhere) {
+        on_elsewhere(core, &answer);
+    } else if (!last) {
+        core->counters.duplicates++;
+    } else if (status == WIRE_STATUS_BUSY || status == WIRE_STATUS_FULL) {
+        on_overload(core, &answer);
+    } else if (status == WIRE_STATUS_GONE) {
+        on_gone(core, &answer);
+    } else if (status == WIRE_STATUS_STALE) {
+        on_stale(core, &answer);
+    } else if (status == WIRE_STATUS_DENIED && (request->call != NULL || request->purpose == REQUEST_FOR_OPEN)) {
+        denied_request(core, answer.group, request);
+    } else {
+        on_misfit(core, &answer);
+    }
+}

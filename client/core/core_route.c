@@ -1,0 +1,137 @@
+/* Routing in the client core: which group a call belongs to. See core_inside.h.
+ *
+ * A call goes to the partition that the table names for its key. Calls that wait for a table are homeless: before the
+ * first one, and after a WRONG_GROUP. A write in doubt stays with its partition until that partition answers. */
+#include "client/core/core_watch_inside.h"
+
+#include <assert.h>
+
+#include "wire/kv/check.h"
+#include "wire/kv/move.h"
+
+void route_make_homeless(struct client_core *core, struct call *call)
+{
+    if (!call->homeless) {
+        call->homeless = true;
+        core->homeless_count++;
+    }
+}
+
+uint32_t route_group_of_key(const struct client_core *core, struct span key)
+{
+    return wire_shape_owner(&core->shape, key);
+}
+
+static void start_ask(struct client_core *core, struct call *call)
+{
+    call->request = request_new(core, REQUEST_FOR_ASK, call->kind, call->group, buf_copy(call->value));
+    call->request->call = call;
+    request_enqueue(core, call->request);
+}
+
+static void start_request(struct client_core *core, struct call *call, uint32_t group)
+{
+    struct wire_kv_call body = {.op = call->op, .key = call->key, .value = call->value, .peeks = call->peeks};
+    struct wire_writer bytes = {0};
+    wire_kv_call_encode(&body, &bytes);
+    enum wire_call_kind kind = wire_kv_is_read(call->op) ? WIRE_CALL_READ : WIRE_CALL_WRITE;
+    call->request = request_new(core, REQUEST_FOR_CALL, kind, group, wire_writer_take(&bytes));
+    wire_writer_free(&bytes);
+    call->request->call = call;
+    request_enqueue(core, call->request);
+}
+
+/* Whether no partition can have all keys of the call. */
+static bool is_apart(const struct client_core *core, const struct call *call)
+{
+    struct wire_check check;
+    struct span key;
+    bool apart = false;
+    if (!wire_kv_is_check(call->op) || wire_check_decode(call->value, &check) != WIRE_OK)
+        return false;
+    for (size_t i = 0; wire_check_key(&check, i, &key); i++)
+        apart |= route_group_of_key(core, key) != route_group_of_key(core, call->key);
+    return apart;
+}
+
+void route_drop_request(struct client_core *core, struct call *call)
+{
+    session_release(core, call->request);
+    request_free(core, &call->request);
+}
+
+void route_call(struct client_core *core, struct call *call)
+{
+    assert(!call->blocked && !call->homeless);
+    if (call_is_for_managers(call)) {
+        start_ask(core, call);
+        return;
+    }
+    if (core->server_groups == 0 || core->moving) {
+        route_make_homeless(core, call);
+        return;
+    }
+    if (call->is_ask && call->group >= core->server_groups && call->id > core->map_calls) {
+        shape_doubt(core);
+        route_make_homeless(core, call);
+        return;
+    }
+    if (call->is_ask && call->group >= core->server_groups) {
+        call_fail(core, call, CLIENT_REASON_WRONG_GROUP);
+        return;
+    }
+    if (call->is_ask && call->request == NULL) {
+        start_ask(core, call);
+        return;
+    }
+    if (call->op == WIRE_KV_SCAN) {
+        scan_start(core, call);
+        return;
+    }
+    if (call->request == NULL)
+        start_request(core, call, route_group_of_key(core, call->key));
+    else
+        request_enqueue(core, call->request); /* only its own partition can end the doubt */
+}
+
+void route_wrong_group(struct client_core *core, struct request *request, bool has_moved)
+{
+    struct call *call = request->call;
+    if (has_moved)
+        request->in_doubt = false;
+    if (core->fixed && has_moved && request->purpose == REQUEST_FOR_PAGE && request->share == 0) {
+        core->servers[0]->share = WIRE_SHARE_ANY; /* without managers there is no table */
+        scan_halt(core, call);
+        scan_start(core, call);
+        return;
+    }
+    if (core->fixed || (has_moved && (call->is_ask || call->op == WIRE_KV_FILL))) {
+        shape_doubt(core);
+        call_fail(core, call, CLIENT_REASON_WRONG_GROUP);
+        return;
+    }
+    if (!has_moved && is_apart(core, call)) {
+        call_fail(core, call, CLIENT_REASON_APART);
+        return;
+    }
+    shape_refused(core);
+    if (request->purpose == REQUEST_FOR_PAGE)
+        scan_halt(core, call);
+    else if (!request->in_doubt)
+        route_drop_request(core, call);
+    route_make_homeless(core, call);
+}
+
+void route_house_calls(struct client_core *core)
+{
+    struct call *call = TAILQ_FIRST(&core->calls);
+    while (call != NULL) {
+        uint64_t id = call->id;
+        if (call->homeless) {
+            call->homeless = false;
+            core->homeless_count--;
+            route_call(core, call);
+        }
+        call = call_behind(core, id);
+    }
+}

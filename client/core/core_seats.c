@@ -1,0 +1,87 @@
+/* Finding the managers (client/core/managers.h). Every manager answers STATUS, whether it leads or
+ * not, and names the others' addresses in it. The client asks all known managers while it has
+ * trouble reaching them, and once if its list looks short. So one living manager is enough. See
+ * core_inside.h. */
+#include "client/core/core_inside.h"
+#include "wire/base/figures.h"
+
+#define ASK_EVERY WIRE_SECOND
+/* After trouble for this long, the client tries a silent manager at the address that the others
+ * name. */
+#define SILENCE WIRE_SECOND
+/* No request has this tag: seats_learn takes the answer. */
+#define NO_TAG UINT64_MAX
+
+enum { SMALLEST_GROUP = 3 }; /* that survives the loss of a manager */
+
+void seats_ask(struct client_core *core)
+{
+    if (core->fixed || core->now < core->seats_due)
+        return;
+    core->seats_due = core->now + ASK_EVERY;
+    for (wire_replica i = 0; i < core->managers.replica_count; i++) {
+        struct wire_message *message = group_message(core, &core->managers, i);
+        message->type = WIRE_MESSAGE_STATUS_ASK;
+        message->status_ask.tag = NO_TAG;
+    }
+}
+
+void seats_fit_group(struct client_core *core)
+{
+    struct group *group = &core->managers;
+    bool are_known = client_managers_are_known(&core->list);
+    core->counters.moved += core->list.count - group->replica_count;
+    group->replica_count = core->list.count;
+    group->skipped = 0;
+    for (wire_replica i = 0; i < core->list.count && are_known; i++)
+        group->skipped |= (unsigned)(core->list.places[i].number == WIRE_NO_REPLICA) << i;
+}
+
+void seats_follow_shape(struct client_core *core)
+{
+    const struct client_managers *list = &core->list;
+    client_managers_learn(&core->list, &core->shape.seats, -1);
+    seats_fit_group(core);
+    /* The pauses grow, because released managers never name each other. */
+    bool is_wanted = core->follows != 0 || list->given_count < SMALLEST_GROUP;
+    if (is_wanted && !client_managers_are_known(list) && core->now >= core->list_due) {
+        core->list_due = core->now + (wire_time)core->counters.maps * ASK_EVERY;
+        seats_ask(core);
+    }
+}
+
+static bool is_foreign(const struct client_core *core, struct span figures)
+{
+    struct wire_figure cluster;
+    return core->follows != 0 && wire_figure_find(figures, "map.cluster", &cluster) &&
+           cluster.number != core->follows;
+}
+
+void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status)
+{
+    const struct group *group = &core->managers;
+    const struct span figures = buf_span(status->payload);
+    if (core->keeps_list || is_foreign(core, figures))
+        return;
+    bool is_stuck =
+        group->trouble != CLIENT_TROUBLE_NONE && core->now - group->trouble_since >= SILENCE;
+    client_managers_heard(&core->list, from, status->sender.replica, core->now);
+    client_managers_read_status(&core->list, figures, is_stuck ? core->now - 2 * ASK_EVERY : -1);
+    seats_fit_group(core);
+}
+
+struct wire_message seats_translate(struct client_core *core, wire_replica from,
+                                    const struct wire_message *reply)
+{
+    struct wire_message translated = *reply;
+    if (reply->sender.group != WIRE_GROUP_MANAGERS)
+        return translated;
+    client_managers_heard(&core->list, from, reply->sender.replica, core->now);
+    seats_fit_group(core);
+    translated.sender.replica = from;
+    if (reply->reply.leader != WIRE_NO_REPLICA) {
+        wire_replica place = client_managers_place(&core->list, reply->reply.leader);
+        translated.reply.leader = place == WIRE_NO_REPLICA ? WIRE_REPLICA_COUNT_MAX : place;
+    }
+    return translated;
+}

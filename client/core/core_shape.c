@@ -1,0 +1,396 @@
+/* The cluster's shape in the client core: asking for it, and adapting to a new one. See
+ * core_inside.h.
+ *
+ * The client asks when the first call needs it. It asks again when a server says that a key is not
+ * its own, when a replica names a leader that the client does not know, and when a partition serves
+ * nothing for a moment: its replicas may have moved to other machines. A server's core also asks
+ * regularly, so that it has the newest shape before it needs it.
+ *
+ * A cluster that was resized keeps its sessions. The client also keeps the partitions that are not
+ * in use any more, since only they know the outcome of the writes that they got. The map of another
+ * cluster ends all sessions: a write in doubt stays unknown, and all else starts over. */
+#include "client/core/core_watch_inside.h"
+
+#include <stdlib.h>
+
+#include "wire/base/hash.h"
+
+/* A partition that serves nothing for so long may be elsewhere. */
+#define TROUBLE_MAX (1 * WIRE_SECOND)
+/* Between two requests for the shape, while such a partition stays silent. */
+#define MAP_AGAIN (5 * WIRE_SECOND)
+/* The least time from an answer to the next request, after a sign that the shape is out of date. */
+#define DOUBT_AGAIN (200 * WIRE_MS)
+/* A partition that is not in use, and has served nothing for so long, was stopped. */
+#define GONE_AFTER (10 * WIRE_SECOND)
+
+/* A server asks once a second; in a large cluster less often, so that all together ask 50 times a
+ * second. */
+#define REFRESH_MIN WIRE_SECOND
+#define REFRESH_PER_SERVER (20 * WIRE_MS)
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+static bool is_in_trouble(const struct client_core *core, const struct group *group, wire_time time)
+{
+    return (group->trouble == CLIENT_TROUBLE_UNREACHABLE ||
+            group->trouble == CLIENT_TROUBLE_NO_LEADER ||
+            group->trouble == CLIENT_TROUBLE_WRONG_GROUP) &&
+           core->now - group->trouble_since >= time;
+}
+
+/* Whether a partition has kept a request waiting for long enough that its leader may have been
+ * moved: the replicas that still answer may name the leader's old address. */
+static bool may_have_moved(const struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->server_groups && !core->fixed; i++) {
+        const struct group *group = core->servers[i];
+        if (is_in_trouble(core, group, TROUBLE_MAX) && group_has_requests(group))
+            return true;
+    }
+    return false;
+}
+
+static struct buf *question(bool is_plain)
+{
+    struct wire_writer bytes = {0};
+    if (is_plain)
+        wire_map_call_encode(&(struct wire_map_call){.op = WIRE_MAP_GET}, &bytes);
+    else
+        wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &bytes);
+    struct buf *payload = wire_writer_take(&bytes);
+    wire_writer_free(&bytes);
+    return payload;
+}
+
+/* Sets the request to MAP (plain) or SHAPE. Returns true if it was plain before. */
+static bool set_question(struct request *request, bool is_plain)
+{
+    bool was_plain = wire_shape_op_of(buf_span(request->payload)) != WIRE_SHAPE_GET;
+    buf_unref(&request->payload);
+    request->payload = question(is_plain);
+    return was_plain;
+}
+
+static wire_time refresh_period(const struct client_core *core)
+{
+    wire_time period = core->shape.map.server_count * REFRESH_PER_SERVER;
+    return period < REFRESH_MIN ? REFRESH_MIN : period;
+}
+
+struct client_freshness client_core_freshness(const struct client_core *core)
+{
+    return (struct client_freshness){.confirmed = core->counters.maps == 0 ? -1 : core->map_time,
+                                     .period = refresh_period(core),
+                                     .is_malformed = core->is_map_malformed};
+}
+
+wire_time shape_deadline(const struct client_core *core)
+{
+    if (core->map_request != NULL)
+        return WIRE_NEVER;
+    return wire_time_min(core_needs_map(core) ? core->map_not_before : WIRE_NEVER,
+                         core->refresh_due);
+}
+
+void shape_advance(struct client_core *core)
+{
+    if (core->map_request != NULL)
+        return;
+    if (core->now < shape_deadline(core) &&
+        (core->now < core->map_not_before || !may_have_moved(core)))
+        return;
+    core->map_request =
+        request_new(core, REQUEST_FOR_MAP, WIRE_CALL_READ, WIRE_GROUP_MANAGERS, question(false));
+    request_enqueue(core, core->map_request);
+}
+
+/* Falls back to the plain map, unless the shape has changed: then a manager that knows no SHAPE is
+ * out of date. */
+bool shape_ask_plainly(struct client_core *core, struct request *request)
+{
+    if (core->shape.orders > 0 || set_question(request, true)) {
+        set_question(request, false);
+        return false;
+    }
+    request_enqueue(core, request);
+    return true;
+}
+
+/* Older followers refuse SHAPE, too, though their leader may know it. */
+void shape_aim(struct request *request, wire_replica to)
+{
+    if (request->first_serial != 0 && request->to != to)
+        set_question(request, false);
+}
+
+void shape_doubt(struct client_core *core)
+{
+    if (core->fixed || core->is_refused)
+        return;
+    core->doubts_map = true;
+    if (core->map_time + DOUBT_AGAIN < core->map_not_before)
+        core->map_not_before = core->map_time + DOUBT_AGAIN;
+}
+
+void shape_refused(struct client_core *core)
+{
+    if (core->is_refused)
+        return; /* another answer of the same round */
+    if (core->wrong_groups == 0)
+        core->wrong_since = core->now;
+    core->map_not_before = core->now + core_pause(core, core->wrong_groups++);
+    core->is_refused = core->doubts_map = true;
+}
+
+/* --- groups ----------------------------------------------------------------------------------- */
+
+void shape_free_groups(struct client_core *core)
+{
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        group_clear(core, core->servers[i]);
+        free(core->servers[i]);
+    }
+    free(core->servers);
+    core->servers = NULL;
+    core->server_groups = 0;
+}
+
+/* Returns the partition's number of seats; 0 if it never existed. One that is not in use may have
+ * fewer or more than the others. */
+static uint8_t count_seats(const struct wire_shape *shape, uint32_t partition)
+{
+    uint8_t count = 0;
+    uint8_t most =
+        wire_map_has(&shape->map, partition, 0) ? shape->map.server_rf : WIRE_REPLICA_COUNT_MAX;
+    while (count < most && wire_shape_address(shape, partition, count) != NULL)
+        count++;
+    return count;
+}
+
+static void fit_groups(struct client_core *core)
+{
+    const struct wire_shape *shape = &core->shape;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        uint8_t seats = count_seats(shape, i);
+        if (seats == 0)
+            return;
+        if (i < core->server_groups) {
+            group_resize(core, core->servers[i], seats);
+            continue;
+        }
+        core->servers = wire_realloc(core->servers, ++core->server_groups * sizeof(struct group *));
+        core->servers[i] = wire_calloc(1, sizeof(struct group));
+        group_init(core, core->servers[i], i, seats);
+        core->servers[i]->spreads = shape->map.protocol == WIRE_PROTOCOL_CHAIN;
+    }
+}
+
+/* Works out the share that requests name for each partition. Until the operator's first order they
+ * name none, since older servers would not understand it. */
+static void name_shares(struct client_core *core)
+{
+    const struct wire_shape *shape = &core->shape;
+    bool is_as_founded =
+        shape->orders == 0 || (core->server_groups == 1 && shape->founded_partitions == 1);
+    struct wire_table founded;
+    struct wire_slots slots, founded_slots;
+    wire_table_found(&founded, shape->founded_partitions);
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        wire_table_slots(&shape->table, i, &slots);
+        wire_table_slots(&founded, i, &founded_slots);
+        core->servers[i]->has_founded_slots = wire_slots_equal(&slots, &founded_slots);
+        core->servers[i]->is_empty = wire_slots_count(&slots) == 0;
+        core->servers[i]->share = is_as_founded ? 0 : wire_slots_hash(&slots, shape->has_tags);
+    }
+    core->owner_reach = wire_table_reach(&shape->table);
+    core->table_name =
+        wire_table_equal(&founded, &shape->table)
+            ? 0
+            : wire_hash_seeded(span_of(&shape->table, sizeof founded), shape->has_tags) | 1;
+}
+
+/* A partition that was begun anew has neither the session nor the ballots of its earlier
+ * incarnation. */
+static void forget_bygone(struct client_core *core, const struct wire_shape *next)
+{
+    for (uint32_t i = 0; i < core->server_groups; i++) {
+        struct group *group = core->servers[i];
+        if (next->bygone[i] == core->shape.bygone[i])
+            continue;
+        session_gone(core, group, group->life);
+        group->ballot = group->served = (struct wire_ballot){0};
+    }
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+/* Takes a call away from its groups, to be routed again. */
+static void evict(struct client_core *core, struct call *call, bool is_other_cluster)
+{
+    if (call->request != NULL && request_maybe_proposed(call->request)) {
+        call_fail(core, call, CLIENT_REASON_MOVED);
+        return;
+    }
+    if (call->request != NULL)
+        route_drop_request(core, call);
+    if (call->scan != NULL && is_other_cluster)
+        scan_stop(core, call);
+    else if (call->scan != NULL)
+        scan_halt(core, call);
+    route_make_homeless(core, call);
+}
+
+static bool is_gone(const struct client_core *core, uint32_t partition)
+{
+    return partition >= wire_map_partition_count(&core->shape.map) &&
+           is_in_trouble(core, core->servers[partition], GONE_AFTER);
+}
+
+/* Whether the new shape of the same cluster takes the call away from where it is. */
+static bool must_leave(const struct client_core *core, const struct call *call, bool slots_moved)
+{
+    const struct request *request = call->request;
+    if (call->scan != NULL)
+        return slots_moved;
+    if (request == NULL || call->is_ask || request->group == route_group_of_key(core, call->key))
+        return false;
+    /* A write that is only on its way may still be refused, which leaves no doubt. */
+    return !request_maybe_proposed(request) || (request->in_doubt && is_gone(core, request->group));
+}
+
+static void evict_calls(struct client_core *core, bool is_other_cluster, bool slots_moved)
+{
+    struct call *call = TAILQ_FIRST(&core->calls);
+    while (call != NULL) {
+        struct call *next = TAILQ_NEXT(call, link);
+        if (!call->blocked && !call_is_for_managers(call) &&
+            (is_other_cluster || must_leave(core, call, slots_moved)))
+            evict(core, call, is_other_cluster);
+        call = next;
+    }
+}
+
+void shape_reroute(struct client_core *core, struct call *call)
+{
+    if (core->fixed || call->request == NULL || call->request->in_doubt ||
+        !must_leave(core, call, false))
+        return;
+    route_drop_request(core, call);
+    route_call(core, call);
+}
+
+/* An OPEN that no write waits for would ask a stopped partition for ever. */
+static void drop_idle_opens(struct client_core *core)
+{
+    for (uint32_t i = wire_map_partition_count(&core->shape.map); i < core->server_groups; i++) {
+        struct group *group = core->servers[i];
+        if (group->opening != NULL && TAILQ_EMPTY(&group->waiting))
+            request_free(core, &group->opening);
+    }
+}
+
+/* --- a shape comes ---------------------------------------------------------------------------- */
+
+/* Compares more than the id, since managers without a directory may found another cluster with the
+ * same id. */
+static bool is_same_cluster(const struct wire_shape *a, const struct wire_shape *b)
+{
+    return a->map.cluster == b->map.cluster &&
+           (a->map.protocol == WIRE_PROTOCOL_CHAIN) == (b->map.protocol == WIRE_PROTOCOL_CHAIN) &&
+           a->founded_replicas == b->founded_replicas &&
+           a->founded_partitions == b->founded_partitions;
+}
+
+/* Takes *shape. */
+static void adopt(struct client_core *core, struct wire_shape *shape)
+{
+    bool is_other = !is_same_cluster(&core->shape, shape);
+    bool slots_moved =
+        !wire_table_equal(&core->shape.table, &shape->table) ||
+        (core->shape.has_tags != shape->has_tags && wire_table_reach(&shape->table) > 1);
+    core->counters.maps++;
+    request_free(core, &core->map_request);
+    forget_bygone(core, shape);
+    wire_shape_free(&core->shape);
+    core->shape = *shape;
+    *shape = (struct wire_shape){0};
+    core->moving = true;
+    evict_calls(core, is_other, slots_moved);
+    core->moving = false;
+    if (is_other) {
+        watches_evict(core);
+        shape_free_groups(core);
+    }
+    fit_groups(core);
+    name_shares(core);
+    drop_idle_opens(core);
+    core->is_refused = core->doubts_map = false;
+    core->map_time = core->now;
+    core->map_calls = core->last_call;
+    core->map_not_before = core->now + MAP_AGAIN; /* unless there is a sign that it is wrong */
+    if (core->follows != 0)
+        core->refresh_due = core->now + refresh_period(core);
+    seats_follow_shape(core);
+    route_house_calls(core);
+    watches_house(core);
+}
+
+void client_core_restore(struct client_core *core, struct wire_topology *stored)
+{
+    struct group *managers = &core->managers;
+    assert(!core->fixed && core->server_groups == 0 && core->last_call == 0);
+    client_managers_restore(&core->list, stored, 0);
+    seats_fit_group(core);
+    if (managers->skipped != 0)
+        managers->target = client_managers_place(&core->list, managers->target % core->list.total);
+    if (stored->shape.map.cluster == 0)
+        return;
+    core->shape = stored->shape;
+    stored->shape = (struct wire_shape){0};
+    fit_groups(core);
+    name_shares(core);
+}
+
+/* Decodes the answer to SHAPE or MAP. Returns false if it is neither. Without a cluster *shape
+ * stays empty. */
+static bool read_answer(struct span bytes, struct wire_shape *shape)
+{
+    struct wire_shape_answer answer;
+    enum wire_map_verdict verdict;
+    struct wire_map map;
+    if (wire_shape_answer_decode(bytes, &answer, shape) == WIRE_OK)
+        return answer.verdict == WIRE_SHAPE_OK || answer.verdict == WIRE_SHAPE_NOT_FOUNDED;
+    if (wire_map_answer_decode(bytes, &verdict, &map) != WIRE_OK)
+        return false;
+    wire_shape_of_map(shape, &map);
+    return verdict == WIRE_MAP_OK || verdict == WIRE_MAP_NOT_FOUNDED;
+}
+
+static enum client_trouble judge_shape(const struct client_core *core,
+                                       const struct wire_shape *shape)
+{
+    if (shape->map.cluster == 0)
+        return CLIENT_TROUBLE_NOT_FOUNDED;
+    bool is_foreign = core->follows != 0 && shape->map.cluster != core->follows;
+    return is_foreign ? CLIENT_TROUBLE_STRANGE : CLIENT_TROUBLE_NONE;
+}
+
+void shape_answered(struct client_core *core, struct request *request, struct span answer)
+{
+    struct wire_shape shape = {0};
+    bool sound = read_answer(answer, &shape);
+    enum client_trouble trouble = sound ? judge_shape(core, &shape) : CLIENT_TROUBLE_BAD_MAP;
+    core->counters.malformed += !sound;
+    core->is_map_malformed = !sound;
+    if (trouble == CLIENT_TROUBLE_NONE) {
+        group_well(&core->managers);
+        adopt(core, &shape);
+    } else {
+        bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;
+        group_retreat(core, &core->managers, request->epoch, stays ? request->to : WIRE_NO_REPLICA,
+                      trouble);
+        request_enqueue(core, request);
+    }
+    wire_shape_free(&shape);
+}

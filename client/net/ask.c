@@ -1,0 +1,429 @@
+#include "client/net/ask.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "client/net/link.h"
+#include "client/net/net.h"
+#include "wire/net/dial.h"
+
+static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* empty: none */
+
+const char *client_ask_refusal(void)
+{
+    return refusal[0] == '\0' ? NULL : refusal;
+}
+
+/* aloud: says on stderr that it has to wait. */
+static enum wire_error ask_managers(const char *const *addresses, size_t count, bool aloud, struct client_ask ask,
+                                    int64_t timeout_ms, struct wire_writer *answer)
+{
+    const struct client_net_config config = {.core = {.managers = addresses, .manager_count = count},
+                                             .notice = aloud ? client_say_notice : NULL,
+                                             .waits_for_key = timeout_ms < 0};
+    struct client_net *net = client_net_new(&config);
+    ask.timeout = timeout_ms < 0 ? 0 : timeout_ms * WIRE_MS + 1; /* a time-out of 0 would be none */
+    uint64_t call = client_net_ask(net, &ask);
+    assert(call != 0);
+    struct client_done done;
+    enum client_net_event event = client_net_wait(net, WIRE_NEVER, &done);
+    assert(event == CLIENT_NET_DONE && done.call == call);
+    enum wire_error error = WIRE_FAILED;
+    refusal[0] = '\0';
+    if (done.outcome == CLIENT_OK) {
+        wire_write_raw(answer, buf_span(done.result));
+        error = WIRE_OK;
+    } else if (done.reason == CLIENT_REASON_KEY) {
+        snprintf(refusal, sizeof refusal, "%s", client_net_refusal(net));
+    } else if (done.reason == CLIENT_REASON_DENIED) {
+        snprintf(refusal, sizeof refusal, "%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
+    } else if (done.reason != CLIENT_REASON_TIMEOUT && done.reason != CLIENT_REASON_NO_ROOM) {
+        error = WIRE_MALFORMED;
+    }
+    buf_unref(&done.result);
+    client_net_destroy(&net);
+    return error;
+}
+
+enum wire_error client_ask(const char *const *addresses, size_t count, enum wire_call_kind kind,
+                           struct span body, int64_t timeout_ms, struct wire_writer *answer)
+{
+    const struct client_ask ask = {.kind = kind, .body = body};
+    return ask_managers(addresses, count, true, ask, timeout_ms, answer);
+}
+
+/* GET: as clients of any version are shown the map. SHOW: with the protocol, whichever it is. */
+static enum wire_error read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                enum wire_map_op op, enum wire_map_verdict *verdict, struct wire_map *map)
+{
+    struct wire_writer body = {0}, answer = {0};
+    wire_map_call_encode(&(struct wire_map_call){.op = op}, &body);
+    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
+    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
+    if (error == WIRE_OK && wire_map_answer_decode(wire_writer_span(&answer), verdict, map) != WIRE_OK)
+        error = WIRE_DAMAGED;
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return error;
+}
+
+static enum wire_error read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
+{
+    struct wire_writer body = {0}, answer = {0};
+    struct wire_shape_answer said;
+    wire_shape_call_encode(&(struct wire_shape_call){.op = WIRE_SHAPE_GET}, &body);
+    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
+    enum wire_error error = ask_managers(addresses, count, aloud, ask, timeout_ms, &answer);
+    if (error == WIRE_OK && wire_shape_answer_decode(wire_writer_span(&answer), &said, shape) != WIRE_OK)
+        error = WIRE_DAMAGED;
+    if (error == WIRE_OK)
+        *verdict = said.verdict == WIRE_SHAPE_NOT_FOUNDED ? WIRE_MAP_NOT_FOUNDED : WIRE_MAP_OK;
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return error;
+}
+
+/* Managers that refuse SHAPE, or SHOW, as unknown can have founded nothing that the older call hides. */
+enum wire_error client_read_shape(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                  enum wire_map_verdict *verdict, struct wire_shape *shape)
+{
+    struct wire_map map = {0};
+    enum wire_error error = read_shape(addresses, count, aloud, timeout_ms, verdict, shape);
+    if (error != WIRE_MALFORMED)
+        return error;
+    error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_SHOW, verdict, &map);
+    if (error == WIRE_MALFORMED)
+        error = read_map(addresses, count, aloud, timeout_ms, WIRE_MAP_GET, verdict, &map);
+    if (error == WIRE_OK)
+        wire_shape_of_map(shape, &map);
+    return error;
+}
+
+enum wire_error client_read_map(const char *const *addresses, size_t count, bool aloud, int64_t timeout_ms,
+                                enum wire_map_verdict *verdict, struct wire_map *map)
+{
+    struct wire_shape shape;
+    enum wire_error error = client_read_shape(addresses, count, aloud, timeout_ms, verdict, &shape);
+    if (error != WIRE_OK)
+        return error;
+    *map = shape.map;
+    shape.map = (struct wire_map){0};
+    wire_shape_free(&shape);
+    return WIRE_OK;
+}
+
+enum wire_error client_read_plan(const char *const *addresses, size_t count, uint64_t cluster, uint32_t partition,
+                                 int64_t timeout_ms, struct wire_plan *plan)
+{
+    const struct wire_electorate_call call = {.op = WIRE_ELECTORATE_ASK, .cluster = cluster, .partition = partition};
+    struct wire_writer body = {0}, bytes = {0};
+    struct wire_plan_answer answer;
+    wire_electorate_call_encode(&call, &body);
+    enum wire_error error = client_ask(addresses, count, WIRE_CALL_READ, wire_writer_span(&body), timeout_ms, &bytes);
+    if (error == WIRE_OK && wire_plan_answer_decode(wire_writer_span(&bytes), &answer) != WIRE_OK)
+        error = WIRE_DAMAGED;
+    if (error == WIRE_OK && answer.cluster == 0)
+        error = WIRE_NOT_FOUND;
+    if (error == WIRE_OK)
+        *plan = answer.plan;
+    wire_writer_free(&body);
+    wire_writer_free(&bytes);
+    return error;
+}
+
+enum wire_error client_read_moves(const char *const *addresses, size_t count, int64_t timeout_ms, struct wire_seats *seats)
+{
+    const struct wire_seat_call call = {.op = WIRE_SEAT_LIST};
+    struct wire_writer body = {0}, answer = {0};
+    enum wire_seat_verdict verdict;
+    *seats = (struct wire_seats){0};
+    wire_seat_call_encode(&call, &body);
+    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
+    enum wire_error error = ask_managers(addresses, count, false, ask, timeout_ms, &answer);
+    if (error == WIRE_OK && wire_seat_answer_decode(wire_writer_span(&answer), &verdict, seats) != WIRE_OK)
+        error = WIRE_DAMAGED;
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+    return error == WIRE_MALFORMED ? WIRE_OK : error;
+}
+
+/* --- status ----------------------------------------------------------------------------------- */
+
+/* One that is asked. */
+struct asked {
+    char address[WIRE_ADDRESS_TEXT_MAX]; /* where */
+    struct client_link *link;            /* NULL: the process was out of sockets */
+    bool fresh;                          /* the link was just opened: it is given time to connect */
+    bool sent;                           /* in this round: the question has left */
+    bool done;                           /* likewise: answered, or given up */
+};
+
+struct client_asker {
+    struct asked *asked;  /* all of them */
+    struct pollfd *polls; /* room for as many */
+    size_t count;         /* how many */
+    uint64_t tag;         /* of the last round's questions */
+};
+
+struct client_asker *client_asker_new(const char *const *addresses, size_t count)
+{
+    struct client_asker *self = wire_calloc(1, sizeof *self);
+    self->asked = wire_calloc(count == 0 ? 1 : count, sizeof *self->asked);
+    self->polls = wire_calloc(count == 0 ? 1 : count, sizeof *self->polls);
+    self->count = count;
+    self->tag = (uint64_t)client_clock();
+    for (size_t i = 0; i < count; i++)
+        snprintf(self->asked[i].address, sizeof self->asked[i].address, "%s", addresses[i]);
+    return self;
+}
+
+void client_asker_free(struct client_asker **asker)
+{
+    struct client_asker *self = *asker;
+    *asker = NULL;
+    if (self == NULL)
+        return;
+    for (size_t i = 0; i < self->count; i++)
+        client_link_close(&self->asked[i].link, 0);
+    free(self->asked);
+    free(self->polls);
+    free(self);
+}
+
+static void begin_round(struct client_asker *self, struct client_status *results)
+{
+    self->tag++;
+    for (size_t i = 0; i < self->count; i++) {
+        struct asked *asked = &self->asked[i];
+        asked->fresh = asked->link == NULL;
+        if (asked->fresh)
+            asked->link = client_link_open(asked->address);
+        asked->sent = false;
+        asked->done = asked->link == NULL;
+        results[i].error = WIRE_FAILED;
+        results[i].refusal = NULL;
+    }
+}
+
+/* A static text that follows a node's name; NULL if the link was not refused. */
+static const char *refusal_text(const struct client_link *link)
+{
+    static const char *const texts[] = {[ZMTP_PEER_HAS_KEYS] = "requires a key",
+                                        [ZMTP_PEER_IS_PLAIN] = "has no keys, and this program has one",
+                                        [ZMTP_OTHER_CLUSTER] = "is of another cluster than this key",
+                                        [ZMTP_UNLISTED] = "does not list this key"};
+    return texts[client_link_refusal(link)];
+}
+
+static void take_status(struct asked *asked, uint64_t tag, struct client_status *result)
+{
+    struct wire_message message;
+    while (client_link_next(asked->link, &message)) {
+        if (message.type == WIRE_MESSAGE_STATUS && message.status.tag == tag) {
+            wire_writer_clear(&result->figures);
+            wire_write_raw(&result->figures, buf_span(message.payload));
+            result->sender = message.sender;
+            result->error = WIRE_OK;
+            asked->done = true;
+        }
+        wire_message_clear(&message);
+    }
+}
+
+/* Takes what came, and sends the question once the link is up. */
+static void ask_status(struct asked *asked, uint64_t tag, struct client_status *result)
+{
+    const struct wire_message ask = {
+        .type = WIRE_MESSAGE_STATUS_ASK, .sender.role = WIRE_ROLE_CLIENT, .status_ask.tag = tag};
+    take_status(asked, tag, result);
+    if (asked->sent && !client_link_is_up(asked->link))
+        asked->done = true; /* it went away */
+    if (!asked->sent && !asked->done)
+        asked->sent = client_link_send(asked->link, &ask);
+    if (!asked->sent && !asked->done && refusal_text(asked->link) != NULL) {
+        /* A link forgets a refusal while it tries again, so the next round waits for a new one. */
+        result->refusal = refusal_text(asked->link);
+        asked->done = true;
+        client_link_close(&asked->link, 0);
+    }
+}
+
+static void wait_for_any(struct client_asker *self, wire_time until)
+{
+    nfds_t waiting = 0;
+    for (size_t i = 0; i < self->count; i++) {
+        if (!self->asked[i].done)
+            self->polls[waiting++] = client_link_poll(self->asked[i].link);
+    }
+    wire_time left = until - client_clock();
+    int ready = poll(self->polls, waiting, left <= 0 ? 0 : (int)(left / WIRE_MS) + 1);
+    assert(ready >= 0 || errno == EINTR);
+}
+
+/* A question gets an answer within this after the process answers at all: one that cannot be
+ * connected to need not be waited for longer, and one that could not be before not at all. */
+#define CONNECT_TIME (500 * WIRE_MS)
+#define CONNECT_LOOK (20 * WIRE_MS) /* meanwhile the number of its host may become known */
+
+void client_asker_round(struct client_asker *self, int64_t timeout_ms,
+                        struct client_status *results)
+{
+    wire_time start = client_clock();
+    wire_time until = start + timeout_ms * WIRE_MS;
+    wire_time connect_time = wire_keys_default() == NULL ? CONNECT_TIME : 2 * CONNECT_TIME; /* more round trips */
+    wire_time connect_until = start + connect_time < until ? start + connect_time : until;
+    begin_round(self, results);
+    for (;;) {
+        bool waiting = false;
+        bool connecting = false;
+        for (size_t i = 0; i < self->count; i++) {
+            struct asked *asked = &self->asked[i];
+            if (!asked->done)
+                ask_status(asked, self->tag, &results[i]);
+            waiting |= !asked->done && asked->sent;
+            connecting |= !asked->done && !asked->sent && asked->fresh;
+        }
+        wire_time now = client_clock();
+        bool connect = connecting && now < connect_until;
+        if (now >= until || (!waiting && !connect))
+            break;
+        wait_for_any(self, connect ? now + CONNECT_LOOK : until);
+    }
+}
+
+void client_status_many(const char *const *addresses, size_t count, int64_t timeout_ms,
+                        struct client_status *results)
+{
+    struct client_asker *asker = client_asker_new(addresses, count);
+    client_asker_round(asker, timeout_ms, results);
+    client_asker_free(&asker);
+}
+
+static bool is_manager(const struct client_status *answer)
+{
+    return answer->error == WIRE_OK && answer->sender.group == WIRE_GROUP_MANAGERS &&
+           answer->sender.role == WIRE_ROLE_API;
+}
+
+static void note_managers(struct client_managers *list, const struct client_status *answers, size_t count)
+{
+    const struct client_status *first = NULL;
+    for (size_t i = 0; i < count; i++) {
+        if (is_manager(&answers[i]) && first != NULL && answers[i].sender.cluster != first->sender.cluster)
+            return;
+        if (is_manager(&answers[i]))
+            first = &answers[i];
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_manager(&answers[i]))
+            client_managers_heard(list, (wire_replica)i, answers[i].sender.replica, 0);
+    }
+    for (size_t i = 0; i < count; i++) {
+        if (is_manager(&answers[i]))
+            client_managers_read_status(list, wire_writer_span(&answers[i].figures), -1);
+    }
+}
+
+bool client_order_managers(struct wire_address managers[WIRE_REPLICA_COUNT_MAX], size_t *count,
+                           const struct client_status *answers)
+{
+    const char *addresses[WIRE_REPLICA_COUNT_MAX], *problem;
+    struct client_managers list;
+    if (*count == 0)
+        return false;
+    for (size_t i = 0; i < *count; i++)
+        addresses[i] = managers[i].text;
+    client_managers_init(&list, addresses, *count);
+    note_managers(&list, answers, *count);
+    *count = client_managers_order(&list, addresses);
+    bool changed = *count != list.given_count;
+    for (size_t i = 0; i < *count; i++) {
+        changed = changed || strcmp(managers[i].text, addresses[i]) != 0;
+        wire_address_parse(addresses[i], &managers[i], &problem); /* each was parsed before */
+    }
+    return changed;
+}
+
+void client_find_managers(struct client_managers *list, int64_t timeout_ms)
+{
+    const char *addresses[WIRE_REPLICA_COUNT_MAX] = {NULL};
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
+    const size_t count = list->count;
+    for (size_t i = 0; i < count; i++)
+        addresses[i] = list->places[i].address;
+    client_status_many(addresses, count, timeout_ms, answers);
+    note_managers(list, answers, count);
+    for (size_t i = 0; i < count; i++)
+        wire_writer_free(&answers[i].figures);
+}
+
+bool client_who_is(const char *address, int64_t timeout_ms, struct wire_sender *found)
+{
+    struct client_status answer = {0};
+    int file = wire_dial_connect(address, (int)timeout_ms);
+    if (file < 0 && errno == ECONNREFUSED)
+        return false;
+    if (file >= 0)
+        close(file);
+    client_status_many(&address, 1, timeout_ms, &answer);
+    wire_writer_free(&answer.figures);
+    *found = answer.sender;
+    return answer.error == WIRE_OK;
+}
+
+enum wire_error client_status(const char *address, int64_t timeout_ms, struct wire_writer *figures)
+{
+    struct client_status result = {.error = WIRE_FAILED};
+    client_status_many(&address, 1, timeout_ms, &result);
+    if (result.error == WIRE_OK)
+        wire_write_raw(figures, wire_writer_span(&result.figures));
+    wire_writer_free(&result.figures);
+    return result.error;
+}
+
+/* --- orders ----------------------------------------------------------------------------------- */
+
+/* True: the answer is there. */
+static bool take_outcome(struct client_link *link, uint64_t tag, enum wire_admin_outcome *outcome)
+{
+    struct wire_message message;
+    bool found = false;
+    while (!found && client_link_next(link, &message)) {
+        found = message.type == WIRE_MESSAGE_ADMIN_DONE && message.admin_done.tag == tag &&
+                message.admin_done.outcome < WIRE_ADMIN_OUTCOME_COUNT;
+        if (found)
+            *outcome = (enum wire_admin_outcome)message.admin_done.outcome;
+        wire_message_clear(&message);
+    }
+    return found;
+}
+
+enum wire_error client_give_order(const struct client_order *order, int64_t timeout_ms,
+                                  enum wire_admin_outcome *outcome)
+{
+    struct client_link *link = client_link_open(order->address);
+    wire_time until = client_clock() + timeout_ms * WIRE_MS;
+    struct wire_message message = {.type = WIRE_MESSAGE_ADMIN};
+    message.sender.role = WIRE_ROLE_CLIENT;
+    message.sender.cluster = order->cluster;
+    message.sender.group = order->group;
+    message.admin.tag = (uint64_t)until;
+    message.admin.action = (uint8_t)order->action;
+    message.admin.replica = order->replica;
+    bool sent = false, done = false;
+    for (wire_time now = client_clock(); link != NULL && !done && now < until;
+         now = client_clock()) {
+        done = take_outcome(link, message.admin.tag, outcome);
+        sent = sent || client_link_send(link, &message);
+        struct pollfd news = client_link_poll(link);
+        if (!done)
+            poll(&news, 1, (int)((client_link_is_up(link) ? until - now : CONNECT_LOOK) / WIRE_MS) + 1);
+    }
+    client_link_close(&link, 0);
+    return done ? WIRE_OK : WIRE_FAILED;
+}

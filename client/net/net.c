@@ -1,0 +1,610 @@
+#include "client/net/net.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/random.h>
+
+#include "client/net/alarm.h"
+#include "client/net/key.h"
+#include "client/net/link.h"
+#include "wire/cli/say.h"
+
+enum {
+    DRAIN_MESSAGES = 64, /* taken from one link before the others have their turn */
+    GOODBYE_MS = 50,     /* what the CLOSE of a session may take at the end */
+    GROUP_BYTES = 128 + WIRE_REPLICA_COUNT_MAX * WIRE_ADDRESS_TEXT_MAX, /* the addresses of one */
+    LINE_BYTES = 2 * GROUP_BYTES + 128, /* a notice */
+};
+#define OPENING_TIME (100 * WIRE_MS)    /* a link that is not up by then counts as down */
+#define NOTICE_AFTER (1 * WIRE_SECOND)  /* trouble shorter than that is not worth a line */
+#define NOTICE_AGAIN (10 * WIRE_SECOND) /* a change of its kind sooner than that neither */
+
+enum peer_state {
+    PEER_OPENING, /* connecting for the first time: sends are held */
+    PEER_UP,      /* sends go out */
+    PEER_DOWN,    /* the link tries on; sends are refused */
+};
+
+/* What a link leads to. */
+struct peer {
+    struct client_source source;         /* first: the epoll set reports it */
+    struct client_endpoint endpoint;     /* as the core names it */
+    char address[WIRE_ADDRESS_TEXT_MAX]; /* as it was when the link was opened */
+    struct client_link *link;            /* NULL: there was no epoll set when it was last needed; DOWN */
+    enum peer_state state;               /* see above */
+    wire_time opened;                    /* when */
+    bool is_quiet;                       /* nothing was there when it was last looked at: its descriptor tells of what
+                                          * comes */
+    bool has_hung_up;                    /* of UP: poll says that the server closed the connection; sends are refused */
+    struct wire_message *held;           /* of OPENING: sends in order, owned */
+    size_t held_count;                   /* how many */
+    size_t held_room;                    /* room at held */
+};
+
+struct client_net {
+    struct client_core *core;        /* who decides */
+    struct client_out out;           /* what it wants done */
+    struct peer **peers;             /* in no order; each owned */
+    size_t peer_count;               /* how many */
+    struct pollfd *polls;            /* a place for each peer and the watched descriptor */
+    struct client_done *dones;       /* ended calls that nobody took yet, oldest first; owned */
+    size_t done_count;               /* how many */
+    size_t done_room;                /* room at dones */
+    int set;                         /* the epoll set of all sockets; -1: there is none yet */
+    void *owner;                     /* of a caller's set: see client_source */
+    struct client_alarm *alarm;      /* else the own set, with a clock; NULL until it is needed */
+    bool is_looped;                  /* an event loop of the caller waits on the alarm */
+    bool more;                       /* the last round of work left some for another one */
+    struct client_net_config config; /* notice and watch; the rest is not kept */
+    enum client_trouble said;        /* what was said last; NONE: that all is well */
+    wire_time said_at;               /* when */
+    wire_time said_since;            /* since when, as it was said */
+    const char *shortage;            /* see client_net_shortage */
+    char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* see client_net_refusal */
+};
+
+/* --- lifetime --------------------------------------------------------------------------------- */
+
+struct client_net *client_net_new_in(const struct client_net_config *config, int set, void *owner)
+{
+    struct client_net *self = wire_calloc(1, sizeof *self);
+    self->config = *config;
+    self->config.core = (struct client_core_config){0};
+    self->core = client_core_new(&config->core);
+    self->polls = wire_alloc(sizeof *self->polls);
+    self->set = set;
+    self->owner = owner;
+    return self;
+}
+
+struct client_net *client_net_new(const struct client_net_config *config)
+{
+    struct client_net_config seeded = *config;
+    ssize_t size = getrandom(&seeded.core.seed, sizeof seeded.core.seed, 0);
+    assert(size == sizeof seeded.core.seed);
+    return client_net_new_in(&seeded, -1, NULL);
+}
+
+static void drop_held(struct peer *peer)
+{
+    for (size_t i = 0; i < peer->held_count; i++)
+        wire_message_clear(&peer->held[i]);
+    free(peer->held);
+    peer->held = NULL;
+    peer->held_count = peer->held_room = 0;
+}
+
+static void peer_close(struct peer *peer, int linger_ms)
+{
+    drop_held(peer);
+    client_link_close(&peer->link, linger_ms);
+}
+
+static void carry_out(struct client_net *self, wire_time now);
+
+void client_net_destroy(struct client_net **self_p)
+{
+    struct client_net *self = *self_p;
+    *self_p = NULL;
+    if (self == NULL)
+        return;
+    wire_time now = client_clock();
+    client_core_close(self->core, now, &self->out);
+    carry_out(self, now);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        peer_close(self->peers[i], GOODBYE_MS);
+        free(self->peers[i]);
+    }
+    client_alarm_destroy(&self->alarm);
+    for (size_t i = 0; i < self->done_count; i++)
+        buf_unref(&self->dones[i].result);
+    client_out_free(&self->out);
+    client_core_destroy(&self->core);
+    free(self->peers);
+    free(self->polls);
+    free(self->dones);
+    free(self);
+}
+
+const struct client_core *client_net_core(const struct client_net *self)
+{
+    return self->core;
+}
+
+const char *client_net_shortage(const struct client_net *self)
+{
+    return self->shortage;
+}
+
+const char *client_net_refusal(const struct client_net *self)
+{
+    return self->refusal;
+}
+
+/* --- peers ------------------------------------------------------------------------------------ */
+
+/* Makes the own epoll set, unless there is a set. False: the process is out of descriptors. */
+static bool make_set(struct client_net *self)
+{
+    if (self->set < 0 && (self->alarm = client_alarm_new()) != NULL)
+        self->set = client_alarm_descriptor(self->alarm);
+    return self->set >= 0;
+}
+
+static void peer_open(struct client_net *self, struct peer *peer, const char *address, wire_time now)
+{
+    snprintf(peer->address, sizeof peer->address, "%s", address);
+    peer->link = make_set(self) ? client_link_open_in(address, self->config.keys, self->set, peer) : NULL;
+    peer->state = peer->link == NULL ? PEER_DOWN : PEER_OPENING;
+    peer->opened = now;
+}
+
+static struct peer *peer_add(struct client_net *self, struct client_endpoint endpoint)
+{
+    size_t count = ++self->peer_count;
+    self->peers = wire_realloc(self->peers, count * sizeof(struct peer *));
+    self->polls = wire_realloc(self->polls, (count + 1) * sizeof *self->polls);
+    self->peers[count - 1] = wire_alloc(sizeof(struct peer));
+    *self->peers[count - 1] = (struct peer){.source.owner = self->owner, .endpoint = endpoint};
+    return self->peers[count - 1];
+}
+
+static void peer_refuse_held(struct client_net *self, struct peer *peer, wire_time now)
+{
+    for (size_t i = 0; i < peer->held_count; i++)
+        client_core_unsent(self->core, now, peer->held[i].request.tag, &self->out);
+    drop_held(peer);
+}
+
+/* The link to that endpoint, or NULL if the core has no address for it (any more). */
+static struct peer *peer_find(struct client_net *self, struct client_endpoint endpoint,
+                              wire_time now)
+{
+    const char *address = client_core_address(self->core, endpoint);
+    struct peer *peer = NULL;
+    for (size_t i = 0; i < self->peer_count && peer == NULL; i++) {
+        struct peer *other = self->peers[i];
+        if (other->endpoint.group == endpoint.group && other->endpoint.replica == endpoint.replica)
+            peer = other;
+    }
+    if (address == NULL)
+        return NULL;
+    if (peer == NULL)
+        peer = peer_add(self, endpoint);
+    if (peer->link == NULL) {
+        peer_open(self, peer, address, now);
+    } else if (strcmp(peer->address, address) != 0) {
+        peer_refuse_held(self, peer, now);
+        peer_close(peer, 0);
+        client_core_lost(self->core, now, endpoint, &self->out);
+        peer_open(self, peer, address, now);
+    }
+    return peer;
+}
+
+static void peer_hold(struct peer *peer, const struct wire_message *message)
+{
+    if (peer->held_count == peer->held_room) {
+        peer->held_room = peer->held_room == 0 ? 4 : peer->held_room * 2;
+        peer->held = wire_realloc(peer->held, peer->held_room * sizeof *peer->held);
+    }
+    peer->held[peer->held_count] = *message;
+    peer->held[peer->held_count++].payload = buf_ref(message->payload);
+}
+
+static void peer_send(struct client_net *self, struct client_endpoint to,
+                      const struct wire_message *message, wire_time now)
+{
+    struct peer *peer = peer_find(self, to, now);
+    if (peer != NULL && peer->state == PEER_OPENING)
+        peer_hold(peer, message);
+    else if (peer == NULL || peer->state == PEER_DOWN || peer->has_hung_up || !client_link_write(peer->link, message))
+        client_core_unsent(self->core, now, message->request.tag, &self->out);
+}
+
+static void peer_flush_held(struct client_net *self, struct peer *peer, wire_time now)
+{
+    for (size_t i = 0; i < peer->held_count; i++) {
+        if (!client_link_write(peer->link, &peer->held[i]))
+            client_core_unsent(self->core, now, peer->held[i].request.tag, &self->out);
+    }
+    drop_held(peer);
+}
+
+static enum zmtp_refusal refusal_of(const struct peer *peer)
+{
+    return peer->link == NULL ? ZMTP_NOT_REFUSED : client_link_refusal(peer->link);
+}
+
+static void explain_refusal(const struct client_net *self, const struct peer *peer, char line[WIRE_KEYS_PROBLEM_BYTES])
+{
+    const struct wire_keys *keys = self->config.keys != NULL ? self->config.keys : wire_keys_default();
+    client_key_explain(refusal_of(peer), peer->address, keys, line);
+}
+
+/* A single node may refuse a key because its list is older; only a majority ends the calls. */
+static void judge_refusal(struct client_net *self, const struct peer *peer, wire_time now)
+{
+    uint32_t group = peer->endpoint.group;
+    size_t refusing = 0;
+    for (size_t i = 0; i < self->peer_count; i++)
+        refusing += self->peers[i]->endpoint.group == group && refusal_of(self->peers[i]) != ZMTP_NOT_REFUSED;
+    struct client_endpoint beyond = {group, (wire_replica)(2 * refusing - 1)};
+    if (self->config.waits_for_key || client_core_address(self->core, beyond) != NULL)
+        return;
+    explain_refusal(self, peer, self->refusal);
+    client_core_shut_out(self->core, now, group, &self->out);
+}
+
+/* Takes note of what became of a link that has nothing more to receive. True: another round is due. */
+static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
+{
+    bool up = client_link_is_up(peer->link);
+    if (up && peer->state != PEER_UP) {
+        peer->state = PEER_UP;
+        peer->has_hung_up = false;
+        peer_flush_held(self, peer, now);
+    } else if (!up && peer->state == PEER_UP) {
+        peer->state = PEER_DOWN;
+        /* What has not left yet is refused first, else it would count as lost. */
+        carry_out(self, now);
+        client_core_lost(self->core, now, peer->endpoint, &self->out);
+        return true;
+    } else if (!up && peer->state == PEER_OPENING &&
+               (now - peer->opened >= OPENING_TIME || refusal_of(peer) != ZMTP_NOT_REFUSED)) {
+        peer->state = PEER_DOWN;
+        peer_refuse_held(self, peer, now);
+    }
+    if (refusal_of(peer) != ZMTP_NOT_REFUSED)
+        judge_refusal(self, peer, now);
+    if (client_link_is_starved(peer->link) && self->shortage == NULL)
+        self->shortage = client_link_problem(peer->link);
+    return false;
+}
+
+/* True: there may be more. An answer that came before the connection broke still counts. */
+static bool peer_receive(struct client_net *self, struct peer *peer, wire_time now)
+{
+    struct wire_message message;
+    for (int i = 0; i < DRAIN_MESSAGES; i++) {
+        peer->is_quiet = !client_link_next(peer->link, &message);
+        if (peer->is_quiet)
+            return false;
+        client_core_receive(self->core, now, peer->endpoint, &message, &self->out);
+        wire_message_clear(&message);
+    }
+    return true;
+}
+
+/* --- effects ---------------------------------------------------------------------------------- */
+
+static void keep_done(struct client_net *self, const struct client_done *done)
+{
+    if (self->done_count == self->done_room) {
+        self->done_room = self->done_room == 0 ? 4 : self->done_room * 2;
+        self->dones = wire_realloc(self->dones, self->done_room * sizeof *self->dones);
+    }
+    self->dones[self->done_count++] = *done;
+}
+
+/* Refused sends make the core append to the list while it is carried out. */
+static void carry_out(struct client_net *self, wire_time now)
+{
+    for (size_t i = 0; i < self->out.count; i++) {
+        struct client_effect effect = self->out.effects[i];
+        if (effect.kind == CLIENT_SEND) {
+            peer_send(self, effect.to, &effect.message, now);
+        } else {
+            keep_done(self, &effect.done);
+            self->out.effects[i].done.result = NULL;
+        }
+    }
+    client_out_clear(&self->out);
+}
+
+uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call)
+{
+    return client_core_submit(self->core, now, call, &self->out);
+}
+
+uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
+{
+    return client_core_ask(self->core, client_clock(), ask, &self->out);
+}
+
+uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching)
+{
+    return client_core_watch(self->core, client_clock(), watching, &self->out);
+}
+
+void client_net_resume(struct client_net *self, uint64_t watch)
+{
+    client_core_resume(self->core, client_clock(), watch, &self->out);
+}
+
+void client_net_sync(struct client_net *self, uint64_t watch)
+{
+    client_core_sync(self->core, client_clock(), watch, &self->out);
+}
+
+struct client_core *client_net_watches(struct client_net *self)
+{
+    return self->core;
+}
+
+/* --- notices ---------------------------------------------------------------------------------- */
+
+void client_say_notice(void *argument, const char *line)
+{
+    (void)argument;
+    wire_say("%s", line);
+}
+
+static void name_group(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    size_t used = group == WIRE_GROUP_MANAGERS
+                      ? (size_t)snprintf(text, size, "the managers at ")
+                      : (size_t)snprintf(text, size, "partition %" PRIu32 " at ", group);
+    const char *address;
+    for (wire_replica i = 0;
+         (address = client_core_address(self->core, (struct client_endpoint){group, i})) != NULL;
+         i++) {
+        if (used < size)
+            used += (size_t)snprintf(text + used, size - used, "%s%s", i == 0 ? "" : ",", address);
+    }
+}
+
+/* A group without a leader waits for those of its replicas that do not run. */
+static void name_missing(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    size_t used = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < self->peer_count; i++) {
+        const struct peer *peer = self->peers[i];
+        if (peer->endpoint.group == group && peer->state == PEER_DOWN && used < size)
+            used += (size_t)snprintf(text + used, size - used, "%s%s", used == 0 ? "; nothing answers at " : ",",
+                                     peer->address);
+    }
+    if (used > 0 && used < size && group == WIRE_GROUP_MANAGERS)
+        snprintf(text + used, size - used, "; a new cluster begins when each manager has been started once");
+}
+
+/* Why this machine cannot even try to connect to them. */
+static void name_problems(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    size_t used = 0;
+    text[0] = '\0';
+    for (size_t i = 0; i < self->peer_count; i++) {
+        const struct peer *peer = self->peers[i];
+        bool is_starved = peer->link == NULL || client_link_is_starved(peer->link);
+        const char *problem = is_starved ? "no descriptors left" : client_link_problem(peer->link);
+        if (peer->endpoint.group == group && peer->state == PEER_DOWN && problem != NULL && used < size)
+            used += (size_t)snprintf(text + used, size - used, "; %s: %s", peer->address, problem);
+    }
+}
+
+/* If a replica of the group refuses the key, that takes the place of the text. */
+static void name_refusal(const struct client_net *self, uint32_t group, char *text, size_t size)
+{
+    char line[WIRE_KEYS_PROBLEM_BYTES];
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (self->peers[i]->endpoint.group == group && refusal_of(self->peers[i]) != ZMTP_NOT_REFUSED) {
+            explain_refusal(self, self->peers[i], line);
+            snprintf(text, size, "; %s", line);
+            return;
+        }
+    }
+}
+
+static void say_trouble(struct client_net *self, const struct client_health *health, wire_time now)
+{
+    char group[GROUP_BYTES], missing[GROUP_BYTES];
+    char line[LINE_BYTES];
+    name_group(self, health->group, group, sizeof group);
+    if (health->trouble == CLIENT_TROUBLE_NO_LEADER)
+        name_missing(self, health->group, missing, sizeof missing);
+    else
+        name_problems(self, health->group, missing, sizeof missing);
+    name_refusal(self, health->group, missing, sizeof missing);
+    snprintf(line, sizeof line, "waiting for %s: %s%s", group, client_trouble_text(health->trouble), missing);
+    self->config.notice(self->config.notice_argument, line);
+    self->said_since = self->said == CLIENT_TROUBLE_NONE ? health->since : self->said_since;
+    self->said = health->trouble;
+    self->said_at = now;
+}
+
+static void say_well(struct client_net *self, wire_time now)
+{
+    char line[LINE_BYTES];
+    int64_t ms = (now - self->said_since) / WIRE_MS;
+    snprintf(line, sizeof line, "connected again after %" PRId64 ".%" PRId64 " s", ms / 1000,
+             ms % 1000 / 100);
+    self->config.notice(self->config.notice_argument, line);
+    self->said = CLIENT_TROUBLE_NONE;
+}
+
+/* Says a change of how things stand, once. */
+static void say_change(struct client_net *self, wire_time now)
+{
+    if (self->config.notice == NULL)
+        return;
+    struct client_health health = client_core_health(self->core);
+    if (health.trouble == CLIENT_TROUBLE_NONE) {
+        /* With nothing under way nothing is known. */
+        bool is_known = self->done_count > 0 ? self->dones[self->done_count - 1].outcome == CLIENT_OK
+                                             : client_core_watching(self->core) > 0;
+        if (self->said != CLIENT_TROUBLE_NONE && is_known)
+            say_well(self, now);
+    } else if (self->said == CLIENT_TROUBLE_NONE
+                   ? now - health.since >= NOTICE_AFTER
+                   : health.trouble != self->said && now - self->said_at >= NOTICE_AGAIN) {
+        say_trouble(self, &health, now);
+    }
+}
+
+/* --- the loop --------------------------------------------------------------------------------- */
+
+/* Whether to leave the peer out. */
+static bool rests(const struct peer *peer)
+{
+    return peer->link == NULL || (peer->state == PEER_UP && peer->is_quiet);
+}
+
+void client_net_send(struct client_net *self, wire_time now)
+{
+    carry_out(self, now);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (self->peers[i]->link != NULL)
+            client_link_flush(self->peers[i]->link);
+    }
+}
+
+/* One round over everything that may have changed. True if something did and another round is due.
+ */
+static bool work(struct client_net *self, wire_time now)
+{
+    bool more = false;
+    for (size_t i = 0; i < self->peer_count; i++) {
+        if (!rests(self->peers[i]))
+            more |= peer_receive(self, self->peers[i], now) || peer_look(self, self->peers[i], now);
+    }
+    if (client_core_deadline(self->core) <= now) {
+        carry_out(self, now); /* a send that no link takes must not time out: it would be in doubt */
+        client_core_wake(self->core, now, &self->out);
+    }
+    client_net_send(self, now);
+    say_change(self, now);
+    return more;
+}
+
+void client_net_rouse(struct client_source *source)
+{
+    ((struct peer *)source)->is_quiet = false;
+}
+
+void client_net_work(struct client_net *self, wire_time now)
+{
+    while (work(self, now))
+        continue;
+}
+
+wire_time client_net_deadline(const struct client_net *self)
+{
+    wire_time deadline = client_core_deadline(self->core);
+    for (size_t i = 0; i < self->peer_count; i++) {
+        const struct peer *peer = self->peers[i];
+        if (peer->link != NULL)
+            deadline = wire_time_min(deadline, client_link_deadline(peer->link));
+        if (peer->state == PEER_OPENING)
+            deadline = wire_time_min(deadline, peer->opened + OPENING_TIME);
+    }
+    return deadline;
+}
+
+/* Milliseconds from now to then, rounded up; -1: for ever. */
+static int poll_time(wire_time now, wire_time then)
+{
+    if (then == WIRE_NEVER)
+        return -1;
+    if (then <= now)
+        return 0;
+    wire_time ms = (then - now + WIRE_MS - 1) / WIRE_MS;
+    return ms > INT32_MAX ? INT32_MAX : (int)ms;
+}
+
+static struct pollfd poll_of(const struct peer *peer)
+{
+    return peer->link == NULL ? (struct pollfd){.fd = -1} : client_link_poll(peer->link);
+}
+
+/* Sleeps until something happens, for at most so long, and notes to which links. It notes all closed
+ * connections before anything is sent, since a write into one would be in doubt. False: the watched
+ * descriptor hung up. Peers without a socket are left out: poll takes no more entries than the
+ * process may have descriptors. */
+static bool sleep_for(struct client_net *self, int timeout_ms)
+{
+    nfds_t count = 0;
+    for (size_t i = 0; i < self->peer_count; i++) {
+        self->polls[count] = poll_of(self->peers[i]);
+        self->polls[count].events |= POLLRDHUP;
+        count += self->polls[count].fd >= 0;
+    }
+    self->polls[count] = (struct pollfd){.fd = self->config.watched};
+    int ready = poll(self->polls, count + self->config.watch, timeout_ms);
+    assert(ready >= 0 || errno == EINTR);
+    count = 0;
+    for (size_t i = 0; i < self->peer_count; i++) {
+        struct peer *peer = self->peers[i];
+        if (poll_of(peer).fd < 0)
+            continue;
+        short events = self->polls[count++].revents;
+        peer->is_quiet &= events == 0 && ready >= 0;
+        peer->has_hung_up |= ready > 0 && (events & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
+    }
+    return self->polls[count].revents == 0;
+}
+
+bool client_net_take(struct client_net *self, struct client_done *done)
+{
+    if (self->done_count == 0)
+        return false;
+    *done = self->dones[0];
+    self->done_count--;
+    memmove(self->dones, self->dones + 1, self->done_count * sizeof *self->dones);
+    return true;
+}
+
+enum client_net_event client_net_wait(struct client_net *self, wire_time until,
+                                      struct client_done *done)
+{
+    sleep_for(self, 0); /* a result that is there goes before a hang-up */
+    for (;;) {
+        wire_time now = client_clock();
+        self->more = work(self, now);
+        if (client_net_take(self, done))
+            return CLIENT_NET_DONE;
+        if (now >= until)
+            return CLIENT_NET_LATE;
+        if (!self->more && !sleep_for(self, poll_time(now, wire_time_min(until, client_net_deadline(self)))))
+            return CLIENT_NET_HUNG;
+    }
+}
+
+/* --- an event loop of the caller -------------------------------------------------------------- */
+
+int client_net_descriptor(struct client_net *self)
+{
+    self->is_looped = make_set(self);
+    return self->set;
+}
+
+void client_net_arm(struct client_net *self, bool at_once)
+{
+    if (!self->is_looped)
+        return;
+    bool due = at_once || self->more || self->out.count > 0 || self->done_count > 0;
+    client_alarm_set(self->alarm, due ? 0 : client_net_deadline(self));
+}

@@ -1,0 +1,366 @@
+/* The engine's process, and the control connection to it. */
+#include "client/redis/engine/child/child_inside.h"
+
+#include <assert.h>
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "client/redis/engine/child/folder.h"
+#include "client/redis/engine/child/keeper.h"
+#include "wire/cli/say.h"
+#include "wire/cli/words.h"
+
+#define INFO_SOON (10 * WIRE_MS)   /* between two INFO while it loads or writes a snapshot */
+#define INFO_LATER (500 * WIRE_MS) /* otherwise */
+#define COMPLAINT_PAUSE (60 * WIRE_SECOND) /* between two lines about full memory */
+
+enum {
+    SILENT_SECONDS = 60, /* an engine that answers nothing for so long is killed */
+    INFO_BYTES = 16 * 1024,
+};
+
+static const struct child_run NO_RUN = {.folder = -1,
+                                        .snapshot = -1,
+                                        .log.file = -1,
+                                        .last_log.file = -1,
+                                        .lifeline = -1,
+                                        .control.descriptor = -1};
+
+struct child *child_new(const struct child_config *config)
+{
+    struct child *self = wire_calloc(1, sizeof *self);
+    self->config = config;
+    self->set = epoll_create1(EPOLL_CLOEXEC);
+    assert(self->set >= 0);
+    self->run = NO_RUN;
+    folder_sweep(config->parent);
+    return self;
+}
+
+void child_free(struct child **self)
+{
+    child_stop(*self);
+    close((*self)->set);
+    free(*self);
+    *self = NULL;
+}
+
+int child_descriptor(const struct child *self)
+{
+    return self->set;
+}
+
+/* --- the process ------------------------------------------------------------------------------ */
+
+static const char *fail_to_start(struct child *self)
+{
+    return child_fail(self,
+                      "cannot start a process: %s; free memory, or raise the limits of "
+                      "processes and open files",
+                      strerror(errno));
+}
+
+/* The keeper starts at once, so that it also removes a folder that is still being filled. */
+const char *child_prepare(struct child *self)
+{
+    struct child_run *run = &self->run;
+    char name[] = KEEPER_NAME, program[PATH_MAX];
+    char *const arguments[] = {name, program, self->path, NULL};
+    struct epoll_event event = {.events = EPOLLIN};
+    int ends[2];
+    const char *problem = child_make_files(self);
+    if (problem != NULL)
+        return problem;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
+        return fail_to_start(self);
+    memcpy(program, self->config->program.path, sizeof program);
+    run->lifeline = ends[0];
+    pid_t keeper = program_start("/proc/self/exe", arguments, ends[1], ends[1]);
+    run->keeper = keeper < 0 ? 0 : keeper;
+    if (keeper < 0 || epoll_ctl(self->set, EPOLL_CTL_ADD, run->lifeline, &event) != 0)
+        problem = fail_to_start(self);
+    close(ends[1]);
+    return problem;
+}
+
+const char *child_start(struct child *self)
+{
+    const char *problem = child_finish_files(self);
+    if (problem == NULL && send(self->run.lifeline, "", 1, MSG_NOSIGNAL) != 1)
+        problem = fail_to_start(self);
+    self->run.is_started = problem == NULL;
+    return problem;
+}
+
+void child_stop(struct child *self)
+{
+    struct child_run *run = &self->run;
+    if (run->keeper != 0)
+        program_kill(run->keeper);
+    if (run->lifeline >= 0) {
+        epoll_ctl(self->set, EPOLL_CTL_DEL, run->lifeline, NULL);
+        close(run->lifeline);
+    }
+    wire_stream_release(&run->control);
+    child_remove_files(self);
+    *run = NO_RUN;
+}
+
+/* By the folder's descriptor: its path may be too long for the address of a socket. */
+int child_connect(const struct child *self)
+{
+    struct sockaddr_un address = {.sun_family = AF_UNIX};
+    snprintf(address.sun_path, sizeof address.sun_path, "/proc/self/fd/%d/" FOLDER_SOCKET,
+             self->run.folder);
+    int file = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (file < 0 || connect(file, (const struct sockaddr *)&address, sizeof address) == 0)
+        return file;
+    int error = errno;
+    close(file);
+    errno = error;
+    return -1;
+}
+
+/* --- its output ------------------------------------------------------------------------------- */
+
+/* Redis begins a line with its process, the time, and " # ". */
+static void take_output_byte(struct child_run *run, char byte)
+{
+    size_t size = strlen(run->saying);
+    if (byte != '\n') {
+        if (size + 1 < sizeof run->saying && byte >= ' ' && byte <= '~')
+            run->saying[size] = byte;
+        return;
+    }
+    const char *text = strstr(run->saying, " # ");
+    run->lacks_room |= strstr(run->saying, strerror(ENOSPC)) != NULL ||
+                       strstr(run->saying, "Short write while writing to the AOF") != NULL;
+    if (size > 0)
+        snprintf(run->said, sizeof run->said, "%s", text == NULL ? run->saying : text + 3);
+    memset(run->saying, 0, sizeof run->saying);
+}
+
+/* Returns false once the keeper and the engine have ended. */
+static bool read_output(struct child_run *run)
+{
+    char bytes[4096];
+    ssize_t size = recv(run->lifeline, bytes, sizeof bytes, MSG_DONTWAIT);
+    for (ssize_t i = 0; i < size; i++)
+        take_output_byte(run, bytes[i]);
+    return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
+}
+
+static void tell_death(struct child *self, struct role *role, wire_time now)
+{
+    const struct child_run *run = &self->run;
+    bool was_killed = strncmp(run->said, KEEPER_KILLED, strlen(KEEPER_KILLED)) == 0;
+    if (was_killed)
+        child_fail(self,
+                   "the engine was %s; if memory ran out, add some or lower "
+                   "--engine_memory_mb",
+                   run->said);
+    else if (run->lacks_room)
+        child_fail(self, "the engine ended, because %s is full; " CHILD_ROOM_REMEDY,
+                   self->config->parent);
+    else if (run->is_loaded)
+        child_fail(self, "the engine ended; its last line was: %s", run->said);
+    else
+        child_fail(self,
+                   "%.200s does not start: %s; give --engine_program a Redis 7 or Valkey "
+                   "that can load the data",
+                   self->config->program.path, run->said);
+    role_take_death(role, now, self->problem, !was_killed && !run->is_loaded);
+}
+
+/* --- the control connection ------------------------------------------------------------------- */
+
+/* If the engine is gone, its output tells. */
+static void ask(struct child *self, enum child_question question, const char *command)
+{
+    struct child_run *run = &self->run;
+    if (!wire_stream_is_open(&run->control))
+        return;
+    assert(run->asked_count < CHILD_ASKED_MAX);
+    run->asked[run->asked_count++] = question;
+    wire_write_format(&run->control.out, "%s\r\n", command);
+    wire_stream_flush(&run->control);
+}
+
+/* MONITOR would show PING itself, and then the engine would never be quiet. */
+void child_ping(struct child *self, bool rewrites)
+{
+    ask(self, rewrites ? CHILD_REWRITE : CHILD_PING, rewrites ? "BGREWRITEAOF" : "SLOWLOG LEN");
+}
+
+static void connect_control(struct child *self)
+{
+    struct child_run *run = &self->run;
+    char command[sizeof run->password + 16];
+    int file = child_connect(self);
+    if (file < 0 || !wire_stream_adopt(&run->control, self->set, self, file, EPOLLIN))
+        return;
+    snprintf(command, sizeof command, "AUTH " CHILD_USER " %s", run->password);
+    run->asked_count = 0;
+    run->awaits_info = false;
+    ask(self, CHILD_AUTH, command);
+}
+
+/* Returns the sum of the numbers that follow `name` in an answer to INFO. */
+static uint64_t sum_of(const char *info, const char *name)
+{
+    uint64_t sum = 0;
+    for (const char *at = strstr(info, name); at != NULL; at = strstr(at + 1, name))
+        sum += strtoull(at + strlen(name), NULL, 10);
+    return sum;
+}
+
+static void end_rewrite(struct child *self, struct role *role, wire_time now, bool is_written)
+{
+    struct child_run *run = &self->run;
+    uint64_t size = is_written ? child_open_snapshot(self) : 0;
+    run->is_rewriting = false;
+    if (size == 0)
+        wire_warn("engine %s: cannot write a snapshot, so its log grows; free memory on this host, "
+                  "and in %s for a second copy of the data",
+                  self->config->name, self->config->parent);
+    role_take_snapshot(role, now, size);
+}
+
+static void say_if_full(struct child *self, wire_time now, uint64_t refusals)
+{
+    struct child_run *run = &self->run;
+    if (refusals > run->refusals && now >= run->complain_at) {
+        wire_warn("engine %s: refuses writes, because it has used its %" PRIu64
+                  " MiB of memory; delete keys, or raise --engine_memory_mb",
+                  self->config->name, self->config->memory_bytes >> 20);
+        run->complain_at = now + COMPLAINT_PAUSE;
+    }
+    run->refusals = refusals;
+}
+
+static void take_info(struct child *self, struct role *role, wire_time now, struct span answer)
+{
+    struct child_run *run = &self->run;
+    char info[INFO_BYTES];
+    snprintf(info, sizeof info, "%.*s", (int)answer.size, (const char *)answer.data);
+    const struct engine_figures figures = {.memory_bytes = sum_of(info, "\nused_memory:"),
+                                           .keys = sum_of(info, ":keys=")};
+    say_if_full(self, now, sum_of(info, "\nerrorstat_OOM:count="));
+    run->awaits_info = false;
+    run->silent_periods = 0;
+    role_take_figures(role, &figures);
+    if (run->is_rewriting && strstr(info, "\naof_rewrite_in_progress:0") != NULL)
+        end_rewrite(self, role, now, strstr(info, "\naof_last_bgrewrite_status:ok") != NULL);
+    if (!run->is_loaded && strstr(info, "\nloading:0") != NULL) {
+        run->is_loaded = true;
+        role_take_started(role, now);
+    }
+    run->info_at = now + (run->is_rewriting || !run->is_loaded ? INFO_SOON : INFO_LATER);
+}
+
+/* The engine may have begun a new file even if it then failed to fork. */
+static void take_rewrite(struct child *self, struct role *role, wire_time now, struct span answer)
+{
+    struct child_run *run = &self->run;
+    const uint64_t before = run->log.number;
+    const char *problem = child_follow_log(self);
+    if (problem != NULL) {
+        role_take_death(role, now, problem, false);
+        return;
+    }
+    role_take_new_file(role, run->log.offset);
+    run->is_rewriting = true;
+    if (!run->awaits_info)
+        run->info_at = now + INFO_SOON;
+    if (answer.data[0] != '+' || run->log.number == before)
+        end_rewrite(self, role, now, false);
+    role_take_pong(role, now);
+}
+
+/* Takes a whole answer off the connection: a line, or a string with its head. */
+static bool next_answer(struct wire_stream *control, struct span *answer)
+{
+    const struct span rest = wire_stream_rest(control);
+    const uint8_t *end = rest.size == 0 ? NULL : memchr(rest.data, '\n', rest.size);
+    if (end == NULL)
+        return false;
+    size_t size = (size_t)(end - rest.data) + 1;
+    if (rest.data[0] == '$')
+        size += (uint32_t)strtoul((const char *)rest.data + 1, NULL, 10) + (size_t)2;
+    if (size > rest.size)
+        return false;
+    *answer = span_of(rest.data, size);
+    control->in_read += size;
+    return true;
+}
+
+/* Any call of the role may stop the child. Then nothing is asked any more. */
+static void read_control(struct child *self, struct role *role, wire_time now)
+{
+    struct child_run *run = &self->run;
+    struct span answer;
+    if (!wire_stream_fill(&run->control) || !wire_stream_flush(&run->control)) {
+        wire_stream_release(&run->control);
+        return;
+    }
+    while (run->asked_count > 0 && next_answer(&run->control, &answer)) {
+        const enum child_question question = run->asked[0];
+        memmove(run->asked, run->asked + 1, --run->asked_count * sizeof run->asked[0]);
+        if (question == CHILD_REWRITE)
+            take_rewrite(self, role, now, answer);
+        else if (answer.data[0] == '-')
+            role_take_death(role, now,
+                            child_fail(self, "the engine refuses its owner's commands: %.*s",
+                                       (int)answer.size - 2, (const char *)answer.data),
+                            !run->is_loaded);
+        else if (question == CHILD_INFO)
+            take_info(self, role, now, answer);
+        else if (question == CHILD_PING)
+            role_take_pong(role, now);
+    }
+}
+
+/* Silence is counted in periods, so that a pause of this process is not taken for the engine's. */
+static void look_after(struct child *self, struct role *role, wire_time now)
+{
+    struct child_run *run = &self->run;
+    if (!run->is_loaded && !wire_stream_is_open(&run->control))
+        connect_control(self);
+    run->info_at = now + (run->is_loaded ? INFO_LATER : INFO_SOON);
+    if (!run->awaits_info) {
+        run->awaits_info = true;
+        ask(self, CHILD_INFO, "INFO persistence memory keyspace errorstats");
+    } else if (run->is_loaded &&
+               ++run->silent_periods * INFO_LATER > SILENT_SECONDS * WIRE_SECOND) {
+        role_take_death(role, now,
+                        child_fail(self,
+                                   "the engine answered nothing for %d seconds and was "
+                                   "killed; look for a script that does not end",
+                                   SILENT_SECONDS),
+                        false);
+    }
+}
+
+void child_work(struct child *self, struct role *role, wire_time now, bool is_readable)
+{
+    struct child_run *run = &self->run;
+    struct epoll_event events[2];
+    int count = is_readable ? epoll_wait(self->set, events, 2, 0) : 0;
+    for (int i = 0; i < count && run->keeper != 0; i++) {
+        if (events[i].data.ptr != NULL)
+            read_control(self, role, now);
+        else if (!read_output(run))
+            tell_death(self, role, now);
+    }
+    if (run->is_started && now >= run->info_at)
+        look_after(self, role, now);
+}
+
+wire_time child_deadline(const struct child *self)
+{
+    return self->run.is_started ? self->run.info_at : WIRE_NEVER;
+}

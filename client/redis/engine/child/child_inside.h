@@ -1,0 +1,72 @@
+/* The state of a child, which child.c and child_files.c share. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_CHILD_INSIDE_H
+#define MADKV_CLIENT_REDIS_ENGINE_CHILD_INSIDE_H
+
+#include "client/redis/engine/child/child.h"
+#include "wire/net/stream.h"
+
+#define CHILD_USER "madkv" /* of the control connection */
+#define CHILD_ROOM_REMEDY "make room there, or give --engine_dir another folder in memory"
+
+enum {
+    CHILD_SAID_BYTES = 200,
+    CHILD_ASKED_MAX = 4, /* AUTH, INFO and a ping at most */
+};
+
+enum child_question { CHILD_AUTH, CHILD_INFO, CHILD_PING, CHILD_REWRITE };
+
+/* One append-only file. */
+struct child_log {
+    int file;        /* -1: none */
+    uint64_t offset; /* of its first byte, among those of all */
+    uint64_t number; /* in the engine's list of its files */
+};
+
+/* All that belongs to one engine process, from child_prepare to child_stop. */
+struct child_run {
+    int folder;                /* its descriptor; -1: there is no run */
+    int snapshot;              /* the base file that is loaded or uploaded; -1: none */
+    struct child_log log;      /* that the engine appends to */
+    struct child_log last_log; /* the one before, which the round in flight may still read */
+    char password[40];         /* of CHILD_USER */
+
+    pid_t keeper;                  /* 0: none */
+    int lifeline;                  /* the keeper's stdin, stdout and stderr; -1: none */
+    char said[CHILD_SAID_BYTES];   /* the last whole line there */
+    char saying[CHILD_SAID_BYTES]; /* the line after it, so far */
+    bool lacks_room;               /* a line told of a full file system */
+    bool is_started;               /* the engine was told to start */
+    bool is_loaded;                /* and has loaded its files */
+    bool is_rewriting;             /* it writes a snapshot */
+    uint64_t refusals;             /* of writes for lack of memory, at the last INFO */
+    wire_time complain_at;         /* no line tells of further ones earlier */
+    struct wire_stream control;    /* descriptor -1: not connected */
+    enum child_question asked[CHILD_ASKED_MAX]; /* unanswered commands, the oldest first */
+    size_t asked_count;                         /* how many */
+    bool awaits_info;                           /* one of them is INFO */
+    wire_time info_at;                          /* the next INFO or connection is due */
+    unsigned silent_periods;                    /* of INFO, without its answer */
+};
+
+struct child {
+    const struct child_config *config; /* not owned */
+    int set;                           /* epoll, of the lifeline and the control connection */
+    char path[PATH_MAX];               /* of the folder */
+    char problem[ROLE_LINE_BYTES];     /* the last one that was returned */
+    struct child_run run;              /* the current one */
+};
+
+/* Formats self->problem, and returns it. */
+const char *child_fail(struct child *self, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Creates the folder with an empty log. */
+const char *child_make_files(struct child *self);
+/* Writes the settings, and the list of the files that were filled. */
+const char *child_finish_files(struct child *self);
+void child_remove_files(struct child *self);
+/* Goes on with the newest append-only file in the engine's list. */
+const char *child_follow_log(struct child *self);
+/* Opens the snapshot in that list. Returns its size, or 0 if there is no new one. */
+uint64_t child_open_snapshot(struct child *self);
+
+#endif

@@ -1,0 +1,27 @@
+/* The private folder of one engine, on a file system in memory. It holds nothing that lasts: each
+ * owner fills a new one from the store. Its process holds a lock on it, so that the next start can
+ * tell the folders of killed processes, and remove them. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_FOLDER_H
+#define MADKV_CLIENT_REDIS_ENGINE_FOLDER_H
+
+#include <limits.h>
+
+#include "wire/base/span.h"
+
+#define FOLDER_CONFIG "engine.conf" /* the engine's settings */
+#define FOLDER_FILES "files"        /* holds the snapshot and the append-only files */
+#define FOLDER_SOCKET "socket"      /* where the engine listens */
+
+/* Makes a folder below `parent`, and returns its descriptor, or -1 with errno. */
+int folder_make(const char *parent, char path[PATH_MAX]);
+void folder_remove(const char *path);
+/* Removes this user's folders below `parent` that no process holds. */
+void folder_sweep(const char *parent);
+
+/* Creates a file in the folder, and returns its descriptor, or -1 with errno. */
+int folder_create(int folder, const char *name);
+/* Each of these returns false with errno. */
+bool folder_append(int file, struct span bytes);
+bool folder_write(int folder, const char *name, struct span bytes);
+
+#endif

@@ -1,0 +1,25 @@
+/* The keeper: a small process between madkv-redis and its engine. It confines the engine, and ends
+ * it when madkv-redis dies, even by SIGKILL. The kernel's own signal for that would not reach the
+ * process that the engine forks for a snapshot, nor remove the folder.
+ *
+ * Its stdin is a socket of madkv-redis. A first byte there starts the engine. At the end of that
+ * input, or of the engine, the keeper removes the folder and kills its whole session.
+ *
+ * The engine runs the Lua of its clients. It has no environment, and a seccomp filter denies it the
+ * network and other processes' memory. If the kernel has Landlock, it can open no file but those
+ * of its folder and the system's libraries, so the cluster's key is out of its reach. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_KEEPER_H
+#define MADKV_CLIENT_REDIS_ENGINE_KEEPER_H
+
+#include <stdbool.h>
+
+#define KEEPER_NAME "madkv-engine"        /* argv[0]; the program and the folder follow */
+#define KEEPER_KILLED "killed by signal " /* begins its last line if a signal ended the engine */
+
+/* Returns true if this process was started as a keeper. */
+bool keeper_is_this(int count, char *const *arguments);
+void keeper_run(char *const *arguments) __attribute__((noreturn));
+/* Returns true if the kernel can keep the engine from other files. */
+bool keeper_hides_files(void);
+
+#endif

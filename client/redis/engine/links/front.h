@@ -1,0 +1,32 @@
+/* The Redis clients of this madkv-redis. It checks their password, and from then on passes their
+ * bytes to the owner (uplink.h) and back, without looking at them. One thread.
+ *
+ * It never answers for the engine. A client's connection is closed if
+ *   - its link to the owner was lost, after all replies that are in the log;
+ *   - it has sent a command, and no owner was heard for `timeout`;
+ *   - unread replies of all clients take `pipeline_bytes`, and its own take most. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_FRONT_H
+#define MADKV_CLIENT_REDIS_ENGINE_FRONT_H
+
+#include "client/redis/engine/links/uplink.h"
+#include "client/redis/loop/loop.h"
+
+struct front;
+
+/* Takes over the config's listeners. The other arguments outlive it. */
+struct front *front_new(const struct loop_config *config, const char *name, struct uplink *uplink);
+void front_free(struct front **self);
+/* Is readable when front_receive has work. */
+int front_descriptor(const struct front *self);
+void front_receive(struct front *self, wire_time now);
+/* Passes on the uplink's replies, and the commands that waited. Returns when it wants to be called
+ * again. */
+wire_time front_work(struct front *self, wire_time now);
+/* Returns true if commands wait although the uplink has room again. */
+bool front_can_forward(const struct front *self);
+/* Accepts no more clients, and forwards no more commands. */
+void front_leave(struct front *self);
+/* Returns true if no client can get a further reply. */
+bool front_is_done(const struct front *self);
+
+#endif

@@ -1,0 +1,225 @@
+/* The connections to the engine: commands in, replies out. */
+#include "client/redis/engine/links/relay_inside.h"
+
+#include <errno.h>
+#include <linux/sockios.h>
+#include <search.h>
+#include <stdlib.h>
+#include <sys/ioctl.h>
+
+#define SURPLUS_BYTES ((size_t)1024 * 1024) /* that a connection may add to a full outbox */
+
+static void write_end(struct peer *peer, uint64_t id)
+{
+    link_write_frame(&peer->outbox.bytes, id, span_text(""));
+}
+
+static void enqueue(struct relayed *connection)
+{
+    if (!connection->is_queued)
+        TAILQ_INSERT_TAIL(&connection->peer->queue, connection, in_queue);
+    connection->is_queued = true;
+}
+
+static void dequeue(struct relayed *connection)
+{
+    if (connection->is_queued)
+        TAILQ_REMOVE(&connection->peer->queue, connection, in_queue);
+    connection->is_queued = false;
+}
+
+static void drop_commands(struct relayed *connection)
+{
+    connection->peer->waiting_bytes -= wire_stream_unsent(&connection->stream);
+    wire_stream_forget(&connection->stream);
+    dequeue(connection);
+}
+
+static void close_connection(struct relay *self, struct peer *peer, struct relayed *connection)
+{
+    write_end(peer, connection->id);
+    drop_commands(connection);
+    wire_stream_release(&connection->stream);
+    tdelete(connection, &peer->by_id, link_compare_ids);
+    TAILQ_REMOVE(&peer->connections, connection, of_peer);
+    self->connection_count--;
+    free(connection);
+}
+
+/* Returns NULL, and tells the client, if there can be no further one. */
+static struct relayed *open_connection(struct relay *self, struct peer *peer, uint64_t id)
+{
+    struct relayed *connection = wire_calloc(1, sizeof *connection);
+    errno = EMFILE;
+    int file = self->connection_count < self->config.connections_max
+                   ? child_connect(self->config.child)
+                   : -1;
+    if (file < 0 ||
+        !wire_stream_adopt(&connection->stream, self->engine_set, connection, file, EPOLLIN)) {
+        if (errno != ECONNREFUSED && errno != ENOENT) /* else the child tells of its death */
+            wire_say_gated(&self->gate, self->now, "engine %s: refused a client: %s",
+                           self->config.name, strerror(errno));
+        link_write_frame(&peer->outbox.bytes, id,
+                         span_text("-ERR max number of clients reached\r\n"));
+        write_end(peer, id);
+        free(connection);
+        return NULL;
+    }
+    connection->id = id;
+    connection->peer = peer;
+    wire_or_die(tsearch(connection, &peer->by_id, link_compare_ids), sizeof *connection);
+    TAILQ_INSERT_TAIL(&peer->connections, connection, of_peer);
+    self->connection_count++;
+    return connection;
+}
+
+void relay_close_all(struct relay *self, struct peer *peer)
+{
+    struct relayed *connection, *next;
+    for (connection = TAILQ_FIRST(&peer->connections); connection != NULL; connection = next) {
+        next = TAILQ_NEXT(connection, of_peer);
+        close_connection(self, peer, connection);
+    }
+}
+
+/* --- commands --------------------------------------------------------------------------------- */
+
+void relay_take_frame(struct relay *self, struct peer *peer, uint64_t id, struct span bytes)
+{
+    struct relayed *const *found = tfind(&id, &peer->by_id, link_compare_ids);
+    struct relayed *connection = found == NULL ? NULL : *found;
+    if (id > peer->last_id) {
+        peer->last_id = id;
+        connection = open_connection(self, peer, id);
+    }
+    if (connection == NULL || connection->ends)
+        return;
+    wire_write_raw(&connection->stream.out, bytes);
+    peer->waiting_bytes += bytes.size;
+    connection->ends = bytes.size == 0;
+    enqueue(connection);
+}
+
+/* If the engine has closed the connection, its last replies and that end are still read. */
+static void relay_one(struct relayed *connection)
+{
+    struct wire_stream *stream = &connection->stream;
+    size_t before = wire_stream_unsent(stream);
+    if (!wire_stream_send(stream, WIRE_PORT_KEPT_BYTES))
+        wire_stream_forget(stream);
+    size_t left = wire_stream_unsent(stream);
+    connection->peer->waiting_bytes -= before - left;
+    connection->peer->relayed_bytes += before - left;
+    if (left > 0)
+        wire_writer_drop(&stream->out, &stream->out_sent, WIRE_PORT_KEPT_BYTES);
+    else if (connection->ends)
+        shutdown(stream->descriptor, SHUT_WR);
+    wire_stream_await(stream, left > 0 ? EPOLLIN | EPOLLOUT : EPOLLIN);
+    dequeue(connection);
+}
+
+void relay_commands(struct relay *self, struct peer *peer)
+{
+    if (!self->view->is_serving || self->view->is_cutting ||
+        outbox_end(&peer->outbox) - peer->outbox.sent > RELAY_PAUSE_BYTES)
+        return;
+    while (!TAILQ_EMPTY(&peer->queue) && peer->relayed_bytes < RELAY_PAUSE_BYTES)
+        relay_one(TAILQ_FIRST(&peer->queue));
+    if (peer->relayed_bytes >= RELAY_PAUSE_BYTES)
+        role_want_round(self->config.role);
+}
+
+void relay_drop_commands(struct peer *peer)
+{
+    struct relayed *connection;
+    TAILQ_FOREACH(connection, &peer->connections, of_peer)
+    drop_commands(connection);
+}
+
+/* --- replies ---------------------------------------------------------------------------------- */
+
+/* A small reply, such as a popped job, still passes when other clients have filled the outbox. */
+static bool is_surplus(const struct relay *self, struct relayed *connection, size_t size)
+{
+    const struct outbox *outbox = &connection->peer->outbox;
+    uint64_t held = outbox_end(outbox) - outbox->sent;
+    connection->surplus = held > self->config.reply_bytes ? connection->surplus + size : 0;
+    return connection->surplus > SURPLUS_BYTES || held / 2 > self->config.reply_bytes;
+}
+
+static void read_replies(struct relay *self, struct relayed *connection)
+{
+    struct peer *peer = connection->peer;
+    ssize_t size = recv(connection->stream.descriptor, self->bytes, sizeof self->bytes, 0);
+    if (size < 0 && errno == EAGAIN)
+        return;
+    if (size > 0 && !is_surplus(self, connection, (size_t)size)) {
+        link_write_frame(&peer->outbox.bytes, connection->id, span_of(self->bytes, (size_t)size));
+        return;
+    }
+    if (size > 0)
+        wire_say_gated(&self->gate, self->now,
+                       "engine %s: closed a client's connection: the replies for its host take "
+                       "more than %zu MiB (--pipeline_mb)",
+                       self->config.name, self->config.reply_bytes >> 20);
+    close_connection(self, peer, connection);
+}
+
+/* If it adds nothing to any outbox, no connection had a reply: a full list of events hides others
+ * only if each of them just had room, and that is reported once. */
+void relay_drain(struct relay *self)
+{
+    struct epoll_event events[RELAY_EVENTS_MAX];
+    bool has_read = false;
+    for (int count = RELAY_EVENTS_MAX; count == RELAY_EVENTS_MAX && !has_read;) {
+        count = epoll_wait(self->engine_set, events, RELAY_EVENTS_MAX, 0);
+        for (int i = 0; i < count; i++) {
+            struct relayed *connection = events[i].data.ptr;
+            if ((events[i].events & EPOLLOUT) != 0) {
+                wire_stream_await(&connection->stream, EPOLLIN);
+                enqueue(connection);
+            }
+            if (events[i].events != EPOLLOUT) {
+                has_read = true;
+                read_replies(self, connection);
+            }
+        }
+    }
+}
+
+/* --- cuts ------------------------------------------------------------------------------------- */
+
+void relay_note_ping(struct relay *self)
+{
+    struct peer *peer;
+    struct relayed *connection;
+    TAILQ_FOREACH(peer, &self->peers, of_relay)
+    {
+        peer->relayed_bytes = 0;
+        if (!peer->is_lost)
+            continue;
+        TAILQ_FOREACH(connection, &peer->connections, of_peer)
+        {
+            int unread = 0;
+            ioctl(connection->stream.descriptor, SIOCOUTQ, &unread);
+            connection->is_drained = unread == 0;
+        }
+    }
+}
+
+bool relay_close_lost(struct relay *self)
+{
+    const uint64_t before = self->connection_count;
+    struct relayed *connection, *next;
+    struct peer *peer;
+    TAILQ_FOREACH(peer, &self->peers, of_relay)
+    {
+        for (connection = TAILQ_FIRST(&peer->connections); peer->is_lost && connection != NULL;
+             connection = next) {
+            next = TAILQ_NEXT(connection, of_peer);
+            if (connection->is_drained)
+                close_connection(self, peer, connection);
+        }
+    }
+    return self->connection_count < before;
+}

@@ -1,0 +1,53 @@
+/* The replies that the owner holds for one link, as one stream of bytes. Pure.
+ *
+ *     base        sent        released        cut                 end
+ *      | in case    | may be    | the round     | the next round    |
+ *      | of a loss  | sent      | in flight     |                   |
+ *
+ * A round that changes data records the link's bytes up to `cut`, so that they reach the other
+ * madkv-redis even if the owner dies (recall.h). Bytes of earlier rounds that only read may still
+ * be on their way then. So it records all bytes that are neither acknowledged nor recorded yet, and
+ * the receiver finds no gap. All positions count from the link's first byte. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_OUTBOX_H
+#define MADKV_CLIENT_REDIS_ENGINE_OUTBOX_H
+
+#include <sys/queue.h>
+
+#include "client/redis/engine/rules/pairs.h"
+
+/* Set `link`; the rest is zero. */
+struct outbox {
+    TAILQ_ENTRY(outbox) of_role; /* among those of the role */
+    uint64_t link;               /* its id */
+    struct wire_writer bytes;    /* from `base` on; the owner's relay appends to it */
+    uint64_t base;               /* at most `sent` and `safe` */
+    uint64_t sent;               /* bytes before it were handed to the link */
+    uint64_t safe;               /* bytes before it are acknowledged, or in records */
+    uint64_t released;           /* the store has all changes that bytes before it tell of */
+    uint64_t cut;                /* the round in flight releases up to it */
+    uint64_t noted;              /* the end when the engine was last sent a ping */
+    bool is_recorded;            /* the round in flight records its bytes */
+};
+
+void outbox_free(struct outbox *self);
+
+static inline uint64_t outbox_end(const struct outbox *self)
+{
+    return self->base + self->bytes.size;
+}
+
+/* Takes up to `size_max` released bytes that were not sent. They are good until the next change. */
+struct span outbox_send(struct outbox *self, size_t size_max);
+/* The receiver has that many bytes. Returns false if fewer were sent. */
+bool outbox_acknowledge(struct outbox *self, uint64_t count);
+/* Frees the bytes that neither the link nor a record needs any more. */
+void outbox_trim(struct outbox *self);
+
+/* Ends a cut. has_changes: the round writes records. */
+void outbox_cut(struct outbox *self, bool has_changes);
+/* Returns true if the round in flight has yet to record some bytes. */
+bool outbox_must_record(const struct outbox *self);
+/* Takes up to `size_max` of those. They are good until the next change. */
+struct engine_replies outbox_record(struct outbox *self, size_t size_max);
+
+#endif

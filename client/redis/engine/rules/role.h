@@ -1,0 +1,121 @@
+/* The rules of an engine for one madkv-redis: who owns it, what is loaded, when a reply may leave,
+ * and when a snapshot replaces the log. Pure: no socket, file, clock or thread. The caller tells it
+ * events and the time, and it acts through `struct calls` and `struct role_host`.
+ *
+ *     following -> claiming -> loading -> starting -> serving,     and from each back to following
+ *
+ * Takeover. A follower reads the owner pair. If that is absent, one CHECK creates it with a new
+ * token, provided that manifest and head are as they were read. Every later call of the owner
+ * requires its token, so no earlier owner can write or answer from then on. No clock is trusted.
+ *
+ * A round (role_round.c):
+ *   1. Cut. The host stops relaying commands. The role notes the sizes of the engine's append-only
+ *      file and of all outboxes, and pings the engine, until none of them has grown meanwhile. Now
+ *      the file and the replies describe the same moment.
+ *   2. Commit. The new bytes of the file go into records, and so do the replies. If the file did
+ *      not grow, a LOOK with the same guards proves that the replies are current.
+ *   3. Release the replies.
+ * If a guard fails or an outcome is unknown, the owner ends its engine and drops the held replies.
+ *
+ * Each write also requires the head or the manifest as the owner left it. That stops an owner who
+ * finds its token again in a store that was restored to an earlier moment. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_ROLE_H
+#define MADKV_CLIENT_REDIS_ENGINE_ROLE_H
+
+#include "client/redis/engine/rules/calls.h"
+#include "client/redis/engine/rules/outbox.h"
+
+#define ROLE_SNAPSHOT_BYTES ((uint64_t)64 * 1024 * 1024) /* the usual role_config.snapshot_bytes */
+#define ROLE_KEEP_TIME (60 * WIRE_SECOND)                /* the usual role_config.keep_time */
+#define ROLE_LINE_BYTES 768
+
+enum role_file {
+    ROLE_SNAPSHOT, /* the engine's base file */
+    ROLE_LOG,      /* its append-only files, as one sequence of bytes */
+};
+
+/* What the role needs of its process. No function calls the role, but `stop` may remove outboxes.
+ * Those that return a text return NULL, or a line that says what failed and how to mend it. */
+struct role_host {
+    void *self; /* the first argument of each */
+    void (*say)(void *self, bool is_warning, const char *line);
+    /* Makes empty files. */
+    const char *(*prepare)(void *self);
+    const char *(*append)(void *self, enum role_file file, struct span bytes);
+    /* Starts the engine on those files; role_take_started follows. */
+    const char *(*start)(void *self);
+    /* Ends the engine and all links, and removes the files and all outboxes. */
+    void (*stop)(void *self);
+    uint64_t (*log_size)(void *self);
+    /* Reads `size` bytes, which lie in one file. */
+    const char *(*read)(void *self, enum role_file file, uint64_t offset, uint8_t *to, size_t size);
+    /* Sends the engine a command; role_take_pong follows. rewrites: the command asks for a
+     * snapshot, and role_take_new_file comes first. */
+    void (*ping)(void *self, bool rewrites);
+    /* Moves the replies that the engine has written into the outboxes. */
+    void (*drain)(void *self);
+    /* The engine is quiet: closes the connections of lost links. Returns true if there were any. */
+    bool (*close_lost)(void *self);
+};
+
+struct role_config {
+    struct engine_owner self;      /* this process; the role chooses the token */
+    struct engine_version version; /* of the program that it would start */
+    wire_time lease;               /* TTL of the owner pair */
+    uint64_t snapshot_bytes;       /* a shorter log gets no snapshot */
+    wire_time keep_time;           /* records stay so long behind a snapshot, for recall.h */
+    uint64_t seed;                 /* of the tokens */
+    struct calls *calls;           /* to the store; outlives the role */
+    struct role_host host;         /* see above */
+};
+
+/* How things stand. */
+struct role_view {
+    struct engine_owner owner; /* as it was last seen; never an earlier one than before */
+    bool is_owner;             /* that is this process */
+    bool is_serving;           /* and its engine has loaded */
+    bool is_cutting;           /* no command may be relayed now */
+    uint64_t log_end;  /* of a serving owner: all replies in records before it are released */
+    uint64_t renewals; /* of the lease, so far */
+    bool has_ended;    /* after role_end or a failure: the lease is given back */
+    int status;        /* not 0: the process cannot go on, and exits with this status ... */
+    char problem[ROLE_LINE_BYTES]; /* ... and this line */
+};
+
+struct role;
+
+struct role *role_new(const struct role_config *config);
+void role_free(struct role **self);
+/* The view belongs to the role, which keeps it current. */
+const struct role_view *role_view(const struct role *self);
+
+/* Does what is due; call it after any events. Returns when it wants to be called again.
+ * hears_owner: a link to the owner works, so the owner pair needs no close watch. */
+wire_time role_work(struct role *self, wire_time now, bool hears_owner);
+/* Takes the end of a call; those of others are ignored. */
+void role_take_answer(struct role *self, wire_time now, const struct client_done *done);
+/* Gives the lease back, and takes it no more. */
+void role_end(struct role *self);
+
+/* --- events of the engine, between host.prepare and host.stop --------------------------------- */
+
+void role_take_started(struct role *self, wire_time now);
+void role_take_pong(struct role *self, wire_time now);
+/* The engine answered the request for a snapshot. Its current append-only file begins at `offset`,
+ * and the snapshot holds the state at that offset. */
+void role_take_new_file(struct role *self, uint64_t offset);
+/* The snapshot is written. size 0: the engine could not write it. */
+void role_take_snapshot(struct role *self, wire_time now, uint64_t size);
+void role_take_figures(struct role *self, const struct engine_figures *figures);
+/* The engine has ended or hangs; the line says why, and how to mend it. is_lasting: another start
+ * would fail in the same way, so the process ends. */
+void role_take_death(struct role *self, wire_time now, const char *line, bool is_lasting);
+
+/* --- links of an owner ------------------------------------------------------------------------ */
+
+void role_add_outbox(struct role *self, struct outbox *outbox);
+void role_remove_outbox(struct role *self, struct outbox *outbox);
+/* Asks for a round although no reply may be held. */
+void role_want_round(struct role *self);
+
+#endif

@@ -1,0 +1,177 @@
+/* Rounds: cut, commit, release. */
+#include "client/redis/engine/rules/role_inside.h"
+
+#include <assert.h>
+
+void role_add_outbox(struct role *self, struct outbox *outbox)
+{
+    assert(self->view.is_owner);
+    TAILQ_INSERT_TAIL(&self->outboxes, outbox, of_role);
+}
+
+void role_remove_outbox(struct role *self, struct outbox *outbox)
+{
+    TAILQ_REMOVE(&self->outboxes, outbox, of_role);
+}
+
+void role_want_round(struct role *self)
+{
+    self->term.wants_round = true;
+}
+
+/* --- the cut ---------------------------------------------------------------------------------- */
+
+/* The engine writes a change to its file before it writes the reply, and both before it reads the
+ * next command. So once it has answered a ping, the file has the changes behind all replies that
+ * were read before the ping, and all changes that were in the file then have their replies
+ * written. If a reply is too large for that, more of it arrives during each ping. */
+static void ping(struct role *self, bool rewrites)
+{
+    const struct role_host *host = &self->config.host;
+    struct outbox *outbox;
+    self->term.cut = host->log_size(host->self);
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    outbox->noted = outbox_end(outbox);
+    host->ping(host->self, rewrites);
+}
+
+static bool is_quiet(struct role *self)
+{
+    const struct role_host *host = &self->config.host;
+    const struct outbox *outbox;
+    host->drain(host->self);
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    if (outbox->noted != outbox_end(outbox))
+        return false;
+    return host->log_size(host->self) == self->term.cut;
+}
+
+static bool holds_replies(const struct role *self)
+{
+    const struct outbox *outbox;
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    if (outbox->released < outbox_end(outbox))
+        return true;
+    return false;
+}
+
+void role_work_on_round(struct role *self)
+{
+    struct role_term *term = &self->term;
+    if (term->round != ROUND_IDLE || role_is_switching(self))
+        return;
+    bool rewrites = role_needs_snapshot(self);
+    if (!rewrites && !term->wants_round && !holds_replies(self))
+        return;
+    if (rewrites)
+        term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING};
+    term->wants_round = false;
+    term->round = ROUND_CUTTING;
+    self->view.is_cutting = true;
+    ping(self, rewrites);
+}
+
+/* --- the commit ------------------------------------------------------------------------------- */
+
+static bool must_record(const struct role *self)
+{
+    const struct outbox *outbox;
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    if (outbox_must_record(outbox))
+        return true;
+    return self->term.position < self->term.cut;
+}
+
+/* Fills self->record. Returns NULL, or why the file cannot be read. */
+static const char *make_record(struct role *self)
+{
+    struct role_term *term = &self->term;
+    const struct role_host *host = &self->config.host;
+    struct outbox *outbox;
+    uint64_t end = term->position < term->snapshot.offset ? term->snapshot.offset : term->cut;
+    size_t size = end - term->position < ENGINE_CHUNK_BYTES ? (size_t)(end - term->position)
+                                                            : ENGINE_CHUNK_BYTES;
+    const char *problem =
+        size == 0 ? NULL : host->read(host->self, ROLE_LOG, term->position, self->chunk, size);
+    term->position += size;
+    engine_record_begin(&self->record, span_of(self->chunk, size));
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    {
+        if (!outbox_must_record(outbox) || self->record.size >= ENGINE_CHUNK_BYTES)
+            continue;
+        const struct engine_replies replies =
+            outbox_record(outbox, ENGINE_CHUNK_BYTES - self->record.size);
+        engine_record_add(&self->record, &replies);
+    }
+    return problem;
+}
+
+/* Sends the round's next record, or only the guards if it has none. A group that was begun gets a
+ * last record even if nothing is left for it. */
+static void commit(struct role *self)
+{
+    struct role_term *term = &self->term;
+    struct calls *calls = self->config.calls;
+    const struct engine_value stored = engine_head_encode(&term->head);
+    struct engine_value next;
+    const bool writes = term->head.end < term->next_record || must_record(self);
+    const char *problem = writes ? make_record(self) : NULL;
+    if (problem != NULL) {
+        role_give_up(self, problem);
+        return;
+    }
+    role_require_token(self);
+    calls_require(calls, ENGINE_HEAD, 0, engine_value_span(&stored));
+    if (writes) {
+        calls_put(calls, ENGINE_RECORD, term->next_record++, wire_writer_span(&self->record));
+        term->head.bytes += self->record.size;
+        if (!must_record(self))
+            term->head.end = term->next_record;
+        next = engine_head_encode(&term->head);
+        calls_put(calls, ENGINE_HEAD, 0, engine_value_span(&next));
+    }
+    term->round_call = calls_send(calls, 0);
+}
+
+/* A lost link's connections close only while the engine is quiet, and another ping follows. Else
+ * the engine could pop a job for one of them and drop the reply. */
+void role_take_pong(struct role *self, wire_time now)
+{
+    struct role_term *term = &self->term;
+    struct outbox *outbox;
+    assert(self->state == ROLE_SERVING && term->round == ROUND_CUTTING);
+    self->now = now;
+    if (!is_quiet(self) || self->config.host.close_lost(self->config.host.self)) {
+        ping(self, false);
+        return;
+    }
+    assert(term->cut >= term->position && term->cut >= term->snapshot.offset);
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    outbox_cut(outbox, term->cut > term->position);
+    term->round = ROUND_COMMITTING;
+    self->view.is_cutting = false;
+    role_place_snapshot(self);
+    commit(self);
+}
+
+/* --- the release ------------------------------------------------------------------------------ */
+
+static void release(struct role *self)
+{
+    struct outbox *outbox;
+    TAILQ_FOREACH(outbox, &self->outboxes, of_role)
+    outbox->released = outbox->cut;
+    self->view.log_end = self->term.head.end;
+    self->term.round = ROUND_IDLE;
+}
+
+void role_take_round(struct role *self, const struct calls_answer *answer)
+{
+    if (!role_has_held(self, answer))
+        return;
+    role_place_snapshot(self);
+    if (self->term.head.end < self->term.next_record)
+        commit(self);
+    else
+        release(self);
+}

@@ -1,0 +1,71 @@
+/* The flags of madkv-redis that concern an engine, and what they come to. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_SETTINGS_H
+#define MADKV_CLIENT_REDIS_ENGINE_SETTINGS_H
+
+#include "client/net/service.h"
+#include "client/redis/engine/child/program.h"
+
+/* As the command line has them; NULL or 0: not given. */
+struct engine_flags {
+    const char *name, *listen, *program, *folder, *lease;
+    uint64_t memory_mb;
+    const char *events; /* --notify_keyspace_events */
+    bool keeps_all;     /* --no_flush */
+};
+
+/* For the program's table of flags. */
+#define ENGINE_FLAGS(flags)                                                                        \
+    {.name = "engine",                                                                             \
+     .argument = "NAME",                                                                           \
+     .help = "serve all of Redis: one madkv-redis of this name runs a redis-server, with the "     \
+             "cluster as its log, and the others forward to it",                                   \
+     .text = &(flags).name},                                                                       \
+        {.name = "engine_listen",                                                                  \
+         .argument = "ADDRESS",                                                                    \
+         .help = "where the others reach this one; without it a free port at the address that "    \
+                 "leads to the cluster",                                                           \
+         .text = &(flags).listen},                                                                 \
+        {.name = "engine_program",                                                                 \
+         .argument = "PATH",                                                                       \
+         .help = "Redis 7 or later, or Valkey; without it the one on PATH",                        \
+         .text = &(flags).program},                                                                \
+        {.name = "engine_dir",                                                                     \
+         .argument = "PATH",                                                                       \
+         .help = "a folder in memory for the engine's temporary files; without it /dev/shm",       \
+         .text = &(flags).folder},                                                                 \
+        {.name = "engine_memory_mb",                                                               \
+         .argument = "MIB",                                                                        \
+         .help = "the engine refuses writes beyond it; 0: a third of this host's memory",          \
+         .number = &(flags).memory_mb,                                                             \
+         .max = 1 << 30},                                                                          \
+    {                                                                                              \
+        .name = "engine_lease", .argument = "SECONDS",                                             \
+        .help = "another madkv-redis takes over so long after the owner died; without it 2",       \
+        .text = &(flags).lease                                                                     \
+    }
+
+#define ENGINE_TESTING                                                                             \
+    "MADKV_ENGINE_SNAPSHOT_BYTES: a longer log gets a snapshot (64 MiB)\n"                         \
+    "MADKV_ENGINE_KEEP_MS: records stay so long after a snapshot has replaced them (60000)"
+
+struct engine_settings {
+    const char *name;                    /* of the engine; NULL: the plain mode */
+    struct program program;              /* that an owner starts */
+    char folder[PATH_MAX];               /* absolute */
+    uint64_t memory_bytes;               /* limit of the engine */
+    const char *events;                  /* notify-keyspace-events */
+    wire_time lease;                     /* see struct role_config */
+    uint64_t snapshot_bytes;             /* likewise */
+    wire_time keep_time;                 /* likewise */
+    int listener;                        /* for links */
+    char address[WIRE_ADDRESS_TEXT_MAX]; /* where others reach it */
+};
+
+/* Checks the flags, and finds the program. Ends the process with one line if anything is wrong. */
+void engine_settings_take(struct engine_settings *self, const struct engine_flags *flags,
+                          const struct wire_program *program);
+/* Opens the listener; likewise. */
+void engine_settings_listen(struct engine_settings *self, const struct engine_flags *flags,
+                            const struct client_service *service);
+
+#endif

@@ -1,0 +1,248 @@
+#include "client/redis/loop/lanes.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+enum {
+    LANES = 16,                               /* windows of writes under way, over all partitions */
+    LANES_MIN = 4,                            /* that may open, however many partitions there are */
+    CALLS_MAX = LANES_MIN * CLIENT_CALLS_MAX, /* under way in all lanes */
+};
+#define PROBE_TIME (10 * WIRE_SECOND) /* then a lane that has no cluster map yet may ask anew */
+
+struct lane {
+    struct client_net *net; /* a client of the store */
+    size_t calls;           /* under way */
+    size_t writes;          /* of them */
+    bool is_probing;        /* it has a read of its own under way, to learn the cluster map */
+    bool is_due;            /* it may have something to do */
+    bool is_unarmed;        /* its clock is not set */
+};
+
+struct lanes {
+    struct lane all[LANES]; /* each connects when it gets its first call */
+    uint32_t open;          /* the first so many take calls */
+    size_t calls;           /* under way in all of them */
+    bool needs_map;         /* there are managers */
+};
+
+struct lanes *lanes_new(const struct client_net_config *config, int set)
+{
+    struct lanes *self = wire_calloc(1, sizeof *self);
+    struct client_net_config quiet = *config;
+    quiet.notice = NULL; /* one of them tells enough: the first has calls whenever any has */
+    self->open = 1;
+    self->needs_map = config->core.server_count == 0;
+    for (int i = 0; i < LANES; i++) {
+        struct lane *lane = &self->all[i];
+        struct epoll_event event = {.events = EPOLLIN, .data.ptr = lane};
+        lane->net = client_net_new(i == 0 ? config : &quiet);
+        lane->is_unarmed = true;
+        int failed = epoll_ctl(set, EPOLL_CTL_ADD, client_net_descriptor(lane->net), &event);
+        assert(failed == 0);
+    }
+    return self;
+}
+
+void lanes_free(struct lanes **self)
+{
+    for (int i = 0; i < LANES; i++)
+        client_net_destroy(&(*self)->all[i].net);
+    free(*self);
+    *self = NULL;
+}
+
+bool lanes_wake(struct lanes *self, const void *who)
+{
+    for (int i = 0; i < LANES; i++)
+        if (who == &self->all[i])
+            return self->all[i].is_due = true;
+    return false;
+}
+
+_Static_assert(CLIENT_CALLS_MAX <= WIRE_CLIENT_WATCHES_MAX, "each call may be a watch");
+
+/* One place stays free for the probe, or for the watch of all keys. */
+static bool is_full(const struct lane *lane)
+{
+    return lane->calls + 1 >= CLIENT_CALLS_MAX;
+}
+
+bool lanes_have_room(const struct lanes *self)
+{
+    for (uint32_t i = 0; i < self->open && self->calls < CALLS_MAX; i++)
+        if (!is_full(&self->all[i]))
+            return true;
+    return false;
+}
+
+/* The first with room in its window; else the one with fewest writes that is not full. */
+static struct lane *choose(struct lanes *self, bool writes)
+{
+    struct lane *found = NULL;
+    for (uint32_t i = 0; i < self->open; i++) {
+        struct lane *lane = &self->all[i];
+        if (is_full(lane))
+            continue;
+        if (!writes || lane->writes < WIRE_SESSION_WINDOW)
+            return lane;
+        if (found == NULL || lane->writes < found->writes)
+            found = lane;
+    }
+    return found;
+}
+
+static uint64_t begin_history(struct lane *lane, const struct client_call *call)
+{
+    const struct client_watching key = {
+        .topic.key = call->key,
+        .keys_only = true,
+        .from_now = true,
+        .place = call->value.size == 0 ? NULL : (const char *)call->value.data,
+        .timeout = call->timeout,
+        .context = call->context};
+    return client_net_watch(lane->net, &key);
+}
+
+/* Makes the end of a WATCH call out of a DONE of its watch. Returns false if it has not ended. An
+ * expiry does not count: the key may have been past its TTL at the given place already. */
+static bool end_history(struct lane *lane, struct client_done *done)
+{
+    struct client_core *core = client_net_watches(lane->net);
+    struct client_event event;
+    struct wire_writer place = {0};
+    bool is_current = false;
+    if (!client_core_has_watch(core, done->call))
+        return false;
+    done->found = false;
+    while (done->outcome == CLIENT_OK && client_core_next_event(core, done->call, &event)) {
+        is_current |= event.kind == CLIENT_EVENT_CURRENT;
+        done->found |= event.kind != CLIENT_EVENT_CURRENT && event.kind != CLIENT_EVENT_EXPIRED;
+    }
+    if (done->outcome == CLIENT_OK && !is_current && !done->found) {
+        client_net_resume(lane->net, done->call);
+        return false;
+    }
+    client_core_place(core, done->call, &place);
+    client_core_unwatch(core, done->call);
+    done->result = wire_writer_take(&place);
+    done->value = buf_span(done->result);
+    wire_writer_free(&place);
+    return true;
+}
+
+void lanes_submit(struct lanes *self, const struct client_call *call)
+{
+    bool writes = !wire_kv_is_read(call->op);
+    struct lane *lane = choose(self, writes);
+    assert(lane != NULL);
+    uint64_t id = call->op == WIRE_KV_WATCH ? begin_history(lane, call)
+                                            : client_net_submit(lane->net, client_clock(), call);
+    assert(id != 0);
+    self->calls++;
+    lane->calls++;
+    lane->writes += writes;
+    lane->is_due = true;
+}
+
+size_t lanes_calls(const struct lanes *self)
+{
+    return self->calls;
+}
+
+struct client_net *lanes_for_watch(struct lanes *self)
+{
+    self->all[0].is_due = self->all[0].is_unarmed = true;
+    return self->all[0].net;
+}
+
+static const struct wire_map *map_of(const struct lane *lane)
+{
+    return client_core_map(client_net_core(lane->net));
+}
+
+/* A lane has a window for each partition, and connections to each: more partitions, fewer lanes. */
+static bool wants_another(const struct lanes *self)
+{
+    const struct lane *last = &self->all[self->open - 1];
+    const struct wire_map *map = lanes_map(self);
+    if (self->open == LANES || (last->writes < WIRE_SESSION_WINDOW && !is_full(last)))
+        return false;
+    uint32_t partitions = map == NULL ? 1 : wire_map_partition_count(map);
+    return self->open < LANES_MIN || self->open * partitions < LANES;
+}
+
+/* Opens the next lane if the others are busy, but only once it has the cluster map: its calls would
+ * fail while the managers are down. False: there was nothing to do. */
+static bool widen(struct lanes *self)
+{
+    if (!wants_another(self))
+        return false;
+    struct lane *next = &self->all[self->open];
+    if (!self->needs_map || map_of(next) != NULL) {
+        self->open++;
+        return true;
+    }
+    if (next->is_probing)
+        return false;
+    const struct client_call probe = {.op = WIRE_KV_GET,
+                                      .key = span_text("first"),
+                                      .timeout = PROBE_TIME,
+                                      .unordered = true,
+                                      .context = next};
+    uint64_t id = client_net_submit(next->net, client_clock(), &probe);
+    assert(id != 0);
+    next->is_probing = next->is_due = true;
+    return true;
+}
+
+bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_done *done),
+                void *argument)
+{
+    bool any = false;
+    for (int i = 0; i < LANES; i++) {
+        struct lane *lane = &self->all[i];
+        struct client_done done;
+        if (!lane->is_due)
+            continue;
+        lane->is_unarmed = true;
+        bool has_done = client_net_wait(lane->net, 0, &done) == CLIENT_NET_DONE;
+        lane->is_due = has_done; /* then there may be more */
+        while (has_done) {
+            if (done.context == lane) {
+                lane->is_probing = false;
+                buf_unref(&done.result);
+            } else if (done.op == WIRE_KV_WATCH && done.context == NULL) {
+                take(argument, &done);
+            } else if (done.op != WIRE_KV_WATCH || end_history(lane, &done)) {
+                self->calls--;
+                lane->calls--;
+                lane->writes -= !wire_kv_is_read(done.op);
+                take(argument, &done);
+            }
+            has_done = client_net_take(lane->net, &done);
+        }
+        any |= lane->is_due;
+    }
+    return widen(self) || any;
+}
+
+void lanes_arm(struct lanes *self)
+{
+    for (int i = 0; i < LANES; i++) {
+        if (self->all[i].is_unarmed)
+            client_net_arm(self->all[i].net, false);
+        self->all[i].is_unarmed = false;
+    }
+}
+
+const struct wire_shape *lanes_shape(const struct lanes *self)
+{
+    return client_core_shape(client_net_core(self->all[0].net));
+}
+
+const struct wire_map *lanes_map(const struct lanes *self)
+{
+    return map_of(&self->all[0]);
+}

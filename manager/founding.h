@@ -1,0 +1,25 @@
+/* Matches a manager's flags with a cluster. Managers recognise each other by a hash of the founding
+ * flags. So a manager whose flags name the servers of a later day goes on with the founding flags
+ * instead. Pure. */
+#ifndef MADKV_MANAGER_FOUNDING_H
+#define MADKV_MANAGER_FOUNDING_H
+
+#include "wire/cluster/shape.h"
+
+/* What --server_rf, --server_addrs, --protocol and --key_tags say. */
+struct founding {
+    struct wire_map map; /* without cluster and births; owned */
+    bool has_tags;       /* --key_tags on */
+};
+
+/* Returns the flags that founded the cluster of that shape. Free their map with wire_map_free. */
+struct founding founding_of(const struct wire_shape *shape);
+
+/* Returns true if the flags describe the cluster as it is, or as it may have been at some time
+ * since its founding. */
+bool founding_fits(const struct founding *flags, const struct wire_shape *shape);
+
+/* The hash that managers sign their messages with. Never 0. */
+uint64_t founding_hash(const struct founding *flags, uint8_t manager_count);
+
+#endif

@@ -1,0 +1,163 @@
+/* Atomic reads without locks, by double collect: the conductor reads all partitions twice. If no
+ * version has changed, all values held at one moment between the two readings. A key that is absent
+ * has no version and may have come and gone, so such a read takes locks. See conductor_inside.h. */
+#include "server/coordinator/conductor_inside.h"
+
+bool look_begin(struct conductor *self, struct txn_request *request)
+{
+    struct deal *look = deal_new(self, &(struct wire_deal){0}, DEAL_LOOKS, &request->parts.all);
+    if (look == NULL)
+        return false;
+    request->looked = true;
+    request->deal = look;
+    look->request = request;
+    look_pump(self, look);
+    return true;
+}
+
+/* Detaches the look from its request. Frees it unless an RPC is under way: the last reply does. */
+static void end(struct conductor *self, struct deal *look)
+{
+    bool waits = false;
+    if (look->request != NULL)
+        look->request->deal = NULL;
+    look->request = NULL;
+    for (size_t i = 0; i < look->part_count; i++)
+        waits |= look->parts[i].rpc.open;
+    if (!waits)
+        deal_free(self, look);
+}
+
+/* The request goes on at once as a read-only transaction. */
+static void fall_back_to_locks(struct conductor *self, struct deal *look)
+{
+    look->request->due = self->now;
+    end(self, look);
+}
+
+/* Returns 1 if the LOOK was sent, 0 if it cannot be sent now, -1 if the part has too many keys. */
+static int ask_part(struct conductor *self, struct deal *look, struct part *part)
+{
+    wire_writer_clear(&self->inner);
+    if (!parts_write_look(&look->request->parts, part->rpc.partition, &self->inner))
+        return -1;
+    if (!conductor_ask(self, &part->rpc, WIRE_CALL_READ, WIRE_KV_LOOK,
+                       wire_writer_span(&self->inner)))
+        return 0;
+    part->state = PART_ASKED;
+    return 1;
+}
+
+static void answer(struct conductor *self, struct deal *look)
+{
+    struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX];
+    for (size_t i = 0; i < look->part_count; i++) {
+        answers[i].partition = look->parts[i].rpc.partition;
+        answers[i].items = wire_checked_open(buf_span(look->parts[i].answer), &answers[i].outcome,
+                                             &answers[i].which);
+    }
+    wire_writer_clear(&self->inner);
+    parts_answer_looks(&look->request->parts, answers, look->part_count, &self->inner);
+    self->looked++;
+    conductor_answer(self, look->request, WIRE_STATUS_OK, wire_writer_span(&self->inner));
+    end(self, look);
+}
+
+/* After each reading of all parts. Returns true if another reading is needed. */
+static bool conclude(struct conductor *self, struct deal *look)
+{
+    look->looks++;
+    if (look->looks > 1 && !look->changed) {
+        answer(self, look);
+        return false;
+    }
+    if (look->failed || look->looks > LOOKS_MAX) {
+        fall_back_to_locks(self, look);
+        return false;
+    }
+    look->changed = false;
+    for (size_t i = 0; i < look->part_count; i++)
+        look->parts[i].state = PART_IDLE;
+    return true;
+}
+
+/* Sends the LOOKs that are due. Returns true if all parts have answered. */
+static bool ask_parts(struct conductor *self, struct deal *look)
+{
+    size_t said = 0;
+    for (size_t i = 0; i < look->part_count; i++) {
+        struct part *part = &look->parts[i];
+        int asked = part->state == PART_IDLE ? ask_part(self, look, part) : 1;
+        if (asked < 0)
+            fall_back_to_locks(self, look);
+        if (asked <= 0)
+            return false;
+        said += part->state == PART_SAID;
+    }
+    return said == look->part_count;
+}
+
+void look_pump(struct conductor *self, struct deal *look)
+{
+    if (look->request == NULL)
+        end(self, look); /* it may have no RPC under way whose reply would free it */
+    else if (ask_parts(self, look) && conclude(self, look))
+        ask_parts(self, look);
+}
+
+/* Returns true if both answers show the same versions. Sets *absent if a key was absent. */
+static bool is_still_so(struct span before, struct span now, bool *absent)
+{
+    enum wire_check_outcome outcome;
+    size_t which;
+    struct wire_item was, is;
+    struct wire_reader old = wire_checked_open(before, &outcome, &which);
+    struct wire_reader new = wire_checked_open(now, &outcome, &which);
+    bool same = !old.bad;
+    while (wire_checked_next(&new, &is)) {
+        same = same && wire_checked_next(&old, &was) && was.found == is.found &&
+               was.version == is.version;
+        *absent |= !is.found;
+    }
+    return same;
+}
+
+static bool is_whole(const struct client_done *done)
+{
+    enum wire_check_outcome outcome;
+    size_t which;
+    return done->outcome == CLIENT_OK &&
+           !wire_checked_open(buf_span(done->result), &outcome, &which).bad &&
+           outcome == WIRE_CHECK_HELD;
+}
+
+void look_hear(struct conductor *self, struct part *part, const struct client_done *done)
+{
+    struct deal *look = part->deal;
+    if (look->request == NULL) {
+        end(self, look);
+    } else if (conductor_has_moved(done)) {
+        look->request->looked = false;
+        look->request->tries++;
+        conductor_try_again(self, look->request);
+        end(self, look);
+    } else if (!is_whole(done)) {
+        /* The partition is silent or knows no LOOK, or the values do not fit one answer. */
+        bool is_old = done->reason == CLIENT_REASON_REFUSED || done->reason == CLIENT_REASON_OLDER;
+        if (done->outcome == CLIENT_OK) {
+            fall_back_to_locks(self, look);
+            return;
+        }
+        conductor_doubt_table(self);
+        conductor_answer(self, look->request, is_old ? WIRE_STATUS_WRONG_GROUP : WIRE_STATUS_BUSY,
+                         span_of(NULL, 0));
+        end(self, look);
+    } else {
+        look->changed |=
+            !is_still_so(buf_span(part->answer), buf_span(done->result), &look->failed);
+        buf_unref(&part->answer);
+        part->answer = buf_ref(done->result);
+        part->state = PART_SAID;
+        look_pump(self, look);
+    }
+}

@@ -1,0 +1,58 @@
+/* Splits a client's CHECK or LOOK into a part for each partition, and merges their answers.
+ *
+ * A part has the partition's guards, then its effects, in the client's order. Its answer has an
+ * item for each of them. Pure. */
+#ifndef MADKV_SERVER_PARTS_H
+#define MADKV_SERVER_PARTS_H
+
+#include "wire/base/buf.h"
+#include "wire/kv/deal.h"
+#include "wire/base/slots.h"
+
+/* A client's call, and the owners of its keys. */
+struct parts {
+    struct buf *body;                           /* the client's; one reference */
+    struct wire_check check;                    /* what it says; points into body */
+    uint8_t guard_owners[WIRE_CHECK_KEYS_MAX];  /* the partition of each guard's key */
+    uint8_t effect_owners[WIRE_CHECK_KEYS_MAX]; /* likewise */
+    struct wire_partitions all;                 /* the partitions that own one of its keys */
+};
+
+/* body: a CHECK or LOOK that decodes. Takes a reference. */
+void parts_init(struct parts *self, struct buf *body);
+/* Finds the owners of its keys by that table and rule, anew for each attempt. */
+void parts_divide(struct parts *self, const struct wire_table *table, bool tags);
+void parts_free(struct parts *self);
+
+/* Appends the part of one partition (wire_check_encode). */
+void parts_write(const struct parts *self, uint32_t partition, struct wire_writer *out);
+/* Appends a LOOK at all keys of one partition. Returns false if they are too many for one. */
+bool parts_write_look(const struct parts *self, uint32_t partition, struct wire_writer *out);
+
+/* An answer to a part. */
+struct parts_answer {
+    uint32_t partition;              /* the partition that answered */
+    enum wire_check_outcome outcome; /* the part's outcome */
+    size_t which;                    /* the guard or effect that failed, as the part counts */
+    struct wire_reader items;        /* for each guard, then, if they hold, for each effect */
+};
+
+/* Scratch for parts_decide. It holds the bytes that `decide` points to. */
+struct parts_room {
+    uint8_t guards[WIRE_CHECK_KEYS_MAX];
+    uint8_t effects[WIRE_CHECK_KEYS_MAX];
+    struct wire_writer items, part;
+};
+/* Fills in all of `decide` but the id and the partitions. own: the home, whose part is not among
+ * the answers; WIRE_GROUP_MANAGERS if the home has voted, too. */
+void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *answers,
+                  size_t count, struct parts_room *room, struct wire_decide *decide);
+
+/* Appends the client's answer, from the votes of all partitions. */
+void parts_answer_all(const struct parts *self, struct parts_answer *answers, size_t count,
+                      struct wire_writer *out);
+/* The same from answers to LOOKs, which have an item for each key. Evaluates the guards itself. */
+void parts_answer_looks(const struct parts *self, struct parts_answer *answers, size_t count,
+                        struct wire_writer *out);
+
+#endif

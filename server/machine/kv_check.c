@@ -1,0 +1,203 @@
+#include "server/machine/kv_check.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include "server/store/kv_value.h"
+
+/* A pair as it is before the command. Zero: no pair was read yet. */
+struct before {
+    struct span key;       /* which one */
+    struct kv_found found; /* as the store has it */
+    struct span value;     /* without its head; valid until the next use of the store */
+    struct kv_head head;   /* its version and expiry */
+};
+
+/* Reads a pair into *before, unless it is there already: the guard and the effect of a
+ * compare-and-set share one search. */
+static void look(struct kv_store *store, struct span key, struct before *before)
+{
+    if (before->key.size > 0 && span_equal(before->key, key))
+        return;
+    *before = (struct before){.key = key, .found = kv_store_find(store, key, true)};
+    if (before->found.is_there)
+        before->value = kv_value_read(before->found.value, &before->head);
+}
+
+/* --- guards ----------------------------------------------------------------------------------- */
+
+static bool holds(const struct wire_guard *guard, const struct before *before)
+{
+    switch (guard->kind) {
+    case WIRE_GUARD_ABSENT:
+        return !before->found.is_there;
+    case WIRE_GUARD_VERSION:
+        return before->found.is_there && before->head.version == guard->version;
+    case WIRE_GUARD_VALUE:
+        return before->found.is_there && span_equal(before->value, guard->value);
+    default:
+        return before->found.is_there;
+    }
+}
+
+static size_t find_broken(struct kv_store *store, const struct wire_check *check,
+                          struct before *before)
+{
+    for (size_t i = 0; i < check->guard_count; i++) {
+        look(store, check->guards[i].key, before);
+        if (!holds(&check->guards[i], before))
+            return i;
+    }
+    return check->guard_count;
+}
+
+size_t kv_check_broken(struct kv_store *store, const struct wire_check *check)
+{
+    return find_broken(store, check, &(struct before){0});
+}
+
+/* The failed guard's item has the current value, so a client can retry without reading first. */
+void kv_check_add_guards(struct kv_store *store, const struct wire_check *check, size_t broken,
+                         struct wire_writer *items)
+{
+    struct before before = {0};
+    for (size_t i = 0; i < check->guard_count; i++) {
+        look(store, check->guards[i].key, &before);
+        struct wire_item item = {.found = before.found.is_there, .version = before.head.version};
+        item.life = kv_life_left(before.head.expiry, store->asked_ms);
+        item.has_value = i == broken && before.found.is_there;
+        item.value = before.value;
+        wire_checked_add(items, &item);
+    }
+}
+
+/* --- effects ---------------------------------------------------------------------------------- */
+
+static uint64_t expiry_of(uint64_t life, uint64_t before, uint64_t now_ms)
+{
+    if (life == WIRE_LIFE_KEEP)
+        return before;
+    return life == WIRE_LIFE_EVER ? 0 : kv_expiry_after(life, now_ms);
+}
+
+static enum wire_check_outcome add_up(const struct wire_effect *effect, const struct before *before,
+                                      int64_t *sum)
+{
+    int64_t number = 0;
+    if (before->found.is_there && !wire_number_parse(before->value, &number))
+        return WIRE_CHECK_NO_NUMBER;
+    return __builtin_add_overflow(number, effect->amount, sum) ? WIRE_CHECK_OUT_OF_RANGE
+                                                               : WIRE_CHECK_HELD;
+}
+
+/* Fills in the plan and appends the item. */
+static enum wire_check_outcome plan_effect(const struct wire_effect *effect,
+                                           const struct before *before, uint64_t version,
+                                           uint64_t now_ms, struct kv_plan *plan,
+                                           struct wire_writer *items)
+{
+    char text[KV_NUMBER_BYTES];
+    struct wire_item item = {.found = before->found.is_there};
+    enum wire_check_outcome outcome = WIRE_CHECK_HELD;
+    *plan = (struct kv_plan){.found = before->found, .head = before->head};
+    if (effect->kind == WIRE_EFFECT_GET) {
+        item.has_value = before->found.is_there;
+        item.value = before->value;
+    } else if (effect->kind == WIRE_EFFECT_DELETE ||
+               (effect->kind == WIRE_EFFECT_LIVE && !before->found.is_there)) {
+        plan->head = (struct kv_head){0};
+    } else {
+        plan->writes = true;
+        plan->head.version = version;
+        plan->head.expiry = expiry_of(effect->life, before->head.expiry, now_ms);
+    }
+    if (effect->kind == WIRE_EFFECT_ADD) {
+        outcome = add_up(effect, before, &plan->sum);
+        snprintf(text, sizeof text, "%" PRId64, plan->sum);
+        item.has_value = true;
+        item.value = span_text(text);
+    }
+    item.version = plan->head.version;
+    item.life = kv_life_left(plan->head.expiry, now_ms);
+    wire_checked_add(items, &item);
+    return outcome == WIRE_CHECK_HELD && items->size > WIRE_RESULT_BYTES_MAX - 64
+               ? WIRE_CHECK_TOO_LARGE
+               : outcome;
+}
+
+/* before: as of look. */
+static enum wire_check_outcome plan_effects(struct kv_store *store, const struct wire_check *check,
+                                            uint64_t version, struct before *before,
+                                            struct kv_check_room *room, size_t *which)
+{
+    enum wire_check_outcome outcome = WIRE_CHECK_HELD;
+    *which = 0;
+    for (size_t i = 0; i < check->effect_count && outcome == WIRE_CHECK_HELD; i++) {
+        look(store, check->effects[i].key, before);
+        outcome = plan_effect(&check->effects[i], before, version, store->asked_ms, &room->plans[i],
+                              &room->items);
+        *which = outcome == WIRE_CHECK_HELD ? 0 : i;
+    }
+    return outcome;
+}
+
+enum wire_check_outcome kv_check_plan(struct kv_store *store, const struct wire_check *check,
+                                      uint64_t version, struct kv_check_room *room, size_t *which)
+{
+    return plan_effects(store, check, version, &(struct before){0}, room, which);
+}
+
+struct span kv_check_value(struct kv_store *store, const struct wire_effect *effect,
+                           struct kv_plan *plan)
+{
+    struct span value = effect->value;
+    if (effect->kind == WIRE_EFFECT_LIVE) {
+        kv_store_get(store, effect->key, &value);
+        return kv_value_of(value);
+    }
+    if (effect->kind != WIRE_EFFECT_ADD)
+        return value;
+    snprintf(plan->text, sizeof plan->text, "%" PRId64, plan->sum);
+    return span_text(plan->text);
+}
+
+void kv_check_change(struct kv_store *store, const struct wire_check *check,
+                     struct kv_check_room *room)
+{
+    for (size_t i = 0; i < check->effect_count; i++) {
+        const struct wire_effect *effect = &check->effects[i];
+        struct kv_plan *plan = &room->plans[i];
+        struct span stored = span_of(NULL, 0);
+        if (plan->writes)
+            stored =
+                kv_value_store(&plan->head, kv_check_value(store, effect, plan), &room->stored);
+        if (wire_effect_changes(effect->kind))
+            kv_store_replace(store, &plan->found, effect->key, stored);
+    }
+}
+
+void kv_check_run(struct kv_store *store, const struct wire_check *check, uint64_t version,
+                  struct kv_check_room *room, struct wire_writer *answer)
+{
+    struct before before = {0};
+    size_t which = find_broken(store, check, &before);
+    if (which < check->guard_count) {
+        wire_checked_begin(answer, WIRE_CHECK_NOT_HELD, which, check->guard_count);
+        kv_check_add_guards(store, check, which, answer);
+        return;
+    }
+    wire_writer_clear(&room->items);
+    enum wire_check_outcome outcome = plan_effects(store, check, version, &before, room, &which);
+    bool held = outcome == WIRE_CHECK_HELD;
+    wire_checked_begin(answer, outcome, which, held ? check->effect_count : 0);
+    if (!held)
+        return;
+    wire_write_raw(answer, wire_writer_span(&room->items));
+    kv_check_change(store, check, room);
+}
+
+void kv_check_room_free(struct kv_check_room *room)
+{
+    wire_writer_free(&room->items);
+    wire_writer_free(&room->stored);
+    wire_writer_free(&room->checked);
+}

@@ -1,0 +1,33 @@
+/* Removes expired pairs. No read finds them any more, but they take up space.
+ *
+ * A pair expires by log time, which passes only with commands. So while pairs have a TTL, the
+ * leader regularly orders a SWEEP that names the keys that are due. Applying it removes those that
+ * have expired by then, and spares a key whose TTL was extended meanwhile. A SWEEP without keys
+ * advances log time for readers that wait for an expiry (kv_query in kv_machine.c). One thread, the
+ * applier's. */
+#ifndef MADKV_SERVER_KV_SWEEP_H
+#define MADKV_SERVER_KV_SWEEP_H
+
+#include "server/store/kv_store.h"
+#include "smr/machine.h"
+
+/* Zero-initialised: nothing is known yet. */
+struct kv_sweep {
+    struct wire_writer walked; /* the store's pairs up to this key are in its index */
+    struct wire_writer keys;   /* scratch */
+    bool is_full; /* the last SWEEP had as many keys as one may have: there may be more */
+};
+
+void kv_sweep_free(struct kv_sweep *self);
+/* Call after the store was restored from a checkpoint. */
+void kv_sweep_restart(struct kv_sweep *self);
+/* Returns how soon a SWEEP is needed. */
+enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store);
+/* Appends a SWEEP of the keys that the index of expiries lists as due. After a restart each call
+ * first adds some of the missing pairs to that index. */
+void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command);
+/* Applies a SWEEP, but skips keys that are locked or that a move spares. Returns true if it removed
+ * a pair. */
+bool kv_sweep_run(struct kv_sweep *self, struct kv_store *store, struct span keys);
+
+#endif

@@ -1,0 +1,146 @@
+/* A partition's state for two-phase commit (wire/kv/deal.h). A *deal* is a transaction over several
+ * partitions; its *home* is the partition that coordinates it.
+ *
+ *     reign    the coordinator's epoch: its leader decides the transactions whose home this is
+ *     open     transactions that were committed here, and that some participant has not ended
+ *     kept     prepared parts: their locked keys, and the writes to apply at commit
+ *     fences   incarnations of coordinators whose parts it refuses (wire/kv/lifecycle.h)
+ *
+ * It also has the lock queue: commands that wait for locked keys (server/store/kv_lock_queue.h).
+ *
+ * All this is replicated state. It is in a checkpoint's image and in the digest once any of it is
+ * in use. The rules:
+ *
+ *   - A part stays prepared from its TRY to its END. No timeout releases it: only the home knows
+ *     the decision.
+ *   - A key that a transaction changes is locked exclusively: no other call reads or changes it
+ *     before END. A key that it only reads gets a shared lock, unless the pair has an expiry. Then
+ *     the lock is exclusive, too, or a reader might find the pair expired before the commit of a
+ *     transaction that found it present.
+ *   - TRY fixes what END writes: values, sums and versions. Only a TTL counts from END.
+ *   - A transaction leaves `open` only when all participants have ended it. A participant that
+ *     asked for the decision after that would take it for aborted.
+ *
+ * One thread, the applier's. */
+#ifndef MADKV_SERVER_KV_DEALS_H
+#define MADKV_SERVER_KV_DEALS_H
+
+#include <bsd/sys/tree.h>
+#include <sys/queue.h>
+#include "server/store/kv_lock_queue.h"
+#include "server/store/kv_value.h"
+#include "wire/kv/deal.h"
+#include "wire/kv/lifecycle.h"
+
+/* How a transaction locks a key, and what its commit does to the pair. */
+enum kv_use {
+    KV_USE_READS,   /* shared lock; only read */
+    KV_USE_HOLDS,   /* exclusive lock; only read */
+    KV_USE_REMOVES, /* exclusive lock; the commit removes the pair */
+    KV_USE_WRITES,  /* exclusive lock; the commit writes the pair */
+    KV_USES
+};
+
+struct kv_prepared_key {
+    enum kv_use use;     /* the lock, and the change */
+    struct span key;     /* the locked key */
+    struct span value;   /* of WRITES */
+    struct kv_head head; /* of WRITES: the version, and an expiry that is fixed already */
+    uint64_t life;       /* of WRITES: TTL in milliseconds, from END on; 0: head.expiry counts */
+};
+
+/* This partition's prepared part of a transaction. */
+struct kv_prepared {
+    TAILQ_ENTRY(kv_prepared) link; /* in kv_deals.kept, oldest first */
+    struct wire_deal deal;         /* the transaction */
+    uint64_t since_ms;             /* log time of TRY */
+    struct span keys;              /* read with kv_prepared_next; points into bytes */
+    uint8_t bytes[];               /* the keys */
+};
+
+/* A committed transaction that some participant has not ended yet. */
+struct kv_open {
+    TAILQ_ENTRY(kv_open) link;         /* in kv_deals.open, oldest first */
+    struct wire_deal deal;             /* its home is this partition */
+    struct wire_partitions partitions; /* the participants */
+};
+
+struct kv_prepared_use;
+RB_HEAD(kv_prepared_uses, kv_prepared_use);
+
+/* Initialise with kv_deals_init. */
+struct kv_deals {
+    uint64_t reign;                  /* coordinator's epoch; 0: no leader has begun one */
+    TAILQ_HEAD(, kv_open) open;      /* committed here, not ended everywhere */
+    size_t open_count;               /* how many */
+    TAILQ_HEAD(, kv_prepared) kept;  /* prepared parts */
+    size_t kept_count;               /* how many */
+    size_t kept_bytes;               /* of their keys and values */
+    struct kv_prepared_uses uses;    /* the lock table, by key */
+    struct kv_lock_queue lock_queue; /* commands that wait for locks */
+    struct wire_fences fences;       /* coordinators whose TRYs are refused */
+    bool has_fences;                 /* some fence is not 0 */
+    uint64_t turns; /* counts up when waiters may go on (smr/machine.h); not replicated */
+};
+
+/* Makes the empty state. */
+void kv_deals_init(struct kv_deals *self);
+/* Empties the state, but leaves `turns` as it is. */
+void kv_deals_clear(struct kv_deals *self);
+
+/* Returns true if a lock on the key blocks a call. changes: the call writes the key; else it only
+ * reads it. */
+bool kv_deals_is_kept(const struct kv_deals *self, struct span key, bool changes);
+static inline bool kv_deals_keep(const struct kv_deals *self, struct span key, bool changes)
+{
+    return self->kept_count != 0 && kv_deals_is_kept(self, key, changes);
+}
+/* Finds the first exclusively locked key from `from` (excluded if `after`) up to `to`. Returns
+ * false if there is none. */
+bool kv_deals_seek(const struct kv_deals *self, struct span from, bool after, struct span to,
+                   struct span *key);
+
+/* --- prepared parts --------------------------------------------------------------------------- */
+
+/* Appends a key to the encoded keys of a part. */
+void kv_prepared_add(const struct kv_prepared_key *key, struct wire_writer *keys);
+/* Reads the next key of a part. Returns false at the end, or if the list is malformed. */
+bool kv_prepared_next(struct wire_reader *keys, struct kv_prepared_key *key);
+/* Returns true if the limits allow one more part whose encoded keys have that size. */
+bool kv_deals_have_room(const struct kv_deals *self, size_t size);
+/* Prepares a part: copies its keys and locks them. The caller has checked that no lock
+ * conflicts. */
+void kv_deals_put(struct kv_deals *self, const struct wire_deal *deal, uint64_t now_ms,
+                  struct span keys);
+/* Returns the transaction's prepared part, or NULL. */
+struct kv_prepared *kv_deals_find(const struct kv_deals *self, const struct wire_deal *deal);
+/* Releases the part's locks, and frees it. */
+void kv_deals_end(struct kv_deals *self, struct kv_prepared *part);
+
+/* --- open transactions ------------------------------------------------------------------------ */
+
+void kv_deals_open(struct kv_deals *self, const struct wire_deal *deal,
+                   const struct wire_partitions *partitions);
+bool kv_deals_is_open(const struct kv_deals *self, uint64_t reign, uint64_t number);
+/* Removes a transaction from `open`. Returns true if it was there. */
+bool kv_deals_forget(struct kv_deals *self, uint64_t reign, uint64_t number);
+
+/* Appends the figures deals.* of the state. now_ms: log time. */
+void kv_deals_figures(const struct kv_deals *self, uint64_t now_ms, struct wire_writer *out);
+
+/* --- in a checkpoint -------------------------------------------------------------------------- */
+
+/* Returns true if the state is empty, so that the image can leave it out. */
+static inline bool kv_deals_are_unused(const struct kv_deals *self)
+{
+    return self->reign == 0 && self->kept_count == 0 && self->open_count == 0 &&
+           self->lock_queue.count == 0 && !self->has_fences;
+}
+void kv_deals_encode(const struct kv_deals *self, struct wire_writer *out);
+/* Returns a hash of the encoded state, seeded with `digest`. */
+uint64_t kv_deals_digest(const struct kv_deals *self, uint64_t digest);
+/* Replaces the state with what kv_deals_encode wrote; no bytes mean the empty state. Returns false
+ * if the bytes are malformed. */
+bool kv_deals_decode(struct kv_deals *self, struct span bytes);
+
+#endif

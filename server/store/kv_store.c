@@ -1,0 +1,498 @@
+#include "server/store/kv_store.h"
+
+#include <assert.h>
+#include <stdlib.h>
+#include "server/store/kv_value.h"
+#include "wire/log/feature.h"
+
+enum {
+    /* What a change counts at the least: LMDB copies the page that it is in, of 4 KB, keeps that memory for ever, and
+     * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
+    CHANGE_BYTES_MIN = 1536
+};
+
+void kv_store_init(struct kv_store *self, const struct smr_base *base)
+{
+    *self = (struct kv_store){.base = base, .active.is_brief = base != NULL};
+    kv_deals_init(&self->deals);
+    kv_share_init(&self->share, &(struct kv_founding){.partitions = 1});
+    kv_history_init(&self->history);
+}
+
+void kv_store_clear(struct kv_store *self)
+{
+    kv_tree_clear(&self->active);
+    kv_tree_clear(&self->frozen);
+    kv_due_clear(&self->due);
+    kv_deals_clear(&self->deals);
+    kv_share_forget_notes(&self->share);
+    kv_history_clear(&self->history);
+    buf_unref(&self->lent);
+}
+
+/* --- one key ---------------------------------------------------------------------------------- */
+
+/* The change that tells what is under a key, or NULL: the base does. active: its change in the active map. */
+static const struct kv_record *find_change(const struct kv_store *self, struct span key,
+                                           const struct kv_record *active)
+{
+    return active != NULL || !self->is_frozen ? active : kv_tree_find(&self->frozen, key);
+}
+
+static struct span read_base(struct kv_store *self, struct span key)
+{
+    buf_unref(&self->lent);
+    if (self->base != NULL)
+        self->lent = self->base->ops->get(self->base->self, key);
+    return buf_span(self->lent);
+}
+
+static bool is_gone(struct kv_store *self, struct span stored)
+{
+    uint64_t expiry = self->expiring == 0 ? 0 : kv_value_expiry(stored);
+    bool gone = expiry != 0 && expiry <= self->now_ms;
+    self->meets_end |= expiry != 0 && expiry <= self->asked_ms && !gone;
+    return gone;
+}
+
+/* While pairs have an expiry its value tells whether this one has. */
+struct kv_found kv_store_find(struct kv_store *self, struct span key, bool reads)
+{
+    struct kv_found found = {.active = kv_tree_find(&self->active, key)};
+    const struct kv_record *change = find_change(self, key, found.active);
+    if (change != NULL) {
+        found.value = change->value;
+        found.bytes = change->value.size;
+        found.hash = change->hash;
+    } else if (reads || self->expiring > 0) {
+        found.value = read_base(self, key);
+        found.bytes = found.value.size;
+        found.hash = smr_pair_hash(key, found.value);
+    } else if (self->base != NULL) {
+        found.bytes = self->base->ops->weigh(self->base->self, key, &found.hash);
+    }
+    found.is_there = found.bytes > 0;
+    if (self->expiring > 0) {
+        found.expiry = kv_value_expiry(found.value);
+        found.is_there = found.is_there && !is_gone(self, found.value);
+        if (!found.is_there)
+            found.value = span_of(NULL, 0);
+    }
+    return found;
+}
+
+static void note_expiry(struct kv_store *self, struct span key, uint64_t from, uint64_t to)
+{
+    self->expiring += (uint64_t)(to != 0) - (uint64_t)(from != 0);
+    kv_due_move(&self->due, key, from, to);
+}
+
+/* is_own: watchers hear of it. */
+static void replace(struct kv_store *self, const struct kv_found *found, struct span key, struct span value, bool is_own)
+{
+    bool was_there = found->bytes > 0;
+    uint64_t expiry = kv_value_expiry(value);
+    if (expiry != found->expiry)
+        note_expiry(self, key, found->expiry, expiry);
+    if (was_there) {
+        self->records--;
+        self->bytes -= key.size + found->bytes;
+        self->hash_sum -= found->hash;
+    }
+    if (is_own && was_there && (!found->is_there || value.size == 0))
+        kv_history_note(&self->history, found->is_there ? WIRE_EVENT_REMOVED : WIRE_EVENT_EXPIRED, key,
+                        span_of(NULL, 0), kv_store_watched_hash(self));
+    if (value.size > 0) {
+        self->records++;
+        self->bytes += key.size + value.size;
+        const struct kv_record *record = kv_tree_put(&self->active, found->active, key, value);
+        self->hash_sum += record->hash;
+        if (is_own)
+            kv_history_note(&self->history, WIRE_EVENT_PUT, record->key, record->value, kv_store_watched_hash(self));
+    } else if (was_there && self->base != NULL) {
+        kv_tree_put(&self->active, found->active, key, value);
+    } else if (was_there) {
+        kv_tree_remove(&self->active, key);
+    }
+}
+
+static struct wire_tally tally_of(struct span key, size_t bytes, uint64_t expiry)
+{
+    return bytes == 0 ? (struct wire_tally){0} : (struct wire_tally){1, key.size + bytes, expiry != 0};
+}
+
+static void replace_foreign(struct kv_store *self, const struct kv_found *found, struct span key, struct span value)
+{
+    const struct wire_tally before = tally_of(key, found->bytes, found->expiry);
+    const struct wire_tally after = tally_of(key, value.size, kv_value_expiry(value));
+    uint64_t hash_sum = self->hash_sum;
+    replace(self, found, key, value, false);
+    kv_share_recount(&self->share, &before, &after);
+    self->share.foreign_hash += self->hash_sum - hash_sum;
+}
+
+void kv_store_replace(struct kv_store *self, const struct kv_found *found, struct span key,
+                      struct span value)
+{
+    if (self->share.now.phase == WIRE_PHASE_OFFERS && (found->bytes > 0 || value.size > 0))
+        kv_share_note(&self->share, key, value.size);
+    if (kv_share_hides(&self->share, key))
+        replace_foreign(self, found, key, value);
+    else
+        replace(self, found, key, value, true);
+}
+
+struct span kv_store_stored(struct kv_store *self, struct span key)
+{
+    const struct kv_record *change = find_change(self, key, kv_tree_find(&self->active, key));
+    return change != NULL ? change->value : read_base(self, key);
+}
+
+bool kv_store_get(struct kv_store *self, struct span key, struct span *value)
+{
+    *value = kv_store_stored(self, key);
+    if (is_gone(self, *value))
+        *value = span_of(NULL, 0);
+    return value->size > 0;
+}
+
+void kv_store_set(struct kv_store *self, struct span key, struct span value)
+{
+    struct kv_found found = kv_store_find(self, key, false);
+    kv_store_replace(self, &found, key, value);
+}
+
+/* Versions rise no further than they must, so that they stay behind the clock from which a restore takes its floor.
+ * Released programs keep the offset when the era rises, and so does a group that may still have one of them. */
+void kv_store_raise_versions(struct kv_store *self, uint64_t place, uint64_t version)
+{
+    bool is_exact = (self->features & WIRE_FEATURE_RESTORE) != 0;
+    if (is_exact && version <= kv_store_version(self, place))
+        return;
+    if (version >> WIRE_ERA_SHIFT > self->era)
+        self->era = version >> WIRE_ERA_SHIFT;
+    if (is_exact || version > kv_store_version(self, place))
+        self->share.version_offset += version - kv_store_version(self, place);
+}
+
+uint64_t kv_store_digest(const struct kv_store *self)
+{
+    uint8_t text[56];
+    wire_put_u64(text, self->hash_sum);
+    wire_put_u64(text + 8, self->records);
+    wire_put_u64(text + 16, self->expiring);
+    wire_put_u64(text + 24, self->now_ms);
+    wire_put_u64(text + 32, self->era);
+    wire_put_u64(text + 40, self->fill_id);
+    wire_put_u64(text + 48, self->fill_is_over);
+    uint64_t digest = wire_hash(span_of(text, self->fill_id != 0 ? sizeof text : self->expiring != 0 ? 32 : 16));
+    if (kv_share_has_changed(&self->share))
+        digest = kv_share_digest(&self->share, digest + self->era);
+    return kv_deals_are_unused(&self->deals) ? digest : kv_deals_digest(&self->deals, digest);
+}
+
+/* --- a range ---------------------------------------------------------------------------------- */
+
+/* The changes of both maps, merged; where both have a key the active one counts. */
+struct changes {
+    const struct kv_record *active; /* next of each; NULL: at the end */
+    const struct kv_record *frozen;
+};
+
+static const struct kv_record *peek(const struct changes *changes)
+{
+    if (changes->frozen == NULL)
+        return changes->active;
+    if (changes->active == NULL)
+        return changes->frozen;
+    return span_compare(changes->active->key, changes->frozen->key) <= 0 ? changes->active
+                                                                         : changes->frozen;
+}
+
+static void step(struct changes *changes)
+{
+    struct span key = peek(changes)->key;
+    if (changes->frozen != NULL && span_equal(changes->frozen->key, key))
+        changes->frozen = kv_tree_next(changes->frozen);
+    if (changes->active != NULL && span_equal(changes->active->key, key))
+        changes->active = kv_tree_next(changes->active);
+}
+
+/* The three levels while a scan goes over them. */
+struct merge {
+    struct kv_store *store;  /* whose they are */
+    bool all;                /* foreign pairs and those that have expired are wanted, too */
+    struct changes changes;  /* not yet visited */
+    struct span to;          /* the last key wanted; no bytes: any */
+    smr_base_visit *visit;   /* the caller's */
+    void *context;           /* for it */
+    bool enough;             /* it said so */
+};
+
+/* Asked of removed pairs, too: there may be many behind the range. */
+static bool is_past(const struct merge *merge, struct span key)
+{
+    return merge->to.size > 0 && span_compare(key, merge->to) > 0;
+}
+
+static void hand_on(struct merge *merge, struct span key, struct span value)
+{
+    if (!merge->all && kv_share_hides(&merge->store->share, key))
+        return;
+    if (merge->all || !is_gone(merge->store, value))
+        merge->enough = (!merge->all && merge->store->meets_end) || !merge->visit(merge->context, key, value);
+}
+
+/* Visits the changes with keys below `limit`, or all of them. */
+static void visit_changes(struct merge *merge, const struct span *limit)
+{
+    const struct kv_record *change = peek(&merge->changes);
+    while (!merge->enough && change != NULL &&
+           (limit == NULL || span_compare(change->key, *limit) < 0)) {
+        if (is_past(merge, change->key))
+            merge->enough = true;
+        else if (change->value.size > 0)
+            hand_on(merge, change->key, change->value);
+        step(&merge->changes);
+        change = peek(&merge->changes);
+    }
+}
+
+static bool visit_base(void *context, struct span key, struct span value)
+{
+    struct merge *merge = context;
+    visit_changes(merge, &key);
+    const struct kv_record *change = peek(&merge->changes);
+    merge->enough |= is_past(merge, key);
+    if (merge->enough)
+        return false;
+    if (change != NULL && span_equal(change->key, key))
+        return true; /* overlaid; it is visited as a change */
+    hand_on(merge, key, value);
+    return !merge->enough;
+}
+
+static void scan(struct merge *merge, struct span from, bool after)
+{
+    const struct kv_store *self = merge->store;
+    merge->changes.active = kv_tree_seek(&self->active, from, after);
+    if (self->is_frozen)
+        merge->changes.frozen = kv_tree_seek(&self->frozen, from, after);
+    if (self->base != NULL)
+        self->base->ops->scan(self->base->self, from, after, visit_base, merge);
+    visit_changes(merge, NULL);
+}
+
+void kv_store_scan(struct kv_store *self, struct span from, bool after, struct span to,
+                   smr_base_visit *visit, void *context)
+{
+    struct merge merge = {.store = self, .to = to, .visit = visit, .context = context};
+    scan(&merge, from, after);
+}
+
+void kv_store_walk(struct kv_store *self, struct span from, bool after, struct span to,
+                   smr_base_visit *visit, void *context)
+{
+    struct merge merge = {.store = self, .all = true, .to = to, .visit = visit, .context = context};
+    scan(&merge, from, after);
+}
+
+/* --- checkpoints ------------------------------------------------------------------------------ */
+
+size_t kv_store_unsaved_bytes(const struct kv_store *self)
+{
+    if (self->base == NULL)
+        return 0;
+    size_t bytes = self->active.room.taken;
+    size_t least = self->active.count * CHANGE_BYTES_MIN;
+    return bytes > least ? bytes : least;
+}
+
+/* How many values a part of an image has: those of older programs, as long as it needs no more. */
+enum { PART_VALUES = 3, PART_VALUES_TIME = 5, PART_VALUES_FILL = 8, PART_VALUES_DEALS = 9, PART_VALUES_SHARE = 10 };
+
+static uint32_t part_values(const struct kv_store *self)
+{
+    if (kv_share_has_changed(&self->share))
+        return PART_VALUES_SHARE;
+    if (!kv_deals_are_unused(&self->deals))
+        return PART_VALUES_DEALS;
+    return self->fill_id != 0 ? PART_VALUES_FILL : self->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
+}
+
+/* As bytes, so that a reader can pass over it. */
+static void write_share(const struct kv_store *self, struct wire_writer *part)
+{
+    struct wire_writer bytes = {0};
+    kv_share_encode(&self->share, &bytes);
+    wire_write_bin(part, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+}
+
+void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
+{
+    assert(self->base != NULL && !self->is_frozen && self->frozen.count == 0);
+    self->frozen = self->active;
+    self->active = (struct kv_tree){.is_brief = true};
+    self->is_frozen = true;
+    uint32_t values = part_values(self);
+    wire_write_array(part, values);
+    wire_write_uint(part, self->records);
+    wire_write_uint(part, self->bytes);
+    wire_write_uint(part, self->hash_sum);
+    if (values >= PART_VALUES_TIME) {
+        wire_write_uint(part, self->expiring);
+        wire_write_uint(part, self->now_ms);
+    }
+    if (values >= PART_VALUES_FILL) {
+        wire_write_uint(part, self->era);
+        wire_write_uint(part, self->fill_id);
+        wire_write_bool(part, self->fill_is_over);
+    }
+    if (values == PART_VALUES_SHARE)
+        write_share(self, part);
+    if (values >= PART_VALUES_DEALS)
+        kv_deals_encode(&self->deals, part);
+}
+
+enum wire_error kv_store_save(const struct kv_store *self, struct span image)
+{
+    const struct smr_base *base = self->base;
+    base->ops->begin(base->self);
+    for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false);
+         record != NULL; record = kv_tree_next(record))
+        base->ops->put(base->self, record->key, record->value);
+    return base->ops->commit(base->self, image);
+}
+
+void kv_store_thaw(struct kv_store *self)
+{
+    assert(self->is_frozen);
+    self->is_frozen = false;
+    kv_tree_clear(&self->frozen);
+}
+
+/* Whether all changes together take less room than the frozen ones. Deletions take next to none. */
+static bool is_lighter_unfrozen(const struct kv_store *self)
+{
+    size_t more = 0, less = 0;
+    for (const struct kv_record *change = kv_tree_seek(&self->active, span_of(NULL, 0), false); change != NULL;
+         change = kv_tree_next(change)) {
+        const struct kv_record *frozen = kv_tree_find(&self->frozen, change->key);
+        more += change->key.size + change->value.size;
+        less += frozen == NULL ? 0 : frozen->key.size + frozen->value.size;
+    }
+    return more < less;
+}
+
+bool kv_store_unfreeze(struct kv_store *self)
+{
+    assert(self->is_frozen);
+    if (!is_lighter_unfrozen(self))
+        return false;
+    for (const struct kv_record *change = kv_tree_seek(&self->frozen, span_of(NULL, 0), false); change != NULL;
+         change = kv_tree_next(change)) {
+        if (kv_tree_find(&self->active, change->key) == NULL)
+            kv_tree_set(&self->active, change->key, change->value);
+    }
+    kv_store_thaw(self);
+    return true;
+}
+
+/* What freeze appended. */
+struct part {
+    struct smr_totals totals; /* of all pairs */
+    uint64_t expiring;        /* see struct kv_store; 0: there is none, and no log time */
+    uint64_t now_ms;          /* likewise */
+    uint64_t era;             /* likewise */
+    uint64_t fill_id;         /* likewise; 0: there was no restore, and no era */
+    bool fill_is_over;        /* likewise */
+    size_t head_bytes;        /* of all the above */
+    struct span share;        /* as kv_share_encode wrote it; no bytes: it has not changed */
+    struct span deals;        /* as kv_deals_encode wrote them; no bytes: there were none */
+};
+
+static bool read_part(struct span bytes, struct part *part)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    uint32_t values = wire_read_array(&in);
+    *part = (struct part){0};
+    part->totals.pairs = wire_read_uint(&in, UINT64_MAX);
+    part->totals.bytes = wire_read_uint(&in, UINT64_MAX);
+    part->totals.hash_sum = wire_read_uint(&in, UINT64_MAX);
+    if (values >= PART_VALUES_TIME) {
+        part->expiring = wire_read_uint(&in, part->totals.pairs);
+        part->now_ms = wire_read_uint(&in, UINT64_MAX);
+    }
+    if (values >= PART_VALUES_FILL) {
+        part->era = wire_read_uint(&in, WIRE_ERA_MAX);
+        part->fill_id = wire_read_uint(&in, UINT64_MAX);
+        part->fill_is_over = wire_read_bool(&in);
+    }
+    part->head_bytes = bytes.size - (size_t)(in.end - in.at);
+    if (values == PART_VALUES_SHARE)
+        part->share = wire_read_bin(&in, (size_t)WIRE_IMAGE_BYTES_MAX);
+    if (values == PART_VALUES_DEALS || part->share.size > 0) {
+        part->deals = span_of(in.at, (size_t)(in.end - in.at));
+        return wire_read_more(&in);
+    }
+    uint32_t needed = part->fill_id != 0 ? PART_VALUES_FILL : part->expiring != 0 ? PART_VALUES_TIME : PART_VALUES;
+    return wire_read_end(&in) == WIRE_OK && values == needed;
+}
+
+bool kv_store_share(struct span part, struct wire_share *share)
+{
+    struct part said;
+    struct kv_share read;
+    kv_share_init(&read, &(struct kv_founding){.partitions = 1});
+    bool has_one = read_part(part, &said) && said.share.size > 0 && kv_share_decode(&read, said.share);
+    if (has_one)
+        *share = read.now;
+    kv_share_forget_notes(&read);
+    return has_one;
+}
+
+bool kv_store_restore(struct kv_store *self, struct span part)
+{
+    struct part read;
+    if (!read_part(part, &read))
+        return false;
+    kv_store_clear(self);
+    self->is_frozen = false;
+    self->records = read.totals.pairs;
+    self->bytes = read.totals.bytes;
+    self->hash_sum = read.totals.hash_sum;
+    self->expiring = read.expiring;
+    self->now_ms = read.now_ms;
+    self->era = read.era;
+    self->fill_id = read.fill_id;
+    self->fill_is_over = read.fill_is_over;
+    return kv_share_decode(&self->share, read.share) && kv_deals_decode(&self->deals, read.deals);
+}
+
+/* Those programs know no fences, no renewal of copies, and a share only after a move. */
+void kv_store_for_backups(struct span part, struct wire_writer *out)
+{
+    struct part read;
+    struct kv_store *store = wire_alloc(sizeof *store);
+    kv_store_init(store, NULL);
+    if (read_part(part, &read) && read.deals.size > 0 && kv_store_restore(store, part)) {
+        store->deals.has_fences = store->share.now.bookmark.is_renewing = false;
+        store->share.now.id += store->share.now.id == 0;
+        wire_write_raw(out, span_of(part.data, read.head_bytes));
+        if (read.share.size > 0)
+            write_share(store, out);
+        kv_deals_encode(&store->deals, out);
+    } else {
+        wire_write_raw(out, part);
+    }
+    kv_store_clear(store);
+    free(store);
+}
+
+bool kv_store_fits(struct span part, const struct smr_totals *totals)
+{
+    struct part said;
+    return read_part(part, &said) && said.totals.pairs == totals->pairs &&
+           said.totals.bytes == totals->bytes && said.totals.hash_sum == totals->hash_sum;
+}

@@ -1,0 +1,139 @@
+#include "server/stored.h"
+
+#include <poll.h>
+
+#include "actors/net/places.h"
+#include "actors/os/process.h"
+#include "client/net/ask.h"
+#include "server/coordinator/conductor.h"
+#include "wire/cli/say.h"
+
+enum {
+    STATUS_MS = 500, /* timeout for the managers' STATUS, which names the others */
+    AGAIN_MS = 200,  /* between tries: managers of a new cluster may not have met yet */
+    TRIES = 10,
+};
+
+static struct {
+    struct node *node;                         /* this server */
+    struct wire_topology topology;             /* until the conductor takes it */
+    const char *given[WIRE_REPLICA_COUNT_MAX]; /* --manager_addrs */
+    size_t given_count;                        /* 0: node->managers is still --manager_addrs */
+    struct client_managers list;               /* node->managers points into it after that */
+} stored;
+
+static void note_moves(const struct wire_seats *seats)
+{
+    for (uint32_t i = 0; i < seats->count; i++) {
+        if (seats->seats[i].number > 0)
+            places_put(&seats->seats[i]);
+    }
+}
+
+void stored_read(const struct node *node, uint64_t cluster)
+{
+    node_read_topology(node, &stored.topology);
+    if (stored.topology.shape.map.cluster != cluster)
+        wire_topology_free(&stored.topology);
+}
+
+bool stored_is_left_over(const struct node *node, struct wire_birth disk)
+{
+    const struct wire_sender own = {.group = node->group, .replica = node->replica, .birth = disk};
+    return topology_is_left_over(&stored.topology.shape, &own);
+}
+
+void stored_take_shape(struct wire_shape *shape)
+{
+    wire_shape_free(&stored.topology.shape);
+    stored.topology.shape = *shape;
+    *shape = (struct wire_shape){0};
+}
+
+/* --- the managers ----------------------------------------------------------------------------- */
+
+/* Rebuilds the list: first the given addresses, then the stored ones. silent_since: see
+ * client_managers_learn. */
+static void list_managers(const struct node *node, wire_time silent_since)
+{
+    if (stored.given_count == 0) {
+        stored.given_count = node->manager_count;
+        memcpy(stored.given, node->managers, sizeof stored.given);
+    }
+    client_managers_init(&stored.list, stored.given, stored.given_count);
+    client_managers_restore(&stored.list, &stored.topology, silent_since);
+}
+
+bool stored_add_managers(struct node *node)
+{
+    bool adds = false;
+    list_managers(node, 0);
+    node->manager_count = stored.list.count;
+    for (size_t i = 0; i < node->manager_count; i++) {
+        node->managers[i] = stored.list.places[i].address;
+        adds = adds || i >= stored.given_count || strcmp(node->managers[i], stored.given[i]) != 0;
+    }
+    return adds;
+}
+
+/* If the managers are silent, the given addresses keep their positions: silence does not show that
+ * they are wrong. */
+static void order_managers(struct node *node)
+{
+    const struct client_managers *list = &stored.list;
+    bool needed_stored = stored.given_count > 0 && !node->is_unmanaged;
+    list_managers(node, needed_stored ? 0 : -1);
+    for (int i = 0; i < TRIES && !node->is_unmanaged && !client_managers_are_known(list); i++) {
+        if (i > 0 && list->given_count >= list->total)
+            break;
+        poll(NULL, 0, i == 0 ? 0 : AGAIN_MS);
+        client_find_managers(&stored.list, STATUS_MS);
+    }
+    node->manager_count = client_managers_order(list, node->managers);
+    if (client_managers_are_known(list)) {
+        wire_seats_free(&stored.topology.managers);
+        stored.topology.managers = client_managers_seats(list);
+        stored.topology.manager_count = list->total;
+    }
+}
+
+/* --- the conductor ---------------------------------------------------------------------------- */
+
+/* Stores a new topology, and passes moved addresses to the courier and the peer links
+ * (actors/net/places.h). */
+static void put(void *node, const struct wire_topology *topology)
+{
+    note_moves(&topology->shape.seats);
+    node_put_topology(node, topology);
+}
+
+static void restart(void *node)
+{
+    (void)node;
+    wire_say("this partition has begun anew; starting again to join it");
+    process_start_again();
+}
+
+/* The conductor gets --manager_addrs, since the sorted list may have dropped a newer address. */
+static struct smr_role make_conductor(const struct smr_config *config, const char *const *ordered,
+                                      size_t count)
+{
+    const struct topology_store store = {.put = put, .restart = restart, .context = stored.node};
+    (void)ordered;
+    (void)count;
+    struct smr_role conductor = conductor_new(config, stored.given, stored.given_count);
+    if (stored.topology.shape.map.cluster != 0)
+        node_put_topology(stored.node, &stored.topology);
+    conductor_restore(conductor, &store, &stored.topology);
+    wire_topology_free(&stored.topology);
+    return conductor;
+}
+
+void stored_hand_over(struct node *node)
+{
+    note_moves(&stored.topology.managers);
+    note_moves(&stored.topology.shape.seats);
+    order_managers(node);
+    stored.node = node;
+    node->conductor = make_conductor;
+}

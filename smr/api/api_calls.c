@@ -1,0 +1,104 @@
+/* The table of open calls. Each call gets an entry and a tag when it is handed on, and one
+ * answer. */
+#include "smr/api/api_state.h"
+
+static unsigned operation_of(const struct api *self, const struct api_request *request)
+{
+    unsigned operation = self->machine->operations == NULL ? request->traits.kind == SMR_BODY_QUERY
+                                                           : request->traits.operation;
+    return api_has_body(request->message) && operation < SMR_OPERATIONS_MAX ? operation
+                                                                            : SMR_OPERATIONS_MAX;
+}
+
+uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request)
+{
+    const struct wire_message *m = request->message;
+    assert(self->first_free < API_PLACES && !self->calls[self->first_free].open);
+    uint32_t index = self->first_free;
+    struct call *call = &self->calls[index];
+    self->first_free = call->next_free;
+    call->open = true;
+    call->generation++;
+    call->read = m->request.kind == WIRE_CALL_READ;
+    call->kind = m->request.kind;
+    call->operation = (uint8_t)operation_of(self, request);
+    call->taken_at = now;
+    call->is_cross_group = request->reach != SMR_REACH_OWN;
+    call->bytes = m->payload->size;
+    call->client = m->client;
+    call->client_tag = m->request.tag;
+    api_note_write(self, index, m);
+    self->open_count++;
+    self->cross_count += call->is_cross_group;
+    self->open_bytes += call->bytes;
+    return api_tag(API_OWNER_CALL, call->generation, index);
+}
+
+static void close_call(struct api *self, struct call *call)
+{
+    assert(call->open);
+    call->open = false;
+    call->next_free = self->first_free;
+    self->first_free = (uint32_t)(call - self->calls);
+    self->open_count--;
+    self->cross_count -= call->is_cross_group;
+    self->open_bytes -= call->bytes;
+    assert(self->open_count > 0 || self->open_bytes == 0);
+}
+
+struct call *api_find_call(struct api *self, uint64_t tag)
+{
+    uint32_t index = (uint32_t)tag;
+    if (index >= API_PLACES)
+        return NULL;
+    struct call *call = &self->calls[index];
+    return call->open && call->generation == (uint32_t)(tag >> 32) ? call : NULL;
+}
+
+void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
+               const struct api_answer *answer, struct smr_out *out)
+{
+    struct wire_message *m =
+        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
+    m->client = *client;
+    m->reply.tag = client_tag;
+    m->reply.status = (uint8_t)answer->status;
+    m->reply.leader = ballot_is_none(self->leader) ? WIRE_NO_REPLICA : self->leader.replica;
+    m->reply.ballot = self->leader;
+    m->reply.session = answer->session;
+    m->payload = answer->payload == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(answer->payload);
+    if (answer->status == WIRE_STATUS_OK)
+        self->counters.replies++;
+}
+
+void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, uint64_t session,
+                     struct buf *payload, struct smr_out *out)
+{
+    const struct api_answer answer = {.status = status, .session = session, .payload = payload};
+    struct call *call = api_find_call(self, tag);
+    if (call != NULL) {
+        api_reply(self, &call->client, call->client_tag, &answer, out);
+        close_call(self, call);
+    } else {
+        self->counters.results_unclaimed++;
+    }
+}
+
+void api_doubt_all(struct api *self, struct smr_out *out)
+{
+    api_refuse_watches(self, out);
+    for (uint32_t i = 0; i < API_PLACES && self->open_count > 0; i++) {
+        struct call *call = &self->calls[i];
+        if (!call->open)
+            continue;
+        self->counters.calls_in_doubt++;
+        const struct api_result doubt = {.tag = api_tag(API_OWNER_CALL, call->generation, i),
+                                         .status = WIRE_STATUS_IN_DOUBT};
+        api_tell_ordered(self, &doubt, out);
+        bool unordered = call->conducted && !call->ordered;
+        struct api_answer answer = {.status = unordered || call->read ? WIRE_STATUS_NOT_LEADER
+                                                                      : WIRE_STATUS_IN_DOUBT};
+        api_reply(self, &call->client, call->client_tag, &answer, out);
+        close_call(self, call);
+    }
+}

@@ -1,0 +1,239 @@
+/* A client's REQUEST: the API judges it, then refuses it or hands it on. A write goes to the proposer
+ * (api_submit). So does a read, unless a lease lets it go straight to the applier (api_read). */
+#include "smr/api/api_state.h"
+
+#include "wire/log/feature.h"
+
+#define BUSY_SAID (10 * WIRE_SECOND) /* being overloaded is an event at most that often */
+
+/* --- judging ---------------------------------------------------------------------------------- */
+
+static struct api_request request_of(const struct api *self, const struct wire_message *m)
+{
+    struct api_request request = {.message = m, .reach = SMR_REACH_OWN};
+    if (api_has_body(m))
+        request.traits = self->machine->describe(buf_span(m->payload));
+    return request;
+}
+
+static bool body_fits(const struct api_request *request)
+{
+    switch (request->message->request.kind) {
+    case WIRE_CALL_OPEN:
+    case WIRE_CALL_CLOSE:
+    case WIRE_CALL_PAUSE:
+    case WIRE_CALL_RESUME:
+        return request->message->payload->size == 0;
+    case WIRE_CALL_WRITE:
+        return request->traits.kind == SMR_BODY_COMMAND;
+    case WIRE_CALL_READ:
+        return request->traits.kind == SMR_BODY_QUERY;
+    case WIRE_CALL_PLAIN:
+        return request->traits.kind == SMR_BODY_PLAIN;
+    default:
+        return false;
+    }
+}
+
+bool api_means_us(const struct api *self, const struct wire_message *m)
+{
+    return m->sender.group == self->self.group &&
+           (m->sender.cluster == 0 || m->sender.cluster == self->self.cluster ||
+            self->self.group == WIRE_GROUP_MANAGERS);
+}
+
+/* Returns true if the call fits an entry of a batch. Acceptors would refuse the whole batch
+ * otherwise. */
+static bool fits_batch(const struct wire_message *m)
+{
+    return m->request.kind < WIRE_CALL_KINDS && m->request.number <= WIRE_CALL_NUMBER_MAX &&
+           m->request.lowest <= WIRE_CALL_NUMBER_MAX && m->payload->size <= WIRE_COMMAND_BYTES_MAX;
+}
+
+/* Cross-group calls have their own quota of entries and bytes, so blocked calls cannot crowd out
+ * the call that unblocks them. */
+static bool has_room(const struct api *self, size_t bytes, enum smr_reach reach)
+{
+    if (reach != SMR_REACH_OWN)
+        return self->cross_count < WIRE_API_DEALS_MAX &&
+               self->open_bytes + bytes <= 2 * (size_t)WIRE_API_BYTES_MAX;
+    return self->open_count - self->cross_count < self->open_count_max &&
+           self->open_bytes + bytes <= (size_t)WIRE_API_BYTES_MAX &&
+           self->open_count * self->answer_size <= (size_t)WIRE_API_ANSWER_BYTES_MAX;
+}
+
+/* Returns WIRE_STATUS_OK if the call may be handed on, else the refusal. */
+static enum wire_status judge(const struct api *self, wire_time now,
+                              const struct api_request *request)
+{
+    const struct wire_message *m = request->message;
+    if (!api_means_us(self, m))
+        return WIRE_STATUS_WRONG_GROUP;
+    if (m->request.kind == WIRE_CALL_LEADER && m->payload->size == 0)
+        return WIRE_STATUS_NOT_LEADER; /* also from the leader: the reply's header names it */
+    if (!fits_batch(m) || !body_fits(request))
+        return WIRE_STATUS_MALFORMED;
+    if (!api_allows(request))
+        return WIRE_STATUS_DENIED;
+    bool here = self->leading ||
+                (self->reads_here && m->request.kind == WIRE_CALL_READ && !self->reads_through_log);
+    if (!here)
+        return WIRE_STATUS_NOT_LEADER;
+    if (!has_room(self, m->payload->size, request->reach))
+        return WIRE_STATUS_BUSY;
+    if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until)
+        return self->pressed_by_disk ? WIRE_STATUS_FULL : WIRE_STATUS_BUSY;
+    return WIRE_STATUS_OK;
+}
+
+/* Judges a call by the features that it needs. Only a leader can put them in use. */
+static enum wire_status judge_needs(struct api *self, wire_time now,
+                                    const struct api_request *request, struct smr_out *out)
+{
+    const struct wire_message *m = request->message;
+    bool pauses = m->request.kind == WIRE_CALL_PAUSE || m->request.kind == WIRE_CALL_RESUME;
+    uint64_t needs = pauses ? WIRE_FEATURE_BACKUP : request->traits.needs;
+    bool is_order = pauses || self->self.group == WIRE_GROUP_MANAGERS;
+    enum wire_status status = is_order ? smr_quest_judge_order(&self->quest, now, needs, out)
+                                       : smr_quest_judge(&self->quest, now, needs, out);
+    return status == WIRE_STATUS_OK || self->leading ? status : WIRE_STATUS_NOT_LEADER;
+}
+
+/* --- handing on ------------------------------------------------------------------------------- */
+
+/* frees: the proposer orders it also while disks are full. */
+static void submit(struct api *self, wire_time now, const struct wire_command *command, bool frees,
+                   struct smr_out *out)
+{
+    wire_writer_clear(&self->scratch);
+    wire_command_encode(command, &self->scratch);
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
+    s->submit.tag = command->tag;
+    s->submit.at = (uint64_t)now;
+    s->submit.frees = frees;
+    s->payload = wire_writer_take(&self->scratch);
+}
+
+void api_submit(struct api *self, wire_time now, const struct wire_command *command,
+                struct smr_out *out)
+{
+    submit(self, now, command, smr_passes_full_disk(self->machine, command->kind, command->body),
+           out);
+}
+
+/* Like api_submit, but it does not decode the body again. */
+static void submit_call(struct api *self, wire_time now, uint64_t tag,
+                        const struct api_request *request, struct smr_out *out)
+{
+    const struct wire_message *m = request->message;
+    struct wire_command command = {
+        .kind = (enum wire_call_kind)m->request.kind,
+        .tag = tag,
+        .session = m->request.kind == WIRE_CALL_OPEN ? self->opener : m->request.session,
+        .number = m->request.number,
+        .lowest = m->request.lowest,
+        .body = buf_span(m->payload),
+    };
+    submit(self, now, &command, command.kind != WIRE_CALL_WRITE || request->traits.frees_room, out);
+}
+
+/* now: the clock after the call was taken from the queue (see smr/proposer/reads.c). */
+bool api_holds_lease(const struct api *self, wire_time now)
+{
+    return self->leading && ballot_equal(self->lease.ballot, self->leader) &&
+           now < self->lease.until;
+}
+
+static void read_by_lease(struct api *self, uint64_t tag, struct buf *query, struct smr_out *out)
+{
+    assert(self->leading && self->lease.until != 0);
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_READ_AT, WIRE_ROLE_APPLIER);
+    s->read_at.tag = tag;
+    s->read_at.index = self->lease.floor;
+    s->payload = buf_ref(query);
+    self->counters.lease_reads++;
+}
+
+static void ask_for_read(struct api *self, wire_time now, uint64_t tag, struct buf *query,
+                         struct smr_out *out)
+{
+    struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_READ, WIRE_ROLE_PROPOSER);
+    s->read.tag = tag;
+    s->read.at = (uint64_t)now;
+    s->payload = buf_ref(query);
+}
+
+void api_read(struct api *self, wire_time now, uint64_t tag, struct buf *query, struct smr_out *out)
+{
+    if (api_holds_lease(self, now))
+        read_by_lease(self, tag, query, out);
+    else
+        ask_for_read(self, now, tag, query, out);
+}
+
+static void note_busy(struct api *self, wire_time now)
+{
+    const struct smr_event *last = smr_events_last(&self->events);
+    if (last == NULL || now - last->at >= BUSY_SAID)
+        smr_events_add_number(&self->events, now, SMR_EVENT_BUSY, self->open_count);
+}
+
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+                      struct smr_out *out)
+{
+    assert(m->type == WIRE_MESSAGE_REQUEST && m->client.size > 0);
+    struct api_request request = request_of(self, m);
+    if (self->conducts > 0)
+        request.reach = api_reach(self, m);
+    enum wire_status status = judge(self, now, &request);
+    if ((status == WIRE_STATUS_OK || status == WIRE_STATUS_BUSY) && api_join(self, now, m, out))
+        return;
+    if (status == WIRE_STATUS_BUSY)
+        note_busy(self, now);
+    bool conducted = false;
+    if (status == WIRE_STATUS_OK && m->client.is_held_back)
+        status = WIRE_STATUS_BUSY;
+    if (status == WIRE_STATUS_OK)
+        status = judge_needs(self, now, &request, out);
+    if (status == WIRE_STATUS_OK && request.reach == SMR_REACH_OTHERS)
+        status = api_judge_conduct(self, now, m, &conducted, out);
+    if (status != WIRE_STATUS_OK || api_rations_pause(self, now, m)) {
+        self->counters.requests_refused++;
+        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);
+        return;
+    }
+    uint64_t tag = api_open_call(self, now, &request);
+    if (request.reach == SMR_REACH_PART && m->request.kind == WIRE_CALL_WRITE)
+        api_note_part(self, now, out);
+    if (m->request.kind == WIRE_CALL_READ && self->overseer.ops != NULL)
+        self->overseer.ops->asked(self->overseer.self, now, buf_span(m->payload));
+    if (conducted)
+        api_conduct(self, tag, m, out);
+    else if (m->request.kind != WIRE_CALL_READ || self->reads_through_log)
+        submit_call(self, now, tag, &request, out);
+    else
+        api_read(self, now, tag, m->payload, out);
+}
+
+static bool needs_other_leader(const struct api *self, wire_time now, const struct wire_message *m)
+{
+    const struct api_request request = request_of(self, m);
+    return judge(self, now, &request) == WIRE_STATUS_NOT_LEADER;
+}
+
+void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out)
+{
+    bool asks = m->request.kind == WIRE_CALL_LEADER;
+    self->counters.requests++;
+    if (api_take_watch(self, m, out))
+        return;
+    if (!asks)
+        smr_lone_hear(&self->lone, now, &m->client, self->open_count);
+    bool waits =
+        (self->vacant || asks) && needs_other_leader(self, now, m) && api_wait(self, now, m);
+    if (!waits)
+        api_take_request(self, now, m, out);
+}

@@ -1,0 +1,39 @@
+/* What a client may do: the right of its key (wire/auth/rights.h) or, on a connection without one, a
+ * ration of pauses, so that a stranger cannot stop all writes. */
+#include "smr/api/api_state.h"
+
+#define PAUSE_TIME (WIRE_PAUSE_MS * WIRE_MS)
+
+bool api_allows(const struct api_request *request)
+{
+    const struct wire_message *m = request->message;
+    enum wire_right has = (enum wire_right)m->client.right;
+    enum wire_right needs = request->traits.right == 0 ? WIRE_RIGHT_NODE : request->traits.right;
+    return wire_right_allows(has, wire_right_of_kind((enum wire_call_kind)m->request.kind)) &&
+           (!api_has_body(m) || wire_right_allows(has, needs));
+}
+
+bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m)
+{
+    return m->request.kind == WIRE_CALL_PAUSE && m->client.right == WIRE_RIGHT_KEYLESS &&
+           self->pauses.repaid_at - now > WIRE_PAUSES_AT_ONCE * (WIRE_PAUSE_SHARE * PAUSE_TIME);
+}
+
+/* A pause is charged in full when it begins, and its RESUME gives the unused time back. */
+void api_count_pause(struct api *self, wire_time now, const struct wire_message *m)
+{
+    const struct call *call = api_find_call(self, m->result.tag);
+    struct pauses *pauses = &self->pauses;
+    wire_slot slot = m->result.session;
+    if (call == NULL || m->result.status != WIRE_STATUS_OK || slot == 0)
+        return;
+    if (call->kind == WIRE_CALL_PAUSE && slot != pauses->slot) {
+        wire_time from = pauses->repaid_at > now ? pauses->repaid_at : now;
+        *pauses = (struct pauses){
+            .repaid_at = from + WIRE_PAUSE_SHARE * PAUSE_TIME, .slot = slot, .since = now};
+    } else if (call->kind == WIRE_CALL_RESUME && slot == pauses->slot &&
+               now - pauses->since < PAUSE_TIME) {
+        pauses->repaid_at -= WIRE_PAUSE_SHARE * (PAUSE_TIME - (now - pauses->since));
+        pauses->slot = 0;
+    }
+}

@@ -1,0 +1,356 @@
+/* What the files api*.c share. No other file includes it. */
+#ifndef MADKV_SMR_API_STATE_H
+#define MADKV_SMR_API_STATE_H
+
+#include "smr/api/api.h"
+#include "smr/events.h"
+#include "smr/api/lone.h"
+#include "smr/api/quest.h"
+#include "wire/log/batch.h"
+#include "wire/base/figures.h"
+#include "wire/base/histogram.h"
+
+enum { API_PLACES = WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX }; /* for open calls */
+enum { STATUS_ASKS_MAX = 16 }; /* clients waiting for STATUS; more: dropped, they ask again */
+
+/* Each command or read that the API hands on carries a tag, which comes back with its result and
+ * names its owner (api_results.c).
+ *
+ *     upper half   the owner's own counter, by which it recognises a late result
+ *     lower half   the owner's number below, plus the index of a call or a watch
+ *
+ * Tag 0 belongs to a call that is never open: no client waits for a leader's opening or a tick. */
+enum api_owner {
+    API_OWNER_CALL,       /* a client's call (api_calls.c) */
+    API_OWNER_WATCH,      /* a client's watch (api_watch.c) */
+    API_OWNER_CONDUCTOR,  /* the conductor's command in no client's name (api_conduct.c) */
+    API_OWNER_PREFERENCE, /* the operator's order to prefer a leader (api_prefer.c) */
+    API_OWNER_CHORE,      /* the machine's maintenance command (api_own.c) */
+    API_OWNER_OVERSEER,   /* the overseer's command (api_own.c) */
+    API_OWNERS
+};
+
+/* The applier's RESULT or the proposer's REFUSED, as an owner gets it. */
+struct api_result {
+    uint64_t tag;            /* of the command or read */
+    enum wire_status status; /* the outcome */
+    uint64_t session;        /* as in RESULT; 0 in a refusal */
+    wire_time until;     /* of a follower's read: the answer is valid before this time; 0: always */
+    struct buf *payload; /* the machine's answer, or NULL */
+};
+
+/* A client's call that was handed on. Its tag holds its generation and its index in the table. */
+struct call {
+    uint32_t generation;       /* of this entry; counts up from 1 */
+    bool open;                 /* waiting for its answer */
+    bool read;                 /* changes nothing: never in doubt */
+    uint8_t kind;              /* enum wire_call_kind */
+    uint8_t operation;         /* index into self->took; SMR_OPERATIONS_MAX: not measured */
+    wire_time taken_at;        /* when it came in */
+    uint32_t next_free;        /* index of the next free place */
+    size_t bytes;              /* charged against WIRE_API_BYTES_MAX */
+    struct wire_client client; /* who asked */
+    uint64_t client_tag;       /* under which name */
+    uint64_t session;          /* of a write, by which a repeat is recognised; else 0 */
+    uint64_t number;           /* likewise: which of the session's */
+    uint64_t lowest;           /* likewise: as it came */
+    bool is_cross_group;       /* it spans several groups, or is a part of such a call */
+    bool conducted;            /* the conductor has it */
+    bool ordered;              /* the conductor's command for it is under way */
+};
+
+struct status_ask {
+    bool open;                 /* waiting for siblings */
+    uint64_t tag;              /* our name for it */
+    unsigned answers;          /* siblings that answered ... */
+    unsigned long_answers;     /* ... those among them that may be at work for long */
+    wire_time deadline;        /* then without the others */
+    struct wire_client client; /* who asked */
+    uint64_t client_tag;       /* under which name */
+    struct wire_writer text;   /* figures so far */
+};
+
+/* An operator's order under way. There is one at a time. */
+struct order {
+    bool open;                 /* waiting for the sibling it was handed to */
+    uint64_t tag;              /* our name for it, counts up */
+    wire_time deadline;        /* then it has failed */
+    struct wire_client client; /* who gave it */
+    uint64_t client_tag;       /* under which name */
+};
+
+/* The client that reads the state for a backup. */
+struct reader {
+    struct wire_client client; /* the connection; size 0: there was none yet */
+    wire_time until;           /* no other client is served before this time */
+};
+
+/* How much of the time the group was paused. */
+struct pauses {
+    wire_time repaid_at; /* from then on all pauses so far are within their share of the time */
+    wire_slot slot;      /* where the last one began; 0: it was ended */
+    wire_time since;     /* when */
+};
+
+/* What the proposer said last about its lease. */
+struct lease {
+    struct wire_ballot ballot; /* it leads in */
+    wire_time until;           /* no other replica leads before this time; 0: unknown */
+    wire_slot floor;           /* a read needs this slot applied */
+};
+
+/* A call that came while there is no leader. */
+struct waiting_call {
+    struct wire_message message; /* as it came, with a reference of its own to the payload */
+    wire_time until;             /* then it is refused */
+};
+
+struct waiting {
+    struct waiting_call calls[WIRE_API_WAITING_MAX]; /* ring */
+    size_t first;                                    /* index of the oldest */
+    size_t count;                                    /* how many */
+    size_t bytes;                                    /* their payloads */
+};
+
+/* Questions of watchers. Zero-initialised is empty. */
+struct watches {
+    struct watch_entry *seats; /* taken ones and a free list */
+    uint32_t *buckets;         /* as many, by client and number: the first seat that is parked */
+    uint32_t seat_count;       /* how many */
+    uint32_t count;            /* of them, those that are taken */
+    uint32_t first_free;       /* index, if there is one */
+};
+
+/* A client's REQUEST while the API judges it. */
+struct api_request {
+    const struct wire_message *message; /* as it came */
+    struct smr_traits traits;           /* of its body; zero if its kind has none */
+    enum smr_reach reach;               /* whether other groups take part */
+};
+
+/* Returns true if a REQUEST of that kind carries a command or query of the machine. */
+static inline bool api_has_body(const struct wire_message *m)
+{
+    return m->request.kind == WIRE_CALL_WRITE || m->request.kind == WIRE_CALL_READ ||
+           m->request.kind == WIRE_CALL_PLAIN;
+}
+
+/* What a client is told. */
+struct api_answer {
+    enum wire_status status; /* as in REPLY */
+    uint64_t session;        /* likewise */
+    struct buf *payload;     /* the machine's answer, or NULL */
+};
+
+struct api {
+    struct wire_sender self;               /* how it signs */
+    uint64_t opener;                       /* goes into the ids of sessions that are opened here */
+    const struct smr_machine_ops *machine; /* describes a body by its bytes */
+    struct smr_quest quest;                /* which features are in use */
+    bool reads_through_log;                /* order reads like writes */
+    bool reads_spread;                     /* all replicas answer reads */
+    bool allow_admin;                      /* orders are taken */
+    bool leading;                          /* this replica leads, so it takes calls */
+    wire_time leading_since;               /* this leadership began */
+    bool leaving;                          /* this process is ending */
+    bool reads_here;                       /* it takes reads although it does not lead */
+    enum wire_protocol protocol;           /* how the group agrees */
+    struct smr_overseer overseer;          /* ops NULL: none */
+    uint32_t wish_number;                  /* counts the overseer's commands; in their tags */
+    bool wish_open;                        /* the overseer's last command is under way */
+    bool chore_open;                       /* a chore of the machine is under way */
+    uint32_t conducts;                     /* as configured */
+    struct buf *division;                  /* as the applier told it last; NULL: it has not */
+    wire_time part_told;                   /* when PART was last sent to the conductor */
+    bool pressed_by_disk;                  /* see pressed_until */
+    bool vacant;                           /* the leader has died, and an election is under way */
+    struct wire_ballot leader;             /* newest leader known, none: round 0 */
+    struct waiting waiting;                /* calls that wait for that election */
+    struct watches watches;                /* beside the calls below */
+    struct lease lease;                    /* reads need not ask the proposer */
+    struct call calls[API_PLACES];         /* open ones and a free list */
+    uint32_t writes[API_PLACES];           /* by session and number: index of the last such call */
+    uint32_t first_free;                   /* index, or API_PLACES */
+    size_t open_count;                     /* open calls */
+    size_t open_count_max;                 /* quota of calls; cross-group calls have another */
+    size_t cross_count;                    /* open calls that are cross-group */
+    size_t open_bytes;                     /* their bytes */
+    size_t answer_size;                    /* moving average of the size of answers */
+    uint64_t taken;          /* bytes of answers that the applier was told are taken */
+    wire_time pressed_until; /* writes are refused until then */
+    struct status_ask asks[STATUS_ASKS_MAX]; /* STATUS answers being collected */
+    uint64_t status_tag;                     /* last used */
+    struct order order;                      /* the one under way */
+    struct reader reader;                    /* one at a time */
+    struct pauses pauses;                    /* see api_rations_pause */
+    struct wire_writer scratch;              /* for encoding entries */
+    struct wire_histogram
+        took[SMR_OPERATIONS_MAX];   /* from taking a call to answering it, by operation */
+    struct wire_histogram apply_us; /* from the applier's taking a call to the answer's leaving */
+    struct smr_lone lone;           /* whether one client alone is at work */
+    struct smr_events events;       /* what happened lately */
+    struct smr_counters counters;
+};
+
+/* --- api_calls.c: the table of open calls ----------------------------------------------------- */
+
+/* Gives the request an entry, and returns its tag. The table must have room. */
+uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request);
+/* Returns the open call with that tag, or NULL if it was answered already. */
+struct call *api_find_call(struct api *self, uint64_t tag);
+/* Answers and closes the call with that tag, if it is still open. */
+void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, uint64_t session,
+                     struct buf *payload, struct smr_out *out);
+/* Answers all open calls, since this replica will not learn their results. */
+void api_doubt_all(struct api *self, struct smr_out *out);
+void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
+               const struct api_answer *answer, struct smr_out *out);
+
+/* --- api_requests.c: from the client to the proposer ------------------------------------------ */
+
+void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out);
+/* Hands a call on, or refuses it. */
+void api_take_request(struct api *self, wire_time now, const struct wire_message *m,
+                      struct smr_out *out);
+/* Returns true if the message is addressed to this group and cluster. */
+bool api_means_us(const struct api *self, const struct wire_message *m);
+/* Submits a command to the proposer. */
+void api_submit(struct api *self, wire_time now, const struct wire_command *command,
+                struct smr_out *out);
+/* Starts a read that does not go through the log. */
+void api_read(struct api *self, wire_time now, uint64_t tag, struct buf *query,
+              struct smr_out *out);
+bool api_holds_lease(const struct api *self, wire_time now);
+
+/* --- api_results.c: tags, and the way back of each result ------------------------------------- */
+
+/* index: of a call or a watch; 0 for the other owners. */
+uint64_t api_tag(enum api_owner owner, uint32_t counter, uint32_t index);
+/* Take RESULT and REFUSED. Each hands the result to the owner that its tag names. */
+void api_receive_result(struct api *self, wire_time now, const struct wire_message *m,
+                        struct smr_out *out);
+void api_receive_refused(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out);
+
+/* --- api_own.c: commands that no client sends ------------------------------------------------- */
+
+/* CHORE; an empty one asks for a tick. */
+void api_receive_chore(struct api *self, wire_time now, const struct wire_message *m,
+                       struct smr_out *out);
+/* Submits the overseer's next command, if it has one. */
+void api_oversee(struct api *self, wire_time now, struct smr_out *out);
+/* Takes the result of the overseer's command. */
+void api_finish_wish(struct api *self, wire_time now, const struct api_result *result);
+/* Gives up the commands under way: their results will never come. */
+void api_doubt_own(struct api *self, wire_time now);
+
+/* --- api_rights.c ----------------------------------------------------------------------------- */
+
+/* Returns true if the client's key allows a well-formed REQUEST. */
+bool api_allows(const struct api_request *request);
+/* Returns true for a PAUSE from a client without a key, if the group was paused too much lately. */
+bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m);
+/* Charges or refunds the time of a pause. Call it with a RESULT before its call is answered. */
+void api_count_pause(struct api *self, wire_time now, const struct wire_message *m);
+
+/* --- api_orders.c ----------------------------------------------------------------------------- */
+
+/* Takes an operator's ADMIN. */
+void api_receive_order(struct api *self, wire_time now, const struct wire_message *m,
+                       struct smr_out *out);
+/* Takes ADMIN_DONE from the role that carried the order out. */
+void api_receive_order_done(struct api *self, const struct wire_message *m, struct smr_out *out);
+/* Answers the operator, and closes the order. */
+void api_end_order(struct api *self, enum wire_admin_outcome outcome, struct smr_out *out);
+
+/* --- api_conduct.c: calls that concern several groups ----------------------------------------- */
+
+/* Returns whether a request involves other groups. Its body may be malformed. */
+enum smr_reach api_reach(const struct api *self, const struct wire_message *m);
+/* Judges a call that reaches other groups. Returns the status to refuse it with, or OK and in
+ * *conducted whether the conductor gets it. */
+enum wire_status api_judge_conduct(struct api *self, wire_time now, const struct wire_message *m,
+                                   bool *conducted, struct smr_out *out);
+/* Tells the conductor, at a limited rate, that parts of other groups' calls arrive here. */
+void api_note_part(struct api *self, wire_time now, struct smr_out *out);
+/* The same after the command with that tag was applied, if it may be such a part. */
+void api_note_applied_part(struct api *self, wire_time now, uint64_t tag, struct smr_out *out);
+/* Passes a call to the conductor: when it is opened, and each time that its client repeats it. */
+void api_conduct(struct api *self, uint64_t tag, const struct wire_message *m, struct smr_out *out);
+/* Takes CONDUCTED: the conductor answers a call, or wants a command ordered. */
+void api_take_conducted(struct api *self, wire_time now, const struct wire_message *m,
+                        struct smr_out *out);
+/* If the conductor has the call, tells it the result. Returns true if the call stays with the
+ * conductor, so that the client is not answered yet. */
+bool api_tell_ordered(struct api *self, const struct api_result *result, struct smr_out *out);
+/* Tells the conductor the result of its command in no client's name. */
+void api_finish_conductors(struct api *self, const struct api_result *result, struct smr_out *out);
+/* Tells the conductor that leadership began or ended. */
+void api_tell_conductor(struct api *self, struct smr_out *out);
+/* Takes DIVISION from the applier, and passes it to the conductor. */
+void api_take_division(struct api *self, const struct wire_message *m, struct smr_out *out);
+
+/* --- api_watch.c: queries that wait for a change ---------------------------------------------- */
+
+/* Parks or refuses a watch. Returns false if the request is not a watch. */
+bool api_take_watch(struct api *self, const struct wire_message *m, struct smr_out *out);
+/* Takes WOKEN, and starts the watch's read. */
+void api_receive_woken(struct api *self, wire_time now, const struct wire_message *m,
+                       struct smr_out *out);
+/* Answers the watch with that tag, if its client still waits. */
+void api_finish_watch(struct api *self, uint64_t tag, const struct api_answer *said,
+                      struct smr_out *out);
+/* Answers all watches with NOT_LEADER. */
+void api_refuse_watches(struct api *self, struct smr_out *out);
+void api_free_watches(struct api *self);
+
+/* --- api_prefer.c: the order to prefer a leader ----------------------------------------------- */
+
+/* Returns WIRE_ADMIN_DONE if the preference may be ordered. replica: as in ADMIN. */
+enum wire_admin_outcome api_judge_preference(struct api *self, wire_time now, wire_replica replica,
+                                             struct smr_out *out);
+/* Submits the command for the open order. */
+void api_order_preference(struct api *self, wire_time now, wire_replica replica,
+                          struct smr_out *out);
+/* Takes the result of that command, and answers the operator. */
+void api_finish_preference(struct api *self, const struct api_result *result, struct smr_out *out);
+
+/* --- api_repeat.c: a write that comes again --------------------------------------------------- */
+
+/* Indexes a new call by session and number, so that api_join finds it. */
+void api_note_write(struct api *self, uint32_t index, const struct wire_message *m);
+/* Returns true if the same write is under way already. That call's answer then goes to this
+ * request. */
+bool api_join(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out);
+
+/* --- api_waiting.c ---------------------------------------------------------------------------- */
+
+/* Queues a call until a leader is known. Returns false if it may not wait. */
+bool api_wait(struct api *self, wire_time now, const struct wire_message *m);
+/* Hands on or refuses the waiting calls; with `late`, only those that have timed out. */
+void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out *out);
+/* Returns when the next one times out; WIRE_NEVER: none waits. */
+wire_time api_waiting_deadline(const struct api *self);
+
+/* --- api_status.c ----------------------------------------------------------------------------- */
+
+/* Takes a client's STATUS_ASK, and asks the other roles for their figures. */
+void api_status_ask(struct api *self, wire_time now, const struct wire_message *m,
+                    struct smr_out *out);
+/* Takes one role's figures. */
+void api_status_answer(struct api *self, wire_time now, const struct wire_message *m,
+                       struct smr_out *out);
+/* Sends the client the figures collected so far. */
+void api_status_finish(struct api *self, struct status_ask *ask, struct smr_out *out);
+/* Appends the API's own figures. */
+void api_own_figures(const struct api *self, wire_time now, struct wire_writer *out);
+
+/* --- api_backup.c ----------------------------------------------------------------------------- */
+
+/* SNAPSHOT_ASK of a client, and what the streamer answers. */
+void api_ask_snapshot(struct api *self, wire_time now, const struct wire_message *m,
+                      struct smr_out *out);
+void api_pass_snapshot(struct api *self, const struct wire_message *m, struct smr_out *out);
+
+#endif

@@ -1,0 +1,223 @@
+/* The role: which file takes which message, what is due when, and reports to the acceptor. */
+#include "smr/applier/applier_state.h"
+
+#include <stdlib.h>
+#include "wire/base/hash.h"
+
+#define TAKEN_PATIENCE (1 * WIRE_SECOND) /* then the API is taken to have said it, and the edge to have refused it */
+
+/* What holds before and after every step. */
+static void check(const struct applier *self)
+{
+    assert(self->saved <= self->applied && self->reported <= self->applied);
+    assert(self->image == NULL ? self->frozen_bytes == 0 : self->frozen <= self->applied);
+    assert(self->installing == 0 || self->installing > self->applied);
+    assert(self->taken <= self->given);
+}
+
+static void receive(struct applier *self, wire_time now, const struct wire_message *message,
+                    struct smr_out *out)
+{
+    assert(message->sender.replica == self->self.replica); /* siblings only */
+    self->now = now;
+    if (message->type == WIRE_MESSAGE_CHOSEN) {
+        applier_receive_chosen(self, message, out);
+    } else if (message->type == WIRE_MESSAGE_CHECKPOINTED) {
+        applier_receive_checkpointed(self, now, message, out);
+    } else if (message->type == WIRE_MESSAGE_ADMIN) {
+        applier_receive_order(self, now, message, out);
+    } else if (message->type == WIRE_MESSAGE_SAVE) {
+        applier_receive_save(self, now, message, out);
+    } else if (message->type == WIRE_MESSAGE_STAGED) {
+        applier_receive_staged(self, now, message, out);
+    } else if (message->type == WIRE_MESSAGE_INSTALLED) {
+        applier_receive_installed(self, message, out);
+    } else if (message->type == WIRE_MESSAGE_FEATURES_ASK) {
+        applier_tell_features(self, out);
+    } else if (message->type == WIRE_MESSAGE_PARK) {
+        applier_park(self, message);
+    } else if (message->type == WIRE_MESSAGE_TAKEN) {
+        applier_make_room(self, message->taken.given, out);
+    } else {
+        assert(message->type == WIRE_MESSAGE_READ_AT);
+        applier_receive_read(self, message, out);
+    }
+}
+
+static void applier_receive(void *role, wire_time now, const struct wire_message *message,
+                            struct smr_out *out)
+{
+    check(role);
+    receive(role, now, message, out);
+    check(role);
+}
+
+/* Tells the acceptor where to feed from: at start, on progress, and now and then, since a message to
+ * it may be refused. */
+static void report(struct applier *self, wire_time now, struct smr_out *out)
+{
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR);
+    m->applied.slot = self->applied;
+    m->applied.saved = self->saved;
+    m->applied.need = self->need;
+    m->applied.spare = self->spare;
+    m->applied.features = self->features;
+    self->reported = self->applied;
+    self->reported_saved = self->saved;
+    self->unreported_bytes = 0;
+    self->report_deadline = now + WIRE_SECOND;
+    applier_tell_preferred(self, now, out);
+}
+
+/* The acceptor feeds far ahead, so it need not hear of every slot. */
+static void report_progress(struct applier *self, wire_time now, struct smr_out *out)
+{
+    bool saved = self->machine.base != NULL && self->reported_saved != self->saved;
+    bool enough = self->company == 0 || saved ||
+                  self->applied - self->reported >= WIRE_COMPANY_SLOTS ||
+                  self->unreported_bytes >= WIRE_COMPANY_BYTES;
+    if (enough)
+        report(self, now, out);
+    else if (self->report_deadline > now + self->company)
+        self->report_deadline = now + self->company;
+}
+
+static void applier_settle(void *role, wire_time now, struct smr_out *out)
+{
+    struct applier *self = role;
+    check(self);
+    if (self->machine.base == NULL) {
+        self->saved = self->applied; /* memory only: nothing is ever read back */
+    } else {
+        applier_look_for_room(self, now);
+        applier_checkpoint_if_due(self, now, out);
+    }
+    applier_press(self, now, out);
+    applier_tell_division(self, now, out);
+    applier_do_chore(self, now, out);
+    applier_tick(self, now, out);
+    applier_wake_watches(self, now, out);
+    if (self->reported != self->applied || self->reported_saved != self->saved)
+        report_progress(self, now, out);
+    check(self);
+}
+
+static void applier_wake(void *role, wire_time now, struct smr_out *out)
+{
+    struct applier *self = role;
+    if (self->broken != NULL)
+        smr_out_die(out, WIRE_DAMAGED, self->broken);
+    if (self->image != NULL && self->installing == 0 && now >= self->retry)
+        applier_try_again(self, now, out);
+    if (self->installing != 0 && now >= self->install_retry)
+        applier_send_install(self, now, self->installing, true, out);
+    if (!applier_has_room(self) && now >= self->given_at + TAKEN_PATIENCE)
+        applier_make_room(self, self->given, out);
+    if (now >= self->chore_due)
+        applier_do_chore(self, now, out);
+    if (now >= self->tick_due)
+        applier_tick(self, now, out);
+    if (self->freeze_until != 0 && now >= self->freeze_until) {
+        applier_freeze_for_backup(self, now, out);
+        applier_apply_early(self, out);
+    }
+    if (now >= self->report_deadline)
+        report(self, now, out);
+    applier_wake_watches(self, now, out);
+    check(self);
+}
+
+static wire_time applier_deadline(const void *role)
+{
+    const struct applier *self = role;
+    wire_time first = wire_time_min(self->report_deadline, wire_time_min(self->chore_due, self->tick_due));
+    if (self->installing != 0)
+        first = wire_time_min(first, self->install_retry);
+    else if (self->image != NULL)
+        first = wire_time_min(first, self->retry);
+    if (!applier_has_room(self))
+        first = wire_time_min(first, self->given_at + TAKEN_PATIENCE);
+    if (self->freeze_until != 0)
+        first = wire_time_min(first, self->freeze_until);
+    return wire_time_min(first, applier_watch_deadline(self));
+}
+
+static void applier_destroy(void *role)
+{
+    struct applier *self = role;
+    for (size_t i = 0; i < self->read_count; i++)
+        buf_unref(&self->reads[i].body);
+    free(self->reads);
+    applier_drop_early(self);
+    smr_kept_answers_free(&self->kept);
+    smr_calls_free(&self->held);
+    smr_sessions_free(self->sessions);
+    buf_unref(&self->image);
+    self->machine.ops->destroy(self->machine.self);
+    wire_writer_free(&self->answer);
+    free(self);
+}
+
+static const struct smr_role_ops applier_ops = {
+    .name = "applier",
+    .receive = applier_receive,
+    .settle = applier_settle,
+    .wake = applier_wake,
+    .deadline = applier_deadline,
+    .figures = applier_figures,
+    .destroy = applier_destroy,
+};
+
+struct smr_role smr_applier_new(const struct smr_config *config, struct smr_machine machine)
+{
+    struct applier *self = wire_calloc(1, sizeof *self);
+    self->self = config->self;
+    self->self.role = WIRE_ROLE_APPLIER;
+    self->life = smr_life(&config->self);
+    self->machine = machine;
+    self->replica_count = config->replica_count;
+    self->chain = config->protocol == WIRE_PROTOCOL_CHAIN;
+    self->sessions = smr_sessions_new();
+    self->company = config->timing.company;
+    self->chore_due = self->tick_due = WIRE_NEVER;
+    self->checkpointing = config->checkpointing;
+    if (self->checkpointing.unsaved_bytes_max == 0)
+        self->checkpointing.unsaved_bytes_max = WIRE_UNSAVED_BYTES_MAX;
+    if (self->checkpointing.changed_bytes > self->checkpointing.unsaved_bytes_max / 2)
+        self->checkpointing.changed_bytes = self->checkpointing.unsaved_bytes_max / 2;
+    self->session_count_max = config->session_count_max;
+    if (config->session_count_max > 0)
+        smr_sessions_bound(self->sessions, config->session_count_max);
+    applier_restore(self);
+    applier_reach(self);
+    self->counters.restores = self->applied > 0;
+    return (struct smr_role){.ops = &applier_ops, .self = self};
+}
+
+const struct smr_counters *smr_applier_counters(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    return &((struct applier *)applier.self)->counters;
+}
+
+wire_slot smr_applier_applied(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    return ((struct applier *)applier.self)->applied;
+}
+
+uint64_t smr_applier_digest(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    const struct applier *self = applier.self;
+    uint8_t parts[56];
+    wire_put_u64(parts, self->applied);
+    wire_put_u64(parts + 8, self->log_time_ms);
+    wire_put_u64(parts + 16, smr_sessions_digest(self->sessions));
+    wire_put_u64(parts + 24, self->machine.ops->digest(self->machine.self));
+    /* Left out while there are none: as older programs have it. */
+    wire_put_u64(parts + 32, self->features | (uint64_t)self->preferred << 56);
+    wire_put_u64(parts + 40, self->pause.id); /* likewise */
+    wire_put_u64(parts + 48, self->pause.slot);
+    return wire_hash(span_of(parts, self->pause.id != 0 ? sizeof parts : self->features != 0 ? 40 : 32));
+}

@@ -1,0 +1,73 @@
+/* Blocked calls: the machine said SMR_NOT_NOW, for example because a key is locked. The session
+ * table remembers nothing of them, and the machine is responsible for fairness.
+ *
+ *   - The replica that proposed a command holds it, and orders it again once the machine would
+ *     apply it. If that replica has stopped leading, its clients were told so and have gone to the
+ *     next leader.
+ *   - A read waits in the list of applier_reads.c. It runs again as soon as the machine releases
+ *     something, even amid a batch, since the next command may block it again. */
+#include "smr/applier/applier_state.h"
+
+void applier_hold(struct applier *self, const struct wire_command *command)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    struct smr_call call = {.tag = command->tag, .since = self->now};
+    wire_writer_clear(&self->answer);
+    wire_command_encode(command, &self->answer);
+    call.body = wire_writer_take(&self->answer);
+    call.frees = smr_passes_full_disk(ops, command->kind, command->body);
+    smr_calls_push(&self->held, &call);
+    buf_unref(&call.body);
+    self->counters.commands_held++;
+}
+
+void applier_drop(struct applier *self, const struct wire_command *command)
+{
+    if (self->machine.ops->drop != NULL)
+        self->machine.ops->drop(self->machine.self, command->body);
+}
+
+void applier_take_turn(struct applier *self, struct smr_out *out)
+{
+    uint64_t turns = smr_summarize(&self->machine).turns;
+    if (turns == self->turns)
+        return;
+    self->turns = turns;
+    self->turned = true;
+    for (size_t i = 0; i < self->read_count; i++)
+        self->reads[i].after = self->reads[i].index; /* nothing else puts them off */
+    applier_answer_waiting(self, out);
+}
+
+/* The entry of a call is a list of one. */
+static bool must_wait(const struct applier *self, const struct smr_call *call)
+{
+    struct wire_command command;
+    struct wire_batch entry = {.unread = wire_reader_of(buf_span(call->body))};
+    return wire_batch_next(&entry, &command) &&
+           self->machine.ops->waits(self->machine.self, command.body);
+}
+
+static void order_again(struct applier *self, const struct smr_call *call, struct smr_out *out)
+{
+    struct wire_message *m =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
+    m->submit.tag = call->tag;
+    m->submit.frees = call->frees;
+    m->payload = buf_ref(call->body);
+}
+
+void applier_order_held(struct applier *self, struct smr_out *out)
+{
+    if (!self->turned)
+        return;
+    self->turned = false;
+    for (size_t left = self->held.count; left > 0; left--) {
+        struct smr_call call = smr_calls_pop(&self->held);
+        if (must_wait(self, &call))
+            smr_calls_push(&self->held, &call);
+        else
+            order_again(self, &call, out);
+        buf_unref(&call.body);
+    }
+}

@@ -1,0 +1,120 @@
+/* The reads of the applier: queries that other roles allow once a slot is applied. */
+#include "smr/applier/applier_state.h"
+
+#include "wire/base/buf.h"
+
+/* Returns true if the state has slots from a later leader. The proposer allowed the read while it
+ * led, with an index no lower than its first slot, so a foreign slot past that index is a later
+ * leader's. That leader's own state may not show the slot yet, and a client that read here and then
+ * there would see time go back (smr/proposer/reads.c). For a follower's read the API checks this by
+ * the clock (smr/proposer/spread.c). */
+static bool is_overtaken(const struct applier *self, const struct waiting_read *read)
+{
+    return !self->chain && read->until == 0 && self->foreign > read->index;
+}
+
+bool applier_has_room(const struct applier *self)
+{
+    return self->given - self->taken < (uint64_t)WIRE_UNTAKEN_BYTES;
+}
+
+/* No read runs while a snapshot is being installed, or while a pause hides the newest changes. */
+static bool may_read(const struct applier *self)
+{
+    return self->installing == 0 && self->pause.id == 0;
+}
+
+/* Log time stands still between two batches. The next one will add at least what has passed since
+ * this replica had the last one. */
+static uint64_t time_by_clock(const struct applier *self)
+{
+    wire_time passed = self->timed_at == 0 ? 0 : (self->now - self->timed_at) / WIRE_MS;
+    if (passed < 0) /* the clock was set back */
+        passed = 0;
+    return self->log_time_ms +
+           (passed < WIRE_LOG_TIME_STEP_MS_MAX ? (uint64_t)passed : WIRE_LOG_TIME_STEP_MS_MAX);
+}
+
+/* The machine needs another batch first. Returns false if the read waits for it. Only a leader can
+ * order one, so a follower sends the client to the leader and returns true. */
+static bool put_off(struct applier *self, struct waiting_read *read, struct smr_out *out)
+{
+    self->counters.reads_put_off++;
+    read->after = self->applied + 1;
+    read->was_put_off = true;
+    if (read->follows)
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 1, NULL);
+    return read->follows;
+}
+
+/* Returns false if the read has to wait. */
+static bool answer_read(struct applier *self, struct waiting_read *read, struct smr_out *out)
+{
+    assert(read->index <= read->after &&
+           read->after <= self->applied); /* it sees all that it must */
+    assert(may_read(self));
+    if (is_overtaken(self, read)) {
+        self->counters.reads_overtaken++;
+        applier_send_result(self, out, read->tag, WIRE_STATUS_NOT_LEADER, 0, NULL);
+        return true;
+    }
+    /* Its time is no earlier than the slots that it has to see. Once it was put off, its time stands. */
+    if (!read->was_put_off && read->time_ms < self->log_time_ms)
+        read->time_ms = self->log_time_ms;
+    wire_writer_clear(&self->answer);
+    enum wire_status status = self->machine.ops->query(self->machine.self, read->time_ms,
+                                                       buf_span(read->body), &self->answer);
+    if (status == SMR_NOT_NOW)
+        return put_off(self, read, out);
+    struct buf *answer = wire_writer_take(&self->answer);
+    self->given += answer->size;
+    self->given_at = self->now;
+    applier_send_result(self, out, read->tag, status, 0, answer)->result.until = read->until;
+    buf_unref(&answer);
+    return true;
+}
+
+void applier_answer_waiting(struct applier *self, struct smr_out *out)
+{
+    size_t left = 0;
+    if (!may_read(self))
+        return;
+    for (size_t i = 0; i < self->read_count; i++) {
+        struct waiting_read *read = &self->reads[i];
+        if (read->after > self->applied || !applier_has_room(self) || !answer_read(self, read, out))
+            self->reads[left++] = *read;
+        else
+            buf_unref(&read->body);
+    }
+    self->read_count = left;
+}
+
+void applier_receive_read(struct applier *self, const struct wire_message *message,
+                          struct smr_out *out)
+{
+    struct waiting_read read = {.tag = message->read_at.tag,
+                                .index = message->read_at.index,
+                                .after = message->read_at.index,
+                                .until = message->read_at.until,
+                                .follows = message->read_at.follows,
+                                .time_ms = time_by_clock(self),
+                                .body = message->payload};
+    applier_note_read(self, buf_span(read.body));
+    if (read.after <= self->applied && may_read(self) && applier_has_room(self) &&
+        answer_read(self, &read, out))
+        return;
+    self->counters.reads_waited += read.after == read.index;
+    if (self->read_count == self->read_capacity) {
+        self->read_capacity = self->read_capacity == 0 ? 16 : self->read_capacity * 2;
+        self->reads = wire_realloc(self->reads, self->read_capacity * sizeof *self->reads);
+    }
+    buf_ref(read.body);
+    self->reads[self->read_count++] = read;
+}
+
+void applier_make_room(struct applier *self, uint64_t taken, struct smr_out *out)
+{
+    if (taken > self->taken)
+        self->taken = taken;
+    applier_answer_waiting(self, out);
+}

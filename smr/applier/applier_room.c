@@ -1,0 +1,122 @@
+/* Limits the unsaved changes, by memory and by disk space. Near the limit the API refuses writes.
+ * At the limit the applier waits. */
+#include "smr/applier/applier_state.h"
+
+#define PRESSURE_EVERY (WIRE_PRESSURE_MS * WIRE_MS / 3)
+#define LOOK_EVERY_BYTES ((size_t)1024 * 1024) /* changes between two looks at the disk, or ... */
+#define LOOK_SHARE 256 /* ... so much of what it has left, if that is less */
+#define SAVED_BYTES_MIN                                                                            \
+    ((size_t)64 * 1024) /* changes that a checkpoint is tried with, however little room there is */
+/* Make a checkpoint at once if it needs, or would free, more than this part of the free disk. */
+#define HURRY_SHARE 4
+/* Make a checkpoint for a compaction only if the live data have shrunk by this much. */
+#define SHRUNK_BYTES_MIN ((uint64_t)1024 * 1024)
+
+/* The limit at which the applier waits. It leaves room for the writes that are already under
+ * way. */
+static size_t unsaved_bytes_stop(const struct applier *self)
+{
+    size_t max = self->checkpointing.unsaved_bytes_max;
+    return max < SIZE_MAX / 2 ? 2 * max : SIZE_MAX;
+}
+
+uint64_t applier_live_bytes(const struct applier *self)
+{
+    return smr_summarize(&self->machine).live_bytes;
+}
+
+void applier_note_saved_live(struct applier *self, uint64_t live_bytes)
+{
+    const struct smr_base *base = self->machine.base;
+    self->saved_live = live_bytes;
+    self->has_shrunk = false;
+    if (base->ops->compaction != NULL)
+        base->ops->compaction->set_live(base->self, live_bytes);
+}
+
+/* All 0 if the base has no file. */
+static struct smr_base_size size_of_base(const struct applier *self, uint64_t live_bytes)
+{
+    const struct smr_base *base = self->machine.base;
+    if (base->ops->compaction == NULL)
+        return (struct smr_base_size){0};
+    return base->ops->compaction->size(base->self, live_bytes);
+}
+
+/* What was deleted since the last checkpoint counts, too: the next one frees it. */
+uint64_t applier_reusable_bytes(const struct applier *self)
+{
+    struct smr_base_size size = size_of_base(self, self->saved_live);
+    uint64_t live = applier_live_bytes(self);
+    uint64_t deleted = self->saved_live > live ? self->saved_live - live : 0;
+    uint64_t taken = size.data_bytes > deleted ? size.data_bytes - deleted : 0;
+    return size.file_bytes > taken ? size.file_bytes - taken : 0;
+}
+
+/* Deleting large values changes few bytes, so no checkpoint might become due, and only a checkpoint
+ * removes them from the base. At most one a second is made for this reason. */
+static bool has_shrunk(const struct applier *self, wire_time now)
+{
+    uint64_t live = applier_live_bytes(self);
+    struct smr_base_size size = size_of_base(self, live);
+    return size.file_bytes > size.limit_bytes && now >= self->saved_at + WIRE_SECOND &&
+           live + SHRUNK_BYTES_MIN <= self->saved_live;
+}
+
+/* Checks the disk when the unsaved changes have grown much or shrunk, and once a second. */
+void applier_look_for_room(struct applier *self, wire_time now)
+{
+    assert(self->machine.base != NULL);
+    const struct smr_base *base = self->machine.base;
+    size_t unsaved = applier_unsaved_bytes(self);
+    bool less = unsaved < self->looked_bytes;
+    uint64_t step = self->room / LOOK_SHARE;
+    if (!less &&
+        unsaved - self->looked_bytes < (step < LOOK_EVERY_BYTES ? step : LOOK_EVERY_BYTES) &&
+        now < self->look_at)
+        return;
+    self->look_at = now + WIRE_SECOND;
+    self->looked_bytes = unsaved;
+    uint64_t room = self->room = base->ops->room(base->self);
+    self->need = base->ops->need(base->self, unsaved, &self->spare) + self->image_size;
+    self->has_shrunk = has_shrunk(self, now);
+    self->in_a_hurry =
+        !less && (self->need > room / HURRY_SHARE || self->log_bytes > room / HURRY_SHARE);
+}
+
+/* Returns true if the next checkpoint would barely fit the disk. Deletions free space only through
+ * a checkpoint, so one must always fit. The last quarter is for writes that are under way. */
+static bool is_starved(const struct applier *self)
+{
+    return applier_unsaved_bytes(self) >= SAVED_BYTES_MIN &&
+           self->need > self->room - self->room / 4;
+}
+
+/* Returns true if the applier must wait for a checkpoint. It does not wait for disk space after a
+ * checkpoint has failed, since waiting frees none. */
+bool applier_must_wait(struct applier *self)
+{
+    size_t unsaved = applier_unsaved_bytes(self);
+    if (unsaved >=
+        self->looked_bytes + SAVED_BYTES_MIN) /* several slots may come between two looks */
+        applier_look_for_room(self, self->now);
+    return unsaved >= unsaved_bytes_stop(self) || (is_starved(self) && !self->refused);
+}
+
+/* Tells the API whether to refuse writes. The pressure times out there, in case its end gets
+ * lost. */
+void applier_press(struct applier *self, wire_time now, struct smr_out *out)
+{
+    bool starved = is_starved(self);
+    bool high = starved || applier_unsaved_bytes(self) >= self->checkpointing.unsaved_bytes_max;
+    if (high == self->pressed && starved == self->starved &&
+        (!high || now - self->pressed_at < PRESSURE_EVERY))
+        return;
+    self->counters.pressures += high && !self->pressed;
+    self->pressed = high;
+    self->starved = starved;
+    self->pressed_at = now;
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_PRESSURE, WIRE_ROLE_API);
+    m->pressure.on = high;
+    m->pressure.full = starved;
+}

@@ -1,0 +1,130 @@
+/* Which features the peers' programs know (wire/log/feature.h).
+ *
+ * The keeper asks each process of a peer when it first hears from it, and all peers whenever the
+ * own API asks. It passes every answer on to the API, which decides (smr/api/quest.h).
+ *
+ * Programs of commit d6bf024 drop the question, and so look like a replica that is down. To tell
+ * the two apart, the keeper repeats an unanswered question together with a BIRTH, which every
+ * version answers. A peer that answers only the BIRTH several times in a row knows no feature. */
+#include "smr/keeper/keeper_state.h"
+
+#include "smr/api/quest.h"
+
+enum { IGNORED_MAX = 3 }; /* questions in a row; fewer may just have been lost */
+
+static bool lacks_features(const struct keeper *self, const struct peer_program *program)
+{
+    return (self->features_used & ~program->known) != 0;
+}
+
+bool programs_is_fit(const struct keeper *self, wire_replica replica)
+{
+    return replica == self->self.replica || !lacks_features(self, &self->programs[replica]);
+}
+
+void programs_note_used(struct keeper *self, uint64_t features)
+{
+    self->features_used = features;
+    if (self->log.ops->use != NULL)
+        self->log.ops->use(self->log.self, features);
+}
+
+static void ask(struct keeper *self, wire_replica peer, struct smr_out *out)
+{
+    struct peer_program *program = &self->programs[peer];
+    smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR,
+                 peer);
+    program->is_probed = program->is_asked && self->votes;
+    if (program->is_probed)
+        birth_show(self, peer, out);
+    program->is_asked = true;
+    program->ask_at = self->now + (program->has_answered ? SMR_QUEST_PATIENCE : SMR_QUEST_AGAIN);
+}
+
+static void tell_api(const struct keeper *self, wire_replica replica, uint64_t known,
+                     struct smr_out *out)
+{
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_FEATURES, WIRE_ROLE_API);
+    m->features.replica = replica;
+    m->features.known = known;
+}
+
+static void take_answer(struct keeper *self, wire_replica peer, uint64_t known, struct smr_out *out)
+{
+    struct peer_program *program = &self->programs[peer];
+    program->has_answered = true;
+    program->known = known;
+    tell_api(self, peer, known, out);
+    if (!lacks_features(self, program) || program->is_reported)
+        return;
+    program->is_reported = true;
+    smr_out_warn(out,
+                 "replica %u runs an older version of MadKV than this group needs, and cannot take "
+                 "part: upgrade it",
+                 peer);
+}
+
+/* Checks the sender here, because the keeper accepts a BIRTH or a snapshot's piece from any disk
+ * and any start of a peer. */
+static bool is_current_process(const struct keeper *self, const struct wire_message *m)
+{
+    const struct smr_peer *known = &self->peers.known[m->sender.replica];
+    return birth_equal(m->sender.birth, known->birth) && m->sender.start >= known->start;
+}
+
+/* Ignores messages with a payload: they may still turn out to be damaged, and must then have no
+ * effect. */
+void programs_note_sender(struct keeper *self, const struct wire_message *m, struct smr_out *out)
+{
+    wire_replica peer = m->sender.replica;
+    struct peer_program *program = &self->programs[peer];
+    if (peer == self->self.replica || self->features == 0 || m->payload != NULL ||
+        !is_current_process(self, m))
+        return;
+    if (program->life != smr_life(&m->sender))
+        *program = (struct peer_program){.life = smr_life(&m->sender)};
+    bool is_open = !program->has_answered || lacks_features(self, program);
+    if (is_open && m->type != WIRE_MESSAGE_FEATURES && self->now >= program->ask_at)
+        ask(self, peer, out);
+}
+
+/* The electorate goes first, so that the API knows how many answers it needs. */
+void programs_ask_all(struct keeper *self, struct smr_out *out)
+{
+    electorate_tell_api(self, out);
+    tell_api(self, self->self.replica, self->features, out);
+    for (wire_replica i = 0; i < self->replica_count; i++) {
+        if (i != self->self.replica)
+            ask(self, i, out);
+    }
+}
+
+void programs_receive_ask(const struct keeper *self, const struct wire_message *m,
+                          struct smr_out *out)
+{
+    struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_FEATURES,
+                                          WIRE_ROLE_LEARNER, m->sender.replica);
+    n->features.replica = self->self.replica;
+    n->features.known = self->features;
+}
+
+void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
+{
+    struct peer_program *program = &self->programs[m->sender.replica];
+    program->is_asked = program->is_probed = false;
+    program->ignored = 0;
+    take_answer(self, m->sender.replica, m->features.known, out);
+}
+
+void programs_receive_birth_known(struct keeper *self, const struct wire_message *m,
+                                  struct smr_out *out)
+{
+    struct peer_program *program = &self->programs[m->sender.replica];
+    if (!program->is_probed)
+        return;
+    program->is_probed = false;
+    if (program->ignored < IGNORED_MAX)
+        program->ignored++;
+    if (program->ignored == IGNORED_MAX)
+        take_answer(self, m->sender.replica, 0, out);
+}

@@ -1,0 +1,136 @@
+#include "smr/snapshot/scrub.h"
+
+#include "smr/applier/image.h"
+
+#define REST (20 * WIRE_MS) /* after a piece */
+#define SHARE 10            /* of the time, one part at most is spent comparing */
+#define PAIR_BYTES 256      /* a pair counts so many more: it takes time however small it is */
+
+/* --- the sum ---------------------------------------------------------------------------------- */
+
+void smr_sum_begin(struct smr_sum *self)
+{
+    *self = (struct smr_sum){.ascends = true};
+}
+
+void smr_sum_add(struct smr_sum *self, struct span key, struct span value)
+{
+    self->ascends =
+        self->ascends && key.size <= sizeof self->key && span_compare(smr_sum_key(self), key) < 0;
+    smr_totals_add(&self->totals, key, value);
+    self->key_size = key.size < sizeof self->key ? key.size : sizeof self->key;
+    memcpy(self->key, key.data, self->key_size);
+}
+
+bool smr_sum_fits(const struct smr_sum *self, const struct smr_machine *machine, struct span image)
+{
+    struct smr_image parts;
+    return self->ascends && smr_image_decode(image, &parts) == WIRE_OK &&
+           machine->ops->fits(parts.part, &self->totals);
+}
+
+/* --- the comparison --------------------------------------------------------------------------- */
+
+void smr_scrub_init(struct smr_scrub *self, const struct smr_config *config,
+                    struct smr_machine machine, size_t piece_bytes, struct smr_counters *counters)
+{
+    *self = (struct smr_scrub){.machine = machine,
+                               .timing = config->timing,
+                               .piece_bytes = piece_bytes,
+                               .counters = counters,
+                               .deadline = machine.base == NULL ? WIRE_NEVER : 0};
+    self->timing.scrub_first *=
+        config->self.replica + 1; /* so that peers are at it one after the other */
+}
+
+static void close_view(struct smr_scrub *self)
+{
+    assert(self->view != NULL);
+    self->machine.base->ops->view_close(self->view);
+    self->view = NULL;
+}
+
+void smr_scrub_give_up(struct smr_scrub *self, wire_time now)
+{
+    if (self->view == NULL)
+        return;
+    close_view(self);
+    self->counters->scrubs_given_up++;
+    self->deadline = now + self->timing.scrub_first;
+}
+
+void smr_scrub_note_done(struct smr_scrub *self, wire_time now, bool fits)
+{
+    assert(self->machine.base != NULL);
+    self->counters->scrubs++;
+    self->deadline = now + self->timing.scrub;
+    if (fits)
+        return;
+    self->counters->scrubs_unfit++;
+    self->machine.base->ops->lose(self->machine.base->self,
+                                  "its pairs are not those that its image was made with");
+}
+
+struct piece {
+    struct smr_sum *sum; /* what is added to */
+    size_t left;         /* bytes still to be read */
+    bool more;           /* pairs are left behind it */
+};
+
+static bool add_pair(void *context, struct span key, struct span value)
+{
+    struct piece *piece = context;
+    size_t bytes = key.size + value.size + PAIR_BYTES;
+    piece->more = piece->left == 0;
+    if (piece->more)
+        return false;
+    smr_sum_add(piece->sum, key, value);
+    piece->left -= bytes < piece->left ? bytes : piece->left;
+    return true;
+}
+
+static void end(struct smr_scrub *self, wire_time now)
+{
+    const struct smr_base_ops *ops = self->machine.base->ops;
+    struct buf *image = ops->view_image(self->view);
+    wire_time took = now - self->begun;
+    bool fits = image == NULL ? self->sum.totals.pairs == 0 /* no checkpoint was ever made */
+                              : smr_sum_fits(&self->sum, &self->machine, buf_span(image));
+    buf_unref(&image);
+    close_view(self);
+    smr_scrub_note_done(self, now, fits);
+    if (self->deadline < now + SHARE * took)
+        self->deadline = now + SHARE * took;
+}
+
+static void go_on(struct smr_scrub *self, wire_time now)
+{
+    assert(self->view != NULL && self->sum.ascends);
+    const struct smr_base_ops *ops = self->machine.base->ops;
+    struct piece piece = {.sum = &self->sum, .left = self->piece_bytes};
+    struct span last = smr_sum_key(&self->sum);
+    self->deadline = now + REST;
+    ops->view_scan(self->view, last, last.size > 0, add_pair, &piece);
+    if (!piece.more || !self->sum.ascends)
+        end(self, now);
+}
+
+void smr_scrub_wake(struct smr_scrub *self, wire_time now)
+{
+    const struct smr_base *base = self->machine.base;
+    if (now < self->deadline)
+        return;
+    if (self->deadline == 0) {
+        self->deadline = now + self->timing.scrub_first;
+        return;
+    }
+    if (self->view == NULL) {
+        self->view = base->ops->view_open(base->self);
+        self->begun = now;
+        smr_sum_begin(&self->sum);
+    }
+    if (base->ops->view_is_dear(self->view))
+        smr_scrub_give_up(self, now);
+    else
+        go_on(self, now);
+}

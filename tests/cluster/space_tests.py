@@ -1,0 +1,131 @@
+"""A full cluster can be repaired, and replicas give disk space back."""
+
+import contextlib
+import os
+import random
+import shutil
+
+from backup_tests import admin, dump, restored
+from checkpoint_tests import CHECKPOINT_TIMES, MORE_BYTES, SMALL, SMALL_MB
+from disk_tests import on_small_disks
+from harness import Skip, run
+from move_tests import AT_ONCE, is_taken
+from nodes import come_back, die_at
+from partition_tests import fill
+from replace_tests import order
+from lab import cluster as local, partitioning
+from lab.checks import Place, figure, kill, require, wait_until
+from lab.disks import Disks
+from lab.load import judged_load
+
+PAIRS, VALUE_BYTES = 100, 600000  # deleting them changes too few bytes to make a checkpoint due
+KEPT = 10                         # of them; their copy takes more than one step
+EMPTY_BYTES = (1 + CHECKPOINT_TIMES) * SMALL_MB * 2**20 + MORE_BYTES  # the documented bound without live data
+CALLS = 50
+COMPACTED = "state/data.mdb' was compacted"
+
+
+def delete(cluster: local.Cluster, numbers: range) -> None:
+    """Deletes these of the pairs that `fill` has put."""
+    lines = "".join(f"DELETE pair{number}\n" for number in numbers)
+    run("madkv-client", ["--manager_addrs", cluster.manager_addrs], 120, lines).succeeded()
+
+
+def large_pairs(text: str) -> list[str]:
+    """The lines of a dump that `fill` has caused."""
+    return [line for line in text.splitlines() if line.startswith("PUT pair")]
+
+
+def bad_disks(place: Place) -> Disks:
+    """Skips the test if this build cannot make disks fail."""
+    disks = Disks(place.path("disks"))
+    if disks.shim is None:
+        raise Skip("this build has no shim")
+    return disks
+
+
+def take_all_space(cluster: local.Cluster, name: str) -> None:
+    """Another program fills the small disk of a node to its last byte."""
+    with open(os.path.join(cluster.data_path(name), "filler"), "wb", buffering=0) as filler, \
+            contextlib.suppress(OSError):
+        while True:
+            filler.write(bytes(4096))
+
+
+def test_replica_gives_space_back_after_deletes_while_it_serves(place: Place) -> None:
+    """No command is needed for it. A backup afterwards has all that was kept."""
+    with place.cluster(1, 1, 1, server_args=SMALL) as cluster:
+        kept = [line for line in large_pairs(fill(cluster, PAIRS, VALUE_BYTES)) if line.startswith("PUT pair0 ")]
+        require(figure(cluster, "s0.0", "disk.used_bytes") > EMPTY_BYTES, "the replica is small already")
+        with judged_load(place, cluster, clients=1, fresh=0.3) as load:
+            delete(cluster, range(1, PAIRS))
+            wait_until("compacted", lambda: COMPACTED in cluster.log("s0.0"))
+            load.wait(CALLS)
+        wait_until("small", lambda: figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES)
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+        require(large_pairs(restored(place, place.path("backup"))) == kept, "the backup has other pairs")
+
+
+def test_compaction_survives_a_failing_disk_and_power_loss_at_each_step(place: Place) -> None:
+    """The replica is alone, so no peer can make up for what it loses."""
+    disks = bad_disks(place)
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
+        fill(cluster, PAIRS, VALUE_BYTES)
+        disks.tell("s0.0", "sync fail=EIO file=state/making/data.mdb")
+        delete(cluster, range(KEPT, PAIRS))
+        wait_until("told", lambda: "was not compacted: Input/output error" in cluster.log("s0.0"))
+        before = dump(cluster.manager_addrs)
+        kill(cluster, "s0.0")
+        disks.tell("s0.0")
+        for point in ("compact.step", "compact.copied", "compact.placed"):
+            die_at(cluster, "s0.0", point)
+            disks.lose_power("s0.0", random.Random(1))
+        come_back(cluster, "s0.0")
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+        require(figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES, "the replica is still large")
+
+
+def test_log_shrinks_again_after_checkpoints_fell_behind(place: Place) -> None:
+    """Its file is replaced under load, and then the power goes."""
+    disks = bad_disks(place)
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
+        disks.tell("s0.0", "sync delay=3600000 file=state/data.mdb")
+        before = large_pairs(fill(cluster, PAIRS, VALUE_BYTES))
+        require(figure(cluster, "s0.0", "log.file_bytes") > EMPTY_BYTES, "the log has not grown")
+        with judged_load(place, cluster, clients=2, fresh=0.3) as load:
+            disks.tell("s0.0")
+            wait_until("compacted", lambda: "s0.0/data.mdb' was compacted" in cluster.log("s0.0"))
+            load.wait(CALLS)
+            kill(cluster, "s0.0")
+            disks.lose_power("s0.0", random.Random(2))
+            come_back(cluster, "s0.0")
+            load.wait(CALLS)
+        require(figure(cluster, "s0.0", "log.file_bytes") < EMPTY_BYTES, "the log is still large")
+        require(large_pairs(dump(cluster.manager_addrs)) == before, "pairs have changed")
+
+
+def test_managers_on_full_disks_take_orders_and_register_a_new_disk(place: Place) -> None:
+    """A dead server is replaced, and the cluster gets another partition."""
+    with place.cluster(1, 1, 3) as cluster, on_small_disks(cluster, ["m.0"]):
+        before = fill(cluster, 20)
+        take_all_space(cluster, "m.0")
+        kill(cluster, "s0.2")
+        shutil.rmtree(cluster.data_path("s0.2"))
+        cluster.move("s0.2", *order(cluster, cluster.manager_addrs, "s0.2"))
+        cluster.wait_healthy()
+        partitioning.change(cluster, 2, "--without_tags")
+        require(figure(cluster, "m.0", "disk.free_bytes") == 0, "the manager's disk is not full")
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+
+
+def test_split_is_undone_into_the_space_that_it_freed(place: Place) -> None:
+    """The disk alone has too little space for the pairs that come back."""
+    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=110m,mode=700"):
+        before = fill(cluster, PAIRS, VALUE_BYTES)
+        partitioning.change(cluster, 2, "--without_tags")
+        moved = figure(cluster, "s1.0", "kv.bytes")
+        require(figure(cluster, "s0.0", "disk.free_bytes") < 2 * moved, "the disk has space for them anyway")
+        wait_until("reusable", lambda: figure(cluster, "s0.0", "state.reusable_bytes") > 0.9 * moved)
+        partitioning.change(cluster, 1)
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+        require(is_taken(cluster, [f"new{number}" for number in range(AT_ONCE)]), "writes are refused")

@@ -1,0 +1,118 @@
+"""`apply` with the real package, real systemd and real sshd. `just test-apply --only real_systemd` runs these.
+
+The first run builds the package and fetches Debian, which takes some minutes.
+"""
+
+import functools
+import os
+import re
+
+import debian_machines
+from debian_machines import OPERATOR, USER, DebianMachines
+from harness import EXIT_FAILED, EXIT_UNHEALTHY, in_own_network
+from lab import network
+from lab.checks import require, wait_until
+from lab.processes import read, write
+
+BESIDE = ("madkv-redis", "madkv-monitor", "madkv-backup")
+DROP_IN = "[Service]\nLoadCredential=madkv.key:/etc/madkv/keys/admin.key"
+ASK_UNITS = r"""python3 -c '
+import socket, urllib.request
+with socket.create_connection(("127.0.0.1", 6379)) as link:
+    link.sendall(b"EVAL \"return redis.call(ARGV[1], KEYS[1])\" 1 fruit get\r\nQUIT\r\n")
+    print(link.makefile().read())
+print(urllib.request.urlopen("http://127.0.0.1:9466/metrics").read().decode())'"""
+
+
+def on_debian(function):
+    """Like `in_own_network`, but first fetches Debian, which cannot be reached from there."""
+    @functools.wraps(function)
+    def prepared(place):
+        if network.INSIDE not in os.environ:
+            debian_machines.prepare()
+        in_own_network(function)(place)
+    return prepared
+
+
+def pid_of(machines, letter, name):
+    return int(machines.shell(letter, f"systemctl show --value --property=MainPID madkv-server@{name}"))
+
+
+def wait_healthy(machines):
+    """With no help from `apply`."""
+    wait_until("healthy", lambda: machines.execute(OPERATOR, "madkv-cluster status cluster.hosts").status == 0, 180)
+
+
+def run_units_beside_the_nodes(machines):
+    """With a key, as tools/keys/README.md says."""
+    machines.shell(OPERATOR, f"scp keys/admin.key {machines.net.hosts['a']}:/etc/madkv/keys")
+    for unit in BESIDE:
+        folder = f"/etc/systemd/system/{unit}.service.d"
+        machines.shell("a", f"mkdir {folder} && echo '{DROP_IN}' >{folder}/keys.conf")
+    machines.shell("a", f"systemctl daemon-reload && systemctl start {' '.join(BESIDE)} && "
+                        "test -f /var/lib/madkv-backup/*/manifest")
+    wait_until("served by madkv-redis and madkv-monitor", lambda: re.search(
+        r"^apple$.*^madkv_healthy 1$", machines.execute("a", ASK_UNITS).stdout, re.M | re.S))
+
+
+@on_debian
+def test_empty_machines_become_a_service_under_real_systemd(place):
+    """It grows from 3 to 5 replicas under load. systemd brings back a killed node, and the nodes of a machine that was
+    rebooted or lost its power. One host is reached through sudo."""
+    with DebianMachines(place, "abcde") as machines:
+        def apply(letters):
+            machines.describe(letters, 1)
+            host = machines.net.hosts["b"]
+            write(machines.file, read(machines.file).replace(host, f"{USER}@{host}"))
+            return machines.run("apply", "--yes")
+        client = apply("abc").rpartition("To call it: ")[2].strip()
+        machines.shell(OPERATOR, f"{client} put fruit apple")
+        blind = machines.execute(OPERATOR, f"{client.partition(' --key_file')[0]} get fruit")
+        require(blind.status != 0 and "requires a key" in blind.stdout, blind.stdout)
+        run_units_beside_the_nodes(machines)
+        with machines.loaded():
+            apply("abcde")
+            require(machines.nodes_on("d") == machines.nodes_on("e") == 1, "the new servers do not run")
+            killed = pid_of(machines, "d", "s0.3")
+            machines.shell("d", f"kill -KILL {killed}")
+            wait_until("restarted by systemd", lambda: pid_of(machines, "d", "s0.3") not in (0, killed))
+            wait_healthy(machines)
+
+            machines.run("stop", "s0.1")
+            require(re.search(r"s0\.1 +\S+ +not running: .*ending", machines.run("status", status=EXIT_UNHEALTHY)),
+                    "status does not name the stopped node")
+            machines.run("start", "s0.1")
+            machines.run("restart", "s0.1")
+            log = machines.run("log", "s0.1", "0")
+            require(len(re.findall(r"^2\d{3}-\d\d-\d\dT\d\d:.*listening on", log, re.M)) == 3, log)
+
+            machines.reboot("a")
+            wait_healthy(machines)
+            machines.lose("c")
+            machines.boot("c")
+            wait_healthy(machines)
+        require(machines.run("apply").startswith("Nothing to do"), "something is left")
+        require(machines.shell(OPERATOR, f"{client} get fruit") == "apple\n", "the pair is lost")
+
+
+@on_debian
+def test_causes_and_data_are_found_under_real_systemd(place):
+    """The commands name what kept a unit from starting, and see the data behind systemd's links."""
+    with DebianMachines(place, "a") as machines:
+        machines.describe("a", 1, "a")
+        machines.shell("a", "mkdir /etc/madkv && echo MORE_FLAGS=--no_such_flag >/etc/madkv/cluster.env")
+        said = machines.run("apply", "--yes", status=EXIT_FAILED)
+        require(re.search("m.0 ended; its log's last line: .*--no_such_flag", said), said)
+        machines.shell("a", "sed -i s/--no_such_flag// /etc/madkv/cluster.env")
+        machines.apply("a", 1, "a")
+
+        machines.run("stop")
+        machines.shell("a", "mv /etc/madkv/keys/cluster.key . && ! systemctl start madkv-server@s0.0")
+        said = machines.run("status", status=EXIT_UNHEALTHY)
+        require(re.search(r"s0\.0 +\S+ +not running: .*CREDENTIALS", said), said)
+        machines.shell("a", "systemctl stop madkv-server@s0.0 && mv cluster.key /etc/madkv/keys")
+
+        machines.shell("a", "rm -r /var/lib/madkv")   # only links
+        said = machines.run("apply", "--found", "--dry_run")
+        require("start m.0" in said and "empty cluster" not in said, said)
+        machines.run("start")

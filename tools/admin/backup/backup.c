@@ -1,0 +1,94 @@
+/* madkv-admin backup: writes a consistent cut (tools/admin/backup/consistent_cut.h) as an
+ * archive. */
+#include <libgen.h>
+#include <stdlib.h>
+
+#include "client/net/clock.h"
+#include "tools/admin/admin.h"
+#include "tools/admin/backup/lost.h"
+#include "tools/admin/backup/consistent_cut.h"
+#include "tools/admin/backup/backup_dir.h"
+#include "tools/admin/backup/summary.h"
+#include "wire/base/error.h"
+
+static uint64_t rate_mb = CONSISTENT_CUT_RATE_MB;
+
+static int back_up(const struct admin *admin, struct consistent_cut *cut, struct wire_shape *shape,
+                   struct archive_place *place)
+{
+    int status = consistent_cut_take(cut, admin, shape, place, rate_mb);
+    for (uint32_t i = 0; i < cut->archive.partition_count && status == WIRE_EXIT_OK; i++) {
+        status = settle_end_file(cut->settle, &cut->files[i]);
+        cut->archive.parts[i] = cut->files[i].part;
+    }
+    consistent_cut_clear(cut);
+    return status == WIRE_EXIT_OK ? archive_complete(place, &cut->archive) : status;
+}
+
+/* Removes the leftovers of killed backups from the parent directory: the new backup may need their
+ * space. */
+static void tidy_beside(const char *path)
+{
+    size_t size = strlen(path) + 1;
+    char *copy = wire_alloc(size);
+    memcpy(copy, path, size);
+    backup_dir_tidy(dirname(copy));
+    free(copy);
+}
+
+static int run(const struct admin *admin, int count, char **arguments)
+{
+    struct wire_shape shape = {0};
+    wire_time begun = client_clock();
+    const struct wire_partitions lost = lost_take(admin);
+    (void)count;
+    if (!admin_learn_shape(admin, &shape))
+        return WIRE_EXIT_FAILED;
+    struct consistent_cut *cut = wire_calloc(1, sizeof *cut);
+    struct archive_place place;
+    cut->lost = lost;
+    tidy_beside(arguments[0]);
+    int status = archive_create(arguments[0], &place);
+    if (status == WIRE_EXIT_OK) {
+        status = back_up(admin, cut, &shape, &place);
+        archive_close(&place);
+    }
+    if (status == WIRE_EXIT_OK)
+        summary_print(admin, "backed up into", arguments[0], &cut->archive, client_clock() - begun);
+    free(cut);
+    wire_shape_free(&shape);
+    return status;
+}
+
+static const struct wire_flag flags[] = {
+    {.name = "rate_mb",
+     .argument = "N",
+     .help = "megabytes that are read in a second, at most",
+     .number = &rate_mb,
+     .min = 1,
+     .max = 100000},
+    LOST_FLAG,
+};
+
+const struct admin_command admin_backup = {
+    .name = "backup",
+    .arguments = "DIR",
+    .argument_min = 1,
+    .argument_max = 1,
+    .purpose =
+        "write all pairs of the running cluster, as they are at one moment, into a new directory",
+    .more = "Clients pause once, for some milliseconds. One replica of each partition sends its\n"
+            "state, a follower if possible, and slows down while clients are at work. Sessions\n"
+            "and addresses are not in the backup. It also works while hash slots move.\n"
+            "\n"
+            "If the command was interrupted, repeat it with the same directory: it starts over.\n"
+            "A backup that fails removes its files, and the next one beside it removes those of\n"
+            "a killed one.\n"
+            "\n"
+            "With --lost, backup, check and restore say PARTIAL and end with status 0. --json\n"
+            "then has partial, missing_slots, lost, and undecided: the parts of transactions\n"
+            "that were left out because they waited for a lost partition.",
+    .flags = flags,
+    .flag_count = sizeof flags / sizeof flags[0],
+    .run = run,
+};

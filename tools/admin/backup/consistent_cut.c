@@ -1,0 +1,358 @@
+#include "tools/admin/backup/consistent_cut.h"
+
+#include <inttypes.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <time.h>
+
+#include "actors/os/random.h"
+#include "server/store/kv_founding.h"
+#include "tools/admin/backup/leaders.h"
+#include "tools/admin/backup/stream.h"
+#include "tools/admin/retry.h"
+#include "tools/admin/survey.h"
+#include "wire/base/error.h"
+#include "wire/cli/say.h"
+
+#define PAUSE_TRIES 20 /* another backup or an election may interfere */
+#define TRIES 5        /* a giver may crash */
+#define MOVE_TRIES 20  /* hash slots may be moving */
+#define SAY_EVERY (WIRE_SECOND / 2)
+
+enum { LOOK_MS = 1, FAR_SLOTS = 5000 };
+
+struct taking {
+    const struct wire_shape *shape;                  /* of the cluster */
+    const struct wire_map *map;                      /* the servers' addresses */
+    bool has_moved;                                  /* a hash slot has no owner, or two */
+    uint32_t count;                                  /* partitions */
+    struct leaders *leaders;                         /* for PAUSE and RESUME */
+    const struct archive_place *place;               /* the directory */
+    uint64_t rate;                                   /* bytes a second, at most */
+    uint64_t givers[WIRE_PARTITION_COUNT_MAX];       /* by partition: the giver */
+    uint64_t slots[WIRE_PARTITION_COUNT_MAX];        /* by partition: slot of the cut */
+    struct stream streams[WIRE_PARTITION_COUNT_MAX]; /* by partition */
+    struct consistent_cut *cut;                      /* the result */
+};
+
+/* Returns the hash slots that a partition owns or is moving. A partition without any holds nothing,
+ * and may not be started yet. */
+static struct wire_slots may_own(const struct wire_shape *shape, uint32_t partition)
+{
+    struct wire_slots slots;
+    const struct wire_migration *claim = wire_shape_claim(shape, partition);
+    wire_table_slots(&shape->table, partition, &slots);
+    if (claim != NULL)
+        wire_slots_join(&slots, &claim->slots);
+    return slots;
+}
+
+/* Returns true if the cut needs the partition's state. */
+static bool takes_part(const struct taking *self, uint32_t partition)
+{
+    struct wire_slots slots = may_own(self->shape, partition);
+    return wire_slots_count(&slots) > 0 && !wire_partitions_has(&self->cut->lost, partition);
+}
+
+/* Returns true if the states cover all hash slots, except those that a lost partition may own. */
+static bool has_all_slots(const struct taking *self)
+{
+    struct wire_slots excused = {0};
+    for (uint32_t i = 0; i < self->count; i++) {
+        struct wire_slots slots = may_own(self->shape, i);
+        if (wire_partitions_has(&self->cut->lost, i))
+            wire_slots_join(&excused, &slots);
+    }
+    return settle_is_whole(self->cut->settle, &excused);
+}
+
+/* --- who gives -------------------------------------------------------------------------------- */
+
+/* Rates a replica as the giver of its partition's state: higher is better, 0 is unfit. A leader
+ * rates low, as it has other work. */
+static int rank(const struct client_status *status, uint64_t applied_most)
+{
+    if (!status_has(status, "checkpoint.under_way") ||
+        status_number(status, "chain.whole", 1) == 0 ||
+        status_applied(status) + FAR_SLOTS < applied_most)
+        return 0;
+    if (status_leads(status))
+        return 1;
+    return status_number(status, "checkpoint.under_way", 0) != 0 ? 2 : 3;
+}
+
+static bool choose_giver(struct taking *self, uint32_t partition, const struct survey *survey,
+                         unsigned turn)
+{
+    uint8_t rf = self->map->server_rf;
+    uint64_t most = status_applied(survey_newest(survey, partition));
+    int best = 0;
+    for (unsigned i = 0; i < rf; i++) {
+        wire_replica replica = (wire_replica)((i + turn) % rf);
+        int good = rank(survey_replica(survey, partition, replica), most);
+        if (good > best) {
+            best = good;
+            self->givers[partition] = replica;
+        }
+    }
+    if (best == 0 && survey_best(survey, partition) != NULL)
+        wire_say("partition %u: no replica that is up can give its state: do they keep it in "
+                 "memory only?",
+                 partition);
+    else if (best == 0)
+        wire_say("partition %u: no replica answers; if it is lost for good, --lost s%u leaves it "
+                 "out",
+                 partition, partition);
+    return best > 0;
+}
+
+static bool choose_givers(struct taking *self, unsigned turn)
+{
+    struct survey survey = survey_servers(self->shape, self->count);
+    bool all = true;
+    for (uint32_t i = 0; all && i < self->count; i++)
+        all = !takes_part(self, i) || choose_giver(self, i, &survey, turn);
+    survey_free(&survey);
+    return all;
+}
+
+/* --- the point -------------------------------------------------------------------------------- */
+
+/* Pauses and resumes all partitions. Returns true if the cut is consistent: no pause ended before
+ * all partitions had begun theirs. */
+static bool pause_once(struct taking *self, uint64_t id, bool *answered)
+{
+    uint64_t ended[WIRE_PARTITION_COUNT_MAX];
+    bool counts = true;
+    memcpy(self->slots, self->givers, sizeof self->slots);
+    *answered = leaders_ask(self->leaders, WIRE_CALL_PAUSE, id, self->slots);
+    memcpy(ended, self->slots, sizeof ended);
+    *answered = *answered && leaders_ask(self->leaders, WIRE_CALL_RESUME, id, ended);
+    for (uint32_t i = 0; i < self->count; i++)
+        counts =
+            counts && (self->slots[i] != 0 || !takes_part(self, i)) && ended[i] == self->slots[i];
+    return *answered && counts;
+}
+
+static bool find_point(struct taking *self)
+{
+    uint64_t none[WIRE_PARTITION_COUNT_MAX] = {0};
+    struct retry retry = {.pause_ms = 100, .backs_off = true, .tries_max = PAUSE_TRIES};
+    /* An idle RESUME finds the leaders and turns the feature on before any client has to wait. */
+    bool answered = leaders_ask(self->leaders, WIRE_CALL_RESUME, random_u64(), none);
+    if (!answered)
+        return false;
+    do {
+        self->cut->archive.id = random_u64();
+        if (pause_once(self, self->cut->archive.id, &answered))
+            return true;
+    } while (answered && retry_wait(&retry));
+    if (answered)
+        wire_say("the partitions did not come to one point within a second: is another backup "
+                 "being made?");
+    return false;
+}
+
+/* --- the states ------------------------------------------------------------------------------- */
+
+static uint64_t bytes_so_far(const struct taking *self)
+{
+    uint64_t bytes = 0;
+    for (uint32_t i = 0; i < self->count; i++)
+        bytes += self->cut->files[i].part.bytes;
+    return bytes;
+}
+
+static int begin_stream(struct taking *self, uint32_t partition)
+{
+    size_t giver = (size_t)partition * self->map->server_rf + self->givers[partition];
+    wire_incarnation incarnation = self->shape->lifecycles[partition].incarnation;
+    self->streams[partition] = (struct stream){.at = {.cluster = self->map->cluster,
+                                                      .group = partition,
+                                                      .snapshot = self->slots[partition]},
+                                               .incarnation = incarnation,
+                                               .giver = (wire_replica)self->givers[partition],
+                                               .file = &self->cut->files[partition],
+                                               .settle = self->cut->settle};
+    int status = archive_file_create(self->place, partition, &self->cut->files[partition]);
+    if (!takes_part(self, partition)) {
+        self->streams[partition].state = STREAM_DONE; /* its file stays empty */
+        return status;
+    }
+    return status == WIRE_EXIT_OK
+               ? stream_begin(&self->streams[partition], self->map->servers[giver].address)
+               : status;
+}
+
+static int begin_streams(struct taking *self, uint32_t *begun)
+{
+    int status = WIRE_EXIT_OK;
+    consistent_cut_clear(self->cut); /* of the try before */
+    self->cut->settle = settle_new(self->count, &self->cut->lost);
+    for (uint32_t i = 0; i < self->count; i++) {
+        const struct kv_founding founding = kv_founding_in(self->shape, i);
+        if (takes_part(self, i))
+            settle_found(self->cut->settle, &founding);
+    }
+    for (*begun = 0; status == WIRE_EXIT_OK && *begun < self->count; ++*begun)
+        status = begin_stream(self, *begun);
+    *begun -= status != WIRE_EXIT_OK;
+    return status;
+}
+
+/* Waits for a message, but only briefly: a stream may be due to ask again. */
+static void wait_for_any(const struct taking *self)
+{
+    struct pollfd links[WIRE_PARTITION_COUNT_MAX];
+    nfds_t open = 0;
+    for (uint32_t i = 0; i < self->count; i++)
+        if (self->streams[i].state < STREAM_DONE)
+            links[open++] = client_link_poll(self->streams[i].link);
+    poll(links, open, LOOK_MS);
+}
+
+/* Runs all streams. Returns STREAM_DONE once all are done, or STREAM_LOST or STREAM_FAILED as soon
+ * as the cut cannot succeed. */
+static enum stream_state work_all(struct taking *self)
+{
+    wire_time next_at = 0, said = 0;
+    bool is_whole = false;
+    for (;;) {
+        uint32_t done = 0, images = 0;
+        for (uint32_t i = 0; i < self->count; i++) {
+            if (self->streams[i].state < STREAM_DONE)
+                stream_work(&self->streams[i], &next_at, self->rate);
+            if (self->streams[i].state > STREAM_DONE)
+                return self->streams[i].state;
+            done += self->streams[i].state == STREAM_DONE;
+            images += self->streams[i].state > STREAM_IMAGE;
+        }
+        if (!is_whole && images == self->count) {
+            is_whole = has_all_slots(self);
+            self->has_moved = !is_whole;
+        }
+        if (self->has_moved)
+            return STREAM_LOST;
+        if (done == self->count)
+            return STREAM_DONE;
+        if (client_clock() - said > SAY_EVERY) {
+            said = client_clock();
+            wire_say_fleeting("%" PRIu64 " MB; %u of %u partitions done",
+                              bytes_so_far(self) / 1000000, done, self->count);
+        }
+        wait_for_any(self);
+    }
+}
+
+/* Returns an exit status. Sets *again if a giver was lost or hash slots moved. */
+static int fetch(struct taking *self, bool *again)
+{
+    uint32_t begun;
+    int status = begin_streams(self, &begun);
+    enum stream_state state = status == WIRE_EXIT_OK ? work_all(self) : STREAM_FAILED;
+    *again = state == STREAM_LOST;
+    for (uint32_t i = 0; i < begun; i++) {
+        self->cut->archive.parts[i] = self->cut->files[i].part;
+        stream_end(&self->streams[i]);
+    }
+    if (status != WIRE_EXIT_OK || state == STREAM_DONE)
+        return status;
+    return state == STREAM_FAILED ? WIRE_EXIT_STORAGE : WIRE_EXIT_FAILED;
+}
+
+static int take(struct taking *self)
+{
+    for (unsigned i = 0; i < TRIES; i++) {
+        bool again;
+        if (!choose_givers(self, i) || !find_point(self))
+            return WIRE_EXIT_FAILED;
+        int status = fetch(self, &again);
+        if (!again || self->has_moved)
+            return status;
+        wire_say("a replica lost the state that it was to give; beginning again");
+    }
+    wire_say("no state of one moment after %d tries", TRIES);
+    return WIRE_EXIT_FAILED;
+}
+
+/* Returns an exit status. If moving hash slots spoiled the cut, sets *has_moved and prints
+ * nothing. */
+static int take_once(struct consistent_cut *cut, const struct wire_shape *shape,
+                     const struct archive_place *place, uint64_t rate_mb, bool *has_moved)
+{
+    const struct wire_map *map = &shape->map;
+    struct taking *self = wire_calloc(1, sizeof *self);
+    consistent_cut_clear(cut);
+    self->shape = shape;
+    self->map = map;
+    self->count = wire_map_partition_count(map);
+    self->cut = cut;
+    self->leaders = leaders_new(map);
+    for (uint32_t i = 0; i < self->count; i++) {
+        if (!takes_part(self, i))
+            leaders_leave_out(self->leaders, i);
+    }
+    self->place = place;
+    self->rate = rate_mb * 1000000;
+    cut->archive.cluster = map->cluster;
+    cut->archive.partition_count = self->count;
+    cut->archive.time_s = (uint64_t)time(NULL);
+    int status = take(self);
+    if (status == WIRE_EXIT_OK) {
+        settle_describe(cut->settle, &cut->archive);
+        cut->archive.tags = shape->has_tags ? ARCHIVE_TAGS_ON : ARCHIVE_TAGS_OFF;
+    }
+    *has_moved = self->has_moved;
+    leaders_free(&self->leaders);
+    free(self);
+    return status;
+}
+
+/* Returns true if each lost partition is or was part of the cluster, and another one owns hash
+ * slots. Otherwise says what is wrong. */
+static bool fits_lost(const struct wire_shape *shape, const struct wire_partitions *lost)
+{
+    bool has_rest = false;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        struct wire_slots slots = may_own(shape, i);
+        if (!wire_partitions_has(lost, i)) {
+            has_rest |= wire_slots_count(&slots) > 0;
+        } else if (wire_shape_address(shape, i, 0) == NULL) {
+            wire_say("--lost: given s%u, expected a partition of this cluster", i);
+            return false;
+        }
+    }
+    if (!has_rest)
+        wire_say("--lost: given all partitions, expected that one is left to be saved");
+    return has_rest;
+}
+
+int consistent_cut_take(struct consistent_cut *cut, const struct admin *admin,
+                        struct wire_shape *shape, const struct archive_place *place,
+                        uint64_t rate_mb)
+{
+    struct retry retry = {.pause_ms = 50, .backs_off = true, .tries_max = MOVE_TRIES};
+    if (!fits_lost(shape, &cut->lost))
+        return WIRE_EXIT_USAGE;
+    for (;;) {
+        bool has_moved;
+        int status = take_once(cut, shape, place, rate_mb, &has_moved);
+        if (!has_moved)
+            return status;
+        if (!retry_wait(&retry))
+            break;
+        wire_shape_free(shape);
+        if (!admin_learn_shape(admin, shape))
+            return WIRE_EXIT_FAILED;
+    }
+    wire_say("hash slots are stuck between two partitions, or keys wait for a retiring one: see "
+             "madkv-admin status; if that partition is lost, name it with --lost");
+    return WIRE_EXIT_FAILED;
+}
+
+void consistent_cut_clear(struct consistent_cut *cut)
+{
+    for (uint32_t i = 0; i < cut->archive.partition_count; i++)
+        archive_file_close(&cut->files[i]);
+    settle_free(&cut->settle);
+}

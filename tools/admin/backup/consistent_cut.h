@@ -1,0 +1,28 @@
+/* Fetches the states of all partitions of a running cluster at one consistent point
+ * (smr/applier/pause.h) into files, for `backup` and `dump`. One replica of each partition, its
+ * giver, sends the state. */
+#ifndef MADKV_TOOLS_ADMIN_CONSISTENT_CUT_H
+#define MADKV_TOOLS_ADMIN_CONSISTENT_CUT_H
+
+#include "tools/admin/admin.h"
+#include "tools/admin/backup/settle.h"
+
+#define CONSISTENT_CUT_RATE_MB 400 /* megabytes that are read in a second, by default */
+
+/* Zero-initialised is empty. */
+struct consistent_cut {
+    struct wire_partitions lost; /* partitions to leave out; set by the caller */
+    struct archive archive;      /* describes the files, without the pairs in `settle` */
+    struct archive_file files[WIRE_PARTITION_COUNT_MAX]; /* by partition; open, and not durable */
+    struct settle *settle; /* holds the pairs of unfinished transactions */
+};
+
+/* Fetches the states into new files in `place`, at most rate_mb megabytes a second. Reads *shape
+ * again if hash slots move meanwhile. Returns an exit status, and says why unless it is 0. The
+ * caller always calls consistent_cut_clear. */
+int consistent_cut_take(struct consistent_cut *cut, const struct admin *admin,
+                        struct wire_shape *shape, const struct archive_place *place,
+                        uint64_t rate_mb);
+void consistent_cut_clear(struct consistent_cut *cut);
+
+#endif

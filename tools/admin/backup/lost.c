@@ -1,0 +1,54 @@
+#include "tools/admin/backup/lost.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "wire/cli/say.h"
+
+enum { NAME_BYTES = sizeof ", s255" };
+
+const char *lost_given;
+
+/* Adds a partition such as s2 to *lost. Returns the rest of the text, or NULL if it begins with no
+ * such name. */
+static const char *read_name(const char *text, struct wire_partitions *lost)
+{
+    char *end;
+    if (tolower((unsigned char)text[0]) != 's' || !isdigit((unsigned char)text[1]))
+        return NULL;
+    unsigned long partition = strtoul(text + 1, &end, 10);
+    if (partition >= WIRE_PARTITION_COUNT_MAX)
+        return NULL;
+    wire_partitions_add(lost, (uint32_t)partition);
+    return end;
+}
+
+struct wire_partitions lost_take(const struct admin *admin)
+{
+    struct wire_partitions lost = {0};
+    const char *rest = lost_given == NULL ? "" : read_name(lost_given, &lost);
+    while (rest != NULL && rest[0] == ',')
+        rest = read_name(rest + 1, &lost);
+    if (rest == NULL || rest[0] != '\0')
+        wire_flags_fail(admin->program, "lost", lost_given, "partitions, such as s2 or s0,s2");
+    return lost;
+}
+
+void lost_tell(const struct archive *archive)
+{
+    char names[WIRE_PARTITION_COUNT_MAX * NAME_BYTES] = "";
+    size_t size = 0;
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        if (wire_partitions_has(&archive->lost, i))
+            size += (size_t)snprintf(names + size, sizeof names - size, "%ss%" PRIu32,
+                                     size == 0 ? "" : ", ", i);
+    }
+    if (archive_is_partial(archive))
+        wire_say("PARTIAL: the keys of %" PRIu32 " of %d hash slots are missing; left out: %s",
+                 archive->missing_slots, WIRE_HASH_SLOT_COUNT, names);
+    if (archive->undecided > 0)
+        wire_say("%" PRIu64 " parts of transactions waited for the decision of a missing partition "
+                 "and are left out; other parts of them may have taken effect",
+                 archive->undecided);
+}

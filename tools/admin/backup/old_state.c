@@ -1,0 +1,250 @@
+#include "tools/admin/backup/old_state.h"
+
+#include <lmdb.h>
+#include <stdlib.h>
+
+#include "actors/storage/database.h"
+#include "smr/snapshot/snapshot.h"
+#include "wire/base/error.h"
+#include "wire/base/hash.h"
+#include "wire/cli/say.h"
+
+enum { HASH_BYTES = 8, TABLES = 3, PATH_BYTES = 4200 };
+
+/* A changed pair. An empty value means that the key was removed. */
+struct change {
+    struct buf *key;   /* one reference */
+    struct buf *value; /* likewise */
+};
+
+struct old_state {
+    struct smr_base base;   /* the interface for the state machine */
+    MDB_env *env;           /* NULL: there is no checkpoint */
+    MDB_txn *txn;           /* read-only */
+    MDB_dbi pairs, meta;    /* tables */
+    struct change *changes; /* keys ascending */
+    size_t change_count;    /* how many */
+    size_t capacity;        /* room at changes */
+};
+
+static struct span span_of_val(MDB_val value)
+{
+    return span_of(value.mv_data, value.mv_size);
+}
+
+/* Returns the record of a key, a hash followed by the value; empty if the key is absent. */
+static struct span find(const struct old_state *self, MDB_dbi table, struct span key)
+{
+    MDB_val at = {.mv_size = key.size, .mv_data = (void *)(uintptr_t)key.data}, value;
+    if (self->env == NULL || mdb_get(self->txn, table, &at, &value) != 0 ||
+        value.mv_size < HASH_BYTES)
+        return span_of(NULL, 0);
+    return span_of_val(value);
+}
+
+static struct span value_of(struct span record)
+{
+    return record.size < HASH_BYTES ? span_of(NULL, 0)
+                                    : span_of(record.data + HASH_BYTES, record.size - HASH_BYTES);
+}
+
+/* --- as a base -------------------------------------------------------------------------------- */
+
+static struct buf *state_get(void *state, struct span key)
+{
+    const struct old_state *self = state;
+    struct span record = find(self, self->pairs, key);
+    return record.size == 0 ? NULL : buf_copy(value_of(record));
+}
+
+static size_t state_weigh(void *state, struct span key, uint64_t *hash)
+{
+    const struct old_state *self = state;
+    struct span record = find(self, self->pairs, key);
+    *hash = record.size == 0 ? 0 : wire_get_u64(record.data);
+    return value_of(record).size;
+}
+
+static void state_scan(void *state, struct span from, bool after, smr_base_visit *visit,
+                       void *context)
+{
+    const struct old_state *self = state;
+    MDB_cursor *cursor;
+    MDB_val key = {.mv_size = from.size, .mv_data = (void *)(uintptr_t)from.data}, value;
+    if (self->env == NULL || mdb_cursor_open(self->txn, self->pairs, &cursor) != 0)
+        return;
+    int code = mdb_cursor_get(cursor, &key, &value, from.size == 0 ? MDB_FIRST : MDB_SET_RANGE);
+    if (code == 0 && after && span_equal(span_of_val(key), from))
+        code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    while (code == 0 && visit(context, span_of_val(key), value_of(span_of_val(value))))
+        code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+    mdb_cursor_close(cursor);
+}
+
+static struct buf *state_image(void *state)
+{
+    const struct old_state *self = state;
+    struct span record = find(self, self->meta, span_text("image"));
+    return record.size == 0 ? NULL : buf_copy(value_of(record));
+}
+
+static void state_begin(void *state)
+{
+    (void)state;
+}
+
+static void state_put(void *state, struct span key, struct span value)
+{
+    struct old_state *self = state;
+    if (self->change_count == self->capacity) {
+        self->capacity = self->capacity == 0 ? 64 : 2 * self->capacity;
+        self->changes = wire_realloc(self->changes, self->capacity * sizeof *self->changes);
+    }
+    self->changes[self->change_count++] =
+        (struct change){.key = buf_copy(key), .value = buf_copy(value)};
+}
+
+static enum wire_error state_commit(void *state, struct span image)
+{
+    (void)state;
+    (void)image;
+    return WIRE_OK;
+}
+
+/* Changes stay in memory, so they need no disk space. */
+static uint64_t state_need(void *state, size_t bytes, uint64_t *spare)
+{
+    (void)state;
+    (void)bytes;
+    *spare = 0;
+    return 0;
+}
+
+static uint64_t state_room(void *state)
+{
+    (void)state;
+    return UINT64_MAX;
+}
+
+/* --- the file --------------------------------------------------------------------------------- */
+
+static int open_tables(struct old_state *self)
+{
+    int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &self->txn);
+    if (code == 0)
+        code = mdb_dbi_open(self->txn, "meta", 0, &self->meta);
+    if (code != 0)
+        return code;
+    struct span current = value_of(find(self, self->meta, span_text("current")));
+    return mdb_dbi_open(self->txn, span_equal(current, span_text("kv2")) ? "kv2" : "kv", 0,
+                        &self->pairs);
+}
+
+struct old_state *old_state_open(const char *backer_path)
+{
+    static const struct smr_base_ops ops = {.get = state_get,
+                                            .weigh = state_weigh,
+                                            .scan = state_scan,
+                                            .image = state_image,
+                                            .begin = state_begin,
+                                            .put = state_put,
+                                            .commit = state_commit,
+                                            .need = state_need,
+                                            .room = state_room};
+    struct old_state *self = wire_calloc(1, sizeof *self);
+    char path[PATH_BYTES], problem[DATABASE_PROBLEM_BYTES] = "";
+    self->base = (struct smr_base){.ops = &ops, .self = self};
+    if (backer_path == NULL)
+        return self;
+    snprintf(path, sizeof path, "%s/state", backer_path);
+    int code = mdb_env_create(&self->env);
+    if (code == 0)
+        code = mdb_env_set_maxdbs(self->env, TABLES);
+    if (code == 0 && database_open(self->env, path, MDB_RDONLY | MDB_NOLOCK | MDB_NOTLS, problem,
+                                   sizeof problem) == WIRE_OK)
+        code = open_tables(self);
+    if (code == 0 && self->txn != NULL)
+        return self;
+    wire_say("'%s' cannot be read: %s", path, code == 0 ? problem : mdb_strerror(code));
+    old_state_close(&self);
+    return NULL;
+}
+
+void old_state_close(struct old_state **state)
+{
+    struct old_state *self = *state;
+    *state = NULL;
+    if (self == NULL)
+        return;
+    for (size_t i = 0; i < self->change_count; i++) {
+        buf_unref(&self->changes[i].key);
+        buf_unref(&self->changes[i].value);
+    }
+    free(self->changes);
+    database_close(self->env, self->txn);
+    free(self);
+}
+
+const struct smr_base *old_state_base(struct old_state *self)
+{
+    return &self->base;
+}
+
+/* --- the backup ------------------------------------------------------------------------------- */
+
+struct writing {
+    const struct old_state *state; /* whose pairs */
+    size_t next;                   /* index of the first unwritten change */
+    struct wire_writer block;      /* pairs */
+    struct archive_file *file;     /* where they go */
+    struct settle *settle;         /* takes the pairs of unfinished transactions */
+    struct smr_totals *totals;     /* of all of them */
+    int status;                    /* an exit status */
+};
+
+static void write_pair(struct writing *self, struct span key, struct span value)
+{
+    if (value.size == 0)
+        return;
+    smr_snapshot_put(&self->block, key, value);
+    smr_totals_add(self->totals, key, value);
+    if (self->block.size < (size_t)WIRE_PIECE_BYTES)
+        return;
+    self->status = settle_write(self->settle, self->file, wire_writer_span(&self->block));
+    wire_writer_clear(&self->block);
+}
+
+/* Writes the changes with keys below `limit`; all of them if it is NULL. */
+static void write_changes(struct writing *self, const struct span *limit)
+{
+    while (self->next < self->state->change_count && self->status == WIRE_EXIT_OK) {
+        const struct change *change = &self->state->changes[self->next];
+        if (limit != NULL && span_compare(buf_span(change->key), *limit) >= 0)
+            return;
+        write_pair(self, buf_span(change->key), buf_span(change->value));
+        self->next++;
+    }
+}
+
+static bool visit(void *context, struct span key, struct span value)
+{
+    struct writing *self = context;
+    write_changes(self, &key);
+    bool is_changed = self->next < self->state->change_count &&
+                      span_equal(buf_span(self->state->changes[self->next].key), key);
+    if (!is_changed && self->status == WIRE_EXIT_OK)
+        write_pair(self, key, value);
+    return self->status == WIRE_EXIT_OK;
+}
+
+int old_state_write(struct old_state *self, struct settle *settle, struct archive_file *file,
+                    struct smr_totals *totals)
+{
+    struct writing writing = {.state = self, .file = file, .settle = settle, .totals = totals};
+    state_scan(self, span_of(NULL, 0), false, visit, &writing);
+    write_changes(&writing, NULL);
+    if (writing.status == WIRE_EXIT_OK)
+        writing.status = settle_write(settle, file, wire_writer_span(&writing.block));
+    wire_writer_free(&writing.block);
+    return writing.status;
+}

@@ -1,0 +1,16 @@
+/* Takes and frees the managers' lock for a restore (wire/cluster/restore.h). Each function blocks,
+ * and says in one line why it fails. */
+#ifndef MADKV_TOOLS_ADMIN_RESTORE_LOCK_H
+#define MADKV_TOOLS_ADMIN_RESTORE_LOCK_H
+
+#include "tools/admin/admin.h"
+#include "wire/cluster/restore.h"
+
+/* Reads the state of the lock. */
+bool restore_lock_read(const struct admin *admin, struct wire_restore_lock *lock);
+/* Takes the lock for that backup. *lock comes from restore_lock_read, and is updated. */
+bool restore_lock_take(const struct admin *admin, uint64_t backup, struct wire_restore_lock *lock);
+/* Frees the lock, unless a later restore has taken it. */
+bool restore_lock_free(const struct admin *admin, const struct wire_restore_lock *lock);
+
+#endif

@@ -1,0 +1,118 @@
+#include "tools/admin/cluster/seats.h"
+
+#include <stdio.h>
+#include <strings.h>
+
+#include "tools/admin/survey.h"
+#include "wire/cli/say.h"
+
+/* --- what there is ---------------------------------------------------------------------------- */
+
+static void learn_managers(const struct admin *admin, struct cluster *cluster)
+{
+    struct client_managers list;
+    client_managers_init(&list, admin->managers.texts, admin->managers.count);
+    client_managers_learn(&list, &cluster->shape.seats, -1);
+    client_find_managers(&list, STATUS_MS);
+    cluster->manager_count = list.total;
+    for (wire_replica i = 0; i < list.total; i++) {
+        wire_replica place = client_managers_place(&list, i);
+        if (place != WIRE_NO_REPLICA)
+            memcpy(cluster->managers[i], list.places[place].address, WIRE_ADDRESS_TEXT_MAX);
+    }
+}
+
+bool cluster_learn(const struct admin *admin, struct cluster *cluster)
+{
+    *cluster = (struct cluster){0};
+    if (!admin_learn_shape(admin, &cluster->shape))
+        return false;
+    if (cluster->shape.seats.count == 0 && /* older managers omit them from the shape */
+        client_read_moves(admin->managers.texts, admin->managers.count, ADMIN_MANAGERS_MS,
+                          &cluster->shape.seats) == WIRE_DAMAGED) {
+        wire_say("the managers' list of moved nodes is malformed");
+        cluster_free(cluster);
+        return false;
+    }
+    learn_managers(admin, cluster);
+    return true;
+}
+
+void cluster_free(struct cluster *cluster)
+{
+    wire_shape_free(&cluster->shape);
+}
+
+/* --- one of them ------------------------------------------------------------------------------ */
+
+uint8_t cluster_group_size(const struct cluster *cluster, uint32_t group)
+{
+    return group == WIRE_GROUP_MANAGERS ? cluster->manager_count : cluster->shape.map.server_rf;
+}
+
+void cluster_take_seat(const struct admin *admin, const struct cluster *cluster, const char *given,
+                       struct wire_seat *seat)
+{
+    uint32_t groups = wire_map_partition_count(&cluster->shape.map);
+    char name[WIRE_NODE_TEXT_MAX];
+    for (uint32_t i = 0; i <= groups; i++) {
+        uint32_t group = i == groups ? WIRE_GROUP_MANAGERS : i;
+        for (wire_replica r = 0; r < cluster_group_size(cluster, group); r++) {
+            if (strcasecmp(given, wire_node_text(group, r, name)) != 0)
+                continue;
+            seat->group = group;
+            seat->replica = r;
+            return;
+        }
+    }
+    wire_flags_fail(admin->program, NULL, given,
+                    "a node of this cluster: m.0 to m.%u, or s0.0 to s%u.%u",
+                    cluster->manager_count - 1u, groups - 1, cluster->shape.map.server_rf - 1u);
+}
+
+void cluster_take_addresses(const struct admin *admin, const char *given, bool needs_p2p,
+                            struct wire_seat *seat)
+{
+    struct wire_address listed[2] = {0};
+    const char *problem = "";
+    char bad_part[WIRE_ADDRESS_TEXT_MAX];
+    size_t count = 0;
+    if (wire_address_list_parse(given, listed, 2, &count, &problem, bad_part) != WIRE_OK)
+        wire_flags_fail(admin->program, NULL, bad_part, "%s", problem);
+    if (count < (needs_p2p ? 2 : 1) || strcmp(listed[0].text, listed[1].text) == 0)
+        wire_flags_fail(admin->program, NULL, given,
+                        "two addresses that differ: where clients will find the node, then where "
+                        "its peers will");
+    for (size_t i = 0; i < count; i++) {
+        if (wire_address_is_any(listed[i].text))
+            wire_flags_fail(admin->program, NULL, listed[i].text,
+                            "an address of the new machine: nobody finds a node at this one");
+    }
+    memcpy(seat->api, listed[0].text, WIRE_ADDRESS_TEXT_MAX);
+    memcpy(seat->p2p, listed[1].text, WIRE_ADDRESS_TEXT_MAX);
+}
+
+const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat)
+{
+    if (seat->group == WIRE_GROUP_MANAGERS)
+        return cluster->managers[seat->replica];
+    return cluster->shape.map.servers[seat->group * cluster->shape.map.server_rf + seat->replica]
+        .address;
+}
+
+/* --- who leads -------------------------------------------------------------------------------- */
+
+/* Asks each replica twice: an answer may be late, or an election may be under way. */
+wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group)
+{
+    uint8_t count = cluster_group_size(cluster, group);
+    for (unsigned i = 0; i < 2u * count; i++) {
+        const struct wire_seat seat = {.group = group, .replica = (wire_replica)(i % count)};
+        struct client_status status = status_ask(cluster_address(cluster, &seat), STATUS_MS);
+        bool leads = status_leads(&status);
+        wire_writer_free(&status.figures);
+        if (leads)
+            return seat.replica;
+    }
+    return WIRE_NO_REPLICA;
+}

@@ -1,0 +1,124 @@
+"""Turns the results of tools/bench/publish into the tables of the pages, and into the front page's plot.
+
+A page marks each table with `<!-- measured: NAME -->` and `<!-- end -->`. Each function here that takes results
+returns the text between two such marks.
+"""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any
+
+Results = Mapping[str, Any]
+
+WORKLOADS = {"a": "mixed", "c": "reads", "w": "updates"}
+CLIENTS = (1, 100)
+STORES = {  # as tools/rivals/run names them: as the pages do
+    "madkv": "MadKV",
+    "craft": "craft (libraft)",
+    "etcd": "etcd",
+    "zookeeper": "ZooKeeper",
+    "nats": "NATS (no flush)",
+    "redis": "Redis (one server)",
+}
+PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain"}
+
+
+def fill(page: str, name: str, text: str) -> str:
+    """Returns the page with this text between the marks of that name."""
+    begin, end = f"<!-- measured: {name} -->\n", "<!-- end -->"
+    filled, count = re.subn(f"{begin}.*?{end}", lambda _: f"{begin}\n{text}\n\n{end}", page, flags=re.S)
+    if count != 1:
+        raise ValueError(f"the page has the mark 'measured: {name}' {count} times; expected once")
+    return filled
+
+
+def table(head: Sequence[str], rows: Iterable[Sequence[str]], caption: str) -> str:
+    """Markdown, with the caption below."""
+    lines = ["| " + " | ".join(row) + " |" for row in (head, *rows)]
+    return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:], "", caption])
+
+
+def with_p99(rate: float, p99_ms: float) -> str:
+    return f"{rate:,.0f} ({p99_ms:.1f})"
+
+
+def point_names(workloads: str) -> list[tuple[str, str]]:
+    """The key in the results, and the column's heading, of each workload with each number of clients."""
+    return [(f"{workload}{clients}", f"{WORKLOADS[workload]}, {clients}")
+            for workload in workloads for clients in CLIENTS]
+
+
+def headline(stores: Results, caption: str) -> str:
+    reads, updates = (stores["madkv"][point]["tput"] for point in ("c100", "w100"))
+    return (f"With 100 clients, three replicas answered {reads:,.0f} linearizable reads or {updates:,.0f} durable "
+            f"updates of 1 KB a second.\nReplicas and clients shared one machine and one disk. {caption}")
+
+
+def rivals(stores: Results, caption: str) -> str:
+    def flushes(run: Results) -> str:
+        return f"{run['disk_flushes'] / run['seconds']:,.0f}" if "disk_flushes" in run else "not counted"
+    points = point_names("acw")
+    return table(["workload, clients", *(name for _, name in points), "flushes a second"],
+                 ([label, *(with_p99(stores[store][key]["tput"], stores[store][key]["p99_us"] / 1000)
+                            for key, _ in points), flushes(stores[store]["w100"])]
+                  for store, label in STORES.items()), caption)
+
+
+def settings(ratios: Results, caption: str) -> str:
+    points = point_names("cw")
+    return table(["workload, clients", *(name for _, name in points)],
+                 ([label, *(f"{row[key]:.2f}" for key, _ in points)] for label, row in ratios.items()), caption)
+
+
+def transactions(runs: Results, caption: str) -> str:
+    return table(["the two accounts are in", *next(iter(runs.values()))],
+                 ([label, *(with_p99(run["tput"], run["p99_us"] / 1000) for run in row.values())]
+                  for label, row in runs.items()), caption)
+
+
+def redis(servers: Results, caption: str) -> str:
+    return table(["server", *servers["madkv"]],
+                 ([label, *(with_p99(*cell) for cell in servers[server].values())]
+                  for server, label in (("madkv", "madkv-redis, three replicas"), ("redis", STORES["redis"]))), caption)
+
+
+def failover(waits: Results, caption: str) -> str:
+    return table(["protocol", "its process is killed", "its machine is cut off"],
+                 ([label, *(f"{waits[protocol][case]['median_ms']:,.0f} ({waits[protocol][case]['most_ms']:,.0f})"
+                            for case in ("kill", "cut"))] for protocol, label in PROTOCOLS.items()), caption)
+
+
+# --- the plot: a panel of bars for each workload and number of clients. Sizes are in pixels.
+
+LABELS_WIDTH, PANEL_WIDTH, BAR_WIDTH = 130, 230, 160
+ROW_HEIGHT, BAR_HEIGHT, TITLE_HEIGHT, FOOT_HEIGHT = 18, 13, 36, 32
+PANEL_HEIGHT = TITLE_HEIGHT + ROW_HEIGHT * len(STORES)
+OURS, THEIRS, UNEQUAL = "#1f6feb", "#8c959f", "#d0d7de"
+
+
+def panel(stores: Results, workload: str, clients: int) -> Iterable[str]:
+    """Each panel has its own scale, which begins at 0."""
+    left, top = LABELS_WIDTH + PANEL_WIDTH * list(WORKLOADS).index(workload), PANEL_HEIGHT * CLIENTS.index(clients)
+    rates = {store: stores[store][f"{workload}{clients}"]["tput"] for store in STORES}
+    yield (f'<text x="{left}" y="{top + TITLE_HEIGHT - 10}" font-weight="bold">'
+           f'{clients} client{"s" * (clients > 1)}: {WORKLOADS[workload]}</text>')
+    for row, (store, rate) in enumerate(rates.items()):
+        width, bar_top = BAR_WIDTH * rate / max(rates.values()), top + TITLE_HEIGHT + ROW_HEIGHT * row
+        colour = OURS if store == "madkv" else UNEQUAL if store in ("nats", "redis") else THEIRS
+        if left == LABELS_WIDTH:
+            yield f'<text x="{left - 8}" y="{bar_top + 11}" text-anchor="end">{STORES[store]}</text>'
+        yield f'<rect x="{left}" y="{bar_top}" width="{width:.0f}" height="{BAR_HEIGHT}" fill="{colour}"/>'
+        yield f'<text x="{left + width + 5:.0f}" y="{bar_top + 11}">{rate:,.0f}</text>'
+
+
+def plot(stores: Results) -> str:
+    """SVG on a white ground, so that it also shows on a dark page."""
+    width, height = LABELS_WIDTH + PANEL_WIDTH * len(WORKLOADS), PANEL_HEIGHT * len(CLIENTS) + FOOT_HEIGHT
+    return "\n".join([
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" viewBox="0 0 {width} {height}" '
+        'font-family="sans-serif" font-size="12" fill="#1f2328">',
+        f'<rect width="{width}" height="{height}" rx="6" fill="#fff"/>',
+        *(part for clients in CLIENTS for workload in WORKLOADS for part in panel(stores, workload, clients)),
+        f'<text x="{LABELS_WIDTH}" y="{height - 10}" fill="#57606a">Operations a second; each panel has its own scale. '
+        'Pale bars: weaker guarantees.</text>',
+        "</svg>\n"])

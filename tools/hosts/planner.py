@@ -1,0 +1,457 @@
+"""Decides the next safe step from a view towards a goal. Pure, and without a memory of earlier steps.
+
+Each step is chosen from what the hosts and the managers say now. So a command that was killed goes on where it was,
+and a file that was edited meanwhile is followed at once. The rules keep these promises:
+
+- A node that votes is stopped only while the rest of its group is a majority that has caught up. The one exception
+  is the restart of a node that is alone in its group.
+- A server that the file lacks is stopped only after the managers have logged that no group needs it.
+- Managers start on empty directories only to found a cluster, or beside a majority that has its data.
+- No step deletes anything.
+"""
+
+from collections.abc import Callable
+
+from facts import NONE, REQUIRED, Cluster, Failure, Goal, Kind, Step, View
+from layout import (CHAIN, MANAGERS, Place, Places, addresses, counted, group_of, host_of, in_order, managers_of,
+                    partition_of, replica_of, servers_of, size_of, size_text)
+
+
+def next_step(goal: Goal, view: View) -> Step | None:
+    """Returns None if the goal is reached. Raises Failure if no safe step leads to it."""
+    if view.cluster is None:
+        return Beginning(goal, view).next_step()
+    return Change(goal, view, view.cluster).next_step()
+
+
+def differences(goal: Goal, view: View) -> list[str]:
+    """How the cluster that was ordered differs from the goal."""
+    if view.cluster is None:
+        return []
+    managers, partitions, replicas = size_of(goal.places)
+    found = [f"the cluster has {counted(has, word)}, the file {wanted}" for word, has, wanted in (
+        ("manager", len(managers_of(view.places)), managers), ("partition", view.cluster.partitions, partitions),
+        ("replica", view.cluster.replicas, replicas)) if has != wanted]
+    return found + [f"the cluster has {name} at {view.places[name].address}/{view.places[name].peer_port}, the file "
+                    f"at {place.address}/{place.peer_port}" for name, place in goal.places.items()
+                    if name in view.places and not place.is_at(view.places[name])]
+
+
+def crowded_hosts(places: Places) -> list[str]:
+    """A warning for each host that has several replicas of one group."""
+    groups: dict[tuple[str, str], list[str]] = {}
+    for name, place in places.items():
+        groups.setdefault((place.host.lower(), group_of(name)), []).append(name)
+    crowds: dict[str, list[str]] = {}
+    for (host, _), names in groups.items():
+        if len(names) > 1:
+            crowds.setdefault(host, []).append(" and ".join(names))
+    return [f"{host} has {', '.join(crowd)}: if it fails, a group loses several replicas at once"
+            for host, crowd in crowds.items()]
+
+
+class Situation:
+    """Questions about a goal and a view."""
+
+    def __init__(self, goal: Goal, view: View) -> None:
+        self.goal = goal
+        self.view = view
+        self.groups: dict[str, list[str]] = {}
+        for name in in_order(view.places):
+            self.groups.setdefault(group_of(name), []).append(name)
+
+    def refuse(self, text: str, name: str = "") -> Failure:
+        """The failure to raise, with the line of that node in the file."""
+        line = f":{self.goal.lines[name]}" if name in self.goal.lines else ""
+        return Failure(f"{self.goal.path}{line}: {text}" if self.goal.path else text)
+
+    def step(self, kind: Kind, names: list[str], detail: str = "") -> Step | None:
+        """A step for nodes where the cluster has them; None if there are none."""
+        return Step(kind, {name: self.view.places[name] for name in names}, detail=detail) if names else None
+
+    def is_up(self, name: str) -> bool:
+        return name in self.view.answering or self.view.presence(name).pid != 0
+
+    def has_data(self, name: str) -> bool:
+        return self.view.presence(name).has_data
+
+    def stays(self, name: str) -> bool:
+        return name in self.goal.places and self.goal.places[name].is_at(self.view.places[name])
+
+    def voters(self, group: str) -> list[str]:
+        cluster = self.view.cluster
+        return self.groups[group][:cluster.voters.get(group) if cluster else None]
+
+    def majority(self, group: str) -> int:
+        return len(self.voters(group)) // 2 + 1
+
+    def needed(self, group: str) -> int:
+        """How many disks a group needs to go on."""
+        cluster = self.view.cluster
+        return 1 if cluster and cluster.founding.protocol == CHAIN and group != MANAGERS else self.majority(group)
+
+    def others_ready(self, name: str) -> int:
+        return sum(other != name and other in self.view.ready for other in self.voters(group_of(name)))
+
+    def can_spare(self, name: str) -> bool:
+        """Returns true if the node's group goes on without it."""
+        return self.others_ready(name) >= self.majority(group_of(name))
+
+    def is_short(self, group: str) -> bool:
+        """Returns true if a group has no majority without the stopped nodes that are to leave their places."""
+        able = [name for name in self.voters(group) if self.is_up(name) or self.stays(name) and self.has_data(name)]
+        return len(able) < self.majority(group)
+
+    def is_lost(self, group: str) -> bool:
+        """Returns true if too few of a group's disks can be found.
+
+        The hosts are asked before the managers, so a running node may have made and registered its disk since."""
+        cluster = self.view.cluster
+        found = [name for name in self.voters(group) if self.is_up(name) or self.has_data(name)
+                 or cluster is not None and name not in cluster.registered]
+        return len(found) < self.needed(group)
+
+    def refuse_loss(self, group: str) -> Failure:
+        name = next(name for name in self.voters(group) if not self.is_up(name) and not self.has_data(name))
+        login = self.view.places[name].login
+        why = self.view.unreachable.get(login) or f"{login} has no data in {self.view.machines[login].data}{name}"
+        return self.refuse(f"too few replicas of {group} have their data: {why}; bring the hosts back, correct "
+                           "`data`, or read 'A majority of the disks is lost' in server/failures.md", name)
+
+    def check_ports(self, nodes: Places) -> None:
+        for name, place in nodes.items():
+            for port in (place.port, place.peer_port):
+                if port in self.view.machines[place.login].busy_ports:
+                    raise self.refuse(f"port {port} of {name} is in use on {place.host}; stop the program that "
+                                      f"listens there, or write other ports, as in {name}:4777/4707", name)
+
+    def start(self, names: list[str]) -> Step | None:
+        if step := self.step(Kind.START, names):
+            self.check_ports(step.nodes)
+        return step
+
+    def wanted_logins(self) -> list[str]:
+        return list(dict.fromkeys(place.login for place in self.goal.places.values()))
+
+    def lack_keys(self, logins: list[str], mode: str) -> list[str]:
+        """Those of these hosts that could not start a node in that mode with the operator's keys."""
+        return [login for login in logins if self.view.machines[login].key_mode != mode
+                or mode != NONE and self.view.machines[login].keys != self.goal.keys]
+
+
+class Beginning(Situation):
+    """No majority of the managers answers: the cluster is new, stopped, lost, or out of sight."""
+
+    def next_step(self) -> Step | None:
+        if self.view.obstacle:
+            raise Failure(self.view.obstacle)
+        traces = {name for machine in self.view.machines.values() for name, node in machine.nodes.items()
+                  if node.has_data or node.pid}
+        if not traces and self.goal.was_founded:
+            data = self.view.machines[self.wanted_logins()[0]].data
+            raise self.refuse(f"this file has described a cluster, but no host has data in {data}*; correct `data` "
+                              f"and the hosts, or found a new, empty cluster with `{self.goal.apply} --found`")
+        if not traces:
+            return self._found()
+        managers = self.groups[MANAGERS]
+        if not self.goal.was_founded and not servers_of(traces):   # the founding was interrupted
+            stopped = [name for name in managers if not self.is_up(name) and self.stays(name)]
+            return self.start(stopped) or Step(Kind.AWAIT_MANAGERS)
+        if not self.is_lost(MANAGERS):
+            stopped = [name for name in managers if not self.is_up(name) and self.has_data(name)
+                       and (self.stays(name) or self.is_short(MANAGERS))]
+            return self.start(stopped) or Step(Kind.AWAIT_MANAGERS)
+        # Servers that have their data serve the clients that know them.
+        if step := self.start([name for name in self.view.places if self.has_data(name) and not self.is_up(name)]):
+            return step
+        raise self.refuse_loss(MANAGERS)
+
+    def _data_elsewhere(self, login: str) -> str:
+        """Another value of `data` at which a host has its nodes, with their ports, and no node that the file lacks."""
+        own = {(name, place.port) for name, place in self.goal.places.items() if place.login == login}
+        return next((data for data, ports in sorted(self.view.machines[login].elsewhere.items())
+                     if own <= set(ports.items()) and set(ports) <= set(self.goal.places)), "")
+
+    def _found(self) -> Step:
+        """Released versions kept no state file, so only the hosts can tell that the file has described a cluster."""
+        self.check_ports(self.goal.places)
+        found = [self._data_elsewhere(login) for login in self.wanted_logins()]
+        if all(found) and not self.goal.founds_anew:
+            raise self.refuse(f"the hosts have the data of these very nodes in {found[0]}.*; write "
+                              f"`data = {found[0]}`, or found a new, empty cluster with `{self.goal.apply} --found`")
+        if self.goal.keys is not None and not self.goal.keys.clients:
+            return Step(Kind.MAKE_KEYS)
+        mode = NONE if self.goal.keys is None else REQUIRED
+        if logins := self.lack_keys(self.wanted_logins(), mode):
+            return Step(Kind.COPY_KEYS, logins=logins, detail=mode)
+        return Step(Kind.FOUND, self.goal.places)
+
+
+class Change(Situation):
+    """The managers answer. The first rule that has a step decides, so the urgent ones come first."""
+
+    def __init__(self, goal: Goal, view: View, cluster: Cluster) -> None:
+        super().__init__(goal, view)
+        self.cluster = cluster
+        _, self.partitions, self.replicas = size_of(goal.places)
+        self.members = [name for name in in_order(view.places) if group_of(name) not in cluster.retiring]
+        self.moved = [name for name in self.members if name in goal.places and not self.stays(name)]
+
+    def next_step(self) -> Step | None:
+        self._check_file()
+        rules: list[Callable[[], Step | None]] = [
+            self._copy_keys, self._take_partitions_back, self._start, self._check_disks, self._replace_stopped,
+            self._restart_too_old, self._await_answers, self._take_replicas_back, self._follow, self._await_votes,
+            self._retire, self._restart, self._stop_to_move, self._resize, self._check_rest, self._configure]
+        if not self.goal.may_change:
+            rules = [self._copy_keys, self._start, self._check_disks, self._check_same, self._await_answers]
+        for rule in rules:
+            if step := rule():
+                return step
+        return Step(Kind.AWAIT_HEALTH) if self.view.problem else None
+
+    # -- what no step can mend
+
+    def _check_file(self) -> None:
+        for name in self.view.answering:
+            place = self.view.places[name]
+            if place.login in self.view.machines and not self.view.presence(name).pid:
+                raise self.refuse(f"{name} answers at {place.address}, but no process there uses "
+                                  f"{self.view.machines[place.login].data}{name}; correct `data` or `run`, or the "
+                                  "address if that is another cluster", name)
+        managers, wanted = len(self.groups[MANAGERS]), size_of(self.goal.places)[0]
+        if managers != wanted:
+            raise self.refuse(f"{counted(wanted, 'manager')}; expected {managers}, since their number cannot change")
+        if self.goal.protocol not in (None, self.cluster.founding.protocol):
+            raise self.refuse(f"the protocol is {self.goal.protocol}; expected {self.cluster.founding.protocol}, "
+                              "since it cannot change")
+        if self.goal.has_tags is False and self.cluster.has_tags:
+            raise self.refuse("key_tags is off; expected on, since a cluster cannot lose its tags")
+
+    def _check_disks(self) -> None:
+        for group in self.groups:
+            if group not in self.cluster.retiring and self.is_lost(group):
+                raise self.refuse_loss(group)
+
+    def _check_same(self) -> None:
+        if found := differences(self.goal, self.view):
+            raise self.refuse(f"{found[0]}; `{self.goal.apply}` changes the cluster")
+
+    def _check_rest(self) -> Step | None:
+        """A move or a restart that is still due has no safe moment, unless a voter is about to be ready."""
+        due = self.moved + [name for name in self.members if self._why_restart(name)]
+        if not due:
+            return None
+        name, voters = due[0], self.voters(group_of(due[0]))
+        if len(voters) == 1:
+            way = "the number of managers cannot change" if group_of(name) == MANAGERS else "grow to 3 replicas first"
+            raise self.refuse(f"{name} is alone in its group, so no other replica can give its data to a new host; "
+                              f"leave it at {self.view.places[name].address}: {way}", name)
+        if name in self.moved and (other := self._occupant(name)):
+            raise self.refuse(f"{name} cannot take a port of {other}, which runs there until it has moved; write "
+                              "other ports", name)
+        if step := self.step(Kind.AWAIT_NODES, [one for one in voters if self.is_up(one)
+                                                and one not in self.view.ready]):
+            return step
+        raise self.refuse(f"{group_of(name)} would lose its majority without {name}; bring its other replicas back",
+                          name)
+
+    # -- keys and settings
+
+    def _copy_keys(self) -> Step | None:
+        """A host without a node of the cluster gets the mode of the others. All get a new list of clients."""
+        old = list(dict.fromkeys(self.view.places[name].login for name in self.members if self.has_data(name)))
+        if not old:
+            return None
+        model = self.view.machines[old[0]]
+        new = [login for login in self.wanted_logins() if login not in old]
+        due = self.lack_keys(new, model.key_mode)
+        keys = self.goal.keys
+        if model.key_mode != NONE and (keys is None or not keys.cluster):
+            if due := [login for login in new if (self.view.machines[login].key_mode, self.view.machines[login].keys)
+                       != (model.key_mode, model.keys)]:
+                raise self.refuse(f"{due[0]} needs the cluster's keys; name their directory in a line `keys = ...`")
+        elif model.key_mode != NONE and keys is not None and (due or self.goal.may_change):
+            if other := [login for login in old if self.view.machines[login].keys.cluster != keys.cluster]:
+                raise self.refuse(f"{other[0]} has another cluster.key than the directory of keys; name the right "
+                                  "directory, or after a rotation run the commands `keys` and `restart`")
+            if not due:
+                stale = [login for login in old if self.view.machines[login].keys != keys]
+                return Step(Kind.COPY_KEYS, logins=stale) if stale else None
+        return Step(Kind.COPY_KEYS, logins=due, detail=model.key_mode) if due else None
+
+    def _configure(self) -> Step | None:
+        """The units beside the nodes, such as the nightly backup, know the managers from cluster.env alone."""
+        wanted = addresses(self.view.places, self.groups[MANAGERS])
+        logins = [login for login in self.wanted_logins()
+                  if self.view.machines[login].manager_addrs not in (None, wanted)]
+        return Step(Kind.CONFIGURE, logins=logins) if logins else None
+
+    # -- starting and waiting
+
+    def _is_leaving(self, name: str) -> bool:
+        """Returns true if no order needs the node where it is. The servers of a partition that goes must be up."""
+        return name in self.moved or group_of(name) != MANAGERS and replica_of(name) >= self.replicas
+
+    def _must_start(self, name: str) -> bool:
+        if self.is_up(name) or self.view.places[name].login not in self.view.machines:
+            return False
+        if group_of(name) in self.cluster.retiring:
+            return self.has_data(name) and self.cluster.can_retire
+        if self._is_leaving(name):
+            return self.has_data(name) and (not self.goal.may_change or self.is_short(group_of(name)))
+        return self.has_data(name) or not self.is_lost(group_of(name))
+
+    def _start(self) -> Step | None:
+        return self.start([name for name in in_order(self.view.places) if self._must_start(name)])
+
+    def _await_answers(self) -> Step | None:
+        return self.step(Kind.AWAIT_NODES, [name for name in self.members if self.is_up(name)
+                                            and name not in self.view.answering and not self._is_leaving(name)])
+
+    def _await_votes(self) -> Step | None:
+        return self.step(Kind.AWAIT_NODES, [
+            name for name in self.members if self.is_up(name) and name not in self.view.ready
+            and not (self._is_leaving(name) and self.can_spare(name))])
+
+    # -- other machines
+
+    def _occupant(self, name: str) -> str:
+        """Another node of the cluster that has a port which the file gives to this one, or ""."""
+        wanted = self.goal.places[name].sockets
+        return next((other for other, place in self.view.places.items()
+                     if other != name and place.sockets & wanted), "")
+
+    def _may_move(self, name: str) -> bool:
+        if len(self.groups[group_of(name)]) == 1 or self._occupant(name):
+            return False
+        old, new = self.view.places[name], self.goal.places[name]
+        self.check_ports({name: new})
+        is_elsewhere = name in self.view.answering or self.has_data(name)
+        if is_elsewhere and not old.is_on(new.host) and self.view.presence(name, new.login).has_data:
+            raise self.refuse(f"{name} is on {old.host}, and {new.host} has a directory "
+                              f"{self.view.machines[new.login].data}{name}, too; move that away, or write "
+                              f"{old.host} if both are one host", name)
+        return True
+
+    def _replace_stopped(self) -> Step | None:
+        """One replica of a group returns at a time. A replica that never had a disk has nothing to return with."""
+        for name in self.moved:
+            group = group_of(name)
+            is_calm = all(other in self.view.ready for other in self.voters(group)
+                          if self.is_up(other) and not self._is_leaving(other))
+            is_safe = name not in self.cluster.registered or is_calm and self.others_ready(name) >= self.needed(group)
+            if not self.is_up(name) and is_safe and self._may_move(name):
+                return Step(Kind.REPLACE, {name: self.goal.places[name]})
+        return None
+
+    def _stop_to_move(self) -> Step | None:
+        for name in self.moved:
+            if self.is_up(name) and self.can_spare(name) and self._may_move(name):
+                if why := self.view.unreachable.get(self.view.places[name].login):
+                    raise self.refuse(f"{name} still answers at {self.view.places[name].address}, and {why}; stop "
+                                      "it there", name)
+                return self.step(Kind.STOP, [name])
+        return None
+
+    def _is_retired(self, name: str, login: str) -> bool:
+        """Two logins may lead to one machine: so another copy of a member counts only if it is another process."""
+        node = self.view.presence(name, login)
+        if not node.pid and not node.is_enabled:
+            return False
+        if name in self.view.places:
+            return (not self.view.places[name].is_on(host_of(login))
+                    and self.view.answering.get(name, node.pid) != node.pid)
+        return group_of(name) != MANAGERS and (group_of(name) in self.groups or self.cluster.can_retire)
+
+    def _retire(self) -> Step | None:
+        nodes = {name: Place(login, host_of(login), 0, 0) for login, machine in self.view.machines.items()
+                 for name in in_order(machine.nodes) if self._is_retired(name, login)}
+        return Step(Kind.RETIRE, nodes) if nodes else None
+
+    # -- restarts
+
+    def _why_restart(self, name: str) -> str:
+        node = self.view.presence(name)
+        if node.pid and node.is_outdated:
+            return "for the new version"
+        is_other = node.flags.get("far_ms", "0") != str(self.goal.far_ms)
+        return f"for far_ms = {self.goal.far_ms}" if node.pid and is_other else ""
+
+    def _restart_too_old(self) -> Step | None:
+        names = [name for name in self.members if name in self.view.too_old and self._why_restart(name)]
+        return self.step(Kind.RESTART, names, "for the new version")
+
+    def _restart(self) -> Step | None:
+        """Each manager alone, then the same replica of all partitions together."""
+        due = [name for name in self.members if self._why_restart(name)
+               and (self.can_spare(name) or len(self.voters(group_of(name))) == 1)]
+        if not due:
+            return None
+        first = min(due, key=turn_of)
+        return self.step(Kind.RESTART, [name for name in due if turn_of(name) == turn_of(first)],
+                         self._why_restart(first))
+
+    # -- other sizes
+
+    def _take_partitions_back(self) -> Step | None:
+        """The managers take this order whatever is down, so it also ends a change that cannot be completed."""
+        in_use = size_of(self.members)[1]
+        if self.cluster.slots_move and self.cluster.partitions != self.partitions <= in_use:
+            return Step(Kind.PARTITIONS, number=self.partitions)
+        return None
+
+    def _take_replicas_back(self) -> Step | None:
+        if self.cluster.replicas_change and self.cluster.replicas != self.replicas <= len(self.groups["s0"]):
+            return Step(Kind.REPLICAS, number=self.replicas)
+        return None
+
+    def _follow(self) -> Step | None:
+        if self.cluster.replicas_change:
+            return Step(Kind.FOLLOW_REPLICAS, number=self.cluster.replicas)
+        if self.cluster.can_retire and (self.cluster.slots_move or self.cluster.retiring):
+            return Step(Kind.FOLLOW_PARTITIONS, number=self.cluster.partitions)
+        return None
+
+    def _resize(self) -> Step | None:
+        """Shrinking comes before growing: the file has no places for replicas of partitions that go, nor the
+        reverse."""
+        cluster = self.cluster
+        if self.replicas < cluster.replicas:
+            return self._order(Kind.REPLICAS, cluster.partitions, self.replicas)
+        if not cluster.can_retire and (self.partitions != cluster.partitions or cluster.slots_move):
+            raise self.refuse("the managers are too old to change the number of partitions safely; give all hosts "
+                              "this version")
+        if self.partitions < cluster.partitions:
+            return self._order(Kind.PARTITIONS, self.partitions, cluster.replicas)
+        if self.goal.has_tags and not cluster.has_tags:
+            if cluster.partitions > 1:
+                raise self.refuse("key_tags is on, but only a cluster of one partition can take tags on; shrink it "
+                                  "first, or remove that line")
+            return Step(Kind.TAGS)
+        if self.replicas > cluster.replicas:
+            return self._order(Kind.REPLICAS, cluster.partitions, self.replicas)
+        if self.partitions == cluster.partitions:
+            return None
+        if cluster.partitions == 1 and not cluster.has_tags and self.goal.has_tags is None:
+            raise self.refuse("only a single partition can take key tags on; write `key_tags = on` to keep keys with "
+                              "the same {tag} together, or `key_tags = off`")
+        return self._order(Kind.PARTITIONS, self.partitions, cluster.replicas)
+
+    def _order(self, kind: Kind, partitions: int, replicas: int) -> Step:
+        for name in servers_of(self.members):
+            if replica_of(name) < replicas and name not in self.view.answering:
+                raise self.refuse(f"{name} does not answer at {self.view.places[name].address}, and a change to "
+                                  f"{size_text(self.goal.places)} needs it; first give it another host", name)
+        new = {name: self.goal.places[name] for name in servers_of(self.goal.places)
+               if name not in self.members and partition_of(name) < partitions and replica_of(name) < replicas}
+        self.check_ports(new)
+        for name in new:
+            if other := self._occupant(name):
+                raise self.refuse(f"{name} cannot take a port of {other}; write other ports", name)
+        return Step(kind, new, replicas if kind == Kind.REPLICAS else partitions)
+
+
+def turn_of(name: str) -> tuple[bool, int]:
+    """Nodes with the same turn are of different groups, and restart together."""
+    return group_of(name) != MANAGERS, replica_of(name)

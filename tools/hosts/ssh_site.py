@@ -1,0 +1,188 @@
+"""The hosts of a file, reached over ssh. Each request runs agent.py there, for a tree or for systemd."""
+
+import concurrent.futures
+import dataclasses
+import json
+import os
+import shlex
+import subprocess
+from collections.abc import Iterable
+from typing import Any
+
+import agent
+import state_file
+from facts import NONE, REQUIRED, Cluster, Failure, Goal, Keys, Kind, Machine, Presence, Step
+from hosts import SYSTEMD, Hosts, command_text
+from lab import cluster as lab
+from layout import Places, Setup, host_of
+from state_file import State
+
+SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5")
+SSH_FAILED = 255         # the status of ssh itself
+ANSWER_LIMIT_S = 120.0   # of one host
+BUILD_LIMIT_S = 1800.0   # likewise, if it may have to build first
+HOSTS_AT_ONCE = 32
+PYTHON = "python3 -I -S -"   # the program comes on stdin, with the keys: other users can read command lines
+
+
+def quote_path(path: str) -> str:
+    """For a shell, which is to replace a leading ~ by the home directory."""
+    home, slash, rest = path.partition("/")
+    if home == "~" or home[:1] == "~" and home[1:].isalnum():
+        return home + slash + (shlex.quote(rest) if rest else "")
+    return shlex.quote(path)
+
+
+def printable(text: str) -> str:
+    """What a host sends must not steer the terminal."""
+    return "".join(letter if letter.isprintable() or letter in "\n\t" else "?" for letter in text)
+
+
+def admin_keys(*words: str) -> None:
+    done = subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
+                          capture_output=True, text=True)
+    if done.returncode != 0:
+        raise Failure(done.stderr.strip().partition(": ")[2])
+
+
+def key_texts(directory: str | None) -> dict[str, str]:
+    """The checked files that nodes need."""
+    if directory is None:
+        raise Failure("the file says `keys = none`; name the directory of keys there")
+    admin_keys("list", directory)
+    return {name: agent.read(os.path.join(directory, name)) for name in agent.KEY_FILES}
+
+
+def machine_of(said: dict[str, Any]) -> Machine:
+    """Decodes a host's answer to `look`."""
+    machine = Machine(**said)
+    machine.keys = Keys(*said["keys"])
+    machine.nodes = {name: Presence(**node) for name, node in said["nodes"].items()}
+    for node in machine.nodes.values():
+        node.last_line = printable(node.last_line)
+    return machine
+
+
+@dataclasses.dataclass(frozen=True)
+class Purpose:
+    """What a command may do."""
+
+    prepares: bool = False    # it may start nodes, so the hosts build and check first
+    changes: bool = False     # it may give orders
+    founds_anew: bool = False  # the cluster that the file has described is forgotten
+
+
+class SshSite:
+    """A survey.Site."""
+
+    def __init__(self, hosts: Hosts, purpose: Purpose = Purpose()) -> None:
+        self.hosts = hosts
+        self.purpose = purpose
+        self.logins = hosts.logins
+        self.state = State() if purpose.founds_anew else state_file.load(hosts.path)
+        logins = {host_of(login): login for login in self.logins}
+        for name, place in self.state.places.items():
+            if place.login not in self.logins:   # the file may name another user for that host now
+                self.state.places[name] = dataclasses.replace(place, login=logins.get(place.host.lower(), place.login))
+        self.key_modes: set[str] = set()   # in which nodes run, or ran during this command
+        self._prepared: set[str] = set()
+        self._key_file = os.environ.get("MADKV_KEY_FILE", "")
+
+    def goal(self, known: Places, cluster: Cluster | None = None) -> Goal:
+        del cluster   # the file alone says how large it is to be
+        hosts, path = self.hosts, self.hosts.path
+        places = hosts.places(known)
+        protocol = hosts.settings.get("protocol") or os.environ.get("MADKV_PROTOCOL") or None
+        keys = hosts.keys and Keys(*(agent.digest(os.path.join(hosts.keys, name)) for name in agent.KEY_FILES))
+        was_founded = self.state.was_founded or hosts.founded is not None
+        return Goal(places, hosts.founding(places, protocol), path,
+                    {name: node.line for name, node in hosts.nodes.items()}, hosts.far_ms, protocol,
+                    {"on": True, "off": False}.get(hosts.settings.get("key_tags", "")), keys or None, was_founded,
+                    self.purpose.changes, f"{command_text('apply')} {shlex.quote(path)}", self.purpose.founds_anew)
+
+    def remember(self, state: State) -> None:
+        state_file.save(self.hosts.path, state)
+        self.state = state
+
+    def look(self, logins: list[str]) -> dict[str, Machine | str]:
+        requests = {login: {"names": [name for name, node in self.hosts.nodes.items() if node.login == login],
+                            "prepares": self.purpose.prepares and login in set(self.logins) - self._prepared}
+                    for login in logins}
+        answers, problems = self.ask("look", requests)
+        self._prepared |= set(answers)
+        machines = {login: machine_of(said) for login, said in answers.items()}
+        self.key_modes |= {machine.key_mode for machine in machines.values()
+                           if any(node.pid for node in machine.nodes.values())}
+        return {login: machines.get(login) or problems[login] for login in logins}
+
+    def choose_key(self) -> None:
+        """The programs that this one runs speak with a key where a node requires one, and else without."""
+        own = os.path.abspath(os.path.join(self.hosts.keys or "keys", "admin.key"))
+        is_unknown = not self._prepared and (self._key_file or self.hosts.keys and os.path.isfile(own))
+        if REQUIRED not in self.key_modes and not is_unknown:
+            os.environ.pop("MADKV_KEY_FILE", None)
+        elif self._key_file or os.path.isfile(own):
+            os.environ["MADKV_KEY_FILE"] = self._key_file or own
+        else:
+            raise Failure(f"the cluster has keys, and there is no {own}; set MADKV_KEY_FILE to a listed key")
+
+    def carry_out(self, step: Step, setup: Setup) -> list[str]:
+        if step.kind == Kind.MAKE_KEYS:
+            assert self.hosts.keys is not None
+            admin_keys("new", self.hosts.keys)
+            return [f"made keys in {self.hosts.keys}; keep them safe"]
+        if step.kind == Kind.COPY_KEYS:
+            texts = {} if step.detail == NONE else key_texts(self.hosts.keys)
+            return self.require("install_keys", dict.fromkeys(step.logins, {**texts, "mode": step.detail}))
+        if step.kind == Kind.CONFIGURE:
+            return self.require("configure", dict.fromkeys(step.logins, {"cluster": setup.cluster_variables()}))
+        requests: dict[str, dict[str, Any]] = {}
+        starts = step.kind in (Kind.START, Kind.RESTART)
+        for name, place in step.nodes.items():
+            request = requests.setdefault(
+                place.login, {"nodes": {}, "for_good": not starts, "cluster": setup.cluster_variables()})
+            request["nodes"][name] = starts and {"flags": setup.flags(name), "variables": setup.node_variables(name)}
+        return self.require(step.kind.name.lower() if starts else "stop", requests)
+
+    def require(self, command: str, requests: dict[str, dict[str, Any]]) -> list[str]:
+        """Like `ask`, but each host must succeed. Returns the lines of their answers."""
+        answers, problems = self.ask(command, requests)
+        if problems:
+            raise Failure("; ".join(problems.values()))
+        return list(lines_of(answers))
+
+    def ask(self, command: str, requests: dict[str, dict[str, Any]]) -> tuple[dict[str, Any], dict[str, str]]:
+        """Asks hosts at the same time. Returns the answers and the problems, each by login."""
+        with concurrent.futures.ThreadPoolExecutor(HOSTS_AT_ONCE) as pool:
+            results = dict(zip(requests, pool.map(lambda login: self._ask(login, command, requests[login]), requests)))
+        return ({login: answer for login, (answer, problem) in results.items() if not problem},
+                {login: problem for login, (_, problem) in results.items() if problem})
+
+    def _ask(self, login: str, command: str, request: dict[str, Any]) -> tuple[Any, str]:
+        hosts = self.hosts
+        prefixes = [hosts.settings.get("data", hosts.data) + ".", hosts.data + "."]
+        sent = json.dumps({**request, "command": command, "run": hosts.run, "prefixes": prefixes})
+        if hosts.run == SYSTEMD:
+            line = f'if [ "$(id -u)" = 0 ]; then exec {PYTHON}; else exec sudo -n {PYTHON}; fi'
+        else:
+            line = f"cd {quote_path(hosts.tree)} && exec {PYTHON}"
+        limit_s = BUILD_LIMIT_S if request.get("prepares") else ANSWER_LIMIT_S
+        try:
+            done = subprocess.run([*SSH, login.replace("[", "").replace("]", ""), line], check=False, text=True,
+                                  input=f"{agent.read(agent.__file__)}\nserve({sent!r})\n", capture_output=True,
+                                  errors="replace", timeout=limit_s)
+        except subprocess.TimeoutExpired:
+            return None, f"host {login} cannot be reached: no answer within {limit_s:g} s"
+        except FileNotFoundError as error:
+            raise Failure(f"ssh is not installed; `{command_text('plan')} FILE` prints what to run by hand") from error
+        said = printable((done.stderr.strip().splitlines() or [f"ssh ended with status {done.returncode}"])[-1])
+        if done.returncode != 0:
+            return None, f"host {login}{' cannot be reached' if done.returncode == SSH_FAILED else ''}: {said}"
+        try:
+            return json.loads(done.stdout.splitlines()[-1]), ""   # a login script may have printed before
+        except (ValueError, IndexError):
+            return None, f"host {login}: its answer makes no sense; ssh must run commands there"
+
+
+def lines_of(answers: dict[str, list[str]]) -> Iterable[str]:
+    return (printable(f"{login}: {line}") for login, lines in answers.items() for line in lines)

@@ -1,0 +1,346 @@
+#include "wire/auth/keys.h"
+
+#include <sodium.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "wire/base/hash.h"
+#include "wire/cli/say.h"
+
+#define SECRET "madkv-secret-"
+#define PUBLIC "madkv-public-"
+#define CLUSTER "madkv-cluster-"
+#define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
+
+enum { WORDS_MAX = 4 }; /* of a line: one more than any line may have */
+
+static_assert(WIRE_KEYS_KEY_BYTES == crypto_box_PUBLICKEYBYTES, "keys are libsodium's");
+
+/* --- keys ------------------------------------------------------------------------------------- */
+
+static const struct wire_keys *default_keys;
+
+struct wire_keys *wire_keys_new(void)
+{
+    if (sodium_init() < 0)
+        wire_say_die(WIRE_EXIT_FAILED, "cannot initialise libsodium");
+    struct wire_keys *keys = wire_or_die(sodium_malloc(sizeof *keys), sizeof *keys);
+    sodium_memzero(keys, sizeof *keys);
+    return keys;
+}
+
+void wire_keys_free(struct wire_keys **keys)
+{
+    if (*keys != NULL)
+        sodium_free(*keys);
+    *keys = NULL;
+}
+
+void wire_keys_set_default(const struct wire_keys *keys)
+{
+    default_keys = keys;
+}
+
+const struct wire_keys *wire_keys_default(void)
+{
+    return default_keys;
+}
+
+void wire_key_pair_make(struct wire_key_pair *pair)
+{
+    crypto_box_keypair(pair->public.bytes, pair->secret.bytes);
+}
+
+bool wire_key_equal(const struct wire_key *one, const struct wire_key *other)
+{
+    return memcmp(one->bytes, other->bytes, sizeof one->bytes) == 0;
+}
+
+bool wire_keys_are_own(const struct wire_keys *keys, const struct wire_key *key)
+{
+    for (size_t i = 0; i < keys->count; i++) {
+        if (wire_key_equal(key, &keys->ways[i].own.public))
+            return true;
+    }
+    return false;
+}
+
+/* --- words ------------------------------------------------------------------------------------ */
+
+/* Returns the size without the NUL. */
+static size_t print_key(const char *prefix, const struct wire_key *key, char *text)
+{
+    size_t size = strlen(prefix);
+    memcpy(text, prefix, size);
+    sodium_bin2base64(text + size, WIRE_KEYS_TEXT_BYTES - size, key->bytes, sizeof key->bytes,
+                      BASE64);
+    return strlen(text);
+}
+
+char *wire_key_text(const struct wire_key *key, char text[WIRE_KEYS_TEXT_BYTES])
+{
+    print_key(PUBLIC, key, text);
+    return text;
+}
+
+static bool has_prefix(struct span word, const char *prefix)
+{
+    return word.size >= strlen(prefix) &&
+           span_equal(span_of(word.data, strlen(prefix)), span_text(prefix));
+}
+
+static bool parse_key(struct span word, const char *prefix, struct wire_key *key)
+{
+    size_t skip = strlen(prefix), size = 0;
+    return has_prefix(word, prefix) &&
+           sodium_base642bin(key->bytes, sizeof key->bytes, (const char *)word.data + skip,
+                             word.size - skip, NULL, &size, NULL, BASE64) == 0 &&
+           size == sizeof key->bytes;
+}
+
+static bool is_blank(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r';
+}
+
+/* Skips the byte-order mark that editors on Windows may put before UTF-8. */
+static struct span without_mark(struct span text)
+{
+    return has_prefix(text, "\xef\xbb\xbf") ? span_of(text.data + 3, text.size - 3) : text;
+}
+
+/* Takes a line off `text`, which is not empty. Returns how many words stand before its comment. */
+static size_t take_line(struct span *text, struct span words[WORDS_MAX])
+{
+    const uint8_t *at = text->data, *newline = memchr(at, '\n', text->size);
+    const uint8_t *end = newline != NULL ? newline : at + text->size;
+    size_t taken = (size_t)(end - at) + (newline != NULL), count = 0;
+    *text = span_of(at + taken, text->size - taken);
+    while (at < end && *at != '#' && count < WORDS_MAX) {
+        const uint8_t *begin = at;
+        while (at < end && *at != '#' && !is_blank(*at))
+            at++;
+        if (at > begin)
+            words[count++] = span_of(begin, (size_t)(at - begin));
+        else
+            at++;
+    }
+    return count;
+}
+
+/* --- cluster.key and NAME.key ----------------------------------------------------------------- */
+
+/* How many lines of each kind a file has so far. */
+struct tally {
+    size_t secrets, clusters;
+};
+
+static const char *parse_key_line(const struct span *words, size_t count, struct wire_keys *keys,
+                                  struct tally *tally)
+{
+    if (has_prefix(words[count - 1], PUBLIC))
+        return "holds a public key, expected a secret one; give the file that `madkv-admin keys` "
+               "made";
+    bool is_secret = has_prefix(words[0], SECRET);
+    size_t *seen = is_secret ? &tally->secrets : &tally->clusters;
+    if (*seen == WIRE_KEYS_PAIRS_MAX)
+        return "holds too many keys; copy it again";
+    struct wire_keys_way *way = &keys->ways[(*seen)++];
+    bool is_key = is_secret ? parse_key(words[0], SECRET, &way->own.secret)
+                            : parse_key(words[0], CLUSTER, &way->cluster);
+    return is_key && count == 1 ? NULL : "has a line that is not a whole key; copy it again";
+}
+
+static const char *judge_tally(const struct tally *tally, bool is_node)
+{
+    if (tally->secrets == 0)
+        return "holds no secret key; copy it again";
+    if (is_node && tally->clusters > 0)
+        return "holds a client's key, expected the cluster's; copy cluster.key again";
+    if (!is_node && (tally->clusters == 0 || tally->secrets > 1))
+        return "is not a whole key of a client; copy it again, or make one with `madkv-admin keys "
+               "add`";
+    return NULL;
+}
+
+const char *wire_keys_parse(struct span text, struct wire_keys *keys)
+{
+    struct tally tally = {0};
+    struct span words[WORDS_MAX];
+    const char *problem = NULL;
+    for (text = without_mark(text); text.size > 0 && problem == NULL;) {
+        size_t count = take_line(&text, words);
+        problem = count == 0 ? NULL : parse_key_line(words, count, keys, &tally);
+    }
+    if (problem != NULL || (problem = judge_tally(&tally, keys->is_node)) != NULL)
+        return problem;
+    keys->count = keys->is_node ? tally.secrets : tally.clusters;
+    for (size_t i = 0; i < keys->count; i++) {
+        struct wire_keys_way *way = &keys->ways[i];
+        if (!keys->is_node && i > 0)
+            way->own = keys->ways[0].own;
+        crypto_scalarmult_base(way->own.public.bytes, way->own.secret.bytes);
+        if (keys->is_node)
+            way->cluster = way->own.public;
+    }
+    return NULL;
+}
+
+static size_t print_key_line(const char *prefix, const struct wire_key *key, char *text)
+{
+    size_t size = print_key(prefix, key, text);
+    text[size] = '\n';
+    return size + 1;
+}
+
+size_t wire_keys_print(const struct wire_keys *keys, char text[WIRE_KEYS_FILE_BYTES])
+{
+    size_t size = (size_t)snprintf(text, WIRE_KEYS_FILE_BYTES, "# The secret key of a MadKV %s.\n",
+                                   keys->is_node ? "cluster: for its nodes only" : "client");
+    for (size_t i = 0; i < (keys->is_node ? keys->count : 1); i++)
+        size += print_key_line(SECRET, &keys->ways[i].own.secret, text + size);
+    for (size_t i = 0; !keys->is_node && i < keys->count; i++)
+        size += print_key_line(CLUSTER, &keys->ways[i].cluster, text + size);
+    return size;
+}
+
+/* --- the list --------------------------------------------------------------------------------- */
+
+bool wire_list_name_ok(struct span name)
+{
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t byte = name.data[i], lower = byte | 0x20;
+        bool is_plain = (lower >= 'a' && lower <= 'z') || (byte >= '0' && byte <= '9');
+        if (!is_plain && (i == 0 || (byte != '-' && byte != '_')))
+            return false;
+    }
+    return name.size > 0 && name.size < WIRE_KEYS_NAME_BYTES &&
+           !span_equal(name, span_text("cluster"));
+}
+
+/* Finds repeated names and keys: two hash tables with linear probing, at most half full. A cell
+ * holds a client's index in the list plus one, or 0. */
+struct seen {
+    size_t *names; /* owned */
+    size_t *keys;  /* owned */
+    size_t size;   /* of each */
+};
+
+static struct span name_of(const struct wire_listed *client)
+{
+    return span_text(client->name);
+}
+
+static struct span key_of(const struct wire_listed *client)
+{
+    return span_of(client->key.bytes, sizeof client->key.bytes);
+}
+
+/* Notes that part of the list's last client. Returns false if an earlier client has the same. */
+static bool note_last(size_t *cells, size_t size, const struct wire_list *list,
+                      struct span (*part_of)(const struct wire_listed *))
+{
+    const struct span part = part_of(&list->clients[list->count - 1]);
+    size_t at = wire_hash(part) % size;
+    for (; cells[at] != 0; at = (at + 1) % size) {
+        if (span_equal(part, part_of(&list->clients[cells[at] - 1])))
+            return false;
+    }
+    cells[at] = list->count;
+    return true;
+}
+
+static const char *parse_listed(const struct span *words, size_t count, struct wire_list *list,
+                                struct seen *seen)
+{
+    struct wire_listed client = {0};
+    if (has_prefix(words[count - 1], SECRET))
+        return "holds a secret key, expected a public one; remove the line";
+    if (count != 3 || !wire_list_name_ok(words[0]) || !parse_key(words[2], PUBLIC, &client.key))
+        return "is not a name, a right and a whole public key; copy the list again";
+    if (!wire_right_parse(words[1], &client.right))
+        return "has an unknown right, expected read, write or admin";
+    memcpy(client.name, words[0].data, words[0].size);
+    wire_list_add(list, &client);
+    if (!note_last(seen->names, seen->size, list, name_of) ||
+        !note_last(seen->keys, seen->size, list, key_of))
+        return "repeats the name or the key of an earlier line; remove one of them";
+    return NULL;
+}
+
+const char *wire_list_parse(struct span text, struct wire_list *list, size_t *line)
+{
+    struct wire_list found = {0};
+    struct span words[WORDS_MAX];
+    const char *problem = NULL;
+    bool has_ended = false;
+    /* A client's line is longer than its key. */
+    struct seen seen = {.size = 2 * (text.size / sizeof(struct wire_key)) + 1};
+    seen.names = wire_calloc(seen.size, sizeof *seen.names);
+    seen.keys = wire_calloc(seen.size, sizeof *seen.keys);
+    *line = 0;
+    for (text = without_mark(text); text.size > 0 && problem == NULL; ++*line) {
+        size_t count = take_line(&text, words);
+        if (count > 0 && has_ended)
+            problem = "follows the line `end`; move it before that line";
+        else if (count == 1 && span_equal(words[0], span_text("end")))
+            has_ended = true;
+        else if (count > 0)
+            problem = parse_listed(words, count, &found, &seen);
+    }
+    free(seen.names);
+    free(seen.keys);
+    if (problem == NULL && !has_ended) {
+        problem = "is missing, expected `end`; copy the whole list again";
+        ++*line;
+    }
+    if (problem != NULL)
+        wire_list_free(&found);
+    else
+        *list = found;
+    return problem;
+}
+
+void wire_list_print(const struct wire_list *list, struct wire_writer *out)
+{
+    char line[WIRE_KEYS_NAME_BYTES + 2 * WIRE_KEYS_TEXT_BYTES], key[WIRE_KEYS_TEXT_BYTES];
+    wire_write_raw(out, span_text("# The clients of a MadKV cluster: name, right, public key.\n"));
+    for (size_t i = 0; i < list->count; i++) {
+        const struct wire_listed *client = &list->clients[i];
+        snprintf(line, sizeof line, "%-15s %-5s %s\n", client->name, wire_right_text(client->right),
+                 wire_key_text(&client->key, key));
+        wire_write_raw(out, span_text(line));
+    }
+    wire_write_raw(out, span_text("end\n"));
+}
+
+void wire_list_add(struct wire_list *list, const struct wire_listed *client)
+{
+    if ((list->count & (list->count - 1)) == 0) /* the room doubles at each power of two */
+        list->clients = wire_realloc(list->clients, (2 * list->count + 1) * sizeof *list->clients);
+    list->clients[list->count++] = *client;
+}
+
+const struct wire_listed *wire_list_find(const struct wire_list *list, const struct wire_key *key)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (wire_key_equal(&list->clients[i].key, key))
+            return &list->clients[i];
+    }
+    return NULL;
+}
+
+struct wire_listed *wire_list_find_name(const struct wire_list *list, const char *name)
+{
+    for (size_t i = 0; i < list->count; i++) {
+        if (strcmp(list->clients[i].name, name) == 0)
+            return &list->clients[i];
+    }
+    return NULL;
+}
+
+void wire_list_free(struct wire_list *list)
+{
+    free(list->clients);
+    *list = (struct wire_list){0};
+}

@@ -1,0 +1,36 @@
+/* Rights: which calls a client's key allows. Each right includes the ones before it.
+ *
+ * The door notes the right of a connection beside each of its messages (struct wire_client), where
+ * no sender can claim one, and the API compares it with the right that the call needs. A new call
+ * does not compile until rights.c, or the table in wire/kv/operations.h, gives it a right. */
+#ifndef MADKV_WIRE_RIGHTS_H
+#define MADKV_WIRE_RIGHTS_H
+
+#include "wire/log/message.h"
+
+enum wire_right {
+    WIRE_RIGHT_KEYLESS, /* a plain connection to a node that takes those: it may make every call */
+    WIRE_RIGHT_READ,    /* reads, the map, STATUS */
+    WIRE_RIGHT_WRITE,   /* sessions and writes */
+    WIRE_RIGHT_ADMIN,   /* orders, backups, restores, replacements */
+    WIRE_RIGHT_NODE,    /* the calls of nodes to each other; only the cluster's own key has it */
+};
+
+static inline bool wire_right_allows(enum wire_right has, enum wire_right needs)
+{
+    return has == WIRE_RIGHT_KEYLESS || has >= needs;
+}
+
+/* As the list of clients spells it. */
+const char *wire_right_text(enum wire_right right);
+/* False: the word is not read, write or admin. */
+bool wire_right_parse(struct span word, enum wire_right *right);
+
+/* The least right for a call of that kind; its body may need more. */
+enum wire_right wire_right_of_kind(enum wire_call_kind kind);
+/* The right that a well-formed body of the servers' machine needs. */
+enum wire_right wire_right_of_kv(struct span body);
+/* The right that a body of the managers' machine needs; NODE if it is malformed. */
+enum wire_right wire_right_of_map(struct span body);
+
+#endif

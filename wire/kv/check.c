@@ -1,0 +1,197 @@
+#include "wire/kv/check.h"
+
+#include "wire/base/codec.h"
+
+enum { GUARD_VALUES = 4, EFFECT_VALUES = 5, ITEM_VALUES = 4 };
+
+/* --- the command ------------------------------------------------------------------------------ */
+
+static const char *guard_fault(const struct wire_guard *guard)
+{
+    if (guard->kind >= WIRE_GUARD_KINDS)
+        return "there is no such guard";
+    if (!wire_kv_key_ok(guard->key))
+        return "a key is 1 to 511 bytes";
+    return guard->value.size > (size_t)WIRE_VALUE_BYTES_MAX ? "a value is at most 1 MiB" : NULL;
+}
+
+static const char *effect_fault(const struct wire_effect *effect)
+{
+    if (effect->kind >= WIRE_EFFECT_KINDS)
+        return "there is no such effect";
+    if (!wire_kv_key_ok(effect->key))
+        return "a key is 1 to 511 bytes";
+    if (effect->life > WIRE_LIFE_MS_MAX && effect->life != WIRE_LIFE_KEEP)
+        return "a key lives at most 100 years";
+    return wire_kv_value_ok(effect->value) ? NULL : "a value is at most 1 MiB";
+}
+
+static bool is_changed_twice(const struct wire_check *check, size_t index)
+{
+    const struct wire_effect *effect = &check->effects[index];
+    for (size_t i = 0; i < index && wire_effect_changes(effect->kind); i++)
+        if (wire_effect_changes(check->effects[i].kind) &&
+            span_equal(check->effects[i].key, effect->key))
+            return true;
+    return false;
+}
+
+const char *wire_check_fault(const struct wire_check *check)
+{
+    const char *fault = NULL;
+    size_t bytes = 0;
+    struct span key;
+    if (check->guard_count > WIRE_CHECK_KEYS_MAX || check->effect_count > WIRE_CHECK_KEYS_MAX)
+        return "at most 64 guards and 64 effects go into one command";
+    if (check->guard_count + check->effect_count == 0)
+        return "there is neither a guard nor an effect";
+    for (size_t i = 0; i < check->guard_count && fault == NULL; i++) {
+        fault = guard_fault(&check->guards[i]);
+        bytes += check->guards[i].value.size;
+    }
+    for (size_t i = 0; i < check->effect_count && fault == NULL; i++) {
+        fault = effect_fault(&check->effects[i]);
+        if (fault == NULL && is_changed_twice(check, i))
+            fault = "a key is changed at most once in one command";
+        bytes += check->effects[i].value.size;
+    }
+    for (size_t i = 0; wire_check_key(check, i, &key); i++)
+        bytes += key.size;
+    if (fault == NULL && bytes > WIRE_CHECK_BYTES_MAX)
+        fault = "all keys and values of one command together are too large";
+    return fault;
+}
+
+bool wire_check_changes(const struct wire_check *check)
+{
+    for (size_t i = 0; i < check->effect_count; i++)
+        if (wire_effect_changes(check->effects[i].kind))
+            return true;
+    return false;
+}
+
+bool wire_check_key(const struct wire_check *check, size_t index, struct span *key)
+{
+    if (index < check->guard_count)
+        *key = check->guards[index].key;
+    else if (index - check->guard_count < check->effect_count)
+        *key = check->effects[index - check->guard_count].key;
+    else
+        return false;
+    return true;
+}
+
+/* An array of *count guards or effects, of so many values each. */
+static void code_count(struct wire_codec codec, size_t *count, uint32_t values)
+{
+    uint32_t size = wire_code_any_array(codec, (uint32_t)*count * values);
+    WIRE_EXPECT(codec, size % values == 0 && size / values <= WIRE_CHECK_KEYS_MAX);
+    if (codec.reads && !codec.in->bad)
+        *count = size / values;
+}
+
+static void code_check(struct wire_codec codec, struct wire_check *check)
+{
+    wire_code_array(codec, 2);
+    code_count(codec, &check->guard_count, GUARD_VALUES);
+    for (size_t i = 0; i < check->guard_count; i++) {
+        struct wire_guard *guard = &check->guards[i];
+        WIRE_CODE_UINT(codec, guard->kind, WIRE_GUARD_KINDS - 1);
+        wire_code_key(codec, &guard->key);
+        wire_code_u64(codec, &guard->version);
+        wire_code_value(codec, &guard->value);
+    }
+    code_count(codec, &check->effect_count, EFFECT_VALUES);
+    for (size_t i = 0; i < check->effect_count; i++) {
+        struct wire_effect *effect = &check->effects[i];
+        WIRE_CODE_UINT(codec, effect->kind, WIRE_EFFECT_KINDS - 1);
+        wire_code_key(codec, &effect->key);
+        wire_code_value(codec, &effect->value);
+        wire_code_u64(codec, (uint64_t *)&effect->amount);
+        wire_code_u64(codec, &effect->life);
+    }
+}
+
+WIRE_ENCODER(wire_check_encode, wire_check, code_check)
+
+enum wire_error wire_check_decode(struct span bytes, struct wire_check *check)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    check->guard_count = check->effect_count = 0; /* to zero all of it would cost too much */
+    code_check(wire_reading(&in), check);
+    return wire_read_end(&in) == WIRE_OK && wire_check_fault(check) == NULL ? WIRE_OK
+                                                                            : WIRE_MALFORMED;
+}
+
+/* --- the answer ------------------------------------------------------------------------------- */
+
+bool wire_guard_holds(const struct wire_guard *guard, const struct wire_item *item)
+{
+    switch (guard->kind) {
+    case WIRE_GUARD_ABSENT:
+        return !item->found;
+    case WIRE_GUARD_VERSION:
+        return item->found && item->version == guard->version;
+    case WIRE_GUARD_VALUE:
+        return item->found && span_equal(item->value, guard->value);
+    default:
+        return item->found;
+    }
+}
+
+void wire_checked_begin(struct wire_writer *out, enum wire_check_outcome outcome, size_t which,
+                        size_t items)
+{
+    wire_write_array(out, 2 + (uint32_t)items * ITEM_VALUES);
+    wire_write_uint(out, outcome);
+    wire_write_uint(out, which);
+}
+
+static void code_item(struct wire_codec codec, struct wire_item *item)
+{
+    wire_code_bool(codec, &item->found);
+    wire_code_u64(codec, &item->version);
+    wire_code_u64(codec, &item->life);
+    wire_code_optional_value(codec, &item->has_value, &item->value);
+}
+
+void wire_checked_add(struct wire_writer *out, const struct wire_item *item)
+{
+    code_item(wire_writing(out), (struct wire_item *)item);
+}
+
+struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome *outcome,
+                                     size_t *which)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_item item;
+    uint32_t values = wire_read_array(&in);
+    *outcome = (enum wire_check_outcome)wire_read_uint(&in, WIRE_CHECK_OUTCOMES - 1);
+    *which = (size_t)wire_read_uint(&in, WIRE_CHECK_KEYS_MAX);
+    struct wire_reader items = in;
+    uint32_t count = 0;
+    while (wire_checked_next(&items, &item))
+        count++;
+    in.bad = in.bad || wire_read_end(&items) != WIRE_OK || values != 2 + count * ITEM_VALUES;
+    return in;
+}
+
+WIRE_ITERATOR(wire_checked_next, wire_item, code_item)
+
+/* --- numbers ---------------------------------------------------------------------------------- */
+
+bool wire_number_parse(struct span text, int64_t *number)
+{
+    bool negative = text.size > 0 && text.data[0] == '-';
+    int64_t sum = 0;
+    for (size_t i = negative; i < text.size; i++) {
+        int digit = text.data[i] - '0';
+        if (digit < 0 || digit > 9 || __builtin_mul_overflow(sum, 10, &sum) ||
+            __builtin_sub_overflow(sum, digit, &sum))
+            return false;
+    }
+    if (text.size == negative || (!negative && sum == INT64_MIN))
+        return false;
+    *number = negative ? sum : -sum;
+    return true;
+}

@@ -1,0 +1,115 @@
+/* CHECK: a one-shot transaction. It is one atomic command on several keys.
+ *
+ * It has *guards*, each a condition on a key, and *effects*, each a write or a read of a key. If
+ * all guards hold, all effects happen at once; else none does. Every effect sees the state before
+ * the command, so a command changes a key at most once. Compare-and-set, counters, locks and queues
+ * are each one CHECK. A LOOK is a CHECK without writes: a read of several keys at one moment. Keys
+ * of several partitions need two-phase commit (wire/kv/deal.h).
+ *
+ *     body     [guards [kind, key, version, value]..., effects [kind, key, value, amount, life]...]
+ *     answer   [outcome, which, items [found, version, life, value or nil]...]
+ *
+ * Each pair has a *version*, the place in the log of the command that wrote it. A later write has a
+ * higher one, whatever the key. Pairs from before the group used versions have version 0. A *life*
+ * is a TTL, in milliseconds of log time. */
+#ifndef MADKV_WIRE_CHECK_H
+#define MADKV_WIRE_CHECK_H
+
+#include "wire/base/limits.h"
+#include "wire/base/pack.h"
+
+enum wire_guard_kind {
+    WIRE_GUARD_ABSENT,  /* there is no such key */
+    WIRE_GUARD_PRESENT, /* the key exists */
+    WIRE_GUARD_VERSION, /* it exists with this version */
+    WIRE_GUARD_VALUE,   /* it exists with this value */
+    WIRE_GUARD_KINDS
+};
+
+struct wire_guard {
+    enum wire_guard_kind kind; /* which condition */
+    struct span key;           /* on which key */
+    uint64_t version;          /* of VERSION */
+    struct span value;         /* of VALUE */
+};
+
+enum wire_effect_kind {
+    WIRE_EFFECT_GET,    /* answer the value */
+    WIRE_EFFECT_PUT,    /* set it */
+    WIRE_EFFECT_DELETE, /* remove the key */
+    WIRE_EFFECT_ADD,  /* add to the number that the value is; a key that is not there counts as 0 */
+    WIRE_EFFECT_LIVE, /* set the life of a key that is there, and leave its value */
+    WIRE_EFFECT_KINDS
+};
+
+#define WIRE_LIFE_EVER 0                                   /* the pair stays until it is removed */
+#define WIRE_LIFE_KEEP UINT64_MAX                          /* the pair keeps its TTL */
+#define WIRE_LIFE_MS_MAX (100ull * 366 * 24 * 3600 * 1000) /* longer: refused */
+
+struct wire_effect {
+    enum wire_effect_kind kind; /* what is done */
+    struct span key;            /* to which key */
+    struct span value;          /* of PUT */
+    int64_t amount;             /* of ADD */
+    uint64_t life;              /* of PUT, ADD and LIVE: milliseconds, or one of the two above */
+};
+
+struct wire_check {
+    size_t guard_count;                              /* how many are filled in */
+    struct wire_guard guards[WIRE_CHECK_KEYS_MAX];   /* in order */
+    size_t effect_count;                             /* how many are filled in */
+    struct wire_effect effects[WIRE_CHECK_KEYS_MAX]; /* in order; no key is changed twice */
+};
+
+static inline bool wire_effect_changes(enum wire_effect_kind kind)
+{
+    return kind != WIRE_EFFECT_GET;
+}
+
+/* Returns NULL if the check is valid, else a message that says what is wrong. */
+const char *wire_check_fault(const struct wire_check *check);
+/* Returns true if one of its effects writes. */
+bool wire_check_changes(const struct wire_check *check);
+/* The keys of guards and effects: index counts up from 0, false at the end. */
+bool wire_check_key(const struct wire_check *check, size_t index, struct span *key);
+
+void wire_check_encode(const struct wire_check *check, struct wire_writer *out);
+/* Also MALFORMED where wire_check_fault finds something. Spans point into bytes. */
+enum wire_error wire_check_decode(struct span bytes, struct wire_check *check);
+
+/* The outcome. HELD comes with an item for each effect, NOT_HELD with one for each guard, the
+ * others with none. Only HELD changes anything. The failed guard's item has the current value, so a
+ * client can retry without reading first. */
+enum wire_check_outcome {
+    WIRE_CHECK_HELD,      /* all effects happened */
+    WIRE_CHECK_NOT_HELD,  /* guard `which` failed */
+    WIRE_CHECK_NO_NUMBER, /* effect `which` adds to something that is no whole number of 64 bits */
+    WIRE_CHECK_OUT_OF_RANGE, /* the sum of effect `which` overflows 64 bits */
+    WIRE_CHECK_TOO_LARGE,    /* effect `which` makes the answer too large */
+    WIRE_CHECK_OUTCOMES
+};
+
+struct wire_item {
+    bool found;        /* the key was there before */
+    uint64_t version;  /* its version now; 0: none */
+    uint64_t life;     /* milliseconds that it has left; 0: it stays */
+    bool has_value;    /* set for ADD; for GET and the failed guard if found */
+    struct span value; /* the value then; of ADD the sum, in decimal */
+};
+
+/* Returns true if the guard holds for that item, which must have its value. */
+bool wire_guard_holds(const struct wire_guard *guard, const struct wire_item *item);
+
+void wire_checked_begin(struct wire_writer *out, enum wire_check_outcome outcome, size_t which,
+                        size_t items);
+void wire_checked_add(struct wire_writer *out, const struct wire_item *item);
+/* Returns a reader of the items, which is bad at once if the answer is malformed. wire_checked_next
+ * returns false at its end, or if it is bad. */
+struct wire_reader wire_checked_open(struct span bytes, enum wire_check_outcome *outcome,
+                                     size_t *which);
+bool wire_checked_next(struct wire_reader *list, struct wire_item *item);
+
+/* Parses digits with an optional minus sign. Returns false unless they fit 64 bits. */
+bool wire_number_parse(struct span text, int64_t *number);
+
+#endif

@@ -1,0 +1,340 @@
+#include "wire/kv/kv.h"
+
+#include "wire/kv/check.h"
+#include "wire/kv/deal.h"
+#include "wire/log/feature.h"
+#include "wire/kv/fill.h"
+#include "wire/kv/lifecycle.h"
+#include "wire/kv/move.h"
+#include "wire/kv/watch.h"
+
+/* The column `needs` of the table. */
+enum {
+    NEEDS_NOTHING = 0,
+    NEEDS_VERSIONS = WIRE_FEATURE_VERSIONS,
+    NEEDS_BACKUP = NEEDS_VERSIONS | WIRE_FEATURE_BACKUP,
+    NEEDS_DEALS = NEEDS_VERSIONS | WIRE_FEATURE_DEALS,
+    NEEDS_FENCES = NEEDS_DEALS | WIRE_FEATURE_LIFE_CYCLE,
+    /* Pairs that move, and their calls, may need any feature that the source uses. */
+    NEEDS_SLOTS = NEEDS_DEALS | WIRE_FEATURE_ANY_BYTES | WIRE_FEATURE_SLOTS,
+    NEEDS_WAITS = WIRE_FEATURE_WAITS,
+};
+
+const struct wire_kv_operation wire_kv_operations[WIRE_KV_OPS] = {
+#define X(NAME, name, kind, right, needs, family, form, answer, handler)                                               \
+    {WIRE_KV_KIND_##kind, WIRE_KV_FAMILY_##family, WIRE_KV_FORM_##form, WIRE_KV_ANSWER_##answer, NEEDS_##needs},
+    WIRE_KV_OPERATIONS(X)
+#undef X
+};
+
+static_assert(WIRE_KV_OPS <= WIRE_KV_ANY, "an op leaves the bit WIRE_KV_ANY free");
+
+/* Looks at every byte, so that compilers make vectors of it: values are long, and almost all are fine. */
+bool wire_kv_is_text(struct span bytes)
+{
+    uint8_t bad = 0;
+    for (size_t i = 0; i < bytes.size; i++) {
+        uint8_t c = bytes.data[i];
+        bad |= (uint8_t)((c == ' ') | (c == 0) | ((uint8_t)(c - '\t') <= '\r' - '\t'));
+    }
+    return bad == 0 && bytes.size > 0;
+}
+
+static uint32_t call_values(enum wire_kv_op op)
+{
+    switch (wire_kv_operation(op)->form) {
+    case WIRE_KV_FORM_PAIR:
+        return 3;
+    case WIRE_KV_FORM_RANGE:
+        return 4;
+    default:
+        return 2;
+    }
+}
+
+/* SCAN has two more in its longer form, and a third if it names a share. */
+enum { LONG_SCAN_VALUES = 6, SHARE_SCAN_VALUES = 7 };
+
+static bool is_long(const struct wire_kv_call *call)
+{
+    return call->op == WIRE_KV_SCAN && (call->limit != 0 || call->keys_only || call->share != 0);
+}
+
+static bool is_all_text(const struct wire_kv_call *call)
+{
+    if (wire_kv_has_form(call->op))
+        return true;
+    return wire_kv_is_text(call->key) && (call_values(call->op) == 2 || wire_kv_is_text(call->value));
+}
+
+/* Whether the body of a MOVE has the step RENEW. */
+static bool is_renewal(struct span body)
+{
+    struct wire_reader in = wire_reader_of(body);
+    struct wire_move move;
+    wire_read_array(&in);
+    wire_read_uint(&in, UINT8_MAX);
+    return wire_move_decode(wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX), &move) == WIRE_OK &&
+           move.step == WIRE_MOVE_RENEW;
+}
+
+static bool names_era(struct span body)
+{
+    struct wire_reader in = wire_reader_of(body);
+    struct wire_fill fill = {0};
+    wire_read_array(&in);
+    wire_read_skip(&in, 1);
+    wire_fill_decode(wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX), &fill); /* a bad one is refused later */
+    return wire_fill_names_era(&fill);
+}
+
+uint64_t wire_kv_needs(struct span body)
+{
+    enum wire_kv_op op = wire_kv_op_of(body);
+    uint64_t needs = wire_kv_operation(op)->needs;
+    if (wire_kv_is_any(body) && wire_kv_is_read(op))
+        return 0;
+    if (wire_kv_is_any(body) && !wire_kv_has_form(op))
+        return needs | WIRE_FEATURE_ANY_BYTES;
+    if (op == WIRE_KV_MOVE && is_renewal(body))
+        return WIRE_FEATURE_WAITS;
+    return op == WIRE_KV_FILL && !names_era(body) ? needs | WIRE_FEATURE_RESTORE : needs;
+}
+
+void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out)
+{
+    bool names_share = is_long(call) && call->share != 0;
+    wire_write_array(out, names_share ? SHARE_SCAN_VALUES : is_long(call) ? LONG_SCAN_VALUES : call_values(call->op));
+    wire_write_uint(out, is_all_text(call) && !call->peeks ? call->op : call->op | WIRE_KV_ANY);
+    wire_write_bin(out, wire_kv_has_form(call->op) ? call->value : call->key);
+    if (call_values(call->op) >= 3)
+        wire_write_bin(out, call->value);
+    if (call->op == WIRE_KV_SCAN)
+        wire_write_bool(out, call->after);
+    if (is_long(call)) {
+        wire_write_uint(out, call->limit);
+        wire_write_bool(out, call->keys_only);
+    }
+    if (names_share)
+        wire_write_uint(out, call->share);
+}
+
+void wire_question_encode(const struct wire_question *question, struct wire_writer *out)
+{
+    struct wire_writer body = {0};
+    wire_question_write(question, &body);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = WIRE_KV_WATCH, .value = wire_writer_span(&body)}, out);
+    wire_writer_free(&body);
+}
+
+bool wire_kv_sweep_next(struct wire_reader *keys, struct span *key)
+{
+    if (!wire_read_more(keys))
+        return false;
+    *key = wire_read_bin(keys, WIRE_KEY_BYTES_MAX);
+    keys->bad = keys->bad || !wire_kv_key_ok(*key);
+    return !keys->bad;
+}
+
+static enum wire_error judge_sweep(struct span body)
+{
+    struct wire_reader keys = wire_reader_of(body);
+    struct span key;
+    size_t count = 0;
+    while (wire_kv_sweep_next(&keys, &key))
+        count++;
+    return count > WIRE_SWEEP_KEYS_MAX ? WIRE_MALFORMED : wire_read_end(&keys);
+}
+
+/* Gives the call the first key of its body. */
+static enum wire_error judge_check(struct wire_kv_call *call, struct wire_check *check)
+{
+    if (wire_check_decode(call->value, check) != WIRE_OK || wire_check_changes(check) != (call->op == WIRE_KV_CHECK))
+        return WIRE_MALFORMED;
+    wire_check_key(check, 0, &call->key);
+    return WIRE_OK;
+}
+
+/* Of a call whose value has a form of its own. */
+static enum wire_error judge_body(struct wire_kv_call *call, struct wire_check *check)
+{
+    struct span body = call->value;
+    struct wire_deal deals[WIRE_FORGET_DEALS_MAX];
+    uint64_t reign, number;
+    size_t count;
+    bool yes;
+    switch (call->op) {
+    case WIRE_KV_CHECK:
+    case WIRE_KV_LOOK:
+        return judge_check(call, check);
+    case WIRE_KV_SWEEP:
+        return judge_sweep(body);
+    case WIRE_KV_FILL:
+        return wire_fill_decode(body, &(struct wire_fill){0});
+    case WIRE_KV_TRY:
+        return wire_try_decode(body, &(struct wire_try){0}, check);
+    case WIRE_KV_DECIDE:
+        return wire_decide_decode(body, &(struct wire_decide){0}, check);
+    case WIRE_KV_END:
+        return wire_end_decode(body, deals, &yes);
+    case WIRE_KV_BEGIN:
+        return wire_begin_decode(body, &number);
+    case WIRE_KV_FORGET:
+        return wire_forget_decode(body, deals, &count);
+    case WIRE_KV_WITHDRAW:
+        return wire_withdrawal_decode(body, &(struct wire_withdrawal){0});
+    case WIRE_KV_HOW:
+        return wire_how_decode(body, &reign, &number);
+    case WIRE_KV_WATCH:
+        return wire_question_decode(body, &(struct wire_question){0});
+    case WIRE_KV_MOVE:
+        return wire_move_decode(body, &(struct wire_move){0});
+    case WIRE_KV_COPY:
+        return wire_copy_decode(body, &(struct wire_copy){0});
+    case WIRE_KV_PAGE:
+        return wire_page_ask_decode(body, &(struct wire_page_ask){0});
+    case WIRE_KV_FENCE:
+        return wire_fences_decode(body, &(struct wire_fences){0});
+    default:
+        return body.size == 0 ? WIRE_OK : WIRE_MALFORMED;
+    }
+}
+
+enum wire_error wire_kv_call_decode(struct span bytes, struct wire_kv_call *call)
+{
+    struct wire_check check;
+    return wire_kv_call_decode_with(bytes, call, &check);
+}
+
+enum wire_error wire_kv_call_decode_with(struct span bytes, struct wire_kv_call *call, struct wire_check *check)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_kv_call read = {0};
+    uint32_t values = wire_read_array(&in);
+    unsigned code = (unsigned)wire_read_uint(&in, WIRE_KV_ANY | (WIRE_KV_ANY - 1));
+    read.op = (enum wire_kv_op)(code & ~(unsigned)WIRE_KV_ANY);
+    bool long_scan = read.op == WIRE_KV_SCAN && (values == LONG_SCAN_VALUES || values == SHARE_SCAN_VALUES);
+    if (in.bad || read.op >= WIRE_KV_OPS || (values != call_values(read.op) && !long_scan))
+        return WIRE_MALFORMED;
+    if (wire_kv_has_form(read.op)) {
+        read.peeks = read.op == WIRE_KV_LOOK && (code & WIRE_KV_ANY) != 0;
+        read.value = wire_read_bin(&in, WIRE_COMMAND_BYTES_MAX);
+        if (wire_read_end(&in) != WIRE_OK || judge_body(&read, check) != WIRE_OK)
+            return WIRE_MALFORMED;
+        *call = read;
+        return WIRE_OK;
+    }
+    read.key = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
+    bool ok = wire_kv_key_ok(read.key);
+    if (read.op == WIRE_KV_SCAN) {
+        read.value = wire_read_bin(&in, WIRE_KEY_BYTES_MAX);
+        read.after = wire_read_bool(&in);
+        read.limit = long_scan ? wire_read_uint(&in, UINT64_MAX) : 0;
+        read.keys_only = long_scan && wire_read_bool(&in);
+        read.share = values == SHARE_SCAN_VALUES ? wire_read_uint(&in, UINT64_MAX) : 0;
+        ok = ok && wire_kv_key_ok(read.value);
+    } else if (values == 3) {
+        read.value = wire_read_bin(&in, WIRE_VALUE_BYTES_MAX);
+        ok = ok && wire_kv_value_ok(read.value);
+    }
+    if (!ok || wire_read_end(&in) != WIRE_OK || ((code & WIRE_KV_ANY) == 0 && !is_all_text(&read)))
+        return WIRE_MALFORMED;
+    *call = read;
+    return WIRE_OK;
+}
+
+static bool answers_value(enum wire_kv_op op)
+{
+    return wire_kv_operation(op)->answer == WIRE_KV_ANSWER_VALUE;
+}
+
+void wire_kv_answer_encode(enum wire_kv_op op, const struct wire_kv_answer *answer,
+                           struct wire_writer *out)
+{
+    wire_write_array(out, 1);
+    if (!answers_value(op))
+        wire_write_bool(out, answer->found);
+    else if (answer->found)
+        wire_write_bin(out, answer->value);
+    else
+        wire_write_nil(out);
+}
+
+enum wire_error wire_kv_answer_decode(enum wire_kv_op op, struct span bytes,
+                                      struct wire_kv_answer *answer)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    struct wire_kv_answer read = {0};
+    if (wire_kv_operation(op)->answer == WIRE_KV_ANSWER_OWN) {
+        read.value = bytes;
+        *answer = read;
+        return WIRE_OK; /* its own decoder judges it */
+    }
+    if (wire_kv_operation(op)->answer == WIRE_KV_ANSWER_CHECKED) {
+        enum wire_check_outcome outcome;
+        size_t which;
+        read.value = bytes;
+        *answer = read;
+        return wire_checked_open(bytes, &outcome, &which).bad ? WIRE_MALFORMED : WIRE_OK;
+    }
+    uint32_t values = wire_read_array(&in);
+    if (values == 0)
+        return WIRE_MALFORMED;
+    if (!answers_value(op)) {
+        read.found = wire_read_bool(&in);
+    } else if (!wire_read_nil(&in)) {
+        read.found = true;
+        read.value = wire_read_bin(&in, WIRE_VALUE_BYTES_MAX);
+    }
+    wire_read_skip(&in, values - 1); /* of a later version */
+    if (wire_read_end(&in) != WIRE_OK)
+        return WIRE_MALFORMED;
+    *answer = read;
+    return WIRE_OK;
+}
+
+void wire_kv_page_begin(struct wire_writer *out, bool more, uint32_t pairs)
+{
+    wire_write_array(out, 1 + 2 * pairs);
+    wire_write_bool(out, more);
+}
+
+void wire_kv_page_add(struct wire_writer *out, struct span key, struct span value)
+{
+    wire_write_bin(out, key);
+    wire_write_bin(out, value);
+}
+
+/* Walks a copy of the reader over the pairs: a page that was cut is no shorter page, as the pairs
+ * that are missing would pass for absent. */
+static bool has_pairs(struct wire_reader in, uint32_t pairs)
+{
+    struct span key;
+    struct span value;
+    for (uint32_t i = 0; i < pairs; i++) {
+        if (!wire_kv_page_next(&in, &key, &value))
+            return false;
+    }
+    return wire_read_end(&in) == WIRE_OK;
+}
+
+struct wire_reader wire_kv_page_open(struct span bytes, bool *more)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    uint32_t values = wire_read_array(&in);
+    *more = wire_read_bool(&in);
+    if (values % 2 != 1 || !has_pairs(in, values / 2)) {
+        in.bad = true;
+        *more = false;
+    }
+    return in;
+}
+
+bool wire_kv_page_next(struct wire_reader *page, struct span *key, struct span *value)
+{
+    if (!wire_read_more(page))
+        return false;
+    *key = wire_read_bin(page, WIRE_KEY_BYTES_MAX);
+    *value = wire_read_bin(page, WIRE_VALUE_BYTES_MAX);
+    return !page->bad;
+}

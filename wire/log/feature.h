@@ -1,0 +1,53 @@
+/* Features: commands that older programs do not know.
+ *
+ * A replica that does not know a command answers MALFORMED and changes nothing, while the others
+ * apply it: their states would diverge. So a group *uses* a feature only after an entry USE in its
+ * log; smr/api/quest.h says when a leader proposes one. Before that entry, the feature's commands
+ * change nothing on any replica. An older program refuses a batch with a USE of a feature that it
+ * lacks, applies no later slot, and accepts no later state.
+ *
+ * A set of features is a number, with a bit for each. */
+#ifndef MADKV_WIRE_FEATURE_H
+#define MADKV_WIRE_FEATURE_H
+
+#include <stdint.h>
+
+/* (NAME, bit): bits keep their meaning for ever. */
+#define WIRE_FEATURES(X)                                                                           \
+    X(ANY_BYTES, 0) /* keys and values with white space and NUL, and empty values */               \
+    X(VERSIONS, 1)  /* pairs get a version; CHECK, LOOK and SWEEP */                               \
+    X(BACKUP, 2)    /* PAUSE and RESUME, for backups; FILL, for what a restore writes */           \
+    X(SEATS, 3)     /* of managers: replicas move to other machines */                             \
+    X(PREFER, 4)    /* PREFER: a replica that leads whenever it can */                             \
+    X(DEALS, 5)     /* a CHECK over several partitions (wire/kv/deal.h) */                         \
+    X(SHAPE, 6) /* of managers: other numbers of replicas and partitions (wire/cluster/shape.h) */ \
+    X(SLOTS, 7) /* hash slots move between partitions (wire/kv/move.h) */                          \
+    X(LIFE_CYCLE, 8) /* partitions retire, and have incarnations (wire/cluster/shape.h) */         \
+    X(WAITS, 10) /* WITHDRAW (wire/kv/deal.h), and the step RENEW of a move (wire/kv/move.h) */    \
+    X(RESTORE,                                                                                     \
+      12) /* the managers' lock (wire/cluster/restore.h); FILL with a floor (wire/kv/fill.h) */
+
+enum wire_feature {
+#define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
+    WIRE_FEATURES(X)
+#undef X
+};
+
+/* All that this program knows. */
+enum {
+#define X(NAME, bit) | WIRE_FEATURE_##NAME
+    WIRE_FEATURES_KNOWN = 0 WIRE_FEATURES(X)
+#undef X
+};
+
+/* What the released programs know, by their record format (wire/log/record.h). */
+enum {
+    /* Commit c9a539e. */
+    WIRE_FEATURES_FORMAT_4 =
+        WIRE_FEATURE_ANY_BYTES | WIRE_FEATURE_VERSIONS | WIRE_FEATURE_BACKUP | WIRE_FEATURE_SEATS,
+    /* Commit 3015e02. */
+    WIRE_FEATURES_FORMAT_6 = WIRE_FEATURES_FORMAT_4 | WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS |
+                             WIRE_FEATURE_SHAPE | WIRE_FEATURE_SLOTS,
+};
+
+#endif

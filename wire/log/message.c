@@ -1,0 +1,280 @@
+#include "wire/log/message.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "wire/base/codec.h"
+
+/* --- fields: one layout and one printer per kind ------------------------------------------------ */
+
+#define code_u8(codec, field) WIRE_CODE_UINT(codec, *(field), UINT8_MAX)
+#define code_u64 wire_code_u64
+/* Half the range, so that slot + 1 never wraps. */
+#define code_slot(codec, field) WIRE_CODE_UINT(codec, *(field), UINT64_MAX / 2)
+#define code_replica code_u8
+#define code_flag wire_code_bool
+
+/* How many msgpack values a field takes. */
+#define count_u8 1
+#define count_u64 1
+#define count_slot 1
+#define count_replica 1
+#define count_flag 1
+#define count_ballot 2
+#define count_births (2 * WIRE_REPLICA_COUNT_MAX)
+#define count_generations WIRE_REPLICA_COUNT_MAX
+#define count_electorate WIRE_ELECTORATE_VALUES
+
+enum {
+    HEAD_FIELDS = 9 /* type, format and the sender */
+};
+
+static void code_ballot(struct wire_codec codec, struct wire_ballot *ballot)
+{
+    if (codec.reads)
+        *ballot = wire_read_ballot(codec.in);
+    else
+        wire_write_ballot(codec.out, *ballot);
+}
+
+static void code_births(struct wire_codec codec, struct wire_births *births)
+{
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        wire_code_birth(codec, &births->of[i]);
+}
+
+static void code_generations(struct wire_codec codec, struct wire_generations *births)
+{
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        wire_code_u32(codec, &births->of[i]);
+}
+
+static void code_electorate(struct wire_codec codec, struct wire_electorate *electorate)
+{
+    if (codec.reads)
+        *electorate = wire_electorate_read(codec.in);
+    else
+        wire_electorate_write(codec.out, electorate);
+}
+
+struct text {
+    char *at;    /* next byte to write */
+    size_t left; /* room, with the NUL */
+};
+
+static void add(struct text *text, const char *format, ...) __attribute__((format(printf, 2, 3)));
+
+static void add(struct text *text, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    int size = vsnprintf(text->at, text->left, format, arguments);
+    va_end(arguments);
+    size_t used = size < 0 ? 0 : (size_t)size < text->left ? (size_t)size : text->left - 1;
+    text->at += used;
+    text->left -= used;
+}
+
+#define print_u8(text, value) add(text, "%u", (unsigned)(value))
+#define print_replica(text, value) add(text, "%u", (unsigned)(value))
+#define print_u64(text, value) add(text, "%" PRIu64, value)
+#define print_slot(text, value) add(text, "%" PRIu64, value)
+#define print_flag(text, value) add(text, "%s", (value) ? "yes" : "no")
+#define print_ballot(text, value) add(text, "%" PRIu64 ".%u", (value).round, (value).replica)
+#define print_births(text, value) print_all_births(text, &(value))
+#define print_generations(text, value) print_all_generations(text, &(value))
+#define print_electorate(text, value) add(text, "%" PRIu32 ":%u/%u", (value).number, (value).voters, (value).before)
+
+static void print_all_births(struct text *text, const struct wire_births *births)
+{
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->of[i].generation);
+}
+
+static void print_all_generations(struct text *text, const struct wire_generations *births)
+{
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        add(text, "%s%" PRIu32, i == 0 ? "" : "/", births->of[i]);
+}
+
+/* --- names -------------------------------------------------------------------------------------- */
+
+char *wire_node_text(uint32_t group, wire_replica replica, char text[WIRE_NODE_TEXT_MAX])
+{
+    if (group == WIRE_GROUP_MANAGERS)
+        snprintf(text, WIRE_NODE_TEXT_MAX, "m.%u", replica);
+    else
+        snprintf(text, WIRE_NODE_TEXT_MAX, "s%" PRIu32 ".%u", group, replica);
+    return text;
+}
+
+const char *wire_role_text(enum wire_role role)
+{
+    static const char *const texts[] = {
+#define X(name, text) text,
+        WIRE_ROLES(X)
+#undef X
+    };
+    return (unsigned)role < WIRE_ROLE_COUNT ? texts[role] : "unknown";
+}
+
+const char *wire_status_text(enum wire_status status)
+{
+    static const char *const texts[] = {
+#define X(name, text) text,
+        WIRE_STATUSES(X)
+#undef X
+    };
+    return (unsigned)status < WIRE_STATUS_COUNT ? texts[status] : "unknown status";
+}
+
+const char *wire_loss_text(enum wire_loss loss)
+{
+    static const char *const texts[] = {
+#define X(name, text) text,
+        WIRE_LOSSES(X)
+#undef X
+    };
+    return (unsigned)loss < WIRE_LOSS_COUNT ? texts[loss] : "unknown";
+}
+
+const char *wire_admin_outcome_text(enum wire_admin_outcome outcome)
+{
+    static const char *const texts[] = {
+#define X(name, text) text,
+        WIRE_ADMIN_OUTCOMES(X)
+#undef X
+    };
+    return (unsigned)outcome < WIRE_ADMIN_OUTCOME_COUNT ? texts[outcome] : "unknown outcome";
+}
+
+const char *wire_type_text(enum wire_type type)
+{
+    static const char *const texts[] = {"none",
+#define M(NAME, name, payload) #name,
+                                        WIRE_MESSAGES(M)
+#undef M
+    };
+    return (unsigned)type < WIRE_MESSAGE_END ? texts[type] : "unknown";
+}
+
+bool wire_type_has_payload(enum wire_type type)
+{
+    static const bool has[] = {false,
+#define M(NAME, name, payload) payload,
+                               WIRE_MESSAGES(M)
+#undef M
+    };
+    return (unsigned)type < WIRE_MESSAGE_END && has[type];
+}
+
+/* --- one layout and one printer per message -------------------------------------------------------- */
+
+#define F(kind, field) +count_##kind
+#define M(NAME, name, payload)                                                                     \
+    enum { VALUES_##NAME = 0 WIRE_##NAME##_FIELDS(F) };
+WIRE_MESSAGES(M)
+#undef M
+#undef F
+
+/* A case of a switch over the type of `message`: F for each field of its `body`. */
+#define CASE(NAME, name, payload)                                                                  \
+    case WIRE_MESSAGE_##NAME: {                                                                    \
+        struct wire_##name##_body *body = (struct wire_##name##_body *)&message->name;             \
+        (void)body;                                                                                \
+        WIRE_##NAME##_FIELDS(F)                                                                    \
+        break;                                                                                     \
+    }
+
+/* The sender and the fields of the type. */
+static void code_message(struct wire_codec codec, struct wire_message *message)
+{
+    struct wire_sender *sender = &message->sender;
+    wire_code_u64(codec, &sender->cluster);
+    wire_code_u32(codec, &sender->group);
+    WIRE_CODE_UINT(codec, sender->role, WIRE_ROLE_COUNT - 1);
+    code_replica(codec, &sender->replica);
+    wire_code_birth(codec, &sender->birth);
+    wire_code_u64(codec, &sender->start);
+    switch (message->type) {
+#define F(kind, field) code_##kind(codec, &body->field);
+        WIRE_MESSAGES(CASE)
+#undef F
+    default:
+        break;
+    }
+}
+
+static uint32_t value_count(enum wire_type type)
+{
+    static const uint32_t counts[] = {0,
+#define M(NAME, name, payload) VALUES_##NAME,
+                                      WIRE_MESSAGES(M)
+#undef M
+    };
+    return counts[type];
+}
+
+void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
+{
+    assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
+    uint32_t added = message->sender.incarnation != 0 ? 2 : message->sender.stamp != 0;
+    wire_write_array(out, HEAD_FIELDS + value_count(message->type) + added);
+    wire_write_uint(out, message->type);
+    wire_write_uint(out, WIRE_FORMAT);
+    code_message(wire_writing(out), (struct wire_message *)message);
+    if (added >= 1)
+        wire_write_uint(out, message->sender.stamp);
+    if (added >= 2)
+        wire_write_uint(out, message->sender.incarnation);
+}
+
+/* The first two of the `count` values behind the fields, if they are numbers. The others are a later version's. */
+static void decode_added(struct wire_reader *in, uint32_t count, struct wire_sender *sender)
+{
+    struct wire_reader added = *in;
+    uint32_t stamp = count < 1 ? 0 : (uint32_t)wire_read_uint(&added, UINT32_MAX);
+    sender->stamp = added.bad ? 0 : stamp;
+    wire_incarnation incarnation = count < 2 ? 0 : (wire_incarnation)wire_read_uint(&added, UINT16_MAX);
+    sender->incarnation = added.bad ? 0 : incarnation;
+    wire_read_skip(in, count);
+}
+
+enum wire_error wire_message_decode(struct span head, struct wire_message *message)
+{
+    struct wire_reader in = wire_reader_of(head);
+    struct wire_message read = {0};
+    uint32_t values = wire_read_array(&in);
+    read.type = (enum wire_type)wire_read_uint(&in, WIRE_MESSAGE_END - 1);
+    uint64_t format = wire_read_uint(&in, UINT8_MAX);
+    if (in.bad || read.type == WIRE_MESSAGE_NONE || format != WIRE_FORMAT ||
+        values < HEAD_FIELDS + value_count(read.type))
+        return WIRE_MALFORMED;
+    code_message(wire_reading(&in), &read);
+    decode_added(&in, values - HEAD_FIELDS - value_count(read.type), &read.sender);
+    if (wire_read_end(&in) != WIRE_OK)
+        return WIRE_MALFORMED;
+    *message = read;
+    return WIRE_OK;
+}
+
+char *wire_message_print(const struct wire_message *message, char *out, size_t size)
+{
+    struct text text = {.at = out, .left = size};
+    assert(size > 0);
+    out[0] = '\0';
+    add(&text, "%s", wire_type_text(message->type));
+    switch (message->type) {
+#define F(kind, field)                                                                             \
+    add(&text, " " #field "=");                                                                    \
+    print_##kind(&text, body->field);
+        WIRE_MESSAGES(CASE)
+#undef F
+    default:
+        break;
+    }
+    if (message->payload != NULL)
+        add(&text, " +%zu bytes", message->payload->size);
+    return out;
+}

@@ -1,0 +1,25 @@
+/* Resolves host names to IP addresses, here called *numbers*. Each look-up has its own thread, so a
+ * slow or dead name server delays only connections to hosts that were never resolved. Any thread.
+ * After a fork, the child repeats the look-ups that its parent had under way. */
+#ifndef MADKV_WIRE_NAMES_H
+#define MADKV_WIRE_NAMES_H
+
+#include <stddef.h>
+
+#define WIRE_NUMBER_BYTES 64       /* room for an IPv4 or IPv6 address */
+#define WIRE_NUMBERS_MAX 16        /* of a host; more are left out */
+#define WIRE_NAMES_PATIENCE_MS 100 /* the first call for a name waits this long at most */
+
+/* Returns how many IP addresses the name's last successful look-up found, and copies the one with
+ * index `turn`, modulo that count. IPv4 addresses come first. Returns 0 if none is known yet; a
+ * look-up is then under way. */
+size_t wire_names_find(const char *name, size_t turn, char number[WIRE_NUMBER_BYTES]);
+
+/* Begins a new look-up of the name. The old addresses stay valid until it ends. */
+void wire_names_renew(const char *name);
+
+/* Returns a static text that says why the name has no address; NULL if it has one, or during the
+ * first look-up. */
+const char *wire_names_problem(const char *name);
+
+#endif
