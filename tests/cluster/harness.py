@@ -47,6 +47,9 @@ IS_NIGHTLY = os.environ.get("MADKV_NIGHTLY") == "1"   # tests/run --nightly: all
 # How a program ends that has a bug, whatever the test is about.
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
 
+# What a client says on stderr after it has waited for a second, as any may on a busy machine (client/net/net.c).
+NOTICES = re.compile(r"^madkv-[^:\n]*: (waiting for (the managers|partition \d+) at|connected again after) .*\n", re.M)
+
 
 class Skip(Exception):
     """The test cannot be run here; the text says why."""
@@ -166,14 +169,14 @@ def watched():
 # -- programs
 
 def run(name, flags, timeout_s=END_TIMEOUT_S, stdin="", build=None, env=None):
-    """Runs program `name` to its end; `build`: of another build than the one that is tested."""
+    """Runs program `name` to its end, and leaves NOTICES out of its stderr. `build`: another one than the tested."""
     command = [local.program_path(name, build), *flags]
     try:
         done = execute(local.with_parent(command), stdin=stdin, env=env, timeout=timeout_s)
     except subprocess.TimeoutExpired as error:
         raise Failure(f"{name} {' '.join(flags)} did not end within {timeout_s:g} s; it said: "
                       f"{(error.stderr or b'').decode(errors='replace')!r}") from error
-    return dataclasses.replace(done, command=command)
+    return dataclasses.replace(done, command=command, stderr=NOTICES.sub("", done.stderr))
 
 
 def tool(name, *words):

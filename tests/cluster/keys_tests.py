@@ -62,11 +62,9 @@ def keyed_cluster(place, directory, **options):
 
 
 def call(cluster, key_file, *words, program="madkv-client"):
-    """One run of a program with that key, without the notices that a busy machine may cause."""
+    """One run of a program with that key."""
     with as_client(key_file):
-        ended = run(program, ["--manager_addrs", cluster.manager_addrs, *words])
-    ended.stderr = re.sub(r"madkv-client: waiting for .*\n", "", ended.stderr)
-    return ended
+        return run(program, ["--manager_addrs", cluster.manager_addrs, *words])
 
 
 def until_it_says(words, command):
