@@ -185,7 +185,10 @@ def test_manager_that_a_new_cluster_waits_for_is_named(place):
     cluster = local.Cluster(3, 1, 3, directory=place.path("cluster"), ports=local.Topology(3, 1, 3).choose_ports())
     cluster.prepare()
     with judged(cluster):
-        restart(cluster, "m.0", "m.1", "s0.0", "s0.1", "s0.2")
+        restart(cluster, "m.0", "m.1")
+        # The others name the missing managers only once, a second after their start.
+        wait_until("listening", lambda: all("listening on" in cluster.log(name) for name in ("m.0", "m.1")))
+        restart(cluster, "s0.0", "s0.1", "s0.2")
         client = cluster.client(name="client")
         client.send("PUT k v")
         missing = f"nothing answers at {cluster.topology.address('m.2')};"

@@ -92,8 +92,8 @@ def test_leader_is_preferred_once_all_replicas_are_of_this_version(place: Place)
     released = releases.programs(releases.FORMAT_4)
     with place.cluster(managers=1, server_args=["--allow_admin"], build=released) as cluster:
         leader = cluster.leader("s0")
-        prefer(cluster, "s0.1").refused(EXIT_FAILED, f"{leader}, which leads, is of a version that does not know")
-        for name in (leader, *followers(cluster, "s0")):
+        prefer(cluster, "s0.1").refused(EXIT_FAILED, ", which leads, is of a version that does not know")
+        for name in (leader, *(name for name in cluster.servers if name != leader)):
             prefer(cluster, "s0.1").refused(EXIT_FAILED, "s0: ", "of a version that does not know this order")
             kill(cluster, name)
             cluster.restart(name, build=os.environ["MADKV_BUILD"])

@@ -8,7 +8,7 @@ import shlex
 from harness import EXIT_FAILED, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, TOOL_TIMEOUT_S, in_own_network, nobody, run
 from machines import Machines, built_tree
 from lab import cluster as local
-from lab.checks import require
+from lab.checks import require, wait_until
 from lab.processes import execute, living, read, running, write
 
 
@@ -24,8 +24,9 @@ def test_apply_makes_a_service_of_empty_machines_with_the_packages(place):
         require(not {"keys", "cluster.hosts.state"} & set(os.listdir(place.directory)), "a plan changed something")
         said = machines.apply("abc", 1)
         execute([*shlex.split(said.rpartition("To call it: ")[2]), "put", "fruit", "apple"]).succeeded()
-        blind = run("madkv-admin", ["status", "--manager_addrs", machines.manager_addrs()])
-        require(blind.stdout.startswith("NOT HEALTHY: cannot see m.0: it requires a key\n"), blind.stdout)
+        blind = ["status", "--manager_addrs", machines.manager_addrs()]
+        wait_until("told of the key", lambda: run("madkv-admin", blind).stdout.startswith(
+            "NOT HEALTHY: cannot see m.0: it requires a key\n"))
         told = run("madkv-admin", ["topology", "--manager_addrs", machines.manager_addrs(), "--key_file",
                                    place.path("keys/admin.key")]).succeeded()
         require("key tags on" in told and f"s0.1    serving   voter    {machines.net.hosts['b']}:3778" in told, told)

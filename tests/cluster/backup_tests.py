@@ -11,7 +11,7 @@ import releases
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, IS_NIGHTLY, nobody, run
 from nodes import SERVERS, come_back, restart
 from lab import cluster as local
-from lab.checks import Place, at_work, kill, require, wait_level, wait_until
+from lab.checks import Place, at_work, figure, kill, require, wait_level, wait_until
 from lab.processes import read, running, write
 
 PAIRS = 2000
@@ -80,8 +80,8 @@ def back_up_at_work(place: Place, protocol: str) -> Counters:
         load(managers)
         with at_work(counters.go_on):
             for turn in range(ROUNDS):
+                wait_until("written again", lambda turn=turn: counters.count > turn + 1)
                 admin(managers, "backup", place.path(f"{protocol}{turn}"))
-    require(counters.count > ROUNDS, f"the counters were written {counters.count} times")
     return counters
 
 
@@ -167,13 +167,19 @@ def test_interrupted_commands_are_repeated(place: Place) -> None:
             require(dump(cluster.manager_addrs) == everything, "the pairs are others")
 
 
+def wait_stored(cluster: local.Cluster) -> None:
+    """Until the log of every server holds all that is applied by now. A leader may apply what its own disk lacks."""
+    slot = wait_level(cluster, "s0")
+    wait_until("stored", lambda: all(figure(cluster, name, "acceptor.chosen_slot") >= slot for name in SERVERS))
+
+
 def write_in_turn(cluster: local.Cluster) -> None:
     """Writes ANSWERED keys one after the other, and kills the servers amid the next write."""
     client = cluster.client()
     for number in range(1, ANSWERED + 1):
         client.call(f"PUT n{number} {number}")
-        if number == ANSWERED - 5:   # on a busy machine a follower may be far behind
-            wait_level(cluster, "s0")
+        if number == ANSWERED - 5:   # on a busy machine a replica may be far behind
+            wait_stored(cluster)
     client.send(f"PUT n{ANSWERED + 1} {ANSWERED + 1}")
     kill(cluster, *SERVERS)
     client.kill()

@@ -9,7 +9,7 @@ import subprocess
 from harness import END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
 from nodes import come_back
 from lab import cluster as local
-from lab.checks import kill, replicas, require
+from lab.checks import kill, require, wait_level
 from lab.processes import execute, running, write
 
 BENCH = "madkv-bench"
@@ -165,8 +165,9 @@ def test_bench_open_loop_keeps_its_rate(place):
 def running_bench(cluster, *more):
     """A run that is under way: a good many of its writes are applied."""
     def applied(status):
-        return max(replica["applied_slot"] for replica in replicas(status, "s0"))
-    before = cluster.wait_for("told the slot", lambda status: [applied(status)])[0]
+        return max((node["applied_slot"] or 0 for name, node in local.nodes_in(status).items()   # a busy one tells none
+                    if name in cluster.servers), default=0)
+    before = wait_level(cluster, "s0")
     command = [local.program_path(BENCH), *bench_flags(cluster.manager_addrs, "--workload", "a", "--json", *more)]
     with running(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as process:
         cluster.wait_for("busy", lambda status: applied(status) > before + UNDER_WAY_SLOTS)

@@ -9,7 +9,7 @@ import signal
 from course_logs import bench_results
 from harness import EXIT_FAILED, EXIT_USAGE, output_of, run_tool, running_tool, wait_gone
 from nodes import come_back
-from lab.checks import figure, kill, require, wait_until
+from lab.checks import figure, kill, require, wait_level, wait_until
 from lab.processes import children, read
 
 CALLS_OF = {"a": {"READ", "UPDATE"}, "b": {"READ", "UPDATE"}, "c": {"READ"},
@@ -57,7 +57,7 @@ def under_way(cluster, clients):
         bench = wait_until("at madkv-bench", lambda: children(process.pid, "madkv-bench"))[0]
         wait_until("in its run", lambda: "[Load]" in log_of(f"bench-{clients}-a-3"))
         wait_until("at its clients", lambda: len(children(bench, "madkv-client")) == clients)
-        begin = figure(cluster, "s0.0", "applier.applied_slot")
+        begin = wait_level(cluster, "s0")   # s0.0 may still have been at the load
         wait_until("in full swing", lambda: figure(cluster, "s0.0", "applier.applied_slot") > begin + UNDER_WAY_SLOTS)
         yield process, children(bench, "madkv-client")
 
@@ -92,7 +92,8 @@ def test_benchmark_leaves_no_client_behind(place):
         with under_way(cluster, 2) as (process, clients):
             process.send_signal(signal.SIGTERM)
             output = output_of(process, 128 + signal.SIGTERM)
-        require(output.count("\n") < 12 and "PARTIAL: the phase ended early" in output, output)
+        lines = [line for line in output.splitlines() if not re.search("stderr: .*(waiting for|connected again)", line)]
+        require(len(lines) < 12 and "PARTIAL: the phase ended early" in output, output)
         require(bench_results(output)["Run"]["READ"]["ops"] > 0, output)
         wait_gone(clients)
 

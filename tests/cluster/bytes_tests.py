@@ -11,7 +11,8 @@ from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run, service_flags
 from nodes import upgrade
 from shell_tests import at_prompt
 from lab import cluster as local
-from lab.checks import Place, require, wait_level
+from lab.checks import Place, require, wait_level, wait_until
+from lab.processes import execute
 
 PICTURE = bytes(range(256)) * 4096   # 1 MiB, as large as a value may be
 
@@ -72,7 +73,8 @@ def test_shell_quotes_as_shells_do(place: Place) -> None:
 
 
 def test_any_bytes_wait_for_the_last_replica_of_the_released_version(place: Place) -> None:
-    """Until then such a call fails and changes nothing; from then on it works at once, and no state parts."""
+    """Until then, and for up to a second longer (smr/api/quest.h), such a call fails and changes nothing. Then it
+    works, and no state parts."""
     value = base64.b64decode("AAEgCg==")
     with place.cluster(managers=1, partitions=1, build=releases.programs()) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
@@ -84,6 +86,9 @@ def test_any_bytes_wait_for_the_last_replica_of_the_released_version(place: Plac
             require(once(flags, "put", "old", "value") == b"found\n", "the old calls go on")
         upgrade(cluster, "s0.2")
         cluster.wait_healthy()
-        require(once(flags, "put", "any bytes", "-", value=value) == b"not_found\n", "put")
+        put = cluster.command("madkv-client", "put", "any bytes", "-")
+        done = wait_until("taken", lambda: (ended := execute(put, stdin=value, timeout=60)).status != EXIT_FAILED
+                          and ended)
+        require(done.succeeded() == "not_found\n", "put")
         require(once(flags, "-w", "raw", "get", "any bytes") == value, "get")
         wait_level(cluster, "s0")

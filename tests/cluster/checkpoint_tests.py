@@ -11,7 +11,8 @@ import time
 
 from harness import EXIT_STORAGE, IS_NIGHTLY, say
 from nodes import SERVERS, come_back, wait_end
-from lab.checks import figure, followers, kill, poll, replicas, require, wait_level, wait_until
+from lab import cluster as local
+from lab.checks import figure, followers, kill, poll, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.processes import running
 
@@ -20,6 +21,7 @@ RECORDS = 20000           # of the volume: about 80 MB of live data
 VOLUME_BYTES = 400e6      # through the log of each replica
 VOLUME_LIMIT_S = 200.0     # on a slow machine
 FILE_BYTES_MAX = 300e6    # of that log, its tail and what fragments around it
+CHECKPOINTS = 3           # of each replica at least; one that catches up skips some
 ROUNDS = 3                # of killing in the middle of a checkpoint
 # What server/operating.md says of a replica's disk: so many times its live data, reckoned with so many bytes a record
 # beside key and value; the tail of its log; so many times --checkpoint_mb; and so much more.
@@ -40,10 +42,11 @@ def volume(cluster, value_bytes=VALUE_BYTES, records=RECORDS, more=()):
 
 
 def figures(cluster, names=SERVERS):
-    """All figures of each of these nodes, by name, from one STATUS that all of them are in."""
+    """All figures of each of these nodes, by name, from one STATUS in which no applier or acceptor of theirs was too
+    busy to tell its own."""
     def find(status):
-        found = {replica["node"]: replica["figures"] for replica in replicas(status, "s0")
-                 if replica["up"] and "applier.applied_slot" in replica["figures"]}
+        found = {name: node["figures"] for name, node in local.nodes_in(status).items()
+                 if name.startswith("s0.") and {"applier.applied_slot", "acceptor.cut_slot"} <= set(node["figures"])}
         return found if set(names) <= set(found) else None
     return cluster.wait_for("told the figures", find)
 
@@ -92,14 +95,14 @@ def test_log_is_cut_behind_checkpoints_and_a_restart_replays_its_tail(place):
                     nonlocal peak
                     found = figures(cluster)
                     peak = max(peak, *each(found, "log.file_bytes").values())
-                    return min(each(found, "log.bytes_written").values()) > VOLUME_BYTES
-                wait_until("that much written", written, VOLUME_LIMIT_S)
+                    return (min(each(found, "log.bytes_written").values()) > VOLUME_BYTES
+                            and min(each(found, "applier.checkpoints").values()) >= CHECKPOINTS)
+                wait_until("that much written and saved", written, VOLUME_LIMIT_S)
                 took_s = time.monotonic() - began
             load.wait(50)
             before = figures(cluster)
             cuts, checkpoints = each(before, "acceptor.cut_slot"), each(before, "applier.checkpoints")
             require(min(cuts.values()) > 0, f"cut: {cuts}")
-            require(min(checkpoints.values()) >= 3, f"checkpoints: {checkpoints}")
             require(peak < FILE_BYTES_MAX, f"a log took {peak / 1e6:.0f} MB")
             killed_ns = kill(cluster, *SERVERS)
             come_back(cluster, *SERVERS)
@@ -139,9 +142,8 @@ def test_directory_takes_no_more_than_is_said_however_much_is_written(place):
                     found = figures(cluster)
                     worst = max(worst, *(disk_share(cluster, found, name) for name in SERVERS))
                     least = min(each(found, "applier.checkpoints").values())
-                    return min(each(found, "log.bytes_written").values()) > written_bytes
-                wait_until("that much written", written, VOLUME_LIMIT_S)
-            require(least >= 3, f"{least} checkpoints")
+                    return min(each(found, "log.bytes_written").values()) > written_bytes and least >= CHECKPOINTS
+                wait_until("that much written and saved", written, VOLUME_LIMIT_S)
             require(worst < 1, f"a replica took {worst:.2f} times what it may")
             say(f"values of {value_bytes} bytes: at most {100 * worst:.0f} % of what a replica may take, "
                 f"over {least} checkpoints")
@@ -155,13 +157,13 @@ def test_directory_of_a_replica_that_catches_up_takes_no_more_than_is_said(place
         other = next(name for name in SERVERS if name != victim)
 
         def wait_written(amount):
-            had = figure(cluster, other, "log.bytes_written")
+            had = figures(cluster, [other])[other]["log.bytes_written"]
             wait_until("written", lambda: figure(cluster, other, "log.bytes_written") - had > amount,
                        VOLUME_LIMIT_S)
         wait_written(TAIL_MB * 2**20 // 2)
         kill(cluster, victim)
         wait_written(TAIL_MB * 2**20 // 4)
-        goal = figure(cluster, other, "applier.applied_slot")
+        goal = figures(cluster, [other])[other]["applier.applied_slot"]
         cluster.restart(victim)
         worst = 0.0
 
@@ -173,7 +175,7 @@ def test_directory_of_a_replica_that_catches_up_takes_no_more_than_is_said(place
             worst = max(worst, disk_share(cluster, found, victim, TAIL_MB, BEHIND_TIMES))
             return found[victim]["applier.applied_slot"] >= goal
         wait_until("level", level, VOLUME_LIMIT_S)
-        require(figure(cluster, victim, "acceptor.learned_slots") > 0, "it did not have to catch up")
+        require(figures(cluster, [victim])[victim]["acceptor.learned_slots"] > 0, "it did not have to catch up")
         wait_written(TAIL_MB * 2**20)
         after = disk_share(cluster, figures(cluster), victim, TAIL_MB)
         require(worst < 1 and after < 1, f"it took {worst:.2f} and then {after:.2f} times what it may")
@@ -194,6 +196,9 @@ def test_kill_in_the_middle_of_a_checkpoint_loses_nothing(place):
             with volume(cluster):
                 first_ns = None
                 for turn in range(ROUNDS):
+                    if turn == ROUNDS - 1:   # else each kill may hit the first checkpoint
+                        wait_until("saved", lambda: any(each(figures(cluster), "applier.saved_slot").values()),
+                                   VOLUME_LIMIT_S)
                     wait_for_checkpoint(cluster, SERVERS[turn % len(SERVERS)])
                     killed_ns = kill(cluster, *SERVERS)
                     first_ns = first_ns or killed_ns

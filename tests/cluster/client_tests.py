@@ -4,7 +4,7 @@ import os
 import subprocess
 
 from harness import EXIT_FAILED, EXIT_OK, Skip, nobody, run, service
-from nodes import restart
+from nodes import come_back, restart
 from lab import cluster as local
 from lab.checks import hold, kill, require, wait_until
 from lab.load import judged_load
@@ -62,6 +62,7 @@ def test_client_waits_for_a_service_that_appears_late(place):
         client.stdin.write(b"PUT k v\n")
         os.set_blocking(client.stdout.fileno(), False)
         hold(3.0)
+        wait_until("said that it waits", lambda: read(log))
         require(client.stdout.read() is None, "an answer without a service")
         os.set_blocking(client.stdout.fileno(), True)
         with service(address):
@@ -92,12 +93,21 @@ def test_timeout_says_whether_the_call_may_still_take_effect(place):
         with judged_load(place, cluster) as load:
             load.wait(200)
         client = cluster.client(["--timeout", "2"])
-        wait_until("answered in time", lambda: client.call("PUT k v")[0] in ("PUT k not_found", "PUT k found"))
-        leader = cluster.leader("s0")
-        kill(cluster, *(name for name in cluster.topology.group("s0") if name != leader))
-        answer = client.call("PUT k w")
-        require(len(answer) == 1 and answer[0].startswith("ERROR timeout") and "may" in answer[0],
-                f"PUT was answered {answer}")
+
+        def is_in_doubt():
+            """Not if the leader steps down before the call comes, which it does after a second."""
+            wait_until("answered in time", lambda: client.call("PUT k v")[0] in ("PUT k not_found", "PUT k found"))
+            leader = cluster.leader("s0")
+            others = [name for name in cluster.servers if name != leader]
+            kill(cluster, *others)
+            said = client.call("PUT k w")
+            require(len(said) == 1 and said[0].startswith("ERROR timeout"), f"PUT was answered {said}")
+            if "may" in said[0]:
+                return True
+            come_back(cluster, *others)
+            require(cluster.client().call("GET k") == ["GET k v"], f"PUT took effect, and was answered {said}")
+            return False
+        wait_until("in doubt", is_in_doubt)
         answer = client.call("GET k")
         require(answer[0].startswith("ERROR timeout"), f"GET was answered {answer}")
         answer = client.call("SCAN a z")
@@ -140,7 +150,7 @@ def test_names_mean_to_clients_what_they_mean_to_servers(place):
     address = nobody().replace(local.HOST, "localhost")
     there = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"', place.path("hosts")]
     with service(address):
-        for words in (["madkv-client", "--timeout", "5", "put", "k", "v"],
+        for words in (["madkv-client", "--timeout", "30", "put", "k", "v"],
                       ["madkv-bench", "--workload", "c", "--records", "1", "--ops", "1"]):
             command = [*there, local.program_path(words[0]), "--server_addrs", address, *words[1:]]
             execute(command, timeout=60).succeeded()

@@ -230,8 +230,7 @@ def test_project_3_by_its_recipes(place):
         nodes = {name: service.start("p3::service", name, *words)
                  for name in ("m.0", "m.1", "m.2", "s0.0", "s0.1", "s0.2", "s1.0", "s1.1", "s1.2")}
         service.listening(*nodes.values())
-        wait_until("healthy", lambda: (local.read_status(words[0]) or {}).get("healthy"))
-        status = local.read_status(words[0])
+        status = wait_until("healthy", lambda: (told := local.read_status(words[0])) and told["healthy"] and told)
         leader = next(f"s0.{group['leader']}" for group in status["groups"]
                       if group["group"] == "s0")
         pipe = Pipe(service.mark, "p3::client", words[0])

@@ -105,7 +105,8 @@ def test_death_amid_a_snapshot_loses_no_answered_write(place):
     with place.cluster(managers=1, server_args=SMALL) as cluster:
         with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             with volume(cluster, records=STATE_RECORDS, more=STEADY):
-                wait_until("the log cut", lambda: figure(cluster, "s0.0", "acceptor.cut_slot") > 0)
+                wait_until("the log cut", lambda: all(figure(cluster, name, "acceptor.cut_slot") > 0
+                                                      for name in cluster.servers if name != victim))
                 began_ns = time.monotonic_ns()
                 for place_name in chosen:
                     wipe(cluster, victim)

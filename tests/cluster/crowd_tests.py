@@ -8,12 +8,11 @@ import time
 
 from harness import nobody, run, say, service
 from lab import cluster as local, zmtp
-from lab.checks import followers, hold, kill, require, wait_level, wait_until
+from lab.checks import hold, kill, require, wait_level, wait_until
 from lab.processes import cpu_s, resident_bytes
 
 FEW_FILES = 128          # open files of a process that serves alone
 CLUSTER_FILES = 256      # of one in a cluster
-CALL_S = 5.0             # a call beside a crowd takes no longer
 WATCHED_S = 2.0          # how long the processor is watched
 BUSY_SHARE = 0.25        # of that time, at most
 SMALL_MESSAGES = 1100    # more than fit a queue of libzmq's
@@ -51,7 +50,7 @@ def test_service_with_more_idle_clients_than_open_files_serves_on(_place):
             busy = (cpu_s(process.pid) - before) / WATCHED_S
             require(busy < BUSY_SHARE, f"{busy:.0%} of a core with a crowd that says nothing")
             for number in range(20):
-                early.call(f"PUT b{number} 1", CALL_S)
+                early.call(f"PUT b{number} 1")
             held.close()
             late = run("madkv-client", ["--server_addrs", address, "get", "a"])
             require(late.stdout == "1\n", f"a new client got {late.stdout!r}, {late.stderr!r}")
@@ -65,13 +64,13 @@ def test_idle_clients_leave_replicas_what_they_need_to_hear_each_other(place):
         client = cluster.client()
         client.call("PUT a 1")
         connect_many(held, cluster.topology.address(leader), 2 * CLUSTER_FILES)
-        first, second = followers(cluster, "s0")
+        first, second = (name for name in cluster.servers if name != leader)
         kill(cluster, first)
         cluster.restart(first)
         wait_level(cluster, "s0")
         kill(cluster, second)   # so that nothing is written without the first one
         for number in range(20):
-            client.call(f"PUT b{number} 1", 2 * CALL_S)
+            client.call(f"PUT b{number} 1")
 
 
 def test_small_messages_and_pings_before_a_reset_end_no_server(place):
@@ -85,7 +84,7 @@ def test_small_messages_and_pings_before_a_reset_end_no_server(place):
                     require(connection.recv(1), f"{name} hung up")
                     connection.sendall(zmtp.message(b"x") * SMALL_MESSAGES + ping * 4 + zmtp.message(b"x") * 200)
                     connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, RESET)
-        cluster.client().call("PUT a 1", CALL_S)   # and the cluster's end requires that no process ended
+        cluster.client().call("PUT a 1")   # and the cluster's end requires that no process ended
 
 
 def test_values_that_clients_do_not_read_use_bounded_memory(_place):

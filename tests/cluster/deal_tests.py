@@ -203,7 +203,7 @@ def test_money_moves_between_partitions_while_leaders_die(place: Place) -> None:
         def count(name: str) -> int:
             return sum(figure(cluster, leader, name) for leader in leaders)
         wait_until("deals ended", lambda: count("deals.kept") + count("deals.open") == 0)
-        require(count("deals.decided") > 0, "none was decided")
+        wait_until("decided", lambda: any(figure(cluster, name, "deals.decided") for name in cluster.servers))
 
 
 def test_monitor_tells_of_transfers_and_of_keys_that_wait(place: Place) -> None:

@@ -13,7 +13,7 @@ import time
 from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY
 from nodes import come_back, run_node, wipe
 from lab import cluster as local
-from lab.checks import followers, kill, require, wait_level
+from lab.checks import figure, followers, kill, require, wait_level, wait_until
 from lab.load import judged_load
 
 CALLS = 1000
@@ -135,7 +135,7 @@ def test_wiped_manager_alone_founds_a_cluster_that_the_servers_refuse(place):
         kill(cluster, "m.0")
         shutil.move(cluster.data_path("m.0"), place.path("aside"))
         cluster.restart("m.0")
-        cluster.leader("m")
+        wait_until("founded", lambda: figure(cluster, "m.0", "map.cluster"))
         kill(cluster, "s0.0")
         run_node(cluster, "s0.0").refused(EXIT_IDENTITY, cluster.data_path("s0.0"), "cluster")
         wipe(cluster, "m.0")

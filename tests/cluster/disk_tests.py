@@ -185,10 +185,12 @@ def on_small_disks(cluster, names, options=SMALL_DISK):
 
 def require_no_room(client):
     """A call that does not wait for ever is told why it was not taken, and that it was not."""
-    answer = wait_until("refused", lambda: [
-        line for line in client.call("PUT impatient x") if line.startswith("ERROR")])
-    require(answer[0].startswith("ERROR timeout: no room on the disk: not applied"),
-            f"a write without room was answered {answer}")
+    def is_told():
+        """A call that meets an election or a slow leader is in doubt, or just runs out of time."""
+        answer = client.call("PUT impatient x")[0]
+        require(answer.startswith(("PUT impatient ", "ERROR timeout")), f"a write without room was answered {answer}")
+        return answer.startswith("ERROR timeout: no room on the disk: not applied")
+    wait_until("refused for want of room", is_told)
 
 
 def test_small_disks_fill_up_and_are_freed(place):
@@ -343,6 +345,6 @@ def test_slow_disks_everywhere_are_lived_with(place):
         load.wait(100)
         gap_s = load.longest_gap_s(began_ns)
         for name in SERVERS:
-            require(disks.strikes(name), f"nothing struck {name}")
+            wait_until(f"struck ({name})", lambda name=name: disks.strikes(name))
             disks.tell(name)
         say(f"longest time without an answer: {gap_s:.2f} s")

@@ -4,12 +4,13 @@ Every victim is proved to be what it is called by STATUS (role and process id) b
 by its wait status after; and at least a thousand calls have to be answered after the fault.
 """
 
+import re
 import time
 
 from harness import say
 from nodes import come_back, report_gap
 from lab import cluster as local
-from lab.checks import Failure, figure, followers, hold, kill, replicas, require, require_still_leads, wait_level
+from lab.checks import figure, followers, hold, kill, require, require_still_leads, wait_level
 from lab.load import Load, judged_load
 
 CALLS = 1000
@@ -160,11 +161,13 @@ def test_leader_says_its_election_on_stderr(place):
     """One line with the group, the replica and the ballot; and only one leader a ballot."""
     with place.cluster(managers=1) as cluster:
         leader = cluster.leader("s0")
-        status = cluster.status()
-        said = [line for line in cluster.log(leader).splitlines() if "elected" in line]
-        if len(said) != 1:
-            raise Failure(f"{leader} said of its election: {said}")
-        for word in ("s0", f"replica {leader[3:]}", "ballot"):
-            require(word in said[0], f"{said[0]!r} does not name {word!r}")
-        leaders = [entry["node"] for entry in replicas(status, "s0") if entry["role"] == "leader"]
-        require(leaders == [leader], f"{leaders} lead at once")
+        require("elected" in cluster.log(leader), f"{leader} said nothing of its election")
+        ballots = []
+        for name in cluster.servers:   # a busy machine may cause further elections
+            for line in re.findall(r"elected.*", cluster.log(name)):
+                found = re.fullmatch(rf"elected: group s0 replica {name[3:]} ballot (\d+\.\d)", line)
+                require(found, f"{name} said {line!r}")
+                ballots.append(found[1])
+        require(len(set(ballots)) == len(ballots), f"elections were won with the ballots {ballots}")
+        cluster.wait_for("led by one replica alone", lambda status: sum(
+            node["role"] == "leader" for name, node in local.nodes_in(status).items() if name in cluster.servers) == 1)

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import releases
 from bytes_tests import once
+from chain_tests import wait_members
 from harness import EXIT_IDENTITY, run
 from health_tests import wait_problems
 from mixed_deal_tests import ONE, OTHER, Adder
@@ -58,15 +59,19 @@ def refuse_late_release(place: Place, protocol: str, release: str) -> None:
     with founded_without(place, ["s0.2"], 1, protocol) as cluster:
         flags = ["--manager_addrs", cluster.manager_addrs]
         once(flags, "incr", "visits")
+        joined = 0
+        if protocol == local.CHAIN:   # one that started late has joined the other
+            wait_members(cluster, ["s0.0", "s0.1"])
+            joined = figure(cluster, "m.0", "oracle.members_joined")
         cluster.restart("s0.2", build=released)
         wait_until("named in a log", lambda: "replica 2 runs an older version" in
                    cluster.log("s0.0") + cluster.log("s0.1"))
-        wait_problems(cluster, ("too_old", "s0.2"))
-        require(protocol == local.CHAIN or cluster.status()["groups"][1]["can_lose"] == 0, "the status counts on it")
+        status = wait_problems(cluster, ("too_old", "s0.2"))
+        require(protocol == local.CHAIN or status["groups"][1]["can_lose"] == 0, "the status counts on it")
         if protocol == local.CHAIN:   # by now it would have joined
             pulses = figure(cluster, "m.0", "oracle.pulses")
             wait_until("heard by the manager", lambda: figure(cluster, "m.0", "oracle.pulses") > pulses + 40)
-            require(figure(cluster, "m.0", "oracle.members_joined") == 0, "it became a member of the chain")
+            require(figure(cluster, "m.0", "oracle.members_joined") == joined, "it became a member of the chain")
         require(once(flags, "incr", "visits") == b"2\n", "another sum")
         upgrade(cluster, "s0.2")
         cluster.wait_healthy()

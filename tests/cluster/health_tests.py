@@ -2,20 +2,27 @@
 
 import json
 import shutil
+from typing import Any
 
 from harness import EXIT_OK, EXIT_UNHEALTHY, in_own_network, run
 from keys_tests import keyed_cluster, keys, make_keys, put
 from lab import cluster as local, network
-from lab.checks import Place, end, require
+from lab.checks import Place, end, wait_until
 from lab.processes import read
 
 LIMIT_S = 90.0   # health gives a leader 10 s to reach another one
 
 
-def wait_problems(cluster: local.Cluster, *expected: tuple[str, str]) -> None:
-    """Until the monitor names just these problems, each with its node."""
-    cluster.wait_for(f"with the problems {expected}", lambda status: tuple(
-        (problem["problem"], problem["node"]) for problem in status["problems"]) == expected, LIMIT_S)
+def wait_problems(cluster: local.Cluster, *expected: tuple[str, str]) -> Any:
+    """Until the monitor names just these problems, each with its node; returns that status."""
+    return cluster.wait_for(f"with the problems {expected}", lambda status: tuple(
+        (problem["problem"], problem["node"]) for problem in status["problems"]) == expected and status, LIMIT_S)
+
+
+def differing(flags: list[str]) -> tuple[int, list[str]]:
+    """The exit status of `keys status`, and the nodes whose lists it finds to differ."""
+    listed = keys("status", "--json", *flags)
+    return listed.status, [node["node"] for node in json.loads(listed.stdout)["nodes"] if node.get("list_differs")]
 
 
 def test_node_that_misses_a_new_list_of_clients_is_named(place: Place) -> None:
@@ -30,16 +37,15 @@ def test_node_that_misses_a_new_list_of_clients_is_named(place: Place) -> None:
         shutil.move(f"{directory}/writer.key", place.path("lost.key"))
         keys("add", directory, "writer", "write").succeeded()
         wait_problems(cluster, ("other_list", "s0.1"))
-        status = run("madkv-admin", [*flags, "status"])
-        require(status.status == EXIT_UNHEALTHY and "s0.1 has another list of clients" in status.stdout, status.stdout)
-        listed = keys("status", "--json", *flags)
-        differing = [node["node"] for node in json.loads(listed.stdout)["nodes"] if node["list_differs"]]
-        require(listed.status == EXIT_UNHEALTHY and differing == ["s0.1"], f"keys status said {listed.stdout}")
+        # Each command leaves out a node that answers late.
+        wait_until("named by status", lambda: "s0.1 has another list of clients" in
+                   run("madkv-admin", [*flags, "status"]).ended_with(EXIT_UNHEALTHY))
+        wait_until("named by keys status", lambda: differing(flags) == (EXIT_UNHEALTHY, ["s0.1"]))
         put(f"{own}/clients", "no list\n", 0o644)
         wait_problems(cluster, ("bad_list", "s0.1"), ("other_list", "s0.1"))
         put(f"{own}/clients", read(f"{directory}/clients"), 0o644)
         cluster.wait_healthy()
-        require(keys("status", *flags).status == EXIT_OK, "keys status still finds something")
+        wait_until("well by keys status", lambda: differing(flags) == (EXIT_OK, []))
 
 
 @in_own_network

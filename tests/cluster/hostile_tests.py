@@ -8,7 +8,7 @@ import time
 
 from harness import say
 from lab import cluster as local, zmtp
-from lab.checks import replicas, require, require_still_leads, wait_level, wait_until
+from lab.checks import require, require_still_leads, wait_level, wait_until
 from lab.load import judged_load
 
 CALLS = 1000
@@ -49,9 +49,10 @@ def attack(cluster, per_port):
 
 
 def figures(cluster):
-    """{node: figures} of all nodes, all of which have to be up."""
+    """{node: figures} of all nodes, all of which have to be up. A busy acceptor leaves its own out."""
     def find(status):
-        return status["healthy"] and {name: node["figures"] for name, node in local.nodes_in(status).items()}
+        found = {name: node["figures"] for name, node in local.nodes_in(status).items()}
+        return status["healthy"] and all("acceptor.promised_round" in told for told in found.values()) and found
     return cluster.wait_for("seen whole", find)
 
 
@@ -236,8 +237,7 @@ def test_messages_of_another_cluster_are_counted_and_change_nothing(place):
         load.wait(100)
         counted("acceptor.foreign_messages")
         counted("api.requests_refused")
-        promised = {replica["figures"]["acceptor.promised_round"]
-                    for replica in replicas(cluster.status(), "s0")}
+        promised = {told["acceptor.promised_round"] for told in figures(cluster).values()}
         require(max(promised) < 1000, f"promised to a stranger: {promised}")
 
 

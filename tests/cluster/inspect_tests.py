@@ -7,12 +7,14 @@ import contextlib
 import json
 import os
 import random
+import re
 import shutil
+import signal
 
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, say
 from nodes import come_back, flags_of, run_node, wait_end
 from lab import cluster as local
-from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.checks import followers, kill, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.orders import order_checkpoint
 from lab.processes import execute
@@ -21,6 +23,8 @@ CALLS = 300
 FLIPS = 20
 MAGIC_AT = 16             # in the first page of LMDB's file: without its sign nothing in it can be read
 NOBODY = "65534"
+# What a node may say at any start, or when a busy machine holds it or others up.
+ROUTINE = re.compile(r"listening on|elected:|stepped down:|catching up by|caught up:|the managers do not answer")
 
 
 def inspect(directory, status=EXIT_OK):
@@ -29,6 +33,11 @@ def inspect(directory, status=EXIT_OK):
     require(done.status == status and done.stderr == "",
             f"madkv-inspect ended with {done.status}: {done.stderr!r} {done.stdout!r}")
     return json.loads(done.stdout)
+
+
+def news(cluster, name, already_said):
+    """The lines of a node's log behind so many, without the routine ones."""
+    return [line for line in cluster.log(name).splitlines()[already_said:] if not ROUTINE.search(line)]
 
 
 @contextlib.contextmanager
@@ -52,6 +61,8 @@ def test_inspect_tells_what_status_told(place):
         client = cluster.client()
         for number in range(50):
             client.call(f"PUT k{number} v")
+        for group in cluster.topology.groups:
+            wait_level(cluster, group)
         status = cluster.wait_healthy()
         leader = cluster.leader("s0")
         run("madkv-inspect", [cluster.data_path(leader)]).refused(
@@ -156,23 +167,17 @@ def try_to_live(cluster, name):
 
     def settled():
         if not cluster.is_running(name):
-            return "refused"
-        status = cluster.status()
-        follows = status is not None and any(
-            replica["node"] == name and replica["pid"] == cluster.pid(name) and replica["role"] == "follower"
-            for replica in replicas(status, name.split(".")[0]))
-        return "served" if follows else None
-    outcome = wait_until(f"settled ({name})", settled)
-    if outcome == "refused":
-        said = cluster.log(name).splitlines()[already_said:]
-        status = cluster.exit_status(name)
-        cluster.kill(name)
-        require(status in (EXIT_IDENTITY, EXIT_STORAGE), f"{name} ended with {status}: {said}")
-        said = [line for line in said if "listening on" not in line and "elected" not in line]
-        require(len(said) == 1, f"{name} said {said}")
-    else:
-        kill(cluster, name)
-    return outcome
+            return True
+        node = local.nodes_in(cluster.status() or {"groups": []}).get(name)
+        return node and node["pid"] == cluster.pid(name) and node["role"] == "follower"
+    wait_until(f"settled ({name})", settled)
+    cluster.kill(name)   # it may meet the damage, and end, up to this moment
+    status, said = cluster.exit_status(name), news(cluster, name, already_said)
+    if status == -signal.SIGKILL:
+        return "served"
+    require(status in (EXIT_IDENTITY, EXIT_STORAGE), f"{name} ended with {status}: {said}")
+    require(len(said) == 1, f"{name} said {said}")
+    return "refused"
 
 
 def test_flipped_bits_end_in_service_or_in_one_line(place):
@@ -279,7 +284,7 @@ def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
                     ["PUT marker not_found"], "a wrong answer")
             load.wait(CALLS)
             victim = followers(cluster, "s0")[0]
-            wait_until("level", lambda: figure(cluster, victim, "acceptor.chosen_slot") > CALLS // 2)
+            wait_level(cluster, "s0")
             load.wait(CALLS)
             kill(cluster, victim)
             directory = cluster.data_path(victim)
@@ -287,9 +292,9 @@ def test_damaged_record_is_told_by_slot_and_repaired_from_peers(place):
                           for name in ("data.mdb", "journal"))
             require(flipped > 0, "the value is not in the log")
             found = inspect(directory, EXIT_STORAGE)
-            require(len(found["damage"]) == 1 and found["damage"][0]["slot"] is not None,
-                    f"it found {found['damage']}")
-            slot = found["damage"][0]["slot"]
+            slots = [damage["slot"] for damage in found["damage"]]   # a call that was sent again is in several
+            require(0 < len(set(slots)) == len(slots) <= flipped and None not in slots, f"it found {found['damage']}")
+            slot = slots[0]
             come_back(cluster, victim)
             wait_level(cluster, "s0")
             load.wait(CALLS)
@@ -313,7 +318,7 @@ def test_file_cut_short_under_a_running_process_ends_it_with_one_line(place):
             already_said = len(cluster.log(victim).splitlines())
             os.truncate(os.path.join(directory, "data.mdb"), 8192)
             wait_end(cluster, victim, EXIT_STORAGE)
-            said = cluster.log(victim).splitlines()[already_said:]
+            said = news(cluster, victim, already_said)
             require(len(said) == 1 and directory in said[0] and "cannot be read" in said[0],
                     f"{victim} said {said}")
             run_node(cluster, victim).refused(EXIT_STORAGE, directory, "damaged")

@@ -90,6 +90,7 @@ def test_child_of_a_program_with_threads_finds_the_service(place):
             import os, shutil, signal, sys, threading, madkv
             store = madkv.Client(server_addrs=sys.argv[1])
             named = madkv.Client(server_addrs="machine0:" + sys.argv[1].split(":")[1], timeout=0.3)
+            store.put("k", "v")
             def work():
                 for number in range(10 ** 9):
                     store.put("k", "v")

@@ -5,6 +5,7 @@ import os
 import re
 import shutil
 import tempfile
+from typing import Any
 
 import releases
 from backup_tests import admin, dump, restored
@@ -19,16 +20,19 @@ from lab.processes import execute
 
 def stages(cluster: local.Cluster) -> list[tuple[str, int]]:
     """The stage and the incarnation of each partition that ever existed, as `status` shows them."""
-    managers = json.loads(operate(cluster, "--json", "status").stdout)["groups"][0]["replicas"]
-    figures = max((manager["figures"] for manager in managers), key=lambda own: own.get("applier.applied_slot", 0))
+    def told() -> list[dict[str, Any]]:
+        """The figures of those managers whose appliers were not too busy to tell theirs."""
+        managers = json.loads(operate(cluster, "--json", "status").stdout)["groups"][0]["replicas"]
+        return [manager["figures"] for manager in managers if "applier.applied_slot" in manager["figures"]]
+    figures = max(wait_until("told by a manager", told), key=lambda own: own["applier.applied_slot"])
     names = [name.removesuffix(".stage") for name in figures if re.fullmatch(r"lifecycle\.s\d+\.stage", name)]
     return [(figures[f"{name}.stage"], figures[f"{name}.incarnation"]) for name in names]
 
 
 def require_incarnation(cluster: local.Cluster, group: str, number: int) -> None:
-    """Each replica of that partition is of this incarnation."""
-    found = [figure(cluster, name, "replica.incarnation") for name in cluster.topology.group(group)]
-    require(set(found) == {number}, f"the replicas of {group} are of the incarnations {found}, not {number}")
+    """Each replica of that partition comes to be of this incarnation. A majority is enough for a command to end."""
+    wait_until(f"of incarnation {number} ({group})", lambda: all(
+        figure(cluster, name, "replica.incarnation") == number for name in cluster.topology.group(group)))
 
 
 def return_on_old_directories(place: Place, protocol: str) -> None:

@@ -11,7 +11,7 @@ from harness import say
 from nodes import upgrade, wipe
 from rolling_tests import upgrade_all
 from lab import cluster as local
-from lab.checks import figure, followers, kill, replicas, require, wait_until
+from lab.checks import figure, followers, kill, require, wait_until
 from lab.load import judged_load
 
 CALLS = 600
@@ -114,8 +114,9 @@ def test_released_replica_takes_no_part_in_a_new_cluster(place):
         cluster.restart(victim, build=released)
         for number in range(2, 300):
             require(once(flags, "incr", "visits") == b"%d\n" % number, "another sum")
-        joined = next(replica for replica in replicas(cluster.status(), "s0") if replica["node"] == victim)
-        require(joined["up"] and not joined["votes"] and not joined["applied_slot"], f"{victim} took part: {joined}")
+        joined = cluster.wait_for(f"told by {victim}", lambda status: (node := local.nodes_in(status).get(victim)) and
+                                  {"acceptor.admitted", "applier.applied_slot"} <= set(node["figures"]) and node)
+        require(not joined["votes"] and not joined["applied_slot"], f"{victim} took part: {joined}")
         upgrade(cluster, victim)
         cluster.wait_healthy()
         require_same_state(cluster)

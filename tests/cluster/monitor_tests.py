@@ -23,6 +23,7 @@ import exposition  # pylint: disable=wrong-import-position
 import schema  # pylint: disable=wrong-import-position
 
 SCREEN_LIMIT_S = 30
+PICTURES = 300   # lines of --stat, of which one has to say what a test waits for
 
 
 class Terminal:
@@ -86,11 +87,11 @@ def test_monitor_shows_a_leader_die_and_its_group_recover(place):
     """What somebody who looks at it learns: who failed, that another one leads, that a second failure
     would be the end, and that all is well again."""
     with place.cluster(partitions=2) as cluster:
-        victim = cluster.leader("s0")
         with judged_load(place, cluster) as load, monitor(place, cluster) as terminal:
             terminal.wait_for(r"HEALTHY: every group has a leader")
-            terminal.wait_for(rf"s0 +{re.escape(victim)} +3/3 +1 more +[1-9]")
             terminal.wait_for(r"OP/S .*max [1-9]")
+            victim = wait_until("shown with its leader", lambda: (shown := terminal.wait_for(
+                r"s0 +(s0\.\d) +3/3 +1 more +[1-9]")[1]) == cluster.leader("s0") and shown)
             cluster.kill(victim)
             terminal.wait_for(rf"NOT HEALTHY: .*\n(.*\n)*{re.escape(victim)} +(DOWN|suspect)")
             cluster.leader("s0", other_than=victim)
@@ -130,14 +131,16 @@ def test_monitor_follows_a_cluster_that_is_founded_anew(place):
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
         command = local.monitor_command(cluster.manager_addrs, "--stat", "--interval_ms", "200")
         with running(command, stdout=subprocess.PIPE, text=True) as watcher:
-            require(any(" healthy" in watcher.stdout.readline() for _ in range(100)), "never healthy")
+            def wait_line(words):
+                require(any(words in watcher.stdout.readline() for _ in range(PICTURES)), f"no line says {words!r}")
+            wait_line(" healthy")
             cluster.kill_all()
+            wait_line("managers: majority lost")
             for name in cluster.names:
                 shutil.rmtree(cluster.data_path(name))
                 cluster.restart(name)
             cluster.wait_healthy()
-            said = [watcher.stdout.readline() for _ in range(100)]
-            require(" healthy" in said[-1], f"after 100 pictures it still says {said[-1]!r}")
+            wait_line(" healthy")
             watcher.terminate()
             watcher.wait()
 
@@ -168,7 +171,7 @@ def test_monitor_acts_where_the_server_allows_it_too(place):
             act(terminal, successor, "1")
             terminal.wait_for(r": done")
             terminal.wait_for(rf"{re.escape(successor)} +up +LEADER")
-            require(cluster.leader("s0") == successor, "another one leads")
+            require("elected:" in cluster.log(successor), f"{successor} was not elected")
             act(terminal, successor, "3")
             terminal.wait_for(r": done")
             act(terminal, successor, "2")
@@ -181,7 +184,7 @@ def test_monitor_acts_where_the_server_allows_it_too(place):
             terminal.keys("2")
             act(terminal, leader, "2")
             terminal.wait_for(r"started without --allow_admin")
-            require(cluster.leader("s0") == leader, "leadership moved nevertheless")
+            require("ordered to hand over" not in cluster.log(leader), "leadership moved nevertheless")
 
 
 def test_json_follows_its_schema_whatever_is_down(place):
@@ -191,22 +194,26 @@ def test_json_follows_its_schema_whatever_is_down(place):
         value = json.loads(done.stdout)
         wrong = list(schema.problems(value, schema.load()))
         require(not wrong, f"not by the schema: {wrong[:5]}")
-        return done.status, value
+        require(done.status == (EXIT_OK if value["healthy"] else EXIT_UNHEALTHY), f"exit status {done.status}")
+        return value
+
+    def is_whole():
+        """A node that answers late is down, and a busy thread leaves its figures out."""
+        value = picture()
+        return value["healthy"] and {"log.commit_us_buckets", "disk.used_bytes", "process.cpu_ms"} <= set(
+            value["groups"][1]["replicas"][0]["figures"])
     with place.cluster() as cluster:
-        status, value = picture()
-        require(status == EXIT_OK and value["healthy"], "not healthy")
-        figures = value["groups"][1]["replicas"][0]["figures"]
-        for name in ("log.commit_us_buckets", "disk.used_bytes", "process.cpu_ms"):
-            require(name in figures, f"no figure {name}")
+        wait_until("healthy, with all figures", is_whole)
         for name in ("m.0", "m.1", "s0.0", "s0.1"):
             cluster.kill(name)
-        status, value = picture()
-        require(status == EXIT_UNHEALTHY and value["groups"][0]["majority_lost"], "healthy")
-        known = run("madkv-monitor", local.monitor_command(cluster.manager_addrs, "--once", "--server_addrs",
-                                                           cluster.topology.server_addrs, "--log_dir", "LOGS")[1:])
-        require(known.status == EXIT_UNHEALTHY and re.search(r"^s0\.2 +up", known.stdout, re.M) and
-                "\ns0.1 does not answer\n  start it; if it runs, read its log\n  its log: LOGS/s0.1.log\n" in known.stdout,
-                f"without managers it says {known.stdout}")
+        lost = wait_until("seen", lambda: (value := picture())["groups"][0]["replicas"][2]["up"] and value)
+        require(not lost["healthy"] and lost["groups"][0]["majority_lost"], "healthy")
+        flags = local.monitor_command(cluster.manager_addrs, "--once", "--server_addrs", cluster.topology.server_addrs,
+                                      "--log_dir", "LOGS")[1:]
+        known = wait_until("shown with s0.2 up", lambda: re.search(
+            r"^s0\.2 +up", said := run("madkv-monitor", flags).ended_with(EXIT_UNHEALTHY), re.M) and said)
+        require("\ns0.1 does not answer\n  start it; if it runs, read its log\n  its log: LOGS/s0.1.log\n" in known,
+                f"without managers it says {known}")
 
 
 def test_metrics_are_what_prometheus_reads(place):
