@@ -172,19 +172,21 @@ def check_logs(directory: str, bad_words: re.Pattern[str] = BAD_WORDS) -> None:
 # -- nodes
 
 def replicas(status: Any, group: str) -> Any:
-    """The replicas of a group in a STATUS picture."""
-    return next(entry["replicas"] for entry in status["groups"] if entry["group"] == group)
+    """The replicas of a group in a STATUS picture. If it lacks the group, Cluster.wait_for takes the next picture."""
+    for entry in status["groups"]:
+        if entry["group"] == group:
+            return entry["replicas"]
+    raise local.GroupUnseen(f"STATUS does not show {group}: {status.get('reason')}")
 
 
-def followers(cluster: local.Cluster, group: str) -> Any:
-    """Names of the replicas of `group` that STATUS calls followers, by the processes we started."""
-    leader = cluster.leader(group)
-
+def followers(cluster: local.Cluster, group: str, count: int = 1) -> Any:
+    """Names of the replicas of `group` that STATUS calls followers, by the processes we started. Waits until one
+    picture shows a leader and at least `count` of them."""
     def find(status: Any) -> list[str] | None:
-        found = [replica["node"] for replica in replicas(status, group)
-                 if replica["up"] and replica["role"] == "follower"
-                 and replica["pid"] == cluster.pid(replica["node"])]
-        return found if leader not in found and len(found) > 0 else None
+        roles = {replica["node"]: replica["role"] for replica in replicas(status, group)
+                 if replica["up"] and replica["pid"] == cluster.pid(replica["node"])}
+        found = [name for name, role in roles.items() if role == "follower"]
+        return found if "leader" in roles.values() and len(found) >= count else None
     return cluster.wait_for(f"seen with followers ({group})", find, WAIT_TIMEOUT_S)
 
 
@@ -226,14 +228,14 @@ def wait_level(cluster: local.Cluster, group: str) -> Any:
     return cluster.wait_for(f"level ({group})", find, WAIT_TIMEOUT_S)
 
 
-def figures_of(cluster: local.Cluster, name: str) -> Any:
-    """All figures of a node's STATUS, once it is up."""
+def figures_of(cluster: local.Cluster, name: str, enough: str = "") -> Any:
+    """All figures of a node's STATUS, once it is up and has told them all, or the one named `enough`."""
     def find(status: Any) -> Any:
         node = local.nodes_in(status).get(name)
-        return node and node["up"] and node
+        return node and node["up"] and (enough in node["figures"] or local.is_complete(node)) and node
     return cluster.wait_for(f"told the figures by {name}", find, WAIT_TIMEOUT_S)["figures"]
 
 
 def figure(cluster: local.Cluster, name: str, figure_name: str) -> Any:
-    """One of them."""
-    return figures_of(cluster, name).get(figure_name, 0)
+    """One of them; 0 if the node has no such figure."""
+    return figures_of(cluster, name, figure_name).get(figure_name, 0)

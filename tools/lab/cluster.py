@@ -49,6 +49,8 @@ PORT_TRIES_MAX = 5
 
 PROTOCOLS = MULTIPAXOS, CHAIN, RAFT = "multipaxos", "chain", "raft"
 LOG_TAIL_LINES = 15
+# One of each thread that every node has, and that answers STATUS unless it is busy.
+THREAD_FIGURES = ("proposer.state", "acceptor.chosen_slot", "applier.applied_slot")
 
 
 class ClusterError(Exception):
@@ -63,6 +65,10 @@ class NodeExited(ClusterError):
                          f"{log_tail}")
         self.name = name
         self.status = status
+
+
+class GroupUnseen(ClusterError):
+    """A STATUS picture lacks a group: without the managers' map, the monitor shows no servers."""
 
 
 class CallTimeout(ClusterError):
@@ -243,6 +249,22 @@ def read_status(manager_addrs, build=None):
 def nodes_in(status):
     """{name: what a STATUS picture says of that node}."""
     return {replica["node"]: replica for group in status["groups"] for replica in group["replicas"]}
+
+
+def is_complete(node):
+    """Whether that node of a picture has told all figures. It leaves out those of a thread that is busy for 300 ms."""
+    return all(name in node["figures"] for name in THREAD_FIGURES)
+
+
+def all_complete(nodes):
+    """Likewise, each of them that is up. The monitor takes a replica for a voter unless its acceptor denies it."""
+    return all(is_complete(node) for node in nodes if node["up"])
+
+
+def pause_child(pid):
+    """SIGSTOP to a child of this process. Returns once all its threads have stopped: until then they may answer."""
+    os.kill(pid, signal.SIGSTOP)
+    os.waitid(os.P_PID, pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
 
 
 def with_parent(command):
@@ -608,7 +630,7 @@ class Cluster:
 
     def pause(self, name):
         """SIGSTOP: connections stay open, nothing is answered."""
-        os.killpg(self.pid(name), signal.SIGSTOP)
+        pause_child(self.pid(name))
 
     def resume(self, name):
         """SIGCONT."""
@@ -711,16 +733,19 @@ class Cluster:
             self.check()
             status = self.status()
             self.check()
-            if status is not None and (value := condition(status)):
-                return value
+            with contextlib.suppress(GroupUnseen):
+                if status is not None and (value := condition(status)):
+                    return value
             if time.monotonic() > deadline:
                 reason = status.get("reason") if status else "no answer to STATUS"
                 raise ClusterError(f"not {what} within {timeout_s:g} s: {reason}")
             time.sleep(POLL_INTERVAL_S)
 
     def wait_healthy(self, timeout_s=START_TIMEOUT_S):
-        """Wait until the monitor calls the cluster healthy; returns the status."""
-        return self.wait_for("healthy", lambda status: status["healthy"] and status, timeout_s)
+        """Wait until the monitor calls the cluster healthy by complete answers; returns the status."""
+        def find(status):
+            return status["healthy"] and all_complete(nodes_in(status).values()) and status
+        return self.wait_for("healthy", find, timeout_s)
 
     def leader(self, group, timeout_s=START_TIMEOUT_S, other_than=None):
         """Name of the leader of `group`, waiting until STATUS names a live one.

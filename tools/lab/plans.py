@@ -9,7 +9,7 @@ import time
 
 from lab import network
 from lab.checks import followers, hold, require
-from lab.scene import NotRun
+from lab.scene import CALLS_AFTER_FAULT
 
 CALLS_DURING = 400        # that each fault has to be lived through with
 CUT_S = 3.0               # the shortest cut: longer than an election and the client's patience
@@ -33,7 +33,7 @@ def plan_leader(scene):
         scene.go_on(CALLS_DURING)
         scene.restart(victim)
         scene.heal()
-    scene.go_on(CALLS_DURING)
+    scene.go_on(CALLS_AFTER_FAULT - CALLS_DURING)   # so that one round has enough calls, too
 
 
 def plan_followers(scene):
@@ -55,9 +55,7 @@ def plan_rolling(scene):
     """SIGTERM and a new start for every node, one after the other. The quick form runs beside other clusters, so it
     leaves the bound on a client's wait to tests/cluster/handover_tests.py, which runs alone."""
     for victim in scene.cluster.names:
-        role = scene.role(victim)
-        if role not in ("leader", "follower"):
-            raise NotRun(f"STATUS shows {victim} as {role}; expected leader or follower")
+        role = scene.wait_role(victim)
         scene.terminate(victim)
         scene.tell(f"SIGTERM ended {victim}, {role} according to STATUS")
         scene.go_on()

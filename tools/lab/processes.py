@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import os
+import re
 import socket
 import subprocess
 from collections.abc import Iterator, Mapping, Sequence
@@ -13,6 +14,13 @@ from lab.checks import SANITIZER_ENV, poll, require
 
 LISTEN_LIMIT_S = 30.0
 JOINED = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT, "text": True}   # for `running`: one pipe for both
+# What a program says when another one is slow to answer, and when it answers again.
+NOTICE = re.compile(r"^.*(?:[:;] waiting for |: connected again after ).*\n", re.M)
+
+
+def without_notices(said: str) -> str:
+    """What a program said on stderr, less the lines that a busy machine may cause."""
+    return NOTICE.sub("", said)
 
 
 @dataclasses.dataclass
@@ -33,13 +41,15 @@ class Ended:
         return self.ended_with(0)
 
     def refused(self, status: int, *words: str) -> "Ended":
-        """Requires that exit status, and exactly one line on stderr that holds each of `words`."""
+        """Requires that exit status, and exactly one line on stderr that holds each of `words`. Notices may come
+        before it."""
         self.ended_with(status)
-        require(self.stderr.endswith("\n") and self.stderr.count("\n") == 1,
+        *before, line = self.stderr.splitlines(keepends=True) or [""]
+        require(line.endswith("\n") and not without_notices("".join(before)),
                 f"expected one line on stderr of {self._told()}")
         require(self.stdout == "", f"expected nothing on stdout ({self.stdout!r}) of {self._told()}")
         for word in words:
-            require(word in self.stderr, f"expected {word!r} in the line of {self._told()}")
+            require(word in line, f"expected {word!r} in the line of {self._told()}")
         return self
 
     def _told(self) -> str:

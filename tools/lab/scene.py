@@ -188,6 +188,13 @@ class Scene:
             return "not known"
         return entry["role"] if entry["up"] else "not up"
 
+    def wait_role(self, name):
+        """Waits until STATUS shows a node as leader or follower, and returns which."""
+        def find(status):
+            role = self.role(name, status)
+            return role in ("leader", "follower") and role
+        return self.cluster.wait_for(f"leader or follower ({name})", find)
+
     def new_clients(self, count, label):
         """So many new clients, one after the other, each served at once; `label`: of their keys."""
         slowest_s = 0.0
@@ -204,9 +211,9 @@ class Scene:
 
 def chosen_slots(cluster):
     """{partition's group: the highest slot that one of its replicas knows to be chosen}."""
-    status = cluster.wait_for("told its slots", lambda status: status)
-    return {group: max(replica["chosen_slot"] for replica in replicas(status, group)
-                       if replica["up"]) for group in cluster.topology.groups[1:]}
+    status = cluster.wait_healthy()
+    return {group: max(replica["chosen_slot"] for replica in replicas(status, group))
+            for group in cluster.topology.groups[1:]}
 
 
 def partition_of(cluster, client, key):
