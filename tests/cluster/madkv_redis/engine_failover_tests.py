@@ -10,6 +10,7 @@ from harness import in_own_network, nobody, say, service_flags
 from madkv_redis.engine import OFTEN, SHORT_LEASE, STEADY, WAS_OWNER, Engine, Retrying, store_of
 from madkv_redis.redis_history_tests import Lines
 from lab.checks import at_work, kill, require, wait_until
+from lab.cluster import pause_child
 from lab.load import judged_load
 from lab.processes import execute
 
@@ -127,7 +128,7 @@ def test_engine_owner_that_was_stopped_answers_nothing_from_its_old_state(place)
             require(writer.call("SET", "k", "old") == "OK" and reader.call("GET", "k") == b"old", "no service")
             first = engine.keys("r")
             new = engine.add()
-            os.kill(old.process.pid, signal.SIGSTOP)
+            pause_child(old.process.pid)
             engine.expire_lease()
             with Retrying(new) as client:
                 wait_until("rid of the first records",

@@ -1,8 +1,10 @@
 """madkv-redis at its limits, and what clients see of the things that it lacks."""
 
 import contextlib
+import os
 import re
 import shutil
+import signal
 
 from harness import Skip, in_own_network, nobody, say, service
 from madkv_redis.redis_history_tests import install_node_clients
@@ -12,7 +14,7 @@ from madkv_redis.redis_tests import alone, python_with_redis
 from madkv_redis.resp import Speaker, encode, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Place, require
-from lab.processes import execute, read, write
+from lab.processes import execute, read, wait_listening, write
 
 # Prints a line for each attempt: what it returned, or the exception's first word.
 PHP = r"""
@@ -175,13 +177,14 @@ def test_redis_memory_is_counted_before_it_is_taken(place: Place) -> None:
             said = str(speaker.pipeline(calls)[-1])[:200]
             require(said.startswith("LIMIT ") and "64 MiB" in said, f"{calls[-1][0]} was answered {said}")
         crowd = [stack.enter_context(Speaker(port)) for _ in range(20)]
+        local.pause_child(pid := process_of(speaker))  # so that all commands arrive at once
         for one in crowd:
             one.send("MGET", *["big"] * 50)
+        os.kill(pid, signal.SIGCONT)
         heads = [one.answers.readline() for one in crowd]
         require(all(head == b"*50\r\n" or re.match(b"-LIMIT .* 256 MiB", head) for head in heads)
                 and len(set(heads)) == 2, f"they were answered {heads}")
         require(speaker.call("STRLEN", "big") == 1_000_000, "a refused command changed the value")
-        pid = process_of(speaker)
         peak_kb = int(re.search(r"VmHWM:\s*(\d+)", read(f"/proc/{pid}/status"))[1])
         say(f"madkv-redis took {peak_kb // 1024} MiB at most")
         require(peak_kb < 400_000 or is_sanitized(pid), f"madkv-redis took {peak_kb} KB")
@@ -194,8 +197,8 @@ def test_redis_door_warns_at_each_start_if_it_is_open(place: Place) -> None:
                                          ("0.0.0.0", ["--no_password"], "", 0)):
         address, port = nobody(), local.free_ports(1)[0]
         command = [local.program_path("madkv-redis"), "--server_addrs", address, "--listen", f"{host}:{port}", *flags]
-        with service(address), open(place.path("log"), "wb") as log, \
+        with service(address) as server, open(place.path("log"), "wb") as log, \
                 started(command, port, stderr=log, env={**SANITIZER_ENV, "MADKV_REDIS_PASSWORD": password}):
-            pass
+            wait_listening(server, address, "the service does not listen")  # before that, SIGTERM would kill it
         said = read(place.path("log"))
         require(said.count("open to the network") == count, f"at {host} with {flags} the log says {said}")

@@ -2,8 +2,8 @@
 
     MADKV_REDIS_MINUTES=60 MADKV_REDIS_BUILD=asan tests/cluster/run --only redis_features
 
-runs it for an hour, with madkv-redis from another build than the cluster. Each role is a generator that yields after
-every round, and has a thread of its own."""
+runs it for an hour, with madkv-redis from another build than the cluster; MADKV_NIGHTLY=1 draws a new seed. Each
+role is a generator that yields after every round, and has a thread of its own."""
 
 import contextlib
 import itertools
@@ -21,7 +21,7 @@ from harness import say
 from nodes import come_back
 from madkv_redis.redis_notify_tests import ALL_EVENTS, log_of, tracking
 from madkv_redis.redis_script_tests import NO_SCRIPT, SEVERAL, is_sanitized, process_of
-from madkv_redis.redis_tests import KEYS, LIVES, any_call, plain
+from madkv_redis.redis_tests import KEYS, LIVES, any_call, choose_seed, plain
 from madkv_redis.resp import Speaker, encode, madkv_redis, real_redis
 from lab.checks import SANITIZER_ENV, Place, kill, require, wait_until
 
@@ -211,7 +211,7 @@ def capped(place: Place, cluster):
 def test_redis_features_together_answer_as_a_real_redis_does(place: Place) -> None:
     """Pipelines, MULTI, WATCH, scripts, subscriptions, tracking, databases and clients that vanish, through two
     madkv-redis. The leader of each partition dies once, or again and again for MADKV_REDIS_MINUTES."""
-    seed, sums, deaths = random.randrange(1 << 32), set(), 0
+    seed, sums, deaths = choose_seed(), set(), 0
     chances = (random.Random(seed + i) for i in itertools.count())
     end = (told := time.monotonic()) + 60 * float(os.environ.get("MADKV_REDIS_MINUTES", "0"))
     say(f"seed {seed}")

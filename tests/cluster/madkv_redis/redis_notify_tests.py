@@ -13,7 +13,7 @@ import releases
 from harness import EXIT_OK, EXIT_USAGE, nobody, run, service
 from madkv_redis import HERE
 from madkv_redis.redis_history_tests import install_node_clients
-from madkv_redis.redis_tests import alone, python_with_redis
+from madkv_redis.redis_tests import alone, choose_seed, python_with_redis
 from madkv_redis.resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis
 from lab.checks import Place, kill, require, wait_until
 from lab.processes import JOINED, read, running
@@ -168,7 +168,6 @@ def test_redis_invalidation_follows_the_answer_with_the_older_value(place: Place
             tracking(port, "REDIRECT", listener.call("CLIENT", "ID")) as redirected:
         listener.call("SUBSCRIBE", SETS)
         cluster.pause("s1.0")
-        os.waitid(os.P_PID, cluster.pid("s1.0"), os.WSTOPPED | os.WNOWAIT)
         key = keys_that_answer(port, keys[:20], 1)[0]
         for cache in (direct, redirected):
             cache.send("MGET", *keys)
@@ -224,7 +223,7 @@ def next_answer(cache: Speaker, kept: dict):
 def test_redis_cache_keeps_no_old_value_whatever_way_it_reads(place: Place) -> None:
     """Pipelines, transactions and scripts race with writes through another madkv-redis. The cache is a naive one: it
     keeps each answer until an invalidation comes."""
-    seed, address, keys = random.randrange(1 << 32), nobody(), list("abcdef")
+    seed, address, keys = choose_seed(), nobody(), list("abcdef")
     chance = random.Random(seed)
     kept: dict = {}
     with service(address), madkv_redis(place, "--server_addrs", address) as port, tracking(port) as cache, \

@@ -14,7 +14,7 @@ import time
 from harness import EXIT_OK, nobody, service, wait_gone
 from madkv_redis import HERE
 from madkv_redis.redis_history_tests import install_node_clients
-from madkv_redis.redis_tests import KEYS, alone, any_call, both, compare, python_with_redis
+from madkv_redis.redis_tests import KEYS, alone, any_call, both, choose_seed, compare, python_with_redis
 from madkv_redis.resp import Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import SANITIZER_ENV, kill, require, wait_until
@@ -272,7 +272,7 @@ def any_script(chance, names):
 
 def test_redis_scripts_by_chance_answer_as_a_real_redis_does(place):
     """Thousands of calls on a few keys, some of them without a script, so that each meets what others left."""
-    seed = random.randrange(1 << 32)
+    seed = choose_seed()
     chance = random.Random(seed)
     with both(place) as (ours, redis):
         for depth in (1, 100):

@@ -8,13 +8,14 @@ import signal
 import subprocess
 import sys
 import threading
+import time
 
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, Skip, nobody, run, service
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, Skip, nobody, run, service
 from madkv_redis import HERE
 from madkv_redis.resp import Said, Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
 from lab.checks import kill, require, wait_until
-from lab.processes import JOINED, execute, running, write
+from lab.processes import JOINED, execute, running, wait_listening, write
 
 KEYS = ("a", "b", "c", "d")
 LIVES = ("TTL", "PTTL", "EXPIRETIME", "PEXPIRETIME")
@@ -90,11 +91,17 @@ DEL a
 """
 
 
+def choose_seed():
+    """For random commands. Only a nightly run tries new ones."""
+    return random.randrange(1 << 32) if IS_NIGHTLY else 1
+
+
 @contextlib.contextmanager
 def alone(place, *flags, **environment):
     """A service of one process, and madkv-redis before it; yields the port."""
     address = nobody()
-    with service(address), madkv_redis(place, "--server_addrs", address, *flags, **environment) as port:
+    with service(address) as server, madkv_redis(place, "--server_addrs", address, *flags, **environment) as port:
+        wait_listening(server, address, "the service does not listen")  # before that, SIGTERM would kill it
         yield port
 
 
@@ -105,18 +112,18 @@ def plain(answer):
     return Said(str(answer).partition(";")[0]) if isinstance(answer, Said) else answer
 
 
-def is_same(words, ours, redis):
-    """Whether two answers are one; lives may differ by what passed between the two questions, and so may times of day.
-    Keys come in any order, and RANDOMKEY takes any."""
+def is_same(words, ours, redis, slack_s):
+    """Whether two answers are one; lives and times of day may differ by `slack_s`. Keys come in any order, and
+    RANDOMKEY takes any."""
     if words[0] in LIVES and isinstance(ours, int) and isinstance(redis, int) and min(ours, redis) >= 0:
-        return abs(ours - redis) <= (2000 if words[0].startswith("P") else 2)
+        return abs(ours - redis) <= slack_s * (1000 if words[0].startswith("P") else 1)
     if words[0] in ("EXEC", "EVAL") and isinstance(ours, list) and isinstance(redis, list) and len(ours) == len(redis):
         return all(one == other or isinstance(one, list) and isinstance(other, list) and sorted(one) == sorted(other)
                    or isinstance(one, int) and isinstance(other, int) and min(one, other) > 100
-                   and is_same(["PTTL"], one, other) for one, other in zip(plain(ours), redis))
+                   and is_same(["PTTL"], one, other, slack_s) for one, other in zip(plain(ours), redis))
     if isinstance(ours, list) and isinstance(redis, list) and len(ours) == len(redis) > 0:
         if words[0] == "TIME":
-            return abs(int(ours[0]) - int(redis[0])) <= 2 and 0 <= int(ours[1]) < 1_000_000
+            return abs(int(ours[0]) - int(redis[0])) <= slack_s and 0 <= int(ours[1]) < 1_000_000
         if words[0] == "KEYS" or words[:2] == ["COMMAND", "LIST"]:
             return sorted(ours) == sorted(redis)
     if words[0] == "RANDOMKEY" and isinstance(ours, bytes):
@@ -132,16 +139,19 @@ def both(place):
 
 
 def compare(ours, redis, calls, depth=1):
-    """Makes the same calls, `depth` before the answers are read; a line about each that was answered differently."""
-    found = []
+    """Makes the same calls, `depth` before the answers are read; a line about each that was answered differently.
+    Either server may have set a TTL late and read it early, by as long as the slowest round took."""
+    found, slowest_s = [], 0.0
     calls = list(calls)
     for begin in range(0, len(calls), depth):
+        began = time.monotonic()
         for words in calls[begin:begin + depth]:
             ours.send(*words)
             redis.send(*words)
         for words in calls[begin:begin + depth]:
             expected, answer = redis.read(), ours.read()
-            if not is_same(words, answer, expected):
+            slowest_s = max(slowest_s, time.monotonic() - began)
+            if not is_same(words, answer, expected, 2 + 2 * slowest_s):
                 found.append(f"{' '.join(map(str, words))}: Redis says {expected!r}, madkv-redis {answer!r}")
     return found
 
@@ -174,7 +184,7 @@ def any_call(chance):
 
     def value():
         return chance.choice(("1", "-7", "x", "", "9223372036854775800", "two words"))
-    options = ("NX", "XX", "GET", "KEEPTTL", "EX 100", "PX 500000", "EXAT 1")
+    options = ("NX", "XX", "GET", "KEEPTTL", "EX 1000", "PX 500000", "EXAT 1")  # is_same needs TTLs above 100
     return chance.choice((
         lambda: ["SET", key(), value(), *" ".join(chance.sample(options, chance.randrange(3))).split()],
         lambda: ["GET", key()], lambda: ["GETSET", key(), value()], lambda: ["GETDEL", key()],
@@ -215,7 +225,7 @@ def calls_by_chance(chance, count):
 
 def test_redis_commands_by_chance_answer_as_a_real_redis_does(place):
     """Thousands of them on a few keys, so that each meets what others left; one at a time, and many."""
-    seed = random.randrange(1 << 32)
+    seed = choose_seed()
     chance = random.Random(seed)
     with both(place) as (ours, redis):
         for depth in (1, 100):
@@ -391,7 +401,8 @@ def test_redis_commands_take_as_many_keys_as_they_have_words(place):
     keys = [f"{i:0200}" for i in range(65_535)]
     command = b"*65536\r\n$6\r\nEXISTS\r\n" + b"".join(b"$200\r\n%s\r\n" % key.encode() for key in keys)
     address = nobody()
-    with service(address) as server, madkv_redis(place, "--server_addrs", address) as port, Speaker(port) as speaker:
+    with service(address) as server, madkv_redis(place, "--server_addrs", address, "--timeout", "0") as port, \
+            Speaker(port) as speaker:
         speaker.call("MSET", keys[0], "first", keys[-1], "last")
         server.send_signal(signal.SIGSTOP)
         sender = threading.Thread(target=speaker.link.sendall, args=(command * 12,))
