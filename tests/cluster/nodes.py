@@ -1,9 +1,10 @@
 """What several tests do to the nodes of a cluster."""
 
+import json
 import os
 import shutil
 
-from harness import changed, run, say
+from harness import EXIT_OK, changed, run, say
 from lab.checks import WAIT_TIMEOUT_S, Failure, end, kill, require, wait_until
 
 SERVERS = ("s0.0", "s0.1", "s0.2")   # of a cluster with one partition of three
@@ -30,6 +31,16 @@ def come_back(cluster, *names):
     """Starts nodes again, and waits until the cluster is healthy."""
     restart(cluster, *names)
     cluster.wait_healthy()
+
+
+def healthy_status(addresses):
+    """What `madkv-admin status` says once it finds the cluster healthy: it takes a node that is slow for down."""
+    def find():
+        done = run("madkv-admin", ["--manager_addrs", addresses, "--json", "status"])
+        return done.status == EXIT_OK and json.loads(done.stdout)
+    status = wait_until(f"healthy by madkv-admin and {addresses}", find)
+    require(status["healthy"], f"madkv-admin ended well, and said {status}")
+    return status
 
 
 def wipe(cluster, name):

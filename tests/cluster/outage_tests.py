@@ -10,6 +10,7 @@ from lab.load import judged_load
 
 CALLS = 1000
 SILENCE_S = 10.0
+STALL_NS = 3_000_000_000
 
 
 def require_no_answer(client, what):
@@ -28,10 +29,9 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
             require(writer.call("PUT marker before") == ["PUT marker not_found"], "a wrong answer")
             for client in (early_reader, reader):
                 require(client.call("GET marker") == ["GET marker before"], "a wrong answer")
-            leader = cluster.leader("s0")
-            victims = followers(cluster, "s0")
-            require(len(victims) == 2, f"{victims} follow")
-            kill(cluster, *victims)
+            victims = followers(cluster, "s0", 2)
+            leader, = set(cluster.servers) - set(victims)
+            killed_ns = kill(cluster, *victims)
             writer.send("PUT marker after")
             early_reader.send("GET marker")
             cluster.wait_for("without a leader (s0)", lambda status: all(
@@ -54,8 +54,10 @@ def test_calls_without_a_majority_hang_and_are_answered_right_after(place):
             require(reader.call("GET marker") == ["GET marker after"], "the PUT got lost")
             load.wait(CALLS)
         load.require_after(restarted_ns)
-        early = [call for call in load.calls()
-                 if call.return_ns > stopped_ns and call.return_ns < restarted_ns]
+        # A client that stalls may take the answer to an earlier call some seconds after it was given.
+        early = [call for call in load.calls() if call.return_ns < restarted_ns
+                 and (call.invoke_ns > (stopped_ns if call.op in ("GET", "SCAN") else killed_ns)
+                      or call.return_ns > stopped_ns + STALL_NS)]
         require(not early, f"answered without a majority: {early[:3]}")
         wait_level(cluster, "s0")
 

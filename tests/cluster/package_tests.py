@@ -262,9 +262,9 @@ def run_a_cluster(place, programs, root=""):
                 f"its log has no times: {line}")
         require("just" not in said, f"there is no just: {said!r}")
         Installed.run(programs["madkv-cluster"], "crash", "m.0", **home)
-        state = Installed.run(programs["madkv-cluster"], "status", status=EXIT_UNHEALTHY, **home)
-        for told in ("m.0 is not running: `madkv-cluster up` starts it again; its log: ", "logs/m.0.log",
-                     "\ns1.0   up "):
+        state = wait_until("shown as up (s1.0)", lambda: re.search(r"^s1\.0   up ", Installed.run(
+            programs["madkv-cluster"], "status", status=EXIT_UNHEALTHY, **home), re.M)).string
+        for told in ("m.0 is not running: `madkv-cluster up` starts it again; its log: ", "logs/m.0.log"):
             require(told in state, f"without its manager the cluster's state lacks {told!r}: {state}")
         Installed.run(programs["madkv-cluster"], "crash", "s1.0", **home)
         data = root + place.path("state/madkv/cluster/data/s1.0")

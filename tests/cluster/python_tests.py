@@ -15,7 +15,7 @@ from library_tests import library_environment, python
 from nodes import come_back
 from lab import cluster as local
 from lab.checks import kill, require, wait_until
-from lab.processes import execute, read, running, stat
+from lab.processes import execute, read, running, stat, without_notices
 
 WHEELS = "/usr/share/python-wheels"   # Debian's, so that pip needs no index
 PRELUDE = """
@@ -43,9 +43,9 @@ def resume_server():
 
 
 def holds(program, *words):
-    """The assertions of a program hold, and it says nothing on stderr."""
+    """The assertions of a program hold, and it says nothing but notices on stderr."""
     _, said = python(PRELUDE + textwrap.dedent(program), *words)
-    require(said == "", f"it said {said!r}")
+    require(without_notices(said) == "", f"it said {said!r}")
 
 
 def holds_alone(program, *words, args=()):

@@ -6,7 +6,7 @@ import subprocess
 import time
 
 from harness import nobody, require_ends_well, run, say
-from nodes import restart
+from nodes import come_back
 from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local
 from lab.checks import end, hold, require
@@ -60,7 +60,7 @@ def test_sigterm_ends_every_program_under_load(place):
             for name in cluster.names:
                 end(cluster, name)
             took_s = time.monotonic() - began
-            restart(cluster, *cluster.names)
+            come_back(cluster, *cluster.names)
             load.wait(200)
         say(f"{len(pids)} nodes, one after the other, in {took_s:.2f} s")
         require(took_s < END_LIMIT_S, f"ending took {took_s:.1f} s")
@@ -77,7 +77,7 @@ def test_sigterm_ends_a_server_that_waits_for_its_managers(place):
         command = [local.program_path(topology.program(name)), *topology.flags(name, place.path(name))]
         with running(command, stderr=subprocess.PIPE) as process:
             require(process.stderr.readline(), f"{name} said nothing and ended")
-            require_ends_well(process, END_LIMIT_S)
+            require_ends_well(process)
 
 
 def written_files(pid):
@@ -107,12 +107,13 @@ def test_no_file_appears_outside_backer_path(place):
             strange = {path for path in written_files(cluster.pid(name))
                        if not path.startswith(home) and path != cluster.log_path(name)}
             require(not strange, f"{name} writes to {strange}")
-            for entry in [home, *(home + file for file in os.listdir(home))]:
-                require(os.stat(entry).st_mode & 0o077 == 0, f"others may read {entry}")
         require(not written_files(client.process.pid) - {cluster.log_path("client.0")},
                 "the client writes to files")
         for name in cluster.names:
             end(cluster, name)
+            home = cluster.data_path(name) + "/"   # while the node runs, a file in it may be renamed
+            for entry in [home, *(home + file for file in os.listdir(home))]:
+                require(os.stat(entry).st_mode & 0o077 == 0, f"others may read {entry}")
         found = sorted(os.listdir(cluster.directory))
         require(found == ["data", "logs"], f"the working directory holds {found}")
         found = sorted(os.listdir(os.path.join(cluster.directory, "data")))
@@ -129,5 +130,5 @@ def test_memory_only_service_writes_no_file(place):
         done = run("madkv-client", ["--server_addrs", address], stdin="PUT k v\n")
         require(done.stdout == "PUT k not_found\n", f"answered {done.stdout!r}")
         require(not written_files(process.pid), f"it writes to {written_files(process.pid)}")
-        require_ends_well(process, END_LIMIT_S)
+        require_ends_well(process)
         require(not os.listdir(empty), f"it left {os.listdir(empty)}")

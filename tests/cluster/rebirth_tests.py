@@ -5,15 +5,16 @@ Every victim's vote is proved afterwards: another replica dies, and the group ca
 """
 
 import os
+import re
 import shutil
 import time
 
-from chain_tests import chain_of, wait_chain
+from chain_tests import wait_chain
 from harness import EXIT_IDENTITY, EXIT_STORAGE, nobody, run, say, service
 from inspect_tests import inspect
-from nodes import come_back, die_at, restart, run_node, wipe
+from nodes import SERVERS, come_back, die_at, restart, run_node, wipe
 from lab import cluster as local
-from lab.checks import WAIT_TIMEOUT_S, figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.checks import WAIT_TIMEOUT_S, figure, followers, kill, require, wait_level, wait_until
 from lab.load import Load, judged_load
 
 CALLS = 1000
@@ -38,9 +39,9 @@ def wait_vote(cluster, name):
     """Waits until the node says that its disk votes; and people were told why it did not."""
     began = time.monotonic()
     wait_until(f"{name} voting", lambda: figure(cluster, name, "acceptor.admitted") == 1)
+    wait_until(f"told by {name} that it votes again", lambda: "votes again" in cluster.log(name))
     log = cluster.log(name)
-    for words in ("recovering: this replica lost its disk", "recovering: bound to ballot",
-                  "votes again"):
+    for words in ("recovering: this replica lost its disk", "recovering: bound to ballot"):
         require(words in log, f"{name} did not say {words!r}")
     return time.monotonic() - began
 
@@ -48,7 +49,7 @@ def wait_vote(cluster, name):
 def require_vote(cluster, load, group, name):
     """Kills all but `name` and as many more as make a majority with it."""
     wait_level(cluster, group)
-    members = [replica["node"] for replica in replicas(cluster.status(), group)]
+    members = cluster.topology.group(group)
     others = [member for member in members if member != name]
     leader = cluster.leader(group)
     victims = ([leader] if leader != name else []) + \
@@ -226,16 +227,15 @@ def wiped_majority(place, group):
     with place.cluster(protocol=local.MULTIPAXOS) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
-        victims = followers(cluster, group)
-        require(len(victims) == 2, f"followers: {victims}")
+        victims = followers(cluster, group, 2)
         kill(cluster, *victims)
         for victim in victims:
             shutil.move(cluster.data_path(victim), place.path(victim))
         restart(cluster, *victims)
         for victim in victims:
-            other = victims[1 - victims.index(victim)]
-            wait_until("told whom it waits for",
-                       lambda: f"for replica {other[-1]}" in cluster.log(victim))
+            # A server names one replica, once. That is the third one if it was slow to answer.
+            awaited = f"[^{victim[-1]}]" if group == "s0" else victims[1 - victims.index(victim)][-1]
+            wait_until("told whom it waits for", lambda: re.search(f"for replica {awaited} ", cluster.log(victim)))
         if group == "s0":
             with cluster.client(args=["--timeout", "5"]) as asker:
                 answer = asker.call("GET k")[0]
@@ -351,7 +351,7 @@ def test_service_of_one_with_an_older_log_is_not_begun(place):
 
 def stand_alone(cluster, load, victim):
     """Kills everybody else of the chain: what the victim holds is all there is."""
-    others = [name for name in chain_of(cluster) if name != victim]
+    others = [name for name in wait_chain(cluster, SERVERS) if name != victim]
     killed_ns = kill(cluster, *others)
     wait_chain(cluster, [victim])
     load.wait(CALLS)
@@ -364,7 +364,7 @@ def lose_in_chain(place, at, lose, generation=2):
     with place.cluster(protocol=local.CHAIN) as cluster:
         with judged_load(place, cluster, fresh=0.1) as load:
             load.wait(CALLS)
-            members = chain_of(cluster)
+            members = wait_chain(cluster, SERVERS)
             victim = members.pop(at)
             lose(cluster, victim)
             began = time.monotonic()
@@ -405,7 +405,7 @@ def test_member_of_a_chain_that_dies_at_any_step_of_its_rebirth_comes_back(place
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
         with Load(cluster, place.path("history")) as load:
             load.wait(200)
-            members = chain_of(cluster)
+            members = wait_chain(cluster, SERVERS)
             victim = members.pop()
             kill(cluster, victim)
             die_at_each(cluster, victim, STEPS)
@@ -424,7 +424,7 @@ def test_chain_wiped_whole_waits_and_goes_on_with_its_disks(place):
     with place.cluster(managers=1, protocol=local.CHAIN) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
-        victims = chain_of(cluster)
+        victims = wait_chain(cluster, SERVERS)
         kill(cluster, *victims)
         for victim in victims:
             shutil.move(cluster.data_path(victim), place.path(victim))

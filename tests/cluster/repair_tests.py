@@ -30,10 +30,14 @@ def state_file(cluster, name):
 
 
 def write_past(cluster, names, slot):
-    """Writes until that figure of each replica is beyond all that is applied by now."""
+    """Writes until that figure of each replica is beyond all that is applied by now. Then waits until none lags or
+    makes a checkpoint: a snapshot, or a page that was copied before, would undo damage unnoticed."""
     had = max(each(figures(cluster, names), "applier.applied_slot").values())
     with volume(cluster):
         wait_until(f"{slot} beyond {had}", lambda: min(each(figures(cluster, names), slot).values()) > had, LIMIT_S)
+    wait_level(cluster, "s0")
+    wait_until("done with checkpoints",
+               lambda: not any(each(figures(cluster, names), "checkpoint.under_way").values()), LIMIT_S)
 
 
 def bury(cluster, client, names):
@@ -193,6 +197,7 @@ def test_state_that_is_cut_short_is_set_aside_at_the_start(place):
         for i in range(4):
             client.call(f"PUT big{i} {'v' * (1 << 20)}")
         victim = followers(cluster, "s0")[0]
+        wait_level(cluster, "s0")
         order_checkpoint(cluster, victim)
         kill(cluster, victim)
         state = state_file(cluster, victim)

@@ -3,14 +3,13 @@
 import contextlib
 import os
 import shlex
-import shutil
 from collections.abc import Iterator
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
 from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, in_own_network, require_ends_well,
                      run, say)
-from nodes import come_back, wait_end
+from nodes import SERVERS, come_back, die_at, healthy_status, wait_end
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.load import judged_load
@@ -56,7 +55,7 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
                 replace(cluster, first, name, machine)
                 load.wait(CALLS)
             cluster.wait_healthy()
-            require(admin(first, "status")["healthy"], "the first list shows no healthy cluster")
+            healthy_status(first)
             victim = cluster.leader("s0")
             kill(cluster, victim)
             load.wait(CALLS)
@@ -79,15 +78,15 @@ def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
     """The peers' logs do not reach back. Killed as a guest, it leaves the lost disk good, and goes on later."""
     with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
         with volume(cluster):
-            wait_until("cut", lambda: figure(cluster, "s0.1", "acceptor.cut_slot") > 0)
+            wait_until("cut", lambda: all(figure(cluster, name, "acceptor.cut_slot") > 0 for name in SERVERS))
         kill(cluster, "s0.2")
         kept = place.path("kept")
-        shutil.copytree(cluster.data_path("s0.2"), kept)
+        os.rename(cluster.data_path("s0.2"), kept)
         old_ports = cluster.topology.ports["s0.2"]
         ports, flags = order(cluster, cluster.manager_addrs, "s0.2")
-        cluster.move("s0.2", ports, flags)
-        wait_until("a guest", lambda: "learner: catching up" in cluster.log("s0.2"))
-        kill(cluster, "s0.2")
+        cluster.set_flags("s0.2", flags)
+        die_at(cluster, "s0.2", "stage.after:1")
+        require("learner: catching up" in cluster.log("s0.2"), "it was no guest")
         guest = place.path("guest")
         os.rename(cluster.data_path("s0.2"), guest)
         cluster.move("s0.2", *order(cluster, cluster.manager_addrs, "s0.2", old_ports), kept)  # it is there after all

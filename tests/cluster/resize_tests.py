@@ -7,14 +7,14 @@ import subprocess
 from typing import Any
 
 import releases
-from backup_tests import admin, dump
+from backup_tests import dump
 from checkpoint_tests import SMALL, volume
 from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_IDENTITY, EXIT_TOPOLOGY, EXIT_USAGE, changed, in_own_network, run,
                      say)
-from nodes import come_back, lose_disk, upgrade, wipe
+from nodes import SERVERS, come_back, healthy_status, lose_disk, upgrade, wipe
 from partition_tests import fill, guests, kill_leader, operate, torment
 from lab import cluster as local, network
-from lab.checks import Place, figure, kill, require, wait_until
+from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.load import Load, judged_load
 
 CALLS = 100
@@ -63,8 +63,9 @@ def resize(cluster: local.Cluster, count: int) -> None:
 
 
 def group_of(cluster: local.Cluster, name: str = "s0") -> dict[str, Any]:
-    """The group as `status` shows it."""
-    shown = cluster.wait_for("shown", lambda status: [group for group in status["groups"] if group["group"] == name])
+    """The group as `status` shows it by complete answers."""
+    shown = cluster.wait_for("shown", lambda status: [group for group in status["groups"] if group["group"] == name
+                                                      and local.all_complete(group["replicas"])])
     return dict(shown[0])
 
 
@@ -110,7 +111,7 @@ def test_replicas_change_while_a_leader_dies_at_each_step(place: Place) -> None:
                     finish(cluster, count)
                     kill_leader(cluster, "s0")
                     load.wait(CALLS)
-                cluster.wait_healthy()
+                    cluster.wait_healthy()   # an order needs all servers up
                 require_survives(cluster, load, "s0.0")
 
 
@@ -118,7 +119,8 @@ def test_replicas_change_while_disks_are_lost_and_new_ones_fetch_snapshots(place
     """A founder's disk amid the growth, a new one's after it, and that of a seat that is to go."""
     with place.cluster(1, 1, 3, server_args=SMALL) as cluster:
         with volume(cluster):
-            wait_until("cut", lambda: figure(cluster, "s0.1", "acceptor.cut_slot") > 0)
+            wait_until("cut", lambda: all(figure(cluster, name, "acceptor.cut_slot") > 0 for name in SERVERS))
+        wait_level(cluster, "s0")
         with judged_load(place, cluster, clients=2, fresh=0.1) as load:
             new = order(cluster, 5)
             lose_disk(cluster, "s0.1")
@@ -195,9 +197,9 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
         start(cluster, {"s0.3": new["s0.3"]})
         wait_until("waiting for s0.4 alone",
                    lambda: group_of(cluster)["change"] == "s0 grows from 3 to 5 replicas: s0.4 is not up")
-        shown = group_of(cluster)
+        shown = wait_until("able to lose one", lambda: (group := group_of(cluster))["can_lose"] > 0 and group)
         require((shown["voter_count"], shown["wished_count"], shown["can_lose"]) == (3, 5, 1), str(shown))
-        require(admin(cluster.manager_addrs, "status")["healthy"], "a seat without a vote makes the cluster unhealthy")
+        healthy_status(cluster.manager_addrs)   # though a seat without a vote is down
         operate(cluster, "partitions", "2", "--without_tags").refused(EXIT_FAILED)
         command = cluster.command("madkv-admin", "replicas", "5")
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watcher:

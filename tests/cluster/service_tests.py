@@ -175,6 +175,7 @@ def test_node_serves_though_nobody_hears_that_it_does(place):
     with started(local.alone_command(address), place, place.path("gone")) as process:
         with local.Client(address, flag="--server_addrs") as client:
             require(client.call("PUT k v") == ["PUT k not_found"], "it does not serve")
+        wait_until("told", lambda: "cannot be told READY=1" in read(process.log))
         require(read(process.log).count("cannot be told READY=1") == 1, "it did not say so once")
 
 

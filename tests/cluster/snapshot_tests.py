@@ -42,6 +42,14 @@ def write_much(cluster, more_bytes=AWAY_BYTES, limit_s=LIMIT_S):
     wait_cut(cluster, OTHERS, limit_s)
 
 
+def wait_logs_small(cluster):
+    """Returns the size of the largest log. A log grows while a checkpoint is slow, and shrinks afterwards."""
+    def find():
+        largest = max(figure(cluster, name, "log.file_bytes") for name in OTHERS)
+        return largest < LOG_BYTES_MAX and largest
+    return wait_until(f"logs below {LOG_BYTES_MAX / 1e6:.0f} MB", find, LIMIT_S)
+
+
 def wait_back(cluster):
     """Until the replica that was away has installed a snapshot and is no longer behind."""
     def back():
@@ -57,18 +65,17 @@ def come_back_by_a_snapshot(place, protocol):
         with judged_load(place, cluster, clients=2, fresh=0.3) as load:
             with volume(cluster):
                 killed_ns = write_while_away(cluster)
-                logs = each(figures(cluster, OTHERS), "log.file_bytes")
-                require(max(logs.values()) < LOG_BYTES_MAX, f"logs of {logs}")
+                log_bytes = wait_logs_small(cluster)
                 cluster.restart(AWAY)
                 wait_back(cluster)
             load.wait(100)
         load.require_after(killed_ns, 100)
         held = require_same_state(cluster)
-        sent = figures(cluster, OTHERS)
-        require(sum(each(sent, "streamer.snapshots_sent").values()) >= 1, "nobody sent a snapshot")
+        wait_until("told that a snapshot was sent",   # STATUS waits only 40 ms for the streamer
+                   lambda: any(each(figures(cluster, OTHERS), "streamer.snapshots_sent").values()))
         fetched = [line for line in cluster.log(AWAY).splitlines() if "installed the snapshot" in line]
         require(fetched, "it does not say so")
-        say(f"no log above {max(logs.values()) / 1e6:.0f} MB; a state of {held / 1e6:.0f} MB came back "
+        say(f"no log above {log_bytes / 1e6:.0f} MB; a state of {held / 1e6:.0f} MB came back "
             f"under load; it said: {fetched[0].split(': ', 1)[-1]}")
 
 

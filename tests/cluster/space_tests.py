@@ -82,7 +82,7 @@ def test_compaction_survives_a_failing_disk_and_power_loss_at_each_step(place: P
             disks.lose_power("s0.0", random.Random(1))
         come_back(cluster, "s0.0")
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
-        require(figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES, "the replica is still large")
+        wait_until("small", lambda: figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES)
 
 
 def test_log_shrinks_again_after_checkpoints_fell_behind(place: Place) -> None:

@@ -11,7 +11,7 @@ from typing import Any
 from harness import EXIT_ADDRESS, EXIT_IDENTITY, EXIT_TOPOLOGY, nobody, run, service
 from nodes import come_back, flags_of, run_node
 from lab import cluster as local
-from lab.checks import Place, figure, kill, require, wait_level, wait_until
+from lab.checks import Place, figures_of, kill, require, wait_level, wait_until
 from lab.processes import read, running
 
 FRUIT = ["GET fruit apple"]
@@ -77,8 +77,7 @@ def refuse_managers(place: Place, cluster: local.Cluster) -> None:
         for changes, status in (({"man_listen": taken}, EXIT_ADDRESS), ({"p2p_listen": taken}, EXIT_ADDRESS),
                                 ({"server_rf": 1}, EXIT_TOPOLOGY), ({"protocol": local.CHAIN}, EXIT_TOPOLOGY),
                                 ({"peer_addrs": "none"}, EXIT_TOPOLOGY), ({"replica_id": 1}, EXIT_IDENTITY)):
-            done = run_node(cluster, "m.0", good, **changes)
-            require(done.status == status and done.stderr.count("\n") == 1, f"{changes}: {done.status}, {done.stderr}")
+            run_node(cluster, "m.0", good, **changes).refused(status)
             require(files_of(good) == before, f"{changes}: its files changed")
 
 
@@ -113,16 +112,22 @@ def require_nobodys(directory: str) -> None:
         run("madkv-client", ["--server_addrs", address, "put", "k", "v"]).succeeded()
 
 
+def slots_beside_elections(cluster: local.Cluster, name: str) -> int:
+    """The chosen slots of a node, less one for each round of elections: a new leader takes a slot."""
+    figures = figures_of(cluster, name)
+    return int(figures["acceptor.chosen_slot"] - figures["acceptor.promised_round"])
+
+
 def test_refused_start_changes_nothing(place: Place) -> None:
     """Whatever is wrong: the replica comes back on its disk, which is no more out of date than before."""
     with place.cluster(managers=3, rf=5, protocol=local.MULTIPAXOS) as cluster:
         cluster.client().call("PUT fruit apple")
         kill(cluster, "s0.0", "s0.4")
         wait_level(cluster, "m")   # m.1 may not know yet that the last server is registered
-        chosen = figure(cluster, "m.1", "acceptor.chosen_slot")
+        chosen = slots_beside_elections(cluster, "m.1")
         refuse_servers(place, cluster)
         point_others_here(place, cluster)
-        require(figure(cluster, "m.1", "acceptor.chosen_slot") == chosen, "the managers have registered something")
+        require(slots_beside_elections(cluster, "m.1") <= chosen, "the managers have registered something")
         kill(cluster, "m.0")
         refuse_managers(place, cluster)
         require_nobodys(place.path("empty"))

@@ -5,16 +5,15 @@ import pathlib
 import shutil
 
 import releases
-from backup_tests import admin
 from harness import EXIT_OK, EXIT_STORAGE, EXIT_TOPOLOGY, EXIT_USAGE, changed, in_own_network, nobody, run
 from keys_tests import as_client, call, make_keys
 from mixed_deal_tests import ONE, OTHER, Adder
-from nodes import come_back, flags_of, restart, run_node, upgrade, wipe
+from nodes import come_back, flags_of, healthy_status, restart, run_node, upgrade, wipe
 from replace_tests import order
 from resize_tests import resize
 from lab import cluster as local, partitioning
 from lab.checks import Place, end, figure, followers, kill, require, wait_until
-from lab.processes import running
+from lab.processes import read, running
 
 MANAGERS = ("m.0", "m.1", "m.2")
 
@@ -42,7 +41,7 @@ def require_found_by(cluster: local.Cluster, addresses: str) -> None:
     """By a client, the monitor and madkv-admin."""
     run("madkv-client", ["--manager_addrs", addresses, "--timeout", "25", "put", "k", "v"]).succeeded()
     wait_until(f"healthy by {addresses}", lambda: (local.read_status(addresses) or {}).get("healthy"))
-    shown = {name: node["addr"] for name, node in local.nodes_in(admin(addresses, "status")).items()}
+    shown = {name: node["addr"] for name, node in local.nodes_in(healthy_status(addresses)).items()}
     require(shown == {name: cluster.topology.address(name) for name in cluster.names}, f"{addresses} shows {shown}")
 
 
@@ -147,10 +146,9 @@ def test_stored_flags_keep_keys_and_switches_until_a_whole_command_line_drops_th
         whole = [*flags_of(cluster, "s0.0"), "--keys", os.path.basename(keys)]
 
         def shown(flags: list[str], cwd: str) -> str:
-            with open(place.path("server.log"), "w+b") as log, running([server, *flags], cwd=cwd, stderr=log):
+            with open(place.path("server.log"), "wb") as log, running([server, *flags], cwd=cwd, stderr=log):
                 call(cluster, f"{keys}/writer.key", "put", "k", "v").succeeded()
-                log.seek(0)
-                return log.read().decode()
+                return read(log.name)
 
         shown([*whole, "--keys_optional", "--accept_data_loss", "--history_mb", "7"], place.directory)
         said = shown(["--backer_path", directory, "--reads", "log"], "/")

@@ -13,7 +13,7 @@ import subprocess
 import releases
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from nodes import come_back, die_at, flags_of, run_node
-from lab.checks import require, wait_level
+from lab.checks import require, wait_level, wait_until
 from lab.load import judged_load
 
 CALLS = 100
@@ -29,22 +29,25 @@ def require_life(cluster):
     require(left and 0 < int(left[1]) <= 1_000_000_000, f"how long it lives: {dumped[:300]}")
 
 
-def serve(place, name, release=releases.FORMAT_3, lives=2):
-    """So many lives of the whole cluster: all answered writes are there, and calls go on. Returns the nodes' logs."""
+def wait_logged(cluster, words):
+    """Until some node has logged these words."""
+    wait_until(f"told '{words}'", lambda: any(words in cluster.log(node) for node in cluster.names))
+
+
+def serve(place, name, release=releases.FORMAT_3, lives=2, words=""):
+    """So many lives of the whole cluster: all answered writes are there, and calls go on. Some node logs `words`."""
     made = releases.Directories(name, release)
     made.unpack(place.path("cluster"))
-    logs = ""
     for life in range(lives):
         with made.cluster(place.path("cluster")) as cluster:
+            wait_logged(cluster, words)
             made.require_pairs(cluster.client())
             if release != releases.FORMAT_3:
                 require_life(cluster)
             with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
-            logs = "".join(cluster.log(node) for node in cluster.names)   # of both lives
     for node in cluster.names:
         run("madkv-inspect", [place.path(f"cluster/data/{node}")]).succeeded()
-    return logs
 
 
 @in_own_network
@@ -86,8 +89,7 @@ def test_released_log_of_large_values_is_served(place):
 @in_own_network
 def test_snapshot_that_a_released_replica_began_to_fetch_is_continued(place):
     """By this version, from where the other one left it."""
-    logs = serve(place, "snapshot")
-    require("from where it was left" in logs, "the part that was there was fetched again")
+    serve(place, "snapshot", words="from where it was left")
 
 
 @in_own_network
@@ -130,8 +132,7 @@ def test_released_log_of_format_4_with_several_segments_is_served(place):
 @in_own_network
 def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continued(place):
     """By this version, from where the other one left it."""
-    logs = serve(place, "snapshot", releases.FORMAT_4, lives=1)
-    require("from where it was left" in logs, "the part that was there was fetched again")
+    serve(place, "snapshot", releases.FORMAT_4, lives=1, words="from where it was left")
 
 
 def restore(place, release):
@@ -200,7 +201,7 @@ def convert_with_deaths(place, name):
             cluster.restart(node)
         cluster.wait_healthy()
         made.require_pairs(cluster.client())
-        left = {entry for node in cluster.names for entry in os.listdir(cluster.data_path(node))}
+    left = {entry for node in cluster.names for entry in os.listdir(place.path(f"cluster/data/{node}"))}
     require(left <= {"LOCK", "data.mdb", "lock.mdb", "journal", "state", "flags", "topology"},
             f"the directories hold {sorted(left)}")
 
