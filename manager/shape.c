@@ -27,14 +27,14 @@ static uint32_t larger(uint32_t a, uint32_t b)
 /* --- seats in use ----------------------------------------------------------------------------- */
 
 /* A partition that is not in use stays as it is. */
-struct wire_plan shape_plan(const struct shape *self, uint32_t partition)
+static struct wire_plan plan_of(const struct shape *self, uint32_t partition, bool is_in_use)
 {
     const struct wire_shape *all = &self->all;
     const struct seating *seating = &self->seatings[partition];
     struct wire_plan plan = {.electorate = seating->electorate};
     if (plan.electorate.voters == 0)
         plan.electorate.voters = all->founded_replicas;
-    plan.wish = partition < shape_partitions(self) ? all->wished_replicas : plan.electorate.voters;
+    plan.wish = is_in_use ? all->wished_replicas : plan.electorate.voters;
     plan.seats = (uint8_t)larger(larger(plan.wish, seating->retiring),
                                  wire_electorate_seats(&plan.electorate));
     plan.founders =
@@ -42,11 +42,16 @@ struct wire_plan shape_plan(const struct shape *self, uint32_t partition)
     return plan;
 }
 
+struct wire_plan shape_plan(const struct shape *self, uint32_t partition)
+{
+    return plan_of(self, partition, partition < shape_partitions(self));
+}
+
 uint8_t shape_replicas(const struct shape *self)
 {
     uint32_t seats = 0;
     for (uint32_t i = 0, count = shape_partitions(self); i < count; i++)
-        seats = larger(seats, shape_plan(self, i).seats);
+        seats = larger(seats, plan_of(self, i, true).seats);
     return (uint8_t)seats;
 }
 

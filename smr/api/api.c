@@ -222,8 +222,10 @@ static void api_destroy(void *role)
     struct api *self = role;
     for (int i = 0; i < STATUS_ASKS_MAX; i++)
         wire_writer_free(&self->asks[i].text);
-    for (size_t i = 0; i < WIRE_API_WAITING_MAX; i++)
-        buf_unref(&self->waiting.calls[i].message.payload);
+    for (size_t i = 0; i < self->waiting.count; i++)
+        buf_unref(&self->waiting.calls[(self->waiting.first + i) % WIRE_API_WAITING_MAX].message.payload);
+    free(self->waiting.calls);
+    free(self->calls);
     api_free_watches(self);
     buf_unref(&self->division);
     wire_writer_free(&self->scratch);
@@ -263,8 +265,9 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     self->open_count_max =
         config->api_calls_max == 0 ? WIRE_API_CALLS_MAX : config->api_calls_max;
     assert(self->open_count_max <= WIRE_API_CALLS_MAX);
-    for (uint32_t i = 0; i < API_PLACES; i++)
-        self->calls[i].next_free = i + 1;
+    self->waiting.calls = wire_alloc(WIRE_API_WAITING_MAX * sizeof *self->waiting.calls);
+    self->calls = wire_alloc(API_PLACES * sizeof *self->calls);
+    api_ready_call(self);
     return (struct smr_role){.ops = &api_ops, .self = self};
 }
 

@@ -10,6 +10,12 @@ static unsigned operation_of(const struct api *self, const struct api_request *r
                                                                             : SMR_OPERATIONS_MAX;
 }
 
+void api_ready_call(struct api *self)
+{
+    uint32_t index = self->ready_count++;
+    self->calls[index] = (struct call){.next_free = index + 1};
+}
+
 uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request)
 {
     const struct wire_message *m = request->message;
@@ -17,6 +23,8 @@ uint64_t api_open_call(struct api *self, wire_time now, const struct api_request
     uint32_t index = self->first_free;
     struct call *call = &self->calls[index];
     self->first_free = call->next_free;
+    if (self->first_free == self->ready_count && self->ready_count < API_PLACES)
+        api_ready_call(self);
     call->open = true;
     call->generation++;
     call->read = m->request.kind == WIRE_CALL_READ;
@@ -49,7 +57,7 @@ static void close_call(struct api *self, struct call *call)
 struct call *api_find_call(struct api *self, uint64_t tag)
 {
     uint32_t index = (uint32_t)tag;
-    if (index >= API_PLACES)
+    if (index >= self->ready_count)
         return NULL;
     struct call *call = &self->calls[index];
     return call->open && call->generation == (uint32_t)(tag >> 32) ? call : NULL;
@@ -87,7 +95,7 @@ void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, ui
 void api_doubt_all(struct api *self, struct smr_out *out)
 {
     api_refuse_watches(self, out);
-    for (uint32_t i = 0; i < API_PLACES && self->open_count > 0; i++) {
+    for (uint32_t i = 0; i < self->ready_count && self->open_count > 0; i++) {
         struct call *call = &self->calls[i];
         if (!call->open)
             continue;

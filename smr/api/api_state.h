@@ -106,10 +106,10 @@ struct waiting_call {
 };
 
 struct waiting {
-    struct waiting_call calls[WIRE_API_WAITING_MAX]; /* ring */
-    size_t first;                                    /* index of the oldest */
-    size_t count;                                    /* how many */
-    size_t bytes;                                    /* their payloads */
+    struct waiting_call *calls; /* ring of WIRE_API_WAITING_MAX; free places are not initialised */
+    size_t first;               /* index of the oldest */
+    size_t count;               /* how many */
+    size_t bytes;               /* their payloads */
 };
 
 /* Questions of watchers. Zero-initialised is empty. */
@@ -168,7 +168,8 @@ struct api {
     struct waiting waiting;                /* calls that wait for that election */
     struct watches watches;                /* beside the calls below */
     struct lease lease;                    /* reads need not ask the proposer */
-    struct call calls[API_PLACES];         /* open ones and a free list */
+    struct call *calls;                    /* API_PLACES: open ones and a free list */
+    uint32_t ready_count;                  /* the first so many of them are initialised */
     uint32_t writes[API_PLACES];           /* by session and number: index of the last such call */
     uint32_t first_free;                   /* index, or API_PLACES */
     size_t open_count;                     /* open calls */
@@ -194,6 +195,8 @@ struct api {
 
 /* --- api_calls.c: the table of open calls ----------------------------------------------------- */
 
+/* Initialises one more entry of the table. Most of its megabyte is never needed. */
+void api_ready_call(struct api *self);
 /* Gives the request an entry, and returns its tag. The table must have room. */
 uint64_t api_open_call(struct api *self, wire_time now, const struct api_request *request);
 /* Returns the open call with that tag, or NULL if it was answered already. */

@@ -8,6 +8,25 @@ enum {
     EVENT_BYTES = 200 /* of an event's text with its NUL */
 };
 
+/* Appends to a text of `size` characters what fits into `room` bytes. Returns its new size. */
+static size_t append(char *text, size_t size, size_t room, struct span more)
+{
+    size_t added = more.size < room - 1 - size ? more.size : room - 1 - size;
+    memcpy(text + size, more.data, added);
+    text[size + added] = '\0';
+    return size + added;
+}
+
+bool wire_figure_name(char name[WIRE_FIGURE_NAME_MAX + 1], const char *first, char between,
+                      const char *second)
+{
+    const struct span parts[] = {span_text(first), span_of(&between, 1), span_text(second)};
+    size_t size = 0;
+    for (size_t i = 0; i < sizeof parts / sizeof parts[0]; i++)
+        size = append(name, size, WIRE_FIGURE_NAME_MAX + 1, parts[i]);
+    return size == parts[0].size + 1 + parts[2].size;
+}
+
 void wire_figure_number(struct wire_writer *out, const char *name, uint64_t number)
 {
     wire_write_array(out, 2);
@@ -19,7 +38,7 @@ void wire_figure_number_of(struct wire_writer *out, const char *prefix, const ch
                            uint64_t number)
 {
     char full[WIRE_FIGURE_NAME_MAX + 1];
-    snprintf(full, sizeof full, "%s.%s", prefix, name);
+    wire_figure_name(full, prefix, '.', name);
     wire_figure_number(out, full, number);
 }
 
@@ -43,8 +62,7 @@ static void print_event(const struct wire_figure_event *event, char *line, size_
                      event->ballot.replica);
         else if (stands_for)
             snprintf(piece, sizeof piece, "%" PRIu64, event->detail);
-        int added = snprintf(line + size, room - size, "%s", piece);
-        size += (size_t)added;
+        size = append(line, size, room, span_text(piece));
     }
 }
 

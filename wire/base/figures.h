@@ -27,6 +27,10 @@ struct wire_figure_event {
     uint64_t detail;           /* the number */
 };
 
+/* Joins two parts of a name. False: they did not fit, and the name was cut. */
+bool wire_figure_name(char name[WIRE_FIGURE_NAME_MAX + 1], const char *first, char between,
+                      const char *second);
+
 void wire_figure_number(struct wire_writer *out, const char *name, uint64_t number);
 /* The same for the name `prefix.name`. */
 void wire_figure_number_of(struct wire_writer *out, const char *prefix, const char *name,

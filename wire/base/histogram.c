@@ -67,7 +67,7 @@ uint64_t wire_histogram_percentile(const struct wire_histogram *self, double sha
     if ((double)rank < exact || rank == 0)
         rank++;
     uint64_t seen = 0;
-    for (size_t i = 0; i < WIRE_HISTOGRAM_BUCKETS; i++) {
+    for (size_t i = 0; i < WIRE_HISTOGRAM_BUCKETS && seen < self->count; i++) {
         seen += self->counts[i];
         if (seen >= rank)
             return wire_histogram_bucket_end(i) < self->max ? wire_histogram_bucket_end(i)
@@ -81,13 +81,15 @@ static bool print_buckets(const struct wire_histogram *self, size_t merged,
                           char text[WIRE_FIGURE_TEXT_MAX + 1])
 {
     size_t size = 0;
+    uint64_t seen = 0;
     text[0] = '\0';
-    for (size_t first = 0; first < WIRE_HISTOGRAM_BUCKETS; first += merged) {
+    for (size_t first = 0; first < WIRE_HISTOGRAM_BUCKETS && seen < self->count; first += merged) {
         uint64_t count = 0;
         for (size_t i = first; i < first + merged; i++)
             count += self->counts[i];
         if (count == 0)
             continue;
+        seen += count;
         size += (size_t)snprintf(text + size, WIRE_FIGURE_TEXT_MAX + 1 - size,
                                  "%s%" PRIu64 ":%" PRIu64, size == 0 ? "" : ",",
                                  wire_histogram_bucket_end(first + merged - 1), count);
@@ -105,7 +107,7 @@ static void buckets_figure(const struct wire_histogram *self, const char *name,
         bool fits = print_buckets(self, SPLIT, text);
         assert(fits);
     }
-    snprintf(full, sizeof full, "%s_buckets", name);
+    wire_figure_name(full, name, '_', "buckets");
     wire_figure_text(out, full, text);
 }
 
@@ -128,8 +130,8 @@ void wire_histogram_figures(const struct wire_histogram *self, const char *name,
     size_t first = self->count == 0 ? COUNT : 0; /* the rest says nothing of nothing */
     for (size_t i = first; i < sizeof figures / sizeof figures[0]; i++) {
         char text[WIRE_FIGURE_NAME_MAX + 1];
-        int size = snprintf(text, sizeof text, "%s_%s", name, figures[i].suffix);
-        assert(size > 0 && (size_t)size < sizeof text);
+        bool fits = wire_figure_name(text, name, '_', figures[i].suffix);
+        assert(fits);
         wire_figure_number(out, text, figures[i].value);
     }
     if (self->count > 0)

@@ -4,7 +4,7 @@
 
 enum {
     SLOTS = WIRE_HASH_SLOT_COUNT,
-    STRIDE = 64, /* slots that the search for the end of a run compares at once */
+    STRIDE = 512, /* slots that the search for the end of a run compares at once, at first */
 };
 
 struct span wire_key_tag(struct span key)
@@ -85,8 +85,11 @@ void wire_slots_read(struct wire_reader *in, struct wire_slots *self)
 void wire_table_found(struct wire_table *self, uint32_t count)
 {
     assert(count >= 1 && count <= WIRE_PARTITION_COUNT_MAX);
-    for (uint32_t slot = 0; slot < SLOTS; slot++)
-        self->partitions[slot] = (uint8_t)(slot * count / SLOTS);
+    for (uint32_t partition = 0, first = 0; partition < count; partition++) {
+        uint32_t end = ((partition + 1) * SLOTS + count - 1) / count;
+        memset(self->partitions + first, (int)partition, end - first);
+        first = end;
+    }
 }
 
 static void count_shares(const struct wire_table *table, uint32_t shares[WIRE_PARTITION_COUNT_MAX])
@@ -163,27 +166,40 @@ void wire_table_fair(struct wire_table *fair, const struct wire_table *now, uint
 static uint32_t next_run(const struct wire_table *self, uint32_t slot)
 {
     const uint8_t *all = self->partitions;
-    while (slot + STRIDE < SLOTS && memcmp(all + slot, all + slot + 1, STRIDE) == 0)
-        slot += STRIDE;
-    while (slot + 1 < SLOTS && all[slot + 1] == all[slot])
-        slot++;
+    if (memcmp(all + slot, all + slot + 1, SLOTS - slot - 1) == 0)
+        return SLOTS;
+    for (uint32_t stride = STRIDE; stride > 0; stride /= 8) {
+        while (slot + stride < SLOTS && memcmp(all + slot, all + slot + 1, stride) == 0)
+            slot += stride;
+    }
     return slot + 1;
 }
 
 uint32_t wire_table_reach(const struct wire_table *self)
 {
-    uint32_t highest = 0;
-    for (uint32_t slot = 0; slot < SLOTS; slot = next_run(self, slot))
+    uint8_t highest = 0; /* a byte, so that compilers make vectors of the loop */
+    for (uint32_t slot = 0; slot < SLOTS; slot++)
         highest = self->partitions[slot] > highest ? self->partitions[slot] : highest;
-    return highest + 1;
+    return highest + 1U;
+}
+
+/* Adds the slots from `first` up to, but not including, `end`. */
+static void add_range(struct wire_slots *slots, uint32_t first, uint32_t end)
+{
+    while (first < end && first % 8 != 0)
+        wire_slots_add(slots, first++);
+    while (first < end && end % 8 != 0)
+        wire_slots_add(slots, --end);
+    memset(slots->bits + first / 8, UINT8_MAX, (end - first) / 8);
 }
 
 void wire_table_slots(const struct wire_table *self, uint32_t partition, struct wire_slots *slots)
 {
     *slots = (struct wire_slots){0};
-    for (uint32_t slot = 0; slot < SLOTS; slot++) {
+    for (uint32_t slot = 0, end; slot < SLOTS; slot = end) {
+        end = next_run(self, slot);
         if (self->partitions[slot] == partition)
-            wire_slots_add(slots, slot);
+            add_range(slots, slot, end);
     }
 }
 

@@ -68,9 +68,11 @@ const char *wire_topology_founded_at(const struct wire_shape *shape, uint32_t pa
 
 /* --- figures ---------------------------------------------------------------------------------- */
 
+#define FIGURE_PREFIX "manager_"
+
 static const char *figure_name(wire_replica manager, char name[WIRE_FIGURE_NAME_MAX])
 {
-    snprintf(name, WIRE_FIGURE_NAME_MAX, "manager_%u.address", manager);
+    snprintf(name, WIRE_FIGURE_NAME_MAX, FIGURE_PREFIX "%u.address", manager);
     return name;
 }
 
@@ -97,12 +99,27 @@ static bool find_address(struct span figures, struct wire_seat *manager)
     return true;
 }
 
+/* The figures from the first one about a manager on. Hundreds of others may come before it. */
+static struct span skip_to_managers(struct span figures)
+{
+    const struct span prefix = span_text(FIGURE_PREFIX);
+    struct wire_reader in = wire_reader_of(figures);
+    struct wire_figure figure;
+    for (const uint8_t *at = in.at; wire_figure_next(&in, &figure); at = in.at) {
+        if (figure.name.size >= prefix.size &&
+            span_equal(span_of(figure.name.data, prefix.size), prefix))
+            return span_of(at, (size_t)(in.end - at));
+    }
+    return span_of(NULL, 0);
+}
+
 struct wire_seats wire_topology_managers(struct span figures)
 {
     struct wire_seats managers = {0};
-    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+    struct span addresses = skip_to_managers(figures);
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX && addresses.size > 0; i++) {
         struct wire_seat manager = {.group = WIRE_GROUP_MANAGERS, .replica = i};
-        if (find_address(figures, &manager))
+        if (find_address(addresses, &manager))
             wire_seats_put(&managers, &manager);
     }
     struct wire_reader in = wire_reader_of(figures);
