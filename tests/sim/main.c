@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <malloc.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -81,6 +82,13 @@ static void print_speed(uint64_t seeds, uint64_t first, double took, uint64_t si
            seeds, first, took, (double)seeds / took, (double)simulated_ms / 1e3 / took);
 }
 
+/* Each life needs what the last one freed. The kernel would have to clear every page that it gets back. */
+static void keep_freed_memory(void)
+{
+    mallopt(M_MMAP_THRESHOLD, 32 << 20); /* the most that glibc takes */
+    mallopt(M_TRIM_THRESHOLD, 1 << 30);
+}
+
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, seeds = 300;
@@ -133,6 +141,7 @@ int main(int argc, char **argv)
              sim_only_fault != NULL ? sim_only_fault : "");
     sim_replay_command = replay;
     signal(SIGABRT, on_abort);
+    keep_freed_memory();
     struct smr_counters counters = {0};
     struct sim_happenings happenings = {0};
     struct timespec begin, end;

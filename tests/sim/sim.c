@@ -453,6 +453,7 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_backup_free(sim);
     sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
+    smr_out_free(&sim->spare_out);
     free(sim->grow);
     free(sim->moves);
     free(sim->values);

@@ -44,7 +44,7 @@ static void ask(struct sim *sim, struct sim_node *node)
                            ? self->points[self->point_count][node->group_index]
                            : sim_below(sim, (uint64_t)sim->groups[node->group_index].replica_count);
     m.payload = buf_copy(span_of(NULL, 0));
-    struct sim_letter letter = sim_letter_write(&m, WIRE_ROLE_API);
+    struct sim_letter letter = sim_letter_write(sim, &m, WIRE_ROLE_API);
     letter.client = (struct wire_client){.size = 3, .bytes = {ID_BYTE}};
     buf_unref(&m.payload);
     /* Between the points of two groups there is time for calls. */

@@ -2,7 +2,10 @@
  *
  * What is moved about is a key of 24 bytes; the events stay in their places of a pool. Four children
  * a node: half as deep as a binary heap, and four keys lie side by side. This is where the simulator
- * would spend most of its time otherwise. */
+ * would spend most of its time otherwise.
+ *
+ * Taking the first key leaves a hole. Most events schedule another one that comes soon, and its key
+ * fills the hole and hardly sinks. */
 #include "tests/sim/sim.h"
 
 #include <stdlib.h>
@@ -27,15 +30,40 @@ static void grow(struct sim_heap *heap)
     heap->capacity = capacity;
 }
 
-void sim_schedule(struct sim *sim, wire_time at, struct sim_event event)
+/* The least of the children of place i, which has some. */
+static size_t least_child(const struct sim_heap *heap, size_t i)
 {
-    struct sim_heap *heap = &sim->heap;
-    if (heap->count == heap->capacity)
-        grow(heap);
-    uint32_t place = heap->free_places[--heap->free_count];
-    event.at = at < sim->now ? sim->now : at;
-    heap->events[place] = event;
-    struct sim_key key = {.at = event.at, .order = ++heap->order, .place = place};
+    size_t first = CHILDREN * i + 1;
+    size_t least = first;
+    for (size_t child = first + 1; child < first + CHILDREN && child < heap->count; child++)
+        least = before(&heap->keys[child], &heap->keys[least]) ? child : least;
+    return least;
+}
+
+/* Puts the key in the place of the one that was taken, and lets it sink. */
+static void fill_hole(struct sim_heap *heap, struct sim_key key)
+{
+    size_t i = 0;
+    while (CHILDREN * i + 1 < heap->count) {
+        size_t child = least_child(heap, i);
+        if (!before(&heap->keys[child], &key))
+            break;
+        heap->keys[i] = heap->keys[child];
+        i = child;
+    }
+    heap->keys[i] = key;
+    heap->has_hole = false;
+}
+
+static void close_hole(struct sim_heap *heap)
+{
+    if (heap->has_hole)
+        fill_hole(heap, heap->keys[--heap->count]);
+}
+
+/* Puts the key at the end, and lets it rise. */
+static void append(struct sim_heap *heap, struct sim_key key)
+{
     size_t i = heap->count++;
     while (i > 0 && before(&key, &heap->keys[(i - 1) / CHILDREN])) {
         heap->keys[i] = heap->keys[(i - 1) / CHILDREN];
@@ -44,35 +72,31 @@ void sim_schedule(struct sim *sim, wire_time at, struct sim_event event)
     heap->keys[i] = key;
 }
 
-/* The least of the children of place i, or `count` if it has none. */
-static size_t least_child(const struct sim_heap *heap, size_t i)
+void sim_schedule(struct sim *sim, wire_time at, struct sim_event event)
 {
-    size_t first = CHILDREN * i + 1;
-    if (first >= heap->count)
-        return heap->count;
-    size_t least = first;
-    for (size_t child = first + 1; child < first + CHILDREN && child < heap->count; child++)
-        least = before(&heap->keys[child], &heap->keys[least]) ? child : least;
-    return least;
+    struct sim_heap *heap = &sim->heap;
+    if (heap->free_count == 0)
+        grow(heap);
+    uint32_t place = heap->free_places[--heap->free_count];
+    struct sim_key key = {.at = at < sim->now ? sim->now : at, .order = ++heap->order, .place = place};
+    heap->events[place] = event;
+    heap->events[place].at = key.at;
+    if (heap->has_hole)
+        fill_hole(heap, key);
+    else
+        append(heap, key);
 }
 
 bool sim_next(struct sim *sim, struct sim_event *event)
 {
     struct sim_heap *heap = &sim->heap;
+    close_hole(heap);
     if (heap->count == 0)
         return false;
     uint32_t place = heap->keys[0].place;
     *event = heap->events[place];
     heap->free_places[heap->free_count++] = place;
-    struct sim_key last = heap->keys[--heap->count];
-    size_t i = 0;
-    for (size_t child = least_child(heap, i);
-         child < heap->count && before(&heap->keys[child], &last);
-         child = least_child(heap, i)) {
-        heap->keys[i] = heap->keys[child];
-        i = child;
-    }
-    heap->keys[i] = last;
+    heap->has_hole = true;
     return true;
 }
 
@@ -84,6 +108,7 @@ void sim_letter_free(struct sim_letter *letter)
 
 void sim_heap_free(struct sim_heap *heap)
 {
+    close_hole(heap);
     for (size_t i = 0; i < heap->count; i++)
         sim_letter_free(&heap->events[heap->keys[i].place].letter);
     free(heap->keys);

@@ -16,7 +16,7 @@ bool sim_prefer(struct sim *sim, const struct sim_node *node)
     m.admin.tag = sim_check_order_tag(node, &m.admin);
     sim_note(sim, "%-4s ******** is to prefer replica %u", node->name, m.admin.replica);
     for (int i = 0; i < TIMES && node->alive; i++) {
-        struct sim_letter letter = sim_letter_write(&m, WIRE_ROLE_API);
+        struct sim_letter letter = sim_letter_write(sim, &m, WIRE_ROLE_API);
         letter.client = (struct wire_client){
             .size = 3, .bytes = {0, (uint8_t)(client->life >> 8), (uint8_t)client->life}};
         sim_schedule(sim, sim->now + 1 + i * GAP,

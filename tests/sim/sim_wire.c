@@ -112,7 +112,7 @@ struct sim_letter sim_wire_forge(struct sim *sim, const struct wire_message *sen
     memcpy(fill, sent->payload->data, sent->payload->size);
     fill[sent->payload->size - 1] ^= 1; /* of the last value */
     forged.snapshot.checksum = smr_snapshot_checksum(&forged);
-    struct sim_letter letter = sim_letter_write(&forged, to);
+    struct sim_letter letter = sim_letter_write(sim, &forged, to);
     sim->happenings->forgeries++;
     buf_unref(&forged.payload);
     return letter;
