@@ -137,11 +137,17 @@ torment seconds='600' rf='3' *args:
 test-nightly *args:
     @exec tests/run --nightly "$@"
 
-# simulate 50,000 runs of a cluster with random faults, on all cores
+# simulate runs of a cluster from a fresh seed on, on all cores: a number of them (50,000), or for minutes (`30m`)
 [group('4 test for longer'), no-exit-message]
-sim-nightly:
+sim-nightly *args:
     @tools/build rel
-    @exec tests/sim/run --nightly
+    @exec tests/sim/run --nightly "$@"
+
+# shrink a failing SEED of the simulator to the fewest faults and features that still fail the same check
+[group('4 test for longer'), no-exit-message]
+sim-shrink *args:
+    @tools/build rel
+    @exec tests/sim/shrink "$@"
 
 # run ten minutes of torment, and kill all nodes at once 300 times, at rf 3 and at rf 5
 [group('4 test for longer'), no-exit-message]

@@ -1,5 +1,6 @@
 /* madkv-sim: many lives, one per seed. Prints how often everything happened, and fails if something
  * that ought to happen never did: seeds must not pass because nothing went wrong. */
+#include "tests/sim/sim_features.h"
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_move.h"
 
@@ -13,16 +14,18 @@
 #include <unistd.h>
 #include "wire/cli/flags.h"
 
+enum { REPLAY_BYTES = 2048 }; /* of the command that replays a seed */
+
 static volatile uint64_t current_seed;
 static const char *commit; /* of the sources, if given */
 
 /* A failed assertion in a role: say which seed it was, then die as asked. */
 static void on_abort(int signal_number)
 {
-    char text[512];
+    char text[REPLAY_BYTES + 512];
     int size = snprintf(text, sizeof text,
                         "%s%.100s%sseed %" PRIu64 " FAILED: an assertion\n"
-                        "see it again with: %.200s --seed %" PRIu64 " --verbose\n",
+                        "see it again with: %.2048s --seed %" PRIu64 " --verbose\n",
                         commit == NULL ? "" : "commit ", commit == NULL ? "" : commit,
                         commit == NULL ? "" : " ", current_seed, sim_replay_command, current_seed);
     ssize_t written = write(STDERR_FILENO, text, (size_t)size);
@@ -92,8 +95,8 @@ static void keep_freed_memory(void)
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, seeds = 300;
-    const char *protocol = NULL, *events = NULL;
-    bool verbose = false, quiet = false, seeds_given = false, seed_given = false;
+    const char *protocol = NULL, *events = NULL, *only = NULL;
+    bool verbose = false, pairs = false, quiet = false, seeds_given = false, seed_given = false;
     const struct wire_flag flags[] = {
         {.name = "seed", .argument = "N", .help = "the first seed", .number = &seed,
          .max = UINT64_MAX, .given = &seed_given},
@@ -106,6 +109,12 @@ int main(int argc, char **argv)
          .help = "a quiet life in which that goes wrong once, after 3 s: crash, crash_leader, isolate, lose_disk, grow, shrink, "
                  "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c",
          .text = &sim_only_fault},
+        {.name = "only", .argument = "NAME,...|none",
+         .help = "leave out all other faults and features that a seed has (tests/sim/sim_features.c)", .text = &only},
+        {.name = "variant", .argument = "N", .help = "begin as the seed says, and then draw other numbers",
+         .number = &sim_selection.variant, .max = UINT64_MAX},
+        {.name = "features", .help = "print the faults and features of each seed", .on = &sim_selection.prints},
+        {.name = "pairs", .help = "print the pairs of them that no seed had together", .on = &pairs},
         {.name = "verbose", .help = "print who said what", .on = &verbose},
         {.name = "events", .argument = "FILE", .help = "write the events of one seed there, as JSON lines",
          .text = &events},
@@ -129,16 +138,24 @@ int main(int argc, char **argv)
     if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_grow_is_lesson(sim_only_fault) &&
         !sim_moves_is_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
+    struct span unknown;
+    if (only != NULL && !sim_features_keep_only(only, &unknown))
+        wire_flags_fail(&program, "only", strndup((const char *)unknown.data, unknown.size),
+                        "none, or names that --features prints, between commas");
     if (events != NULL && seeds != 1)
         wire_flags_fail(&program, "events", events, "it together with one --seed");
     struct sim_outputs outputs = {.transcript = verbose ? stdout : NULL};
     if (events != NULL && (outputs.events = fopen(events, "w")) == NULL)
         wire_flags_fail(&program, "events", events, "a file that can be written (%s)", strerror(errno));
     sim_set_commit(commit);
-    char replay[512];
+    char replay[REPLAY_BYTES];
     snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", argv[0], protocol != NULL ? " --protocol " : "",
              protocol != NULL ? protocol : "", sim_only_fault != NULL ? " --fault " : "",
              sim_only_fault != NULL ? sim_only_fault : "");
+    if (only != NULL)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --only %s", only);
+    if (sim_selection.variant != 0)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --variant %" PRIu64, sim_selection.variant);
     sim_replay_command = replay;
     signal(SIGABRT, on_abort);
     keep_freed_memory();
@@ -155,6 +172,8 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &end);
     double took = (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9;
     int missing = quiet || seeds < 100 ? 0 : report(&counters, &happenings);
+    if (pairs)
+        sim_features_print_pairs();
     print_speed(seeds, seed, took, happenings.simulated_ms);
     printf("%s\n", missing > 0 ? "; but not everything happened that should" : "");
     return missing > 0 ? 1 : 0;

@@ -1,5 +1,5 @@
 sim_exe = executable('madkv-sim', files(
-  'main.c', 'sim.c', 'sim_backup.c', 'sim_chain.c', 'sim_check.c', 'sim_client.c', 'sim_damage.c', 'sim_events.c', 'sim_electorates.c', 'sim_far.c', 'sim_grow.c', 'sim_faults.c', 'sim_fill.c',
+  'main.c', 'sim.c', 'sim_backup.c', 'sim_chain.c', 'sim_check.c', 'sim_client.c', 'sim_damage.c', 'sim_events.c', 'sim_electorates.c', 'sim_far.c', 'sim_features.c', 'sim_grow.c', 'sim_faults.c', 'sim_fill.c',
   'sim_guarded.c', 'sim_inbox.c', 'sim_leases.c', 'sim_lines.c', 'sim_mirror.c', 'sim_lifecycle.c', 'sim_move.c', 'sim_network.c', 'sim_shares.c', 'sim_node.c', 'sim_peek.c', 'sim_prefer.c', 'sim_raft.c', 'sim_rest.c', 'sim_return.c', 'sim_roles.c', 'sim_stage.c', 'sim_truth.c', 'sim_values.c',
   'sim_versions.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
   'sim_trace.c', 'sim_trace_calls.c', 'sim_trace_origin.c', 'sim_trace_state.c', 'sim_trace_transaction.c',
@@ -8,6 +8,10 @@ sim_exe = executable('madkv-sim', files(
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.
 sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1000'] : ['--seeds', '60', '--quiet']
 test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim', priority: 2) # the longest tests begin first
+if is_plain_release
+  test('simulator-commands', files('commands_test.py'), env: {'MADKV_SIM_BUILD': meson.project_build_root()},
+       depends: sim_exe, timeout: 300, suite: 'sim')
+endif
 if get_option('b_sanitize') != 'none'
   test('simulator-nightly', sim_exe, args: ['--seed', '61', '--seeds', '340', '--quiet'], timeout: 900, suite: 'nightly',
        priority: 2)

@@ -1,5 +1,6 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
+#include "tests/sim/sim_features.h"
 #include "tests/sim/sim_grow.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
@@ -414,11 +415,13 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_workload_draw(sim);
     sim_grow_begin(sim);
     sim_moves_begin(sim);
+    sim_features_restrict(sim);
     sim_clients_new(sim);
     sim_faults_begin(sim);
     sim_weather_note(sim);
     sim_versions_draw(sim);
     sim_mirrors_new(sim);
+    sim_features_begin(sim);
     for (int i = 0; i < sim->node_count; i++) {
         if (is_absent(sim, &sim->nodes[i]))
             sim->happenings->late_starts++; /* healing starts it */

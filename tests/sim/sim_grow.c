@@ -8,6 +8,7 @@
 
 #include <stdio.h>
 
+#include "tests/sim/sim_features.h"
 #include "wire/cluster/shape.h"
 
 #define LOOK_MAX (100 * WIRE_MS) /* between two looks */
@@ -35,6 +36,8 @@ void sim_grow_draw(struct sim *sim)
     bool is_lesson = sim_grow_is_lesson(sim_only_fault);
     if (sim_only_fault != NULL ? !is_lesson
                                : sim->seed / 6 % 4 != 1) /* six seeds have all protocols */
+        return;
+    if (!is_lesson && !sim_features_allow("replicas"))
         return;
     struct sim_grow *self = sim->grow = wire_calloc(1, sizeof *self);
     sim->happenings->changing_lives++;

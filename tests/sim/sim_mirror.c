@@ -1,4 +1,5 @@
 #include "tests/sim/sim_mirror.h"
+#include "tests/sim/sim_features.h"
 
 #include <stdlib.h>
 #include "client/core/core_watch.h"
@@ -328,7 +329,7 @@ void sim_mirrors_new(struct sim *sim)
     sim->mirrors = wire_calloc(1, sizeof *sim->mirrors);
     sim->mirrors->truth = sim_truth_new(sim);
     sim->mirrors->history_bytes = histories[sim_below(sim, sizeof histories / sizeof histories[0])];
-    for (int i = 0; i < sim->client_count && i < 3; i++)
+    for (int i = 0; i < sim->client_count && i < 3 && sim_features_allow("watches"); i++)
         draw_mirror(sim, &sim->clients[i]);
 }
 

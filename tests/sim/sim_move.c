@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "smr/applier/applier.h"
+#include "tests/sim/sim_features.h"
 #include "wire/cluster/shape.h"
 
 #define LOOK_EVERY (100 * WIRE_MS)
@@ -40,6 +41,8 @@ uint32_t sim_moves_draw(struct sim *sim)
     static const size_t pages[] = {1, 1, 600, WIRE_MOVE_PAGE_BYTES};
     bool is_lesson = sim_moves_is_lesson(sim_only_fault);
     if (sim_only_fault != NULL ? !is_lesson : sim->seed / 6 % 8 != 2)
+        return 0;
+    if (!is_lesson && !sim_features_allow("partitions"))
         return 0;
     struct sim_moves *self = sim->moves = wire_calloc(1, sizeof *self);
     uint32_t count = is_lesson || sim_chance(sim, 500) ? 2 : SIM_PARTITIONS_MAX;

@@ -1,0 +1,29 @@
+/* The faults and features that a life may have, by name. A run can leave any of them out, which is
+ * how tests/sim/shrink finds those that a failure needs. */
+#ifndef MADKV_TESTS_SIM_SIM_FEATURES_H
+#define MADKV_TESTS_SIM_SIM_FEATURES_H
+
+#include "tests/sim/sim.h"
+
+/* What the command line asks for. Zero-initialised, it changes no life. */
+struct sim_selection {
+    uint64_t left_out; /* a bit for each row of the table in sim_features.c */
+    uint64_t variant;  /* not 0: the life begins as its seed says, and then draws other numbers */
+    bool prints;       /* each life prints its faults and features before it begins */
+};
+
+extern struct sim_selection sim_selection;
+
+/* Leaves out all but those in the list: names between commas, or "none". False: a name is unknown,
+ * and *unknown points to it in the list. */
+bool sim_features_keep_only(const char *list, struct span *unknown);
+/* Returns true unless the feature of that name, which must exist, is left out. */
+bool sim_features_allow(const char *name);
+/* Takes from the drawn weather and workload what is left out. Before any client is made. */
+void sim_features_restrict(struct sim *sim);
+/* Notes what this life has, and turns to its variant. After all is drawn, before any node starts. */
+void sim_features_begin(struct sim *sim);
+/* Prints the pairs that no life of this process has had together. */
+void sim_features_print_pairs(void);
+
+#endif
