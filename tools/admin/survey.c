@@ -2,13 +2,65 @@
 
 #include <stdlib.h>
 
+#include "tools/admin/retry.h"
 #include "wire/base/figures.h"
 
-enum { SERVERS_MS = 2000, AT_ONCE = 128 };
+enum { SERVERS_MS = 2000, AT_ONCE = 128, AGAIN_MS = 50 };
+
+const char status_partial_text[] = "answers only in part: it is overloaded, or its disk stalls";
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+/* Asks the nodes whose answers are partial once more. A new answer replaces the old one, also if the
+ * node is silent now. */
+static void ask_partial_again(const char *const *addresses, size_t count, int64_t timeout_ms,
+                              struct client_status *answers)
+{
+    const char *late[AT_ONCE];
+    struct client_status again[AT_ONCE];
+    size_t places[AT_ONCE], late_count = 0;
+    for (size_t i = 0; i < count; i++) {
+        if (!status_is_partial(&answers[i]))
+            continue;
+        late[late_count] = addresses[i];
+        again[late_count] = answers[i];
+        places[late_count++] = i;
+    }
+    client_status_many(late, late_count, timeout_ms, again);
+    for (size_t i = 0; i < late_count; i++)
+        answers[places[i]] = again[i];
+}
+
+static bool any_is_partial(const struct client_status *answers, size_t count)
+{
+    bool any = false;
+    for (size_t i = 0; i < count; i++)
+        any |= status_is_partial(&answers[i]);
+    return any;
+}
+
+/* Asks up to AT_ONCE nodes until no answer is partial, or STATUS_COMPLETE_MS have passed. */
+static void ask_until_complete(const char *const *addresses, size_t count, int64_t timeout_ms,
+                               struct client_status *answers)
+{
+    client_status_many(addresses, count, timeout_ms, answers);
+    struct retry retry = {.pause_ms = AGAIN_MS,
+                          .deadline = client_clock() + STATUS_COMPLETE_MS * WIRE_MS};
+    while (any_is_partial(answers, count) && retry_wait(&retry))
+        ask_partial_again(addresses, count, timeout_ms, answers);
+}
 
 /* --- one node --------------------------------------------------------------------------------- */
 
 struct client_status status_ask(const char *address, int64_t timeout_ms)
+{
+    struct client_status status = {.error = WIRE_FAILED};
+    if (address[0] != '\0')
+        ask_until_complete(&address, 1, timeout_ms, &status);
+    return status;
+}
+
+struct client_status status_ask_once(const char *address, int64_t timeout_ms)
 {
     struct client_status status = {.error = WIRE_FAILED};
     if (address[0] != '\0')
@@ -51,7 +103,15 @@ bool status_leads(const struct client_status *status)
 
 bool status_is_complete(const struct client_status *status)
 {
-    return status_has(status, "applier.applied_slot") && status_has(status, "acceptor.chosen_slot");
+    return status_has(status, "proposer.state") && status_has(status, "acceptor.chosen_slot") &&
+           status_has(status, "applier.applied_slot");
+}
+
+/* At a port for peers the acceptor answers alone, and asking again would not change that. */
+bool status_is_partial(const struct client_status *status)
+{
+    return status != NULL && status->error == WIRE_OK && status->sender.role == WIRE_ROLE_API &&
+           !status_is_complete(status);
 }
 
 /* --- many nodes ------------------------------------------------------------------------------- */
@@ -62,7 +122,7 @@ static struct survey ask(const char *const *addresses, uint32_t group_count, uin
     size_t count = (size_t)group_count * group_size;
     struct survey self = {group_count, group_size, wire_calloc(count, sizeof *self.answers)};
     for (size_t i = 0; i < count; i += AT_ONCE)
-        client_status_many(addresses + i, count - i < AT_ONCE ? count - i : AT_ONCE, timeout_ms,
+        ask_until_complete(addresses + i, count - i < AT_ONCE ? count - i : AT_ONCE, timeout_ms,
                            self.answers + i);
     return self;
 }

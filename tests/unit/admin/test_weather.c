@@ -27,7 +27,7 @@ enum {
     STEPS_MAX = 100,     /* of a command */
     BACKUP = 6,          /* its id */
     TEXT_BYTES = 2048,
-    ARGUMENTS_MAX = 8,
+    ARGUMENTS_MAX = 9,
 };
 
 /* AT_ONCE: worlds that run at a time. Under a sanitizer more of them would starve madkv-admin for
@@ -321,6 +321,41 @@ TEST_EACH(test_command_survives_trouble_at_each_step, COMMANDS)
         ck_assert_msg(outcomes[i].problem[0] == '\0', "%s with %s at step %u of %u: %s",
                       command->words, kinds[i / steps], i % steps, steps, outcomes[i].problem);
     munmap(outcomes, size);
+}
+
+static const struct command NEED_FIGURES[] = {
+    {"backup %s/new", NULL, 1, false, true, false, judge_backup},
+    {"checkpoint", NULL, 1, false, true, false, judge_checkpoint},
+    {"transfer s0.1", NULL, 3, false, false, false, judge_transfer},
+    {"prefer s0.1", NULL, 3, false, false, false, judge_nothing},
+    {"replicas 1 --no_wait", NULL, 3, false, false, false, judge_replicas},
+};
+
+static void try_with_partial_answers(const struct command *command)
+{
+    struct outcome outcome = {0};
+    char own[TEXT_BYTES / 4];
+    snprintf(own, sizeof own, "%s/partial", directory);
+    ck_assert_int_eq(mkdir(own, 0700), 0);
+    try(command, WEATHER_PARTIAL, 0, own, &outcome);
+    ck_assert_msg(outcome.problem[0] == '\0', "%s: %s", command->words, outcome.problem);
+}
+
+/* To `transfer` and `prefer` this also looks like an election: no replica says that it leads. */
+TEST_EACH(test_command_asks_again_until_status_is_complete, NEED_FIGURES)
+{
+    try_with_partial_answers(&NEED_FIGURES[_i]);
+}
+
+TEST(test_partitions_asks_again_until_status_is_complete)
+{
+    char words[TEXT_BYTES];
+    struct weather *silent = weather_new(1); /* stands for the new server */
+    weather_start(silent);
+    snprintf(words, sizeof words, "partitions 2 s1.0 %s --without_tags --no_wait",
+             weather_address(silent, 0));
+    try_with_partial_answers(&(struct command){.words = words, .rf = 1, .judge = judge_nothing});
+    weather_stop(&silent);
 }
 
 /* --- a restore that was interrupted ----------------------------------------------------------- */

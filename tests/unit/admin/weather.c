@@ -11,7 +11,13 @@
 #include "wire/base/address.h"
 #include "wire/log/message.h"
 
-enum { PATHS_MAX = 64, FRAMES_MAX = 3, ID_BYTES = 256, ENDPOINT_BYTES = WIRE_ADDRESS_TEXT_MAX + 8 };
+enum {
+    PATHS_MAX = 128,
+    FRAMES_MAX = 3,
+    ID_BYTES = 256,
+    ENDPOINT_BYTES = WIRE_ADDRESS_TEXT_MAX + 8
+};
+enum { PARTIAL_ANSWERS = 4 }; /* more than a command's tries for a silent node */
 
 struct frames {
     zmq_msg_t frames[FRAMES_MAX]; /* of one message, without the id of a connection */
@@ -38,14 +44,15 @@ struct weather {
     char addresses[WEATHER_FRONTS_MAX][WIRE_ADDRESS_TEXT_MAX]; /* theirs */
     char nodes[WEATHER_FRONTS_MAX][WIRE_ADDRESS_TEXT_MAX];     /* behind them; empty: none */
     pthread_mutex_t mutex;                                     /* of nodes */
-    int stop[2];                  /* a pipe; closing its write end ends the thread */
-    atomic_int kind;              /* any thread's: what happens ... */
-    atomic_uint step;             /* ... at this step */
-    atomic_uint steps;            /* so far */
-    atomic_bool wrong_point;      /* a state was asked for, but not of `point` */
-    uint64_t point;               /* slot of the last pause that ended in time, as told */
-    struct path paths[PATHS_MAX]; /* in the order of their first message */
-    int path_count;               /* how many */
+    int stop[2];                          /* a pipe; closing its write end ends the thread */
+    atomic_int kind;                      /* any thread's: what happens ... */
+    atomic_uint step;                     /* ... at this step */
+    atomic_uint steps;                    /* so far */
+    atomic_uint told[WEATHER_FRONTS_MAX]; /* answers to STATUS so far, by front */
+    atomic_bool wrong_point;              /* a state was asked for, but not of `point` */
+    uint64_t point;                       /* slot of the last pause that ended in time, as told */
+    struct path paths[PATHS_MAX];         /* in the order of their first message */
+    int path_count;                       /* how many */
 };
 
 /* --- frames ----------------------------------------------------------------------------------- */
@@ -138,6 +145,17 @@ static void refuse(struct weather *self, const struct path *path, const struct w
     wire_writer_free(&head);
 }
 
+static void leave_figures_out(struct weather *self, const struct path *path, struct frames *message)
+{
+    struct wire_message head = head_of(message);
+    if (head.type != WIRE_MESSAGE_STATUS || head.sender.group == WIRE_GROUP_MANAGERS ||
+        self->told[path->front]++ >= PARTIAL_ANSWERS)
+        return;
+    assert(message->count == 2);
+    zmq_msg_close(&message->frames[1]);
+    zmq_msg_init(&message->frames[1]);
+}
+
 /* --- both ways -------------------------------------------------------------------------------- */
 
 /* False: there is none behind that front. */
@@ -206,6 +224,8 @@ static void take_answer(struct weather *self, struct path *path)
 {
     struct frames message;
     receive(path->node, NULL, &message);
+    if (self->kind == WEATHER_PARTIAL)
+        leave_figures_out(self, path, &message);
     if (path->is_late)
         path->late = message;
     else
@@ -277,6 +297,8 @@ void weather_order(struct weather *self, enum weather_kind kind, unsigned step)
     self->kind = kind;
     self->step = step;
     self->steps = 0;
+    for (int i = 0; i < self->front_count; i++)
+        self->told[i] = 0;
 }
 
 unsigned weather_steps(const struct weather *self)

@@ -16,8 +16,8 @@ enum {
 #define PATIENCE (600 * WIRE_SECOND) /* for one replica */
 
 /* Reads the last slot that a replica has applied, and the last one in its durable checkpoint.
- * Returns false if the replica does not tell them. */
-static bool look(const char *address, wire_slot *applied, wire_slot *saved)
+ * Returns NULL, or why the replica does not tell them. */
+static const char *look(const char *address, wire_slot *applied, wire_slot *saved)
 {
     struct client_status status = status_ask(address, ANSWER_MS);
     if (status.error != WIRE_OK) /* one answer may be late */
@@ -26,8 +26,9 @@ static bool look(const char *address, wire_slot *applied, wire_slot *saved)
         status_has(&status, "applier.applied_slot") && status_has(&status, "applier.saved_slot");
     *applied = status_applied(&status);
     *saved = status_number(&status, "applier.saved_slot", 0);
+    const char *problem = status_is_partial(&status) ? status_partial_text : "does not answer";
     wire_writer_free(&status.figures);
-    return known;
+    return known ? NULL : problem;
 }
 
 /* Sets *slot to the last slot that the replica has applied, and waits until a durable checkpoint
@@ -36,11 +37,10 @@ static const char *save(const struct client_order *order, wire_slot *slot)
 {
     wire_slot applied, saved;
     enum wire_admin_outcome outcome = WIRE_ADMIN_DONE;
-    if (!look(order->address, slot, &saved))
-        return "does not answer";
+    const char *problem = look(order->address, slot, &saved);
     struct retry retry = {.pause_ms = LOOK_AGAIN_MS, .deadline = client_clock() + PATIENCE};
     wire_time order_at = 0;
-    while (saved < *slot) {
+    while (problem == NULL && saved < *slot) {
         if (client_clock() >= order_at) {
             order_at = client_clock() + ORDER_AGAIN_MS * WIRE_MS;
             if (client_give_order(order, ANSWER_MS, &outcome) != WIRE_OK)
@@ -51,10 +51,9 @@ static const char *save(const struct client_order *order, wire_slot *slot)
         }
         if (!retry_wait(&retry))
             return "did not complete a checkpoint within 10 minutes";
-        if (!look(order->address, &applied, &saved))
-            return "stopped answering";
+        problem = look(order->address, &applied, &saved);
     }
-    return NULL;
+    return problem;
 }
 
 static void tell(struct json *json, const char *node, const char *problem, wire_slot slot)

@@ -95,7 +95,10 @@ static bool choose_giver(struct taking *self, uint32_t partition, const struct s
             self->givers[partition] = replica;
         }
     }
-    if (best == 0 && survey_best(survey, partition) != NULL)
+    if (best == 0 && status_is_partial(survey_best(survey, partition)))
+        wire_say("partition %u: no replica can give its state; one %s", partition,
+                 status_partial_text);
+    else if (best == 0 && survey_best(survey, partition) != NULL)
         wire_say("partition %u: no replica that is up can give its state: do they keep it in "
                  "memory only?",
                  partition);

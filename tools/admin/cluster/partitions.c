@@ -10,7 +10,6 @@
 #include "wire/cli/say.h"
 
 enum {
-    SURVEYS = 3, /* before a silent server counts as down */
     MEGA = 1000000,
     ROOM_FACTOR = 2, /* a pair takes room in the log, and then in the state */
 };
@@ -23,6 +22,8 @@ static uint64_t rate_mb;
 /* Returns why the server cannot take part in a move, or NULL. */
 static const char *unfit(const struct client_status *server)
 {
+    if (status_is_partial(server))
+        return status_partial_text;
     if (!status_is_complete(server))
         return "does not answer: all servers have to be up when the change begins";
     if (!status_has(server, "kv.fence_calls"))
@@ -134,7 +135,7 @@ static const char *check(const struct admin *admin, const struct wire_shape *sha
                          uint32_t partitions)
 {
     bool is_moving = wire_shape_is_moving(shape);
-    struct survey survey = survey_cluster(shape, is_moving ? 1 : SURVEYS);
+    struct survey survey = survey_cluster(shape, is_moving ? 1 : SURVEY_ROUNDS);
     const char *problem = is_moving ? NULL : check_servers(&shape->map, &survey);
     if (problem == NULL)
         problem = check_room(shape, &survey, partitions);

@@ -14,8 +14,6 @@ enum {
     AGAIN_MS = 50,    /* after a temporary refusal */
 };
 
-#define PATIENCE (10 * WIRE_SECOND) /* for earlier orders to end, or for an election */
-
 /* Parses "s0" or "m", in any letter case. Ends the program if there is no such group. */
 static uint32_t take_group(const struct admin *admin, const struct cluster *cluster,
                            const char *given)
@@ -48,17 +46,18 @@ static void take_wish(const struct admin *admin, const struct cluster *cluster, 
 /* Returns how long to repeat an order that had this outcome. */
 static wire_time patience(enum wire_admin_outcome outcome)
 {
-    bool soon = outcome == WIRE_ADMIN_BUSY || outcome == WIRE_ADMIN_NOT_LEADER;
-    return soon ? PATIENCE : outcome == WIRE_ADMIN_UNKNOWN ? ADMIN_QUEST_TIME : 0;
+    if (cluster_may_take_soon(outcome))
+        return CLUSTER_PATIENCE;
+    return outcome == WIRE_ADMIN_UNKNOWN ? ADMIN_QUEST_TIME : 0;
 }
 
-/* Sends the order to the leader once. Returns NULL, or what went wrong. */
+/* Waits for a leader until `deadline`, and sends it the order once. Returns NULL, or what went wrong. */
 static const char *order(const struct cluster *cluster, const struct wire_seat *wish,
-                         enum wire_admin_outcome *outcome)
+                         wire_time deadline, enum wire_admin_outcome *outcome)
 {
     char node[WIRE_NODE_TEXT_MAX];
     struct wire_seat leader = {.group = wish->group,
-                               .replica = cluster_find_leader(cluster, wish->group)};
+                               .replica = cluster_find_leader(cluster, wish->group, deadline)};
     *outcome = WIRE_ADMIN_FAILED;
     if (leader.replica == WIRE_NO_REPLICA)
         return "no replica of the group says that it leads: is a majority of them up?";
@@ -86,7 +85,7 @@ static const char *order_patiently(const struct cluster *cluster, const struct w
     if (wish->group != WIRE_GROUP_MANAGERS && cluster->shape.map.protocol == WIRE_PROTOCOL_CHAIN)
         return "a chain has no leader to prefer";
     do {
-        problem = order(cluster, wish, &outcome);
+        problem = order(cluster, wish, begun + CLUSTER_PATIENCE, &outcome);
         retry.deadline = begun + patience(outcome);
     } while (problem != NULL && retry_wait(&retry));
     return problem;

@@ -27,7 +27,7 @@ static bool is_there(const struct client_status *status, const struct wire_seat 
 /* Returns true if the node still answers at its old address. */
 static bool is_alive(const struct cluster *cluster, const struct wire_seat *seat)
 {
-    struct client_status status = status_ask(cluster_address(cluster, seat), STATUS_MS);
+    struct client_status status = status_ask_once(cluster_address(cluster, seat), STATUS_MS);
     wire_writer_free(&status.figures);
     return is_there(&status, seat);
 }
@@ -80,9 +80,10 @@ static const char *order_move(const struct admin *admin, const struct wire_seat 
 /* Shows how far the new node is. Returns true once it votes and, in a chain, holds all data. */
 static bool votes(const struct wire_seat *seat, const char *node)
 {
-    struct client_status status = status_ask(seat->api, STATUS_MS);
+    struct client_status status = status_ask_once(seat->api, STATUS_MS);
     bool is_up = is_there(&status, seat);
-    bool done = is_up && status_number(&status, "acceptor.admitted", 0) != 0 &&
+    bool done = is_up && status_is_complete(&status) &&
+                status_number(&status, "acceptor.admitted", 0) != 0 &&
                 status_number(&status, "chain.whole", 1) != 0;
     if (is_up)
         wire_say_fleeting("%s catches up: it has applied slot %llu", node,

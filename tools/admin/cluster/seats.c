@@ -3,8 +3,11 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "wire/cli/say.h"
+
+enum { LOOK_AGAIN_MS = 50 }; /* the first pause while a group has no leader */
 
 /* --- what there is ---------------------------------------------------------------------------- */
 
@@ -102,17 +105,30 @@ const char *cluster_address(const struct cluster *cluster, const struct wire_sea
 
 /* --- who leads -------------------------------------------------------------------------------- */
 
-/* Asks each replica twice: an answer may be late, or an election may be under way. */
-wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group)
+static wire_replica ask_who_leads(const struct cluster *cluster, uint32_t group)
 {
-    uint8_t count = cluster_group_size(cluster, group);
-    for (unsigned i = 0; i < 2u * count; i++) {
-        const struct wire_seat seat = {.group = group, .replica = (wire_replica)(i % count)};
-        struct client_status status = status_ask(cluster_address(cluster, &seat), STATUS_MS);
+    for (wire_replica i = 0; i < cluster_group_size(cluster, group); i++) {
+        const struct wire_seat seat = {.group = group, .replica = i};
+        struct client_status status = status_ask_once(cluster_address(cluster, &seat), STATUS_MS);
         bool leads = status_leads(&status);
         wire_writer_free(&status.figures);
         if (leads)
             return seat.replica;
     }
     return WIRE_NO_REPLICA;
+}
+
+wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group, wire_time deadline)
+{
+    struct retry retry = {.pause_ms = LOOK_AGAIN_MS, .backs_off = true, .deadline = deadline};
+    wire_replica leader;
+    do {
+        leader = ask_who_leads(cluster, group);
+    } while (leader == WIRE_NO_REPLICA && retry_wait(&retry));
+    return leader;
+}
+
+bool cluster_may_take_soon(enum wire_admin_outcome outcome)
+{
+    return outcome == WIRE_ADMIN_BUSY || outcome == WIRE_ADMIN_NOT_LEADER;
 }

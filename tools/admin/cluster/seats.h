@@ -4,6 +4,7 @@
 
 #include "tools/admin/admin.h"
 #include "wire/cluster/seat.h"
+#include "wire/log/message.h"
 
 /* The addresses of all servers and managers. */
 struct cluster {
@@ -28,7 +29,13 @@ void cluster_take_addresses(const struct admin *admin, const char *given, bool n
 const char *cluster_address(const struct cluster *cluster, const struct wire_seat *seat);
 /* Returns the number of replicas in the group. */
 uint8_t cluster_group_size(const struct cluster *cluster, uint32_t group);
-/* Returns the replica that says it leads the group, or WIRE_NO_REPLICA. */
-wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group);
+
+/* How long a command waits for an election, or for earlier orders to end. */
+#define CLUSTER_PATIENCE (10 * WIRE_SECOND)
+/* Returns the replica that says it leads the group. Asks at least once, and while none does, again
+ * until `deadline` (by client_clock); then returns WIRE_NO_REPLICA. */
+wire_replica cluster_find_leader(const struct cluster *cluster, uint32_t group, wire_time deadline);
+/* Returns true if the leader may take an order soon that had this outcome. */
+bool cluster_may_take_soon(enum wire_admin_outcome outcome);
 
 #endif

@@ -18,10 +18,12 @@ static bool no_wait;
 /* Returns why the server cannot take part, or NULL. A server that will be removed may be down. */
 static const char *unfit(const struct client_status *server, bool is_to_go)
 {
+    if (!status_is_complete(server) && is_to_go)
+        return NULL;
+    if (status_is_partial(server))
+        return status_partial_text;
     if (!status_is_complete(server))
-        return is_to_go
-                   ? NULL
-                   : "does not answer: the servers that stay have to be up when the change begins";
+        return "does not answer: the servers that stay have to be up when the change begins";
     if (!status_has(server, "checkpoint.under_way"))
         return "keeps its data in memory only, and would forget its votes";
     if (status_number(server, "acceptor.voters", 0) == 0)
@@ -84,7 +86,7 @@ static const char *check_servers(const struct admin *admin, const struct wire_sh
                                  struct wire_shape_call *call)
 {
     const struct wire_map *map = &shape->map;
-    struct survey survey = survey_cluster(shape, 1);
+    struct survey survey = survey_cluster(shape, SURVEY_ROUNDS);
     const char *fault = NULL;
     for (uint32_t i = 0; fault == NULL && i < map->server_count; i++) {
         uint32_t partition = i / map->server_rf;

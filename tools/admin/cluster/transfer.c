@@ -3,10 +3,12 @@
 
 #include "client/net/ask.h"
 #include "tools/admin/cluster/seats.h"
+#include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "wire/cli/say.h"
 
 #define ANSWER_MS 5000 /* a leader hands over within this time, or says that it cannot */
+#define AGAIN_MS 200   /* after a temporary refusal */
 
 /* Returns a text that says which node refused the order, and why. */
 static const char *refusal(const struct cluster *cluster, const struct wire_seat *leader,
@@ -45,31 +47,43 @@ static bool would_hand_back(const struct cluster *cluster, wire_replica leader,
     return false;
 }
 
-/* Returns NULL once `to` leads, else what went wrong. */
-static const char *hand_over(const struct cluster *cluster, const struct wire_seat *to)
+/* Waits for a leader until `deadline`, and sends it the order once. Returns NULL if `to` leads then, else what went wrong. */
+static const char *hand_over(const struct cluster *cluster, const struct wire_seat *to,
+                             wire_time deadline, enum wire_admin_outcome *outcome)
 {
     struct wire_seat from = {.group = to->group,
-                             .replica = cluster_find_leader(cluster, to->group)};
-    enum wire_admin_outcome outcome;
+                             .replica = cluster_find_leader(cluster, to->group, deadline)};
     char node[WIRE_NODE_TEXT_MAX];
+    *outcome = WIRE_ADMIN_FAILED;
     if (from.replica == to->replica)
         return NULL;
+    if (from.replica == WIRE_NO_REPLICA)
+        return "no replica of its group says that it leads";
     if (would_hand_back(cluster, from.replica, to))
         return admin_problem(
             "it was added later and would hand the leadership back at once, since clients of old "
             "versions find only the founded replicas; if you have no such clients, run "
             "`madkv-admin prefer %s`",
             wire_node_text(to->group, to->replica, node));
-    if (from.replica == WIRE_NO_REPLICA)
-        return "no replica of its group says that it leads";
     const struct client_order order = {.address = cluster_address(cluster, &from),
                                        .group = to->group,
                                        .action = WIRE_ADMIN_MOVE_LEADER,
                                        .replica = to->replica};
-    if (client_give_order(&order, ANSWER_MS, &outcome) != WIRE_OK)
-        return cluster_find_leader(cluster, to->group) == to->replica ? NULL
-                                                                      : "the leader did not answer";
-    return outcome == WIRE_ADMIN_DONE ? NULL : refusal(cluster, &from, outcome);
+    if (client_give_order(&order, ANSWER_MS, outcome) == WIRE_OK)
+        return *outcome == WIRE_ADMIN_DONE ? NULL : refusal(cluster, &from, *outcome);
+    bool leads = cluster_find_leader(cluster, to->group, deadline) == to->replica;
+    return leads ? NULL : "the leader did not answer";
+}
+
+static const char *hand_over_patiently(const struct cluster *cluster, const struct wire_seat *to)
+{
+    struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + CLUSTER_PATIENCE};
+    enum wire_admin_outcome outcome;
+    const char *problem;
+    do {
+        problem = hand_over(cluster, to, retry.deadline, &outcome);
+    } while (problem != NULL && cluster_may_take_soon(outcome) && retry_wait(&retry));
+    return problem;
 }
 
 static int run(const struct admin *admin, int count, char **arguments)
@@ -82,7 +96,7 @@ static int run(const struct admin *admin, int count, char **arguments)
         return WIRE_EXIT_FAILED;
     cluster_take_seat(admin, &cluster, arguments[0], &seat);
     wire_node_text(seat.group, seat.replica, node);
-    const char *problem = hand_over(&cluster, &seat);
+    const char *problem = hand_over_patiently(&cluster, &seat);
     if (problem != NULL)
         wire_say("%s does not lead: %s", node, problem);
     else if (!admin->json)
