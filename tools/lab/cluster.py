@@ -257,7 +257,7 @@ def is_complete(node):
 
 
 def all_complete(nodes):
-    """Likewise, each of them that is up. The monitor takes a replica for a voter unless its acceptor denies it."""
+    """Likewise, each of them that is up."""
     return all(is_complete(node) for node in nodes if node["up"])
 
 

@@ -210,11 +210,12 @@ static struct picture *take_picture(struct gather *self)
     return picture;
 }
 
-/* The nodes do not answer at the same moment, and a small move may fit between two answers. */
+/* The nodes do not answer at the same moment, and a small move may fit between two answers.
+ * A thread that was late for one round mostly answers the next. */
 struct picture *gather_picture(struct gather *self)
 {
     struct picture *picture = take_picture(self);
-    if (compare_slots(picture) != 0) {
+    if (compare_slots(picture) != 0 || picture_is_partial(picture)) {
         picture_free(&picture);
         picture = take_picture(self);
     }

@@ -5,7 +5,8 @@
  * managers or partitions are down. A round blocks for at most GATHER_STATUS_MS, and while no map is
  * known now and then for GATHER_MAP_MS more, however many nodes are dead or stalled; only beyond
  * GATHER_AT_ONCE nodes it takes a GATHER_STATUS_MS more for each further lot. If the
- * hash slots do not add up, a second round follows. Engines take up to ENGINES_MS more. One thread. */
+ * hash slots do not add up, or a node leaves out the figures of a late thread, a second round follows.
+ * Engines take up to ENGINES_MS more. One thread. */
 #ifndef MADKV_MONITOR_GATHER_H
 #define MADKV_MONITOR_GATHER_H
 

@@ -31,9 +31,22 @@ const char *picture_role_text(enum picture_role role)
     return texts[role];
 }
 
+bool picture_is_partial(const struct picture *self)
+{
+    for (size_t g = 0; g < self->group_count; g++) {
+        for (wire_replica r = 0; r < self->groups[g].replica_count; r++) {
+            const struct picture_replica *replica = &self->groups[g].replicas[r];
+            if (replica->state == PICTURE_UP &&
+                (replica->role == PICTURE_ROLE_NONE || replica->is_vote_unknown || !replica->applied.known))
+                return true;
+        }
+    }
+    return false;
+}
+
 bool picture_is_fit(const struct picture_replica *replica)
 {
-    return replica->votes && !replica->is_low;
+    return replica->votes && !replica->is_vote_unknown && !replica->is_low;
 }
 
 const char *picture_up_text(const struct picture_replica *replica)
@@ -42,6 +55,8 @@ const char *picture_up_text(const struct picture_replica *replica)
         return "FULL";
     if (replica->is_too_old)
         return "TOO OLD";
+    if (replica->is_vote_unknown)
+        return "BUSY";
     return replica->votes ? "up" : "NO VOTE";
 }
 
@@ -147,6 +162,7 @@ static void take_figures(struct picture_replica *replica, struct span figures)
     replica->is_full = find_number(figures, "log.full").value != 0;
     replica->is_low = find_number(figures, "log.low").value != 0;
     replica->votes = (!admitted.known || admitted.value != 0) && !replica->is_full;
+    replica->is_vote_unknown = !find_number(figures, "acceptor.chosen_slot").known;
     replica->in_chain = find_number(figures, "chain.epoch").known;
     replica->whole = find_number(figures, "chain.whole").value != 0;
     replica->ballot = ballot_of(figures);
@@ -232,7 +248,7 @@ static void count_members(struct picture_group *group)
         const struct picture_replica *replica = &group->replicas[r];
         whole += replica->state == PICTURE_UP && replica->in_chain && replica->whole &&
                  replica->ballot.round == group->leader_round;
-        unknown += is_hidden(replica);
+        unknown += is_hidden(replica) || (replica->state == PICTURE_UP && replica->role == PICTURE_ROLE_NONE);
     }
     group->can_lose = whole > 1 ? whole - 1 : 0;
     group->majority_lost = whole + unknown == 0;
@@ -271,8 +287,9 @@ static void count_voters(struct picture_group *group, uint8_t count)
     unsigned voters = 0, unknown = 0;
     for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
-        voters += replica->state == PICTURE_UP && replica->votes;
-        unknown += is_hidden(replica);
+        bool may_vote = replica->state == PICTURE_UP && replica->votes;
+        voters += may_vote && !replica->is_vote_unknown;
+        unknown += is_hidden(replica) || (may_vote && replica->is_vote_unknown);
     }
     group->can_lose = voters > majority ? voters - majority : 0;
     group->majority_lost = voters + unknown < majority;

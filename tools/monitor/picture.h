@@ -59,7 +59,8 @@ struct picture_replica {
     struct wire_sender sender;           /* of UP and STRANGER: who answered */
     const char *refusal;                 /* of REFUSED: why, a static text */
     enum picture_role role;              /* as it says itself */
-    bool votes;                          /* its disk may vote, and can */
+    bool votes;                          /* its disk may vote, and can; or see is_vote_unknown */
+    bool is_vote_unknown;                /* its acceptor did not answer in time: do not count on `votes` */
     bool is_full;                        /* it cannot, for want of room */
     bool is_low;                         /* it may vote, but refuses writes for want of room */
     bool is_too_old;                     /* its program lacks a feature that its group uses */
@@ -155,6 +156,8 @@ const char *picture_group_title(uint32_t group, char text[WIRE_NODE_TEXT_MAX]);
 /* "s3.1", or "none". */
 const char *picture_leader_name(const struct picture_group *group, char text[WIRE_NODE_TEXT_MAX]);
 
+/* Returns true if a replica that is up has left out the figures of its proposer, acceptor or applier. */
+bool picture_is_partial(const struct picture *self);
 /* Of a replica that is up: whether it votes and takes writes, and a short word for that. */
 bool picture_is_fit(const struct picture_replica *replica);
 const char *picture_up_text(const struct picture_replica *replica);

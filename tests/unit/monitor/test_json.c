@@ -72,7 +72,7 @@ TEST(test_json_of_a_small_cluster)
         "{\"node\":\"m.1\",\"addr\":\"127.0.0.1:3667\",\"up\":false,\"state\":\"silent\","
         "\"votes\":false,\"pid\":null,\"role\":null,\"chosen_slot\":null,\"applied_slot\":null,"
         "\"lag_slots\":null,\"figures\":{}},"
-        "{\"node\":\"m.2\",\"addr\":\"127.0.0.1:3668\",\"up\":true,\"state\":\"up\",\"votes\":true,"
+        "{\"node\":\"m.2\",\"addr\":\"127.0.0.1:3668\",\"up\":true,\"state\":\"up\",\"votes\":false,"
         "\"pid\":77,\"role\":null,\"chosen_slot\":null,\"applied_slot\":null,\"lag_slots\":null,"
         "\"figures\":"
         "{\"process.pid\":77}}]}],\"problems\":[{\"problem\":\"silent\",\"group\":\"m\",\"node\":\"m.1\","

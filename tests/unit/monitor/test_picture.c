@@ -293,6 +293,29 @@ TEST(test_picture_does_not_count_on_a_replica_that_may_not_vote)
     ck_assert_uint_eq(picture->groups[1].lag.value, 120);
 }
 
+/* The follower of s0 answers without its acceptor's figures. */
+static void leave_acceptor_out(int node)
+{
+    struct wire_writer *figures = &canned.answers[node].figures;
+    wire_writer_clear(figures);
+    wire_figure_text(figures, "proposer.state", "following");
+    wire_figure_number(figures, "applier.applied_slot", 120);
+}
+
+TEST(test_picture_neither_counts_on_a_late_acceptor_nor_counts_it_as_lost)
+{
+    picture = canned_picture(&canned);
+    ck_assert(!picture_is_partial(picture));
+    picture_free(&picture);
+    leave_acceptor_out(S00);
+    leave_acceptor_out(S02);
+    picture = canned_picture(&canned);
+    ck_assert(picture_is_partial(picture));
+    ck_assert(picture->healthy);
+    ck_assert_uint_eq(picture->groups[1].can_lose, 0);
+    ck_assert_str_eq(picture_up_text(&picture->groups[1].replicas[2]), "BUSY");
+}
+
 TEST(test_picture_does_not_count_on_a_replica_with_a_full_disk)
 {
     wire_figure_number(&canned.answers[S02].figures, "log.full", 1);

@@ -32,7 +32,8 @@ static void write_replica(struct json *json, const struct picture_group *group, 
     json_text_member(json, "addr", replica->address);
     json_bool_member(json, "up", replica->state == PICTURE_UP);
     json_text_member(json, "state", picture_state_text(replica->state));
-    json_bool_member(json, "votes", replica->state == PICTURE_UP && replica->votes && replica->id < group->needed);
+    json_bool_member(json, "votes", replica->state == PICTURE_UP && replica->votes &&
+                                        !replica->is_vote_unknown && replica->id < group->needed);
     number_member(json, "pid", replica->pid);
     json_text_member(json, "role", picture_role_text(replica->role));
     number_member(json, "chosen_slot", replica->chosen);

@@ -94,7 +94,8 @@ static struct picture_number replica_leads(const struct picture_replica *replica
 
 static struct picture_number replica_votes(const struct picture_replica *replica)
 {
-    return (struct picture_number){.known = replica->state == PICTURE_UP, .value = replica->votes};
+    return (struct picture_number){.known = replica->state == PICTURE_UP && !replica->is_vote_unknown,
+                                   .value = replica->votes};
 }
 
 static struct picture_number replica_disk_full(const struct picture_replica *replica)
