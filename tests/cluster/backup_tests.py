@@ -216,6 +216,20 @@ def test_salvage_saves_what_one_of_three_replicas_has(place: Place) -> None:
             require(len(saved) > 0.9 * ANSWERED, f"{protocol} {name}: {len(saved)} of {ANSWERED} changes were saved")
 
 
+def test_salvage_warns_only_of_a_partition_that_lacks_a_directory(place: Place) -> None:
+    """One directory that is given twice does not stand in for another."""
+    with place.cluster(managers=1, partitions=2, rf=3, server_args=["--allow_admin"]) as cluster:
+        load(cluster.manager_addrs)
+        admin(cluster.manager_addrs, "checkpoint")   # so that the last slot is known to be chosen
+        kill(cluster, *cluster.servers)
+        given = map(cluster.data_path, ("s0.0", "s0.1", "s0.2", "s1.0", "s1.1", "s1.1"))
+        done = run("madkv-admin", ["salvage", "--json", "--into", place.path("saved"), *given])
+        first = json.loads(done.succeeded())["partitions"][0]
+        is_guessed = first["slot"] > first["known_slot"]   # the group may have begun one more slot
+        warned = re.findall(r"partition (\d+): .* may be missing", done.stderr)
+        require(warned == (["0", "1"] if is_guessed else ["1"]), f"it said {done.stderr}")
+
+
 def test_salvage_refuses_directories_that_do_not_belong_together(place: Place) -> None:
     """With one line each, and without making a backup."""
     into = ["salvage", "--into", place.path("new")]

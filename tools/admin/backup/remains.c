@@ -34,6 +34,13 @@ static bool is_state_whole(const struct inspect_report *report)
     return whole;
 }
 
+static uint8_t seats_of(const struct inspect_report *report)
+{
+    const struct wire_electorate *electorate = &report->hard_state.electorate;
+    return electorate->voters == 0 ? report->identity.replica_count
+                                   : wire_electorate_seats(electorate);
+}
+
 static int fail(const char *path, const char *what)
 {
     wire_say("'%s' %s", path, what);
@@ -96,6 +103,9 @@ int remains_add(struct remains *self, const char *path)
         (struct remains_directory){.path = path,
                                    .identity = report.identity,
                                    .chosen = report.has_hard_state ? report.hard_state.chosen : 0,
+                                   .seats = seats_of(&report),
+                                   .is_intact = report.damage_count == 0 && report.has_hard_state &&
+                                                report.hard_state.admitted,
                                    .has_state = is_state_whole(&report),
                                    .applied = report.applied};
     keep_last(self, first, directory->chosen);
@@ -150,6 +160,21 @@ wire_slot remains_conflict(const struct remains *self)
             return one->slot;
     }
     return 0;
+}
+
+bool remains_are_complete(const struct remains *self, wire_slot last)
+{
+    unsigned needed = 0, given = 0; /* a bit for each replica */
+    for (size_t i = 0; i < self->directory_count; i++) {
+        const struct remains_directory *directory = &self->directories[i];
+        if (directory->seats > WIRE_REPLICA_COUNT_MAX ||
+            directory->identity.replica >= WIRE_REPLICA_COUNT_MAX || directory->chosen > last)
+            return false;
+        needed |= (1u << directory->seats) - 1;
+        given |= (unsigned)directory->is_intact << directory->identity.replica;
+    }
+    return needed != 0 && (needed & ~given) == 0 &&
+           (self->record_count == 0 || self->records[self->record_count - 1].slot <= last);
 }
 
 void remains_free(struct remains *self)

@@ -16,6 +16,8 @@ struct remains_directory {
     const char *path;              /* as it was given */
     struct wire_identity identity; /* of its replica */
     wire_slot chosen;              /* its log holds the chosen values up to this slot */
+    uint8_t seats;                 /* replicas of its group, as far as it knows */
+    bool is_intact;                /* nothing in it is damaged, and its replica could vote */
     bool has_state;                /* its last checkpoint is intact */
     wire_slot applied;             /* the last slot in that checkpoint */
 };
@@ -47,6 +49,8 @@ void remains_sort(struct remains *self, wire_slot above);
 /* After remains_sort: returns a slot for which two directories know different values, or 0. Such
  * directories come from different histories. */
 wire_slot remains_conflict(const struct remains *self);
+/* After remains_sort: returns true if each replica of the partition has an intact directory here, and no log goes beyond slot `last`. */
+bool remains_are_complete(const struct remains *self, wire_slot last);
 void remains_free(struct remains *self);
 
 #endif

@@ -262,7 +262,11 @@ static void tell(const struct archive *archive, const struct remains *partitions
         const struct archive_part *part = &archive->parts[i];
         if (partitions[i].directory_count == 0)
             continue; /* it owned no hash slot, or is lost */
-        if (part->slot > part->known)
+        if (remains_are_complete(&partitions[i], part->known))
+            wire_say("partition %" PRIu32 ": all changes up to slot %" PRIu64
+                     " are there; the directories of all its replicas are intact, and end there",
+                     i, part->known);
+        else if (part->slot > part->known)
             wire_say("partition %" PRIu32 ": all changes up to slot %" PRIu64
                      " are there; those of slots %" PRIu64 " to %" PRIu64
                      " are guessed; from slot %" PRIu64 " on answered changes may be missing",
