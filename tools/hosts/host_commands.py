@@ -15,7 +15,7 @@ import by_hand
 import firewall
 import forecast
 import planner
-from driver import Driver
+from driver import FOLLOWS, Driver
 from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step, View
 from hosts import Hosts, Usage, command_text
 from lab import cluster as lab
@@ -94,6 +94,7 @@ class Consent:
         self.call = call
         self.agreed: set[tuple[Kind, int, str]] = set()
         self.count = self.taken = 0
+        self.ahead: list[Step] = []   # the steps of the plan that have not been announced
 
     def show(self, goal: Goal, view: View) -> list[Step]:
         try:
@@ -119,13 +120,26 @@ class Consent:
                 raise Failure("the plan was not carried out")
         self.agreed |= {effect for step in steps for effect in step.effects}
         self.count = self.taken + len(steps)
+        self.ahead = list(steps)
 
     def announce(self, step: Step, goal: Goal, view: View) -> None:
         if not step.effects <= self.agreed:
             say("The cluster is not as the plan expected.")
             self.ask(self.show(goal, view))
+        if step in self.ahead:
+            self.pass_over(self.ahead[:self.ahead.index(step)])
+            self.ahead.remove(step)
+        self._count(str(step))
+
+    def pass_over(self, steps: list[Step]) -> None:
+        """A change may end before the planner sees it under way. The step that waits for it keeps its number."""
+        for step in [step for step in steps if step.kind in FOLLOWS]:
+            self.ahead.remove(step)
+            self._count(f"{step}: done already")
+
+    def _count(self, text: str) -> None:
         self.taken += 1
-        say(f"[{self.taken}/{max(self.count, self.taken)}] {step}")
+        say(f"[{self.taken}/{max(self.count, self.taken)}] {text}")
 
 
 def command_apply(call: Call) -> int:
@@ -144,6 +158,7 @@ def command_apply(call: Call) -> int:
             consent.ask(steps)
             view = view if "yes" in call.flags else driver.survey.take()   # the answer may have taken long
         view = driver.converge(view, consent.announce)
+        consent.pass_over(consent.ahead)
     say(f"{'Done' if consent.taken else 'Nothing to do'}: the cluster is as {call.hosts.path} says, and healthy.")
     if consent.taken:
         say(f"To call it: {client_text(view)}")

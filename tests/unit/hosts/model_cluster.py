@@ -9,7 +9,8 @@ import os
 import random
 import sys
 
-sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools", "hosts"))
+TOOLS = os.path.join(os.path.dirname(os.path.abspath(__file__)), "..", "..", "..", "tools")
+sys.path[:0] = [os.path.join(TOOLS, "hosts"), TOOLS]
 # pylint: disable=wrong-import-position, too-many-instance-attributes
 import planner
 from facts import NONE, Cluster, Goal, Keys, Kind, Machine, Presence, Step, View

@@ -1,18 +1,22 @@
 #!/usr/bin/env python3
 """Tests of the planner of `apply`, against a model that fails on any unsafe step (model_cluster.py)."""
 
+import contextlib
 import copy
 import dataclasses
+import io
 import random
 import sys
 import unittest
+import unittest.mock
 
 sys.dont_write_bytecode = True
 # pylint: disable=wrong-import-position, wrong-import-order
 from model_cluster import Model, places_on
 import forecast
 import planner
-from facts import HARMLESS, Failure, Keys, Kind, Presence
+from facts import HARMLESS, Failure, Keys, Kind, Presence, Step
+from host_commands import Consent
 from layout import Place
 
 
@@ -265,6 +269,22 @@ class ConvergenceTest(unittest.TestCase):
                 self.assertRegex(str(failure), "has a directory")
                 words = str(failure).split()
                 del model.machines[words[6]].nodes[words[1]]
+
+
+class Counting(unittest.TestCase):
+    """The numbers that `apply` prints."""
+
+    def test_steps_keep_their_numbers_if_a_change_ends_before_it_is_followed(self):
+        steps = [Step(kind, number=3) for kind in
+                 (Kind.REPLICAS, Kind.FOLLOW_REPLICAS, Kind.PARTITIONS, Kind.FOLLOW_PARTITIONS)]
+        consent = Consent(unittest.mock.Mock(flags={"yes"}))
+        consent.ask(steps)
+        with contextlib.redirect_stdout(io.StringIO()) as said:
+            for step in steps[::2]:
+                consent.announce(step, None, None)
+            consent.pass_over(consent.ahead)
+        self.assertEqual([line.removesuffix(": done already") for line in said.getvalue().splitlines()],
+                         [f"[{number}/4] {step}" for number, step in enumerate(steps, 1)])
 
 
 if __name__ == "__main__":
