@@ -42,11 +42,10 @@ def volume(cluster, value_bytes=VALUE_BYTES, records=RECORDS, more=()):
 
 
 def figures(cluster, names=SERVERS):
-    """All figures of each of these nodes, by name, from one STATUS in which no applier or acceptor of theirs was too
-    busy to tell its own."""
+    """All figures of each of these nodes, by name, from one STATUS in which their answers are complete."""
     def find(status):
         found = {name: node["figures"] for name, node in local.nodes_in(status).items()
-                 if name.startswith("s0.") and {"applier.applied_slot", "acceptor.cut_slot"} <= set(node["figures"])}
+                 if name.startswith("s0.") and local.is_complete(node)}
         return found if set(names) <= set(found) else None
     return cluster.wait_for("told the figures", find)
 

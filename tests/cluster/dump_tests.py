@@ -5,10 +5,10 @@ import signal
 import subprocess
 
 from bytes_tests import once
-from harness import EXIT_FAILED, EXIT_OK, NOTICES, run, service_flags
+from harness import EXIT_FAILED, EXIT_OK, run, service_flags
 from lab import cluster as local
 from lab.checks import Place, require, wait_until
-from lab.processes import write
+from lab.processes import write, without_notices
 
 PAIRS = 20000
 
@@ -87,7 +87,7 @@ def test_load_says_where_it_was_interrupted(_place: Place) -> None:
             loader.stdin.flush()
             wait_until("the last pair", lambda: run("madkv-client", [*flags, "get", "key000299"]).status == EXIT_OK)
             loader.send_signal(signal.SIGINT)
-            said = NOTICES.sub("", loader.stderr.read())
+            said = without_notices(loader.stderr.read())
         found = re.fullmatch(r"madkv-client: stdin, line (\d+): interrupted; .*--line \1\n", said)
         require(loader.returncode == EXIT_FAILED and found is not None, f"it ended with {loader.returncode}: {said}")
 

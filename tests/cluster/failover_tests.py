@@ -10,7 +10,7 @@ import time
 from harness import say
 from nodes import come_back, report_gap
 from lab import cluster as local
-from lab.checks import figure, followers, hold, kill, require, require_still_leads, wait_level
+from lab.checks import figure, followers, hold, kill, require, require_still_leads, stalls_noted, wait_level
 from lab.load import Load, judged_load
 
 CALLS = 1000
@@ -85,10 +85,11 @@ def test_f_followers_killed_are_not_missed(place):
         with judged_load(place, cluster) as load:
             load.wait(CALLS)
             victims = followers(cluster, "s0")[:2]
-            leader = cluster.leader("s0")
-            killed_ns = kill(cluster, *victims)
-            load.wait(CALLS)
-            require_still_leads(cluster, leader, "the leader changed, though it lived")
+            with stalls_noted(cluster) as stalled:
+                leader = cluster.leader("s0")
+                killed_ns = kill(cluster, *victims)
+                load.wait(CALLS)
+            require_still_leads(cluster, leader, stalled, "the leader changed, though it lived")
             come_back(cluster, *victims)
             load.wait(CALLS)
         load.require_after(killed_ns)

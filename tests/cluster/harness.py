@@ -25,7 +25,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."
 # pylint: disable=wrong-import-position
 from lab import cluster as local, network
 from lab.checks import Failure, require, wait_until
-from lab.processes import JOINED, execute, running
+from lab.processes import JOINED, execute, running, without_notices
 # pylint: enable=wrong-import-position
 
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -46,9 +46,6 @@ IS_NIGHTLY = os.environ.get("MADKV_NIGHTLY") == "1"   # tests/run --nightly: all
 
 # How a program ends that has a bug, whatever the test is about.
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
-
-# What a client says on stderr after it has waited for a second, as any may on a busy machine (client/net/net.c).
-NOTICES = re.compile(r"^madkv-[^:\n]*: (waiting for (the managers|partition \d+) at|connected again after) .*\n", re.M)
 
 
 class Skip(Exception):
@@ -169,14 +166,14 @@ def watched():
 # -- programs
 
 def run(name, flags, timeout_s=END_TIMEOUT_S, stdin="", build=None, env=None):
-    """Runs program `name` to its end, and leaves NOTICES out of its stderr. `build`: another one than the tested."""
+    """Runs program `name` to its end, and leaves notices out of its stderr. `build`: another one than the tested."""
     command = [local.program_path(name, build), *flags]
     try:
         done = execute(local.with_parent(command), stdin=stdin, env=env, timeout=timeout_s)
     except subprocess.TimeoutExpired as error:
         raise Failure(f"{name} {' '.join(flags)} did not end within {timeout_s:g} s; it said: "
                       f"{(error.stderr or b'').decode(errors='replace')!r}") from error
-    return dataclasses.replace(done, command=command, stderr=NOTICES.sub("", done.stderr))
+    return dataclasses.replace(done, command=command, stderr=without_notices(done.stderr))
 
 
 def tool(name, *words):

@@ -8,7 +8,7 @@ import time
 
 from harness import say
 from lab import cluster as local, zmtp
-from lab.checks import require, require_still_leads, wait_level, wait_until
+from lab.checks import require, require_still_leads, stalls_noted, wait_level, wait_until
 from lab.load import judged_load
 
 CALLS = 1000
@@ -68,7 +68,7 @@ def under_attack(place):
     counted(name of a figure, nodes): waits until it rose at each of the nodes.
     """
     with place.cluster(strangers=True) as cluster:
-        with judged_load(place, cluster, clients=4) as load:
+        with stalls_noted(cluster) as stalled, judged_load(place, cluster, clients=4) as load:
             load.wait(CALLS)
             leaders = [cluster.leader(group) for group in ("m", "s0")]
             before = figures(cluster)
@@ -92,7 +92,7 @@ def under_attack(place):
             wait_until(f"free of strangers' connections ({name})",
                        lambda name=name: descriptors(cluster, name) <= open_before[name] + 4)
         for leader in leaders:
-            require_still_leads(cluster, leader, "a stranger brought a leader down")
+            require_still_leads(cluster, leader, stalled, "a stranger brought a leader down")
         wait_level(cluster, "s0")
         say(f"longest time a client went without an answer: {load.longest_gap_s(began_ns):.2f} s")
 

@@ -21,7 +21,7 @@ from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
-from lab.processes import Ended, running, without_notices
+from lab.processes import Ended, running
 
 CALLS = 100
 PAIRS = 300
@@ -40,7 +40,6 @@ def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
 def operate(cluster: local.Cluster, *words: str) -> Ended:
     """A command of madkv-admin, however it ends, without the notices that a busy machine may cause."""
     done: Ended = run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, *words], timeout_s=120)
-    done.stderr = without_notices(done.stderr)
     return done
 
 

@@ -6,6 +6,7 @@ against a deadline. `hold` is the exception, for the few sentences of the contra
 """
 
 import contextlib
+import glob
 import os
 import re
 import shutil
@@ -18,6 +19,8 @@ from typing import Any
 from lab import cluster as local
 
 WAIT_TIMEOUT_S = 60.0   # for anything a cluster has to do
+STALL_S = 0.7           # a second of silence ends a leadership, and begins with the last heartbeat (smr/config.h)
+STALL_LOOK_S = 0.2      # between two looks for stalled processes
 
 # What a sanitizer or an assertion writes into a log before it ends a process.
 BAD_WORDS = re.compile(r"Sanitizer|runtime error:|Assertion .* failed|: bug:|did not end in")
@@ -190,9 +193,43 @@ def followers(cluster: local.Cluster, group: str, count: int = 1) -> Any:
     return cluster.wait_for(f"seen with followers ({group})", find, WAIT_TIMEOUT_S)
 
 
-def require_still_leads(cluster: local.Cluster, leader: str, text: str) -> None:
-    """Unless it gave a reason that no test is to blame for: on a busy machine a real disk stalls, too."""
-    require(cluster.leader(leader.partition(".")[0]) == leader or "its disk stalls" in cluster.log(leader),
+def waits_for_processor(pid: int) -> dict[str, float]:
+    """By thread of a process: for how many seconds so far it could have run, but had no processor."""
+    waits = {}
+    for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
+        with contextlib.suppress(OSError, IndexError), open(path, encoding="ascii") as file:   # it may have ended
+            waits[path] = int(file.read().split()[1]) / 1e9
+    return waits
+
+
+@contextlib.contextmanager
+def stalls_noted(cluster: local.Cluster) -> Iterator[set[str]]:
+    """Gives a set that gets the name of each node which the machine holds up for STALL_S meanwhile. A node that is
+    busy or blocked by its own fault does not count. If this process is held up itself, all nodes may have been."""
+    stalled: set[str] = set()
+    waits = {name: waits_for_processor(cluster.pid(name)) for name in cluster.names}
+    looked_at = time.monotonic()
+
+    def look() -> None:
+        nonlocal looked_at
+        for name, before in waits.items():
+            waits[name] = waits_for_processor(cluster.pid(name))
+            if any(wait - before.get(thread, wait) >= STALL_S for thread, wait in waits[name].items()):
+                stalled.add(name)
+        before_s, looked_at = looked_at, time.monotonic()
+        if looked_at - before_s >= STALL_LOOK_S + STALL_S:
+            stalled.update(waits)
+    with at_work(look, STALL_LOOK_S):
+        yield stalled
+    look()
+
+
+def require_still_leads(cluster: local.Cluster, leader: str, stalled: set[str], text: str) -> None:
+    """Unless a busy machine is to blame: the leader's disk stalled, or a process of its group did.
+    `stalled`: of a `stalls_noted` that has ended."""
+    group = leader.partition(".")[0]
+    is_excused = any(name.startswith(group + ".") for name in stalled)
+    require(cluster.leader(group) == leader or is_excused or "its disk stalls" in cluster.log(leader),
             f"{text}; {leader} said:\n{cluster.log(leader)[-1000:]}")
 
 

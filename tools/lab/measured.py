@@ -84,7 +84,8 @@ class Measured(local.Cluster):
         """{server: bytes of messages that it has sent to other replicas so far}, as they say."""
         def find(status):
             found = {name: sum(number for what, number in node["figures"].items() if TO_REPLICAS.search(what))
-                     for name, node in local.nodes_in(status).items() if name in self.servers and node["up"]}
+                     for name, node in local.nodes_in(status).items()
+                     if name in self.servers and local.is_complete(node)}
             return found if len(found) == len(self.servers) else None
         return self.wait_for("told what was sent", find)
 
