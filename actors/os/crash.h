@@ -26,6 +26,7 @@
     X(SEND_AFTER, "send.after", "the message was handed to the transport")                         \
     X(APPLY_BEFORE, "apply.before", "a chosen batch is about to be applied")                       \
     X(APPLY_AFTER, "apply.after", "the batch is applied; its answers have not left yet")           \
+    X(CHECKPOINT_PART, "checkpoint.part", "a part of a large state's checkpoint is on the disk")   \
     X(CHECKPOINT_BEFORE, "checkpoint.before", "a checkpoint is about to become durable")           \
     X(CHECKPOINT_AFTER, "checkpoint.after", "the checkpoint is durable; no other thread knows yet") \
     X(STAGE_BEFORE, "stage.before", "a part of a snapshot is about to become durable")             \

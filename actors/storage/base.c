@@ -19,7 +19,7 @@
 #define MAP_STEP_BYTES ((ptrdiff_t)4 << 20)
 #define MAP_AHEAD_LIMIT (200 * WIRE_MS)
 
-const char *const base_names[BASE_TABLES] = {[KV] = "kv", [KV2] = "kv2", [META] = "meta"};
+const char *const base_names[BASE_TABLES] = {[KV] = "kv", [KV2] = "kv2", [META] = "meta", [RUNS] = RUNS_NAME};
 
 /* --- damage ----------------------------------------------------------------------------------- */
 
@@ -96,7 +96,8 @@ static struct span value_in(struct span record)
 
 bool base_is_sound(const char *table, struct span key, struct span record)
 {
-    (void)table;
+    if (table != NULL && strcmp(table, RUNS_NAME) == 0)
+        key = runs_hashed_key(key);
     return record.size >= BASE_HASH_BYTES &&
            smr_pair_hash(key, value_in(record)) == wire_get_u64(record.data);
 }
@@ -110,13 +111,13 @@ struct span base_open_record(const struct base *self, struct span key, struct sp
 
 struct span base_find(const struct base *self, MDB_txn *txn, MDB_dbi table, struct span key)
 {
-    MDB_val at = base_val(key), record;
+    MDB_val at = database_val(key), record;
     int code = mdb_get(txn, table, &at, &record);
     if (code == MDB_NOTFOUND)
         return (struct span){0};
     if (code != 0)
         base_die(self, "cannot read", code);
-    return base_open_record(self, key, base_span(record));
+    return base_open_record(self, key, database_span(record));
 }
 
 struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *name)
@@ -128,13 +129,13 @@ struct buf *base_read_record(const struct base *self, MDB_txn *txn, const char *
 int base_put_record(const struct base *self, MDB_dbi table, struct span key, struct span value,
                     unsigned flags)
 {
-    MDB_val at = base_val(key);
+    MDB_val at = database_val(key);
     MDB_val room = {.mv_size = BASE_HASH_BYTES + value.size};
     int code = mdb_put(self->writer, table, &at, &room, MDB_RESERVE | flags);
     if (code != 0)
         return code;
     uint8_t *to = room.mv_data;
-    wire_put_u64(to, smr_pair_hash(key, value));
+    wire_put_u64(to, smr_pair_hash(table == self->tables[RUNS] ? runs_hashed_key(key) : key, value));
     memcpy(to + BASE_HASH_BYTES, value.data, value.size);
     return 0;
 }
@@ -147,6 +148,15 @@ enum table base_current(const struct base *self, MDB_txn *txn)
     return span_equal(word, span_text(base_names[KV2])) ? KV2 : KV;
 }
 
+struct runs base_runs(const struct base *self, MDB_txn *txn)
+{
+    struct runs runs;
+    int code = runs_load(&runs, txn, self->tables[base_current(self, txn)], self->tables[META], &self->tables[RUNS]);
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return runs;
+}
+
 /* --- what others see --------------------------------------------------------------------------- */
 
 static const struct smr_base_ops base_ops = {
@@ -154,6 +164,7 @@ static const struct smr_base_ops base_ops = {
     .weigh = base_weigh,
     .scan = base_scan,
     .image = base_image,
+    .announce = base_announce,
     .begin = base_begin,
     .put = base_put,
     .commit = base_commit,
@@ -197,8 +208,9 @@ static bool has_record(const struct base *self, const char *name)
 static bool is_whole(const struct base *self, MDB_dbi table_of_tables)
 {
     bool has_image = has_record(self, "image");
-    size_t found = (size_t)has_image + has_record(self, "current") + has_record(self, "mark");
-    return base_count(self, table_of_tables) == BASE_TABLES &&
+    size_t found = (size_t)has_image + has_record(self, "current") + has_record(self, "mark") +
+                   has_record(self, RUNS_NAME);
+    return base_count(self, table_of_tables) == base_table_count(self) &&
            base_count(self, self->tables[META]) == found &&
            (has_image || base_count(self, self->tables[base_current(self, self->writer)]) == 0);
 }
@@ -219,8 +231,8 @@ static int open_tables(struct base *self)
     if (code != 0)
         return code;
     for (int i = 0; i < BASE_TABLES && code == 0; i++)
-        code = mdb_dbi_open(self->writer, base_names[i], MDB_CREATE, &self->tables[i]);
-    if (code == 0)
+        code = mdb_dbi_open(self->writer, base_names[i], i == RUNS ? 0 : MDB_CREATE, &self->tables[i]);
+    if (code == 0 || code == MDB_NOTFOUND)
         code = mdb_dbi_open(self->writer, NULL, 0, &table_of_tables);
     if (code == 0)
         code = name_base(self);
@@ -229,6 +241,8 @@ static int open_tables(struct base *self)
                  "data.mdb is damaged: a table or record of it is not found");
         code = MDB_CORRUPTED;
     }
+    if (code == 0)
+        base_fill_filter(self, self->writer);
     MDB_txn *txn = self->writer;
     self->writer = NULL;
     if (code == 0)
@@ -278,6 +292,7 @@ enum wire_error base_open(const char *directory, struct base **base,
     self->interface = (struct smr_base){.ops = &base_ops, .self = self};
     pthread_mutex_init(&self->view_lock, NULL);
     pthread_mutex_init(&self->read_lock, NULL);
+    self->filter = run_filter_new();
     self->has_aside = aside_is_there(directory);
     self->directory = wire_alloc(size);
     snprintf(self->directory, size, "%s", directory);
@@ -303,6 +318,11 @@ enum wire_error base_open(const char *directory, struct base **base,
 void base_set_log_spare(struct base *self, const _Atomic uint64_t *spare)
 {
     self->room.log_spare = spare;
+}
+
+void base_set_format(struct base *self, const _Atomic uint8_t *format)
+{
+    self->format = format;
 }
 
 /* Step by step from one place in the map to another. What is not there, or not in the map, ends it: all this is only
@@ -362,6 +382,9 @@ void base_close(struct base **base)
         mdb_env_close(self->env);
     pthread_mutex_destroy(&self->view_lock);
     pthread_mutex_destroy(&self->read_lock);
+    wire_writer_free(&self->run.hashes);
+    wire_writer_free(&self->run.for_tree);
+    free(self->filter);
     free(self->directory);
     free(self->path);
     free(self);

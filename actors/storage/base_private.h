@@ -1,6 +1,7 @@
 /* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
  * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
- * snapshots, base_compact.c gives disk space back. */
+ * snapshots, base_runs.c writes a checkpoint as a run, base_compact.c merges runs and gives disk
+ * space back. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -11,24 +12,41 @@
 #include "actors/storage/base_room.h"
 #include "actors/storage/compaction.h"
 #include "actors/storage/database.h"
+#include "actors/storage/run_filter.h"
+#include "actors/storage/runs.h"
 
-enum { BASE_TABLES = 3, BASE_HASH_BYTES = 8 /* in front of each value */ };
+enum {
+    BASE_TABLES = 4,
+    BASE_HASH_BYTES = 8, /* in front of each value */
+    BASE_RUNS_MERGED =
+        40, /* so many runs begin a merge; the other places are for those meanwhile */
+};
 
 /* The LMDB tables. One of KV and KV2 holds the base's pairs, the other those of a snapshot that is
- * being staged. META holds all other records. */
-enum table { KV, KV2, META };
+ * being staged. META holds all other records. RUNS is made with the first run. */
+enum table { KV, KV2, META, RUNS };
 
 extern const char *const base_names[BASE_TABLES];
+
+/* The checkpoint under way, as far as runs are concerned. */
+struct base_run {
+    uint64_t changes;            /* as announced; 0: unknown */
+    uint64_t pairs;              /* likewise */
+    bool is_open;                /* the checkpoint is written as a run */
+    size_t unflushed_bytes;      /* of the run, in the open transaction */
+    struct wire_writer hashes;   /* of its keys so far */
+    struct wire_writer for_tree; /* keys and values, as bins, that wait for the last transaction */
+};
 
 struct base {
     struct smr_base interface;     /* the public operations */
     char *directory;               /* the replica's directory */
     char *path;                    /* the state's directory inside it */
     MDB_env *env;                  /* the environment */
-    MDB_dbi tables[BASE_TABLES];   /* by enum table */
+    MDB_dbi tables[BASE_TABLES];   /* by enum table; 0: RUNS is not there */
     MDB_txn *reader;               /* the applier's; reset between reads */
     size_t reader_id;              /* id of the transaction that it saw last ... */
-    MDB_dbi reader_table;          /* ... and which table was the base then */
+    struct runs reader_runs;       /* ... and where the pairs were then; tree 0: unknown */
     MDB_txn *writer;               /* of the checkpoint or stage under way, or NULL */
     enum table target;             /* the table of pairs it changes */
     int code;                      /* that transaction's first error */
@@ -43,6 +61,13 @@ struct base {
     _Atomic uint64_t added;        /* bytes of new pages that the last checkpoint may have needed */
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
     enum table current;            /* the table of pairs that is the base */
+    struct runs runs;           /* that table and the runs above it, after the last transaction */
+    uint64_t run_bytes;         /* of the runs, which `tree` and `pairs` include */
+    atomic_uint run_count;      /* of `runs`, for other threads */
+    _Atomic uint64_t run_seeks; /* that scans have made in the runs of this file */
+    struct run_filter *filter;  /* of the runs' keys */
+    struct base_run run;        /* see there */
+    const _Atomic uint8_t *format; /* of the directory; NULL: unknown */
     bool has_staged;               /* the staging table is not empty */
     struct compaction compaction;  /* of the file */
     /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
@@ -64,16 +89,6 @@ _Noreturn void base_die(const struct base *self, const char *what, int code);
 /* Removes the damaged state that was set aside; call it once the base is whole again. */
 void base_drop_aside(struct base *self);
 
-static inline MDB_val base_val(struct span bytes)
-{
-    return (MDB_val){.mv_size = bytes.size, .mv_data = (void *)(uintptr_t)bytes.data};
-}
-
-static inline struct span base_span(MDB_val val)
-{
-    return span_of(val.mv_data, val.mv_size);
-}
-
 /* Checks the record's hash and returns its value. A record with a wrong hash ends the process. */
 struct span base_open_record(const struct base *self, struct span key, struct span record);
 /* Returns a key's value, valid until the transaction ends; .data is NULL if there is none. */
@@ -85,6 +100,13 @@ int base_put_record(const struct base *self, MDB_dbi table, struct span key, str
                     unsigned flags);
 /* Which of the two tables of pairs is the base, as this transaction sees it. */
 enum table base_current(const struct base *self, MDB_txn *txn);
+/* That table and the runs above it. */
+struct runs base_runs(const struct base *self, MDB_txn *txn);
+/* Returns how many of `tables` are there. */
+static inline size_t base_table_count(const struct base *self)
+{
+    return self->tables[RUNS] == 0 ? BASE_TABLES - 1 : BASE_TABLES;
+}
 /* Records in a table, as the transaction that writes sees it. */
 uint64_t base_count(const struct base *self, MDB_dbi table);
 
@@ -116,10 +138,31 @@ struct buf *base_staged(void *base);
 void base_unstage(void *base);
 enum wire_error base_install(void *base, struct span image);
 
+/* Commits the open transaction and begins the next one, unless `code` is an error then. */
+void base_commit_part(struct base *self);
 /* Returns true if that error of LMDB or the system means that the disk or the map is full. */
 bool base_is_full(int code);
 /* Empties the staging table if a crash left pairs of an install or a refused snapshot in it. */
 void base_sweep(struct base *self);
+
+/* --- base_runs.c ------------------------------------------------------------------------------ */
+
+void base_announce(void *base, uint64_t changes, uint64_t pairs);
+/* Returns true if the disk has space for a merge, and for the runs that come meanwhile. */
+bool base_has_room_for_runs(const struct base *self);
+/* Fills the filter from the file. */
+void base_fill_filter(struct base *self, MDB_txn *txn);
+
+/* Call these within a checkpoint's transaction. */
+
+/* Decides whether the checkpoint is a run, and sets run.is_open. */
+void base_begin_run(struct base *self);
+/* Takes a change while the run is open. */
+void base_put_in_run(struct base *self, struct span key, struct span value);
+/* Call it for each key that changes in the tree. Returns 0 or a code of LMDB. */
+int base_remove_from_runs(struct base *self, struct span key);
+/* Call it before the image is put, whether the run is open or not. */
+void base_end_run(struct base *self);
 
 /* --- base_compact.c ---------------------------------------------------------------------------- */
 

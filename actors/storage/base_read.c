@@ -23,22 +23,30 @@ static void end_reading(struct base *self)
     pthread_mutex_unlock(&self->read_lock);
 }
 
-/* Returns the table that is the base. Only a write transaction can change that, so the answer is
- * cached by the transaction's id. */
-static MDB_dbi table_to_read(struct base *self, MDB_txn *txn)
+/* Returns where the pairs are. Only a write transaction can change that, so the answer is cached by
+ * the transaction's id. */
+static const struct runs *runs_to_read(struct base *self, MDB_txn *txn)
 {
     size_t id = mdb_txn_id(txn);
-    if (id != self->reader_id || self->reader_table == 0)
-        self->reader_table = self->tables[base_current(self, txn)];
+    if (id != self->reader_id || self->reader_runs.tree == 0)
+        self->reader_runs = base_runs(self, txn);
     self->reader_id = id;
-    return self->reader_table;
+    return &self->reader_runs;
 }
 
 /* The value of a key in the base, good until end_reading, or .data NULL: there is none. */
 static struct span look_up(struct base *self, struct span key)
 {
+    MDB_val record;
     MDB_txn *txn = begin_reading(self);
-    return base_find(self, txn, table_to_read(self, txn), key);
+    const struct runs *runs = runs_to_read(self, txn);
+    uint64_t candidates = runs_count(runs) == 0 ? 0 : run_filter_find(self->filter, wire_hash(key));
+    int code = runs_get(runs, txn, candidates, key, &record);
+    if (code == MDB_NOTFOUND)
+        return (struct span){0};
+    if (code != 0)
+        base_die(self, "cannot read", code);
+    return base_open_record(self, key, database_span(record));
 }
 
 struct buf *base_get(void *base, struct span key)
@@ -70,10 +78,10 @@ struct buf *base_image(void *base)
 
 /* Where a scan begins, and how it goes on. */
 struct start {
-    MDB_dbi table;    /* in which table */
-    struct span from; /* the first key */
-    bool after;       /* without it */
-    bool looks_up;    /* check that LMDB's index leads to each key */
+    const struct runs *runs; /* where the pairs are */
+    struct span from;        /* the first key */
+    bool after;              /* without it */
+    bool looks_up;           /* check that LMDB's index leads to each key */
 };
 
 /* Searches for a key that a cursor has found. A cursor walks from record to record, and so does not
@@ -90,38 +98,33 @@ static void look_up_again(const struct base *self, MDB_txn *txn, MDB_dbi table, 
 }
 
 static struct span open_visited(const struct base *self, MDB_txn *txn, const struct start *start,
-                                MDB_val key, MDB_val record)
+                                const struct runs_source *at)
 {
     if (start->looks_up)
-        look_up_again(self, txn, start->table, key, &record);
-    return base_open_record(self, base_span(key), base_span(record));
+        look_up_again(self, txn, mdb_cursor_dbi(at->cursor), at->stored_key, &at->record);
+    return base_open_record(self, at->key, database_span(at->record));
 }
 
 static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_base_visit *visit,
                  void *context)
 {
-    MDB_cursor *cursor;
-    MDB_val key = base_val(start.from), record;
-    int code = mdb_cursor_open(txn, start.table, &cursor);
-    if (code != 0)
-        base_die(self, "cannot read", code);
-    /* LMDB refuses an empty key, also in a search. */
-    code = mdb_cursor_get(cursor, &key, &record, start.from.size == 0 ? MDB_FIRST : MDB_SET_RANGE);
-    if (code == 0 && start.after && span_equal(base_span(key), start.from))
-        code = mdb_cursor_get(cursor, &key, &record, MDB_NEXT);
+    struct runs_cursor cursor;
+    int code = runs_cursor_open(&cursor, start.runs, txn, start.from, start.after);
     while (code == 0 &&
-           visit(context, base_span(key), open_visited(self, txn, &start, key, record)))
-        code = mdb_cursor_get(cursor, &key, &record, MDB_NEXT);
+           visit(context, cursor.heap[0].key, open_visited(self, txn, &start, &cursor.heap[0])))
+        code = runs_cursor_next(&cursor);
     if (code != 0 && code != MDB_NOTFOUND)
         base_die(self, "cannot read", code);
-    mdb_cursor_close(cursor);
+    runs_cursor_close(&cursor);
 }
 
 void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context)
 {
     struct base *self = base;
     MDB_txn *txn = begin_reading(self);
-    scan(self, txn, (struct start){table_to_read(self, txn), from, after, false}, visit, context);
+    const struct runs *runs = runs_to_read(self, txn);
+    atomic_fetch_add_explicit(&self->run_seeks, runs_count(runs), memory_order_relaxed);
+    scan(self, txn, (struct start){runs, from, after, false}, visit, context);
     end_reading(self);
 }
 
@@ -130,7 +133,7 @@ void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, 
 struct view {
     struct base *base; /* of what */
     MDB_txn *txn;      /* as of when */
-    MDB_dbi table;     /* which table was the base then */
+    struct runs runs;  /* where the pairs were then */
     uint64_t extent;   /* how far the file was in use then */
     uint64_t unused;   /* bytes of that which were free */
     unsigned fillings; /* base->fillings at that time */
@@ -150,7 +153,7 @@ void *base_view_open(void *base)
     int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
     if (code != 0)
         base_die(self, "cannot read", code);
-    view->table = self->tables[base_current(self, view->txn)];
+    view->runs = base_runs(self, view->txn);
     return view;
 }
 
@@ -163,7 +166,7 @@ struct buf *base_view_image(void *self)
 static MDB_stat stat_view(const struct view *view)
 {
     MDB_stat stat;
-    int code = mdb_stat(view->txn, view->table, &stat);
+    int code = mdb_stat(view->txn, view->runs.tree, &stat);
     if (code != 0)
         base_die(view->base, "cannot read", code);
     return stat;
@@ -171,20 +174,21 @@ static MDB_stat stat_view(const struct view *view)
 
 uint64_t base_view_pairs(void *self)
 {
-    return stat_view(self).ms_entries;
+    const struct view *view = self;
+    return runs_count(&view->runs) > 0 ? view->runs.pairs : stat_view(view).ms_entries;
 }
 
 uint64_t base_view_bytes(void *self)
 {
-    MDB_stat stat = stat_view(self);
-    return (uint64_t)(stat.ms_branch_pages + stat.ms_leaf_pages + stat.ms_overflow_pages) *
-           stat.ms_psize;
+    const struct view *view = self;
+    return database_table_bytes(view->txn, view->runs.tree) +
+           (runs_count(&view->runs) > 0 ? database_table_bytes(view->txn, view->runs.table) : 0);
 }
 
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context)
 {
     const struct view *view = self;
-    scan(view->base, view->txn, (struct start){view->table, from, after, .looks_up = true}, visit,
+    scan(view->base, view->txn, (struct start){&view->runs, from, after, .looks_up = true}, visit,
          context);
 }
 

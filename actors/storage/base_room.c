@@ -91,11 +91,11 @@ bool base_room_has_any(const struct base_room *self)
     return room != UINT64_MAX && room >= LAST_BYTES;
 }
 
-/* A change counts as 1.5 KB at least, touches two pages, and may leave those it fills half empty. */
-uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused, uint64_t *spare)
+/* A change counts as 1.5 KB at least, touches two pages and one of each run, and may leave those it fills half empty. */
+uint64_t base_room_need(uint64_t bytes, uint64_t tree, unsigned runs, uint64_t unused, uint64_t *spare)
 {
     uint64_t added = 2 * bytes + bytes / 8; /* with the slack of each record */
-    uint64_t pages = added + smaller(6 * bytes, tree), need = pages + RESERVE_BYTES;
+    uint64_t pages = added + smaller((6 + 3 * (uint64_t)runs) * bytes, tree), need = pages + RESERVE_BYTES;
     *spare = unused > 2 * pages ? unused - 2 * pages : 0;
     return need > unused / 2 ? need - unused / 2 : 0;
 }

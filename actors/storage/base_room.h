@@ -43,9 +43,9 @@ bool base_room_suffices(const struct base_room *self, size_t image_bytes);
 /* For a transaction that changes nothing. */
 bool base_room_has_any(const struct base_room *self);
 /* What the next checkpoint may need of the disk, at the most, for changes of so many bytes
- * (smr/machine.h, unsaved_bytes) in a table with such a tree, and a file with so many unused bytes.
+ * (smr/machine.h, unsaved_bytes) in a table with such a tree and so many runs, and a file with so many unused bytes.
  * Where some of those cannot be used yet it finds no room, and does when it is tried again. *spare: what is left of the
  * unused bytes. */
-uint64_t base_room_need(uint64_t bytes, uint64_t tree, uint64_t unused, uint64_t *spare);
+uint64_t base_room_need(uint64_t bytes, uint64_t tree, unsigned runs, uint64_t unused, uint64_t *spare);
 
 #endif

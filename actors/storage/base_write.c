@@ -13,7 +13,7 @@ enum {
 
 static int delete_record(const struct base *self, MDB_dbi table, struct span key)
 {
-    MDB_val at = base_val(key);
+    MDB_val at = database_val(key);
     int code = mdb_del(self->writer, table, &at, NULL);
     return code == MDB_NOTFOUND ? 0 : code;
 }
@@ -23,7 +23,8 @@ static int delete_record(const struct base *self, MDB_dbi table, struct span key
 uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
 {
     struct base *self = base;
-    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->unused), spare);
+    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->run_count),
+                          atomic_load(&self->unused), spare);
 }
 
 uint64_t base_free_bytes(void *base)
@@ -42,15 +43,17 @@ static void begin_writing(struct base *self, bool staged)
         return;
     enum table current = base_current(self, self->writer);
     self->target = !staged ? current : current == KV ? KV2 : KV;
-    uint64_t unused = database_unused(self->writer, self->tables, BASE_TABLES);
+    uint64_t unused = database_unused(self->writer, self->tables, base_table_count(self));
     base_room_begin(&self->room, staged, mdb_txn_id(self->writer),
-                    database_tree(self->writer, self->tables[self->target]), unused,
-                    atomic_load(&self->viewed));
+                    database_tree(self->writer, self->tables[self->target]) +
+                        (staged ? 0 : self->run_bytes),
+                    unused, atomic_load(&self->viewed));
 }
 
 void base_begin(void *base)
 {
     begin_writing(base, false);
+    base_begin_run(base);
 }
 
 void base_put(void *base, struct span key, struct span value)
@@ -58,13 +61,20 @@ void base_put(void *base, struct span key, struct span value)
     struct base *self = base;
     if (self->code != 0)
         return;
+    if (self->run.is_open) {
+        base_put_in_run(self, key, value);
+        return;
+    }
+    uint64_t looks = self->room.changes / ROOM_EVERY;
     base_room_note_change(&self->room, key, value);
     compaction_note(&self->compaction, key, value.size);
     MDB_dbi table = self->tables[self->target];
     self->code = value.size == 0 ? delete_record(self, table, key)
                                  : base_put_record(self, table, key, value,
                                                    self->room.ascending ? MDB_APPEND : 0);
-    if (self->code == 0 && self->room.changes % ROOM_EVERY == 0 &&
+    if (self->code == 0 && self->target == self->current)
+        self->code = base_remove_from_runs(self, key);
+    if (self->code == 0 && self->room.changes / ROOM_EVERY > looks &&
         !base_room_suffices(&self->room, 0))
         self->code = ENOSPC;
 }
@@ -89,6 +99,12 @@ static bool end_transaction(struct base *self)
     if (self->code != 0 && !base_is_full(self->code))
         base_die(self, "a checkpoint or snapshot cannot be written", self->code);
     return self->code != 0;
+}
+
+void base_commit_part(struct base *self)
+{
+    if (!end_transaction(self))
+        begin_writing(self, false);
 }
 
 /* Commits a transaction that changes nothing. LMDB reuses freed pages only from the second
@@ -130,6 +146,7 @@ static void put_beside(struct base *self, const char *name, struct span text)
 enum wire_error base_commit(void *base, struct span image)
 {
     struct base *self = base;
+    base_end_run(self);
     put_beside(self, "image", image);
     atomic_store(&self->added, self->room.added);
     crash_at(CRASH_CHECKPOINT_BEFORE);
@@ -194,6 +211,10 @@ enum wire_error base_install(void *base, struct span image)
     put_beside(self, "current", span_text(base_names[self->target]));
     if (self->code == 0)
         self->code = delete_record(self, self->tables[META], span_text("mark"));
+    if (self->code == 0)
+        self->code = delete_record(self, self->tables[META], span_text(RUNS_NAME));
+    if (self->code == 0 && self->tables[RUNS] != 0)
+        self->code = mdb_drop(self->writer, self->tables[RUNS], 0);
     crash_at(CRASH_INSTALL_BEFORE);
     enum wire_error error = end_writing(self);
     crash_at(CRASH_INSTALL_AFTER);

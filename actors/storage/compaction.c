@@ -21,6 +21,7 @@ enum {
     RECORD_BYTES = 256,        /* a step counts this overhead for each record */
     LAST_BYTES = 1024 * 1024,  /* disk space that even the smallest copy leaves free */
     COPY_SLACK_BYTES = 131072, /* of a copy: LMDB's own pages */
+    MERGE_GROWTH_MAX = 64,     /* of a small file during a merge, by RUNS_MAX runs */
 };
 
 /* --- when -------------------------------------------------------------------------------------- */
@@ -38,10 +39,10 @@ static uint64_t bytes_to_leave(const struct compaction_file *file)
 static bool is_worth_it(const struct compaction_file *file, uint64_t free_bytes)
 {
     uint64_t bytes = database_extent(*file->env);
-    if (bytes <= file->limit_bytes || bytes <= file->copy_bytes)
+    if (!file->is_merge_due && (bytes <= file->limit_bytes || bytes <= file->copy_bytes))
         return false;
     return free_bytes >= 2 * STORE_LOW_BYTES ||
-           free_bytes + (bytes - file->copy_bytes) >= 2 * STORE_LOW_BYTES;
+           free_bytes + bytes >= file->copy_bytes + 2 * STORE_LOW_BYTES;
 }
 
 static bool is_due(struct compaction *self, const struct compaction_file *file, wire_time now)
@@ -53,7 +54,7 @@ static bool is_due(struct compaction *self, const struct compaction_file *file, 
         return false;
     }
     if (self->begin_at == 0)
-        self->begin_at = now + COMPACTION_PATIENCE;
+        self->begin_at = file->is_merge_due ? now : now + COMPACTION_PATIENCE;
     if (now < self->begin_at)
         return false;
     if (free_bytes < need && !self->said_wait)
@@ -90,78 +91,93 @@ static int end_step(const struct compaction *self, const struct step *step, int 
     return code;
 }
 
-static int copy_changed(struct compaction *self, const struct step *step, MDB_dbi table)
+/* A table that is copied in steps. */
+struct part {
+    struct runs from;
+    MDB_dbi to;
+    struct compaction_progress *progress;
+};
+
+static int copy_changed(const struct step *step, const struct part *part)
 {
-    struct wire_reader keys = wire_reader_of(wire_writer_span(&self->changed));
+    struct wire_reader keys = wire_reader_of(wire_writer_span(&part->progress->changed));
     int code = 0;
     while (code == 0 && wire_read_more(&keys)) {
-        struct span name = wire_read_bin(&keys, WIRE_KEY_BYTES_MAX);
-        MDB_val key = {.mv_size = name.size, .mv_data = (void *)(uintptr_t)name.data};
+        MDB_val key = database_val(wire_read_bin(&keys, WIRE_KEY_BYTES_MAX));
         MDB_val value;
-        code = mdb_get(step->reader, table, &key, &value);
+        code = runs_get(&part->from, step->reader, RUNS_ANY, database_span(key), &value);
         if (code == 0)
-            code = mdb_put(step->writer, self->table, &key, &value, 0);
+            code = mdb_put(step->writer, part->to, &key, &value, 0);
         else if (code == MDB_NOTFOUND)
-            code = mdb_del(step->writer, self->table, &key, NULL);
+            code = mdb_del(step->writer, part->to, &key, NULL);
         code = code == MDB_NOTFOUND ? 0 : code;
     }
-    wire_writer_clear(&self->changed);
+    wire_writer_clear(&part->progress->changed);
     return code;
 }
 
-static struct span copied_key(const struct compaction *self)
+static struct span copied_key(const struct compaction_progress *progress)
 {
-    return span_of(self->key, self->key_size);
+    return span_of(progress->key, progress->key_size);
 }
 
-/* Moves the cursor to the first record that is not copied yet. */
-static int seek(struct compaction *self, MDB_cursor *cursor, MDB_val *key, MDB_val *value)
+/* Copies about so many bytes more, and takes them off *left. MDB_NOTFOUND: it has reached the end.
+ * Records keep their checksums, so a damaged one is still recognised in the copy. */
+static int copy_more(const struct step *step, const struct part *part, int64_t *left)
 {
-    *key = (MDB_val){.mv_size = self->key_size, .mv_data = self->key};
-    int code = mdb_cursor_get(cursor, key, value, self->key_size == 0 ? MDB_FIRST : MDB_SET_RANGE);
-    if (code == 0 && span_equal(span_of(key->mv_data, key->mv_size), copied_key(self)))
-        code = mdb_cursor_get(cursor, key, value, MDB_NEXT);
-    return code;
-}
-
-/* Copies about so many bytes more of the large table. MDB_NOTFOUND: it has reached the end. Records
- * keep their checksums, so a damaged one is still recognised in the copy. */
-static int copy_more(struct compaction *self, const struct step *step, MDB_dbi table,
-                     uint64_t bytes)
-{
-    MDB_cursor *cursor;
-    MDB_val key;
-    MDB_val value;
-    int code = mdb_cursor_open(step->reader, table, &cursor);
-    if (code != 0)
-        return code;
-    code = seek(self, cursor, &key, &value);
-    for (uint64_t copied = 0; code == 0 && copied < bytes;) {
-        code = mdb_put(step->writer, self->table, &key, &value, MDB_APPEND);
+    struct compaction_progress *progress = part->progress;
+    struct runs_cursor cursor;
+    int code = runs_cursor_open(&cursor, &part->from, step->reader, copied_key(progress),
+                                progress->has_begun);
+    while (code == 0 && *left > 0) {
+        MDB_val key = database_val(cursor.heap[0].key);
+        MDB_val value = cursor.heap[0].record;
+        code = mdb_put(step->writer, part->to, &key, &value, MDB_APPEND);
         if (code != 0)
             break;
-        assert(key.mv_size <= sizeof self->key); /* LMDB has taken it */
-        memcpy(self->key, key.mv_data, key.mv_size);
-        self->key_size = key.mv_size;
-        copied += key.mv_size + value.mv_size + RECORD_BYTES;
-        code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
+        assert(key.mv_size <= sizeof progress->key); /* LMDB has taken it */
+        memcpy(progress->key, key.mv_data, key.mv_size);
+        progress->key_size = key.mv_size;
+        progress->has_begun = true;
+        *left -= (int64_t)(key.mv_size + value.mv_size + RECORD_BYTES);
+        code = runs_cursor_next(&cursor);
     }
-    mdb_cursor_close(cursor);
+    runs_cursor_close(&cursor);
     return code;
+}
+
+/* Returns MDB_NOTFOUND if the part has caught up. */
+static int copy_part(const struct step *step, const char *name, struct part part, int64_t *left)
+{
+    int code = mdb_dbi_open(step->writer, name, MDB_CREATE, &part.to);
+    if (code == 0)
+        code = copy_changed(step, &part);
+    return code == 0 ? copy_more(step, &part, left) : code;
+}
+
+/* Returns the large table with the runs that are merged into it. */
+static struct runs merged_of(const struct compaction *self, const struct compaction_file *file)
+{
+    struct runs merged = {.tree = file->tables[file->large]};
+    if (file->runs != NULL) {
+        merged = *file->runs;
+        merged.end = self->merged_end;
+    }
+    return merged;
 }
 
 /* A step also copies as much as was written ahead of it, so that it catches up under any load. */
 static int copy_step(struct compaction *self, const struct compaction_file *file, bool *caught_up)
 {
     struct step step = {0};
-    MDB_dbi table = file->tables[file->large];
+    struct part large = {.from = merged_of(self, file), .progress = &self->large};
+    struct part later = {.from.tree = file->tables[file->count - 1], .progress = &self->later};
+    int64_t left = (int64_t)(file->step_bytes + self->behind_bytes);
     int code = begin_step(self, file, &step);
     if (code == 0)
-        code = mdb_dbi_open(step.writer, file->names[file->large], MDB_CREATE, &self->table);
-    if (code == 0)
-        code = copy_changed(self, &step, table);
-    if (code == 0)
-        code = copy_more(self, &step, table, file->step_bytes + self->behind_bytes);
+        code = copy_part(&step, file->names[file->large], large, &left);
+    if (code == MDB_NOTFOUND && file->runs != NULL)
+        code = copy_part(&step, RUNS_NAME, later, &left);
     self->behind_bytes = 0;
     *caught_up = code == MDB_NOTFOUND;
     return end_step(self, &step, *caught_up ? 0 : code);
@@ -181,7 +197,8 @@ static int copy_small_table(const struct step *step, MDB_dbi from, MDB_dbi to)
     return code == MDB_NOTFOUND ? 0 : code;
 }
 
-/* A damaged index can hide records from the cursor. */
+/* A damaged index can hide records from the cursor. A merge changes the counts, and leaves that to
+ * the comparison with the image (smr/snapshot/scrub.h). */
 static int compare_counts(const struct step *step, MDB_dbi from, MDB_dbi to)
 {
     MDB_stat old;
@@ -195,13 +212,15 @@ static int compare_counts(const struct step *step, MDB_dbi from, MDB_dbi to)
 static int complete(const struct compaction *self, const struct compaction_file *file)
 {
     struct step step = {0};
+    struct runs merged = merged_of(self, file);
     int code = begin_step(self, file, &step);
     for (size_t i = 0; i < file->count && code == 0; i++) {
         MDB_dbi table;
+        bool is_small = i != file->large && (file->runs == NULL || i != file->count - 1);
         code = mdb_dbi_open(step.writer, file->names[i], MDB_CREATE, &table);
-        if (code == 0 && i != file->large)
+        if (code == 0 && is_small)
             code = copy_small_table(&step, file->tables[i], table);
-        if (code == 0)
+        if (code == 0 && (is_small || runs_count(&merged) == 0))
             code = compare_counts(&step, file->tables[i], table);
     }
     return end_step(self, &step, code);
@@ -209,21 +228,25 @@ static int complete(const struct compaction *self, const struct compaction_file 
 
 /* --- beginning and ending ---------------------------------------------------------------------- */
 
-/* A copy that outgrows the old file is of no use, so its map ends there. */
+/* A copy that outgrows the old file is of no use, so its map ends there, unless it merges runs. */
 static int begin(struct compaction *self, const struct compaction_file *file)
 {
+    uint64_t map_bytes = database_extent(*file->env) * (file->is_merge_due ? MERGE_GROWTH_MAX : 1);
     self->directory = file->directory;
-    return database_open_making(file->directory, database_extent(*file->env), &self->copy);
+    self->merged_end = file->runs == NULL ? 0 : file->runs->end;
+    self->later.key_size = runs_key(self->merged_end, span_of(NULL, 0), self->later.key).size;
+    return database_open_making(file->directory, map_bytes, &self->copy);
 }
 
 static void close_copy(struct compaction *self)
 {
     database_close(self->copy, NULL);
     self->copy = NULL;
-    self->key_size = 0;
     self->behind_bytes = 0;
     self->begin_at = 0;
-    wire_writer_free(&self->changed);
+    wire_writer_free(&self->large.changed);
+    wire_writer_free(&self->later.changed);
+    self->large = self->later = (struct compaction_progress){0};
 }
 
 void compaction_abandon(struct compaction *self)
@@ -270,15 +293,25 @@ bool compaction_step(struct compaction *self, const struct compaction_file *file
     return code == 0 && caught_up;
 }
 
+/* Returns true if the key is copied already, and notes that it has to be copied again. */
+static bool note_if_copied(struct compaction_progress *progress, struct span key)
+{
+    bool is_copied = progress->has_begun && span_compare(key, copied_key(progress)) <= 0;
+    if (is_copied)
+        wire_write_bin(&progress->changed, key);
+    return is_copied;
+}
+
 void compaction_note(struct compaction *self, struct span key, size_t value_bytes)
 {
-    if (self->copy == NULL)
-        return;
-    if (span_compare(key, copied_key(self)) <= 0) {
-        wire_write_bin(&self->changed, key);
-    } else if (value_bytes > 0) {
+    if (self->copy != NULL && !note_if_copied(&self->large, key) && value_bytes > 0)
         self->behind_bytes += key.size + value_bytes + RECORD_BYTES;
-    }
+}
+
+void compaction_note_run(struct compaction *self, struct span stored_key)
+{
+    if (self->copy != NULL && runs_number_of(stored_key) >= self->merged_end)
+        note_if_copied(&self->later, stored_key);
 }
 
 static _Noreturn void die(const struct compaction_file *file, const char *why)
@@ -291,7 +324,8 @@ static _Noreturn void die(const struct compaction_file *file, const char *why)
 
 bool compaction_replace(struct compaction *self, const struct compaction_file *file, wire_time now)
 {
-    assert(self->copy != NULL && self->changed.size == 0 && self->behind_bytes == 0);
+    assert(self->copy != NULL && self->large.changed.size == 0 && self->later.changed.size == 0 &&
+           self->behind_bytes == 0);
     int code = complete(self, file);
     close_copy(self);
     if (code == 0) {
@@ -337,7 +371,7 @@ static int replace_environment(const struct compaction_file *file)
     if (code == 0)
         code = mdb_env_set_maxreaders(*file->env, info.me_maxreaders);
     if (code == 0)
-        code = mdb_env_set_maxdbs(*file->env, (MDB_dbi)file->count);
+        code = mdb_env_set_maxdbs(*file->env, DATABASE_TABLES_MAX);
     if (code == 0)
         code = mdb_env_set_userctx(*file->env, context);
     return code == 0 ? mdb_env_set_assert(*file->env, file->failed) : code;

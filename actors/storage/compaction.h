@@ -6,6 +6,9 @@
  * each key that it writes (compaction_note), and the next step copies that key again. The last step
  * adds the small tables, so both files then hold the same records.
  *
+ * The state's file may have runs (actors/storage/runs.h). Those that it has at the beginning are
+ * merged into the copy's large table. Later ones are copied as they are, in steps, after that table.
+ *
  * The old file stays complete until a rename replaces it with the flushed copy, and nothing is
  * written to the copy afterwards until the rename is durable. So a crash or power loss at any step
  * leaves one complete file. The next start removes an unfinished copy (database_drop_making).
@@ -20,6 +23,7 @@
 #include <pthread.h>
 
 #include "actors/storage/database.h"
+#include "actors/storage/runs.h"
 #include "wire/base/limits.h"
 #include "wire/base/pack.h"
 #include "wire/base/types.h"
@@ -38,27 +42,36 @@ struct compaction_file {
     const char *const *names; /* of the tables */
     size_t count;             /* how many tables */
     size_t large;             /* index of the large table */
+    const struct runs *runs;  /* above the large table, in the last table; NULL: no such table */
+    bool is_merge_due;        /* for the runs, whatever the file's size */
     MDB_assert_func *failed;  /* the environment's handler of failed assertions */
     size_t step_bytes;        /* copied by a step, besides what was written since the last one */
     uint64_t limit_bytes;     /* a larger file is oversized */
     uint64_t copy_bytes;      /* an upper estimate of the copy's size */
 };
 
+/* How far a table is copied. */
+struct compaction_progress {
+    bool has_begun;                  /* some of it is copied ... */
+    uint8_t key[WIRE_KEY_BYTES_MAX]; /* ... up to this key; else the copy begins there */
+    size_t key_size;                 /* bytes of that key */
+    struct wire_writer changed;      /* keys up to there that were written since, as bins */
+};
+
 /* Zero-initialised: none is under way. */
 struct compaction {
-    MDB_env *copy;                   /* the new file; NULL: none is under way */
-    const char *directory;           /* of the old file, while one is under way */
-    MDB_dbi table;                   /* the large table of the copy */
-    uint8_t key[WIRE_KEY_BYTES_MAX]; /* the large table is copied up to this key ... */
-    size_t key_size;                 /* ... of so many bytes; 0: nothing is copied yet */
-    struct wire_writer changed;      /* keys up to there that were written since, as bins */
-    uint64_t behind_bytes;           /* bytes written to later keys since the last step */
-    wire_time begin_at;              /* of the next compaction; 0: the file is not oversized */
-    wire_time next_at;               /* when to call compaction_step again */
-    bool said_wait;                  /* the log says that the copy does not fit on the disk */
-    int old_file;                    /* descriptor that keeps the replaced file's blocks */
-    pthread_t closer;                /* closes it, since that can take seconds ... */
-    bool has_closer;                 /* ... and has to be joined */
+    MDB_env *copy;                    /* the new file; NULL: none is under way */
+    const char *directory;            /* of the old file, while one is under way */
+    struct compaction_progress large; /* of the large table */
+    struct compaction_progress later; /* of the runs that are not merged */
+    uint32_t merged_end;              /* the first of those */
+    uint64_t behind_bytes;            /* bytes written to later keys since the last step */
+    wire_time begin_at;               /* of the next compaction; 0: the file is not oversized */
+    wire_time next_at;                /* when to call compaction_step again */
+    bool said_wait;                   /* the log says that the copy does not fit on the disk */
+    int old_file;                     /* descriptor that keeps the replaced file's blocks */
+    pthread_t closer;                 /* closes it, since that can take seconds ... */
+    bool has_closer;                  /* ... and has to be joined */
 };
 
 /* Begins a compaction if one is due, and copies some more. True: the copy has caught up, and
@@ -72,6 +85,9 @@ wire_time compaction_rest(struct compaction *self, wire_time now);
 /* Reports that a transaction puts a value of that size into the large table, or removes the key
  * (size 0). It does no harm if that transaction is aborted. */
 void compaction_note(struct compaction *self, struct span key, size_t value_bytes);
+
+/* Likewise for a key of the table of runs. */
+void compaction_note_run(struct compaction *self, struct span stored_key);
 
 /* Completes the copy and renames it over the old file, which may still be read meanwhile. True:
  * call compaction_reopen before the next write. False: the copy was abandoned. Ends the process if

@@ -17,10 +17,21 @@
 #include <stdint.h>
 
 #include "wire/base/error.h"
+#include "wire/base/span.h"
 
 #define DATABASE_PROBLEM_BYTES 256
 #define DATABASE_TABLES_MAX 8 /* of a file of ours, and some more */
 #define DATABASE_NAME_BYTES 64
+
+static inline MDB_val database_val(struct span bytes)
+{
+    return (MDB_val){.mv_size = bytes.size, .mv_data = (void *)(uintptr_t)bytes.data};
+}
+
+static inline struct span database_span(MDB_val val)
+{
+    return span_of(val.mv_data, val.mv_size);
+}
 
 /* Opens `env`, which has its map size and tables set, on <directory>/data.mdb, with these flags of
  * LMDB's and MDB_NOMETASYNC (see database_commit). Makes the file where there is none; it gets its

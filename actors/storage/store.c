@@ -219,6 +219,7 @@ static uint64_t look_for_room(struct store *self)
     self->room = disk > need ? disk - need : 0;
     uint64_t spare = store_unused_bytes(self) / 2;
     atomic_store(&self->spare, spare);
+    atomic_store(&self->format, self->identity.format);
     if (disk >= store_last_reserve(self) && disk < UINT64_MAX / 2)
         self->room += spare;
     self->room -= waiting < self->room ? waiting : self->room;
@@ -553,6 +554,11 @@ const struct lock_past *store_past(const struct store *self)
 const _Atomic uint64_t *store_spare(const struct store *self)
 {
     return &self->spare;
+}
+
+const _Atomic uint8_t *store_format(const struct store *self)
+{
+    return &self->format;
 }
 
 const struct wire_identity *store_identity(const struct store *self)

@@ -89,6 +89,8 @@ const struct lock_past *store_past(const struct store *self);
 const struct wire_identity *store_identity(const struct store *self);
 /* Bytes in the log's own file that it can use before it needs more of the disk. Any thread may read them. */
 const _Atomic uint64_t *store_spare(const struct store *self);
+/* The record format that the durable identity demands of programs, some moments ago. Likewise. */
+const _Atomic uint8_t *store_format(const struct store *self);
 
 /* Replaces the identity, durably. WIRE_OK, WIRE_FULL or WIRE_FAILED; said on stderr if not OK. */
 enum wire_error store_put_identity(struct store *self, const struct wire_identity *identity);

@@ -9,7 +9,8 @@ enum {
     PAGE_BYTES = 4096,              /* LMDB's page size, for estimates */
     COMMIT_SLACK_BYTES = 64 * 1024, /* what a transaction may cost beyond its records */
     AHEAD_BYTES = 256 * 1024,       /* see store_allocate_ahead */
-    DUE_SHARE = 8, /* a transaction is due once an eighth of the journal is filled */
+    DUE_SHARE = 8,       /* a transaction is due once an eighth of the journal is filled ... */
+    SMALL_DUE_SHARE = 2, /* ... or half of it, if the slots are small */
 };
 
 /* A record that a later one of its slot replaces, or that is cut, is left out. */
@@ -162,12 +163,15 @@ bool store_fits_tables(const struct store *self)
 }
 
 /* Returns true if the journal has filled enough, or if cut slots should be deleted because space is
- * short or the file is to be compacted. */
+ * short or the file is to be compacted. A transaction delays the commits beside it. Small slots
+ * wait longer for one, so that it delays few of their many commits. */
 static bool is_due(const struct store *self)
 {
     const struct journal *journal = &self->journal;
     wire_slot lowest = self->low || self->is_oversized ? slots_next(&self->slots, 0) : 0;
-    return journal->end - journal->begin > journal->head.bytes / DUE_SHARE ||
+    bool are_small = self->held_bytes <= self->held_count * PAGE_BYTES;
+    return journal->end - journal->begin >
+               journal->head.bytes / (are_small ? SMALL_DUE_SHARE : DUE_SHARE) ||
            (lowest != 0 && lowest <= self->cut);
 }
 

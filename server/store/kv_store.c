@@ -335,6 +335,7 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->frozen = self->active;
     self->active = (struct kv_tree){.is_brief = true};
     self->is_frozen = true;
+    self->frozen_records = self->records;
     uint32_t values = part_values(self);
     wire_write_array(part, values);
     wire_write_uint(part, self->records);
@@ -358,6 +359,8 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
 enum wire_error kv_store_save(const struct kv_store *self, struct span image)
 {
     const struct smr_base *base = self->base;
+    if (base->ops->announce != NULL)
+        base->ops->announce(base->self, self->frozen.count, self->frozen_records);
     base->ops->begin(base->self);
     for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false);
          record != NULL; record = kv_tree_next(record))

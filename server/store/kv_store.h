@@ -34,6 +34,7 @@ struct kv_store {
     struct kv_tree active;       /* changes since the last freeze; without a base: everything */
     struct kv_tree frozen;       /* changes being written down */
     bool is_frozen;              /* there are some */
+    uint64_t frozen_records;     /* `records` when they were frozen */
     uint64_t records;            /* pairs in all */
     uint64_t bytes;              /* of their keys and values */
     uint64_t hash_sum;           /* of their hashes, modulo 2^64 */

@@ -110,7 +110,7 @@ struct inspect_tables {
 /* What to do about damage to that file. */
 const char *inspect_advice_on(const struct inspect_report *report, const struct inspect_tables *tables);
 
-/* Calls visit for each pair of a table, in order; false: there is no such table. A table that
+/* Calls visit, unless it is NULL, for each pair of a table, in order; false: there is no such table. A table that
  * cannot be walked through is noted as damage. */
 typedef void inspect_visit(struct inspect_report *report, const struct inspect_tables *tables, struct span key,
                            struct span value);

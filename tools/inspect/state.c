@@ -1,14 +1,18 @@
 /* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/storage/base.h).
  * Which of two tables holds the pairs a record says; in the other one a snapshot may have been on
- * its way. */
+ * its way. Runs may lie above that table (actors/storage/runs.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
+#include "actors/storage/base.h"
+#include "actors/storage/database.h"
+#include "actors/storage/runs.h"
 #include "client/cli/line.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"
 #include "smr/applier/session.h"
+#include "tools/inspect/guard.h"
 #include "tools/inspect/report.h"
 #include "wire/base/hash.h"
 
@@ -120,6 +124,57 @@ static const char *current_table(struct inspect_report *report, const struct ins
     return span_equal(name, span_text("kv2")) ? "kv2" : "kv";
 }
 
+/* The merged walk checks the pairs that count. Only a run's list of keys is checked here. */
+static void visit_for_merge(struct inspect_report *report, const struct inspect_tables *tables, struct span key,
+                            struct span record)
+{
+    (void)tables;
+    if (key.size == RUNS_NUMBER_BYTES && !base_is_sound(RUNS_NAME, key, record))
+        note(report, "the list of a run's keys: the checksum does not fit");
+}
+
+/* A walk through the tree and its runs, to be guarded. */
+struct merge {
+    struct inspect_report *report;
+    const struct inspect_tables *tables;
+    const char *tree;          /* its name */
+    struct runs_cursor cursor; /* see there */
+    int code;                  /* that ended it */
+};
+
+static void merge(void *context)
+{
+    struct merge *self = context;
+    MDB_txn *txn = self->tables->txn;
+    MDB_dbi tree, meta;
+    struct runs runs;
+    int code = mdb_dbi_open(txn, self->tree, 0, &tree);
+    if (code == 0)
+        code = mdb_dbi_open(txn, "meta", 0, &meta);
+    if (code == 0)
+        code = runs_open(&runs, txn, tree, meta);
+    if (code == 0)
+        code = runs_cursor_open(&self->cursor, &runs, txn, span_of(NULL, 0), false);
+    for (; code == 0; code = runs_cursor_next(&self->cursor))
+        visit_pair(self->report, self->tables, self->cursor.heap[0].key, database_span(self->cursor.heap[0].record));
+    self->code = code;
+}
+
+/* A damaged table may hide a key's newest value, so pairs are visited only if both tables are whole. */
+static void walk_with_runs(struct inspect_report *report, const struct inspect_tables *tables, const char *tree)
+{
+    struct merge walk = {.report = report, .tables = tables, .tree = tree};
+    inspect_walk(report, tables, tree, NULL);
+    inspect_walk(report, tables, RUNS_NAME, visit_for_merge);
+    if (!tables->size->whole)
+        return;
+    const char *stopped = inspect_guard(merge, &walk);
+    runs_cursor_close(&walk.cursor);
+    tables->size->whole = stopped == NULL && walk.code == MDB_NOTFOUND;
+    if (!tables->size->whole)
+        note(report, stopped != NULL ? stopped : "the runs of the state cannot be read");
+}
+
 void inspect_state(struct inspect_report *report, const struct inspect_tables *tables)
 {
     struct span record;
@@ -129,7 +184,11 @@ void inspect_state(struct inspect_report *report, const struct inspect_tables *t
     report->written = stat(path, &status) == 0 ? (int64_t)status.st_mtime : 0;
     if (inspect_get(report, tables, "meta", "image", &record))
         read_image(report, record);
-    inspect_walk(report, tables, current_table(report, tables), visit_pair);
+    const char *tree = current_table(report, tables);
+    if (inspect_get(report, tables, "meta", RUNS_NAME, &record))
+        walk_with_runs(report, tables, tree);
+    else
+        inspect_walk(report, tables, tree, visit_pair);
 }
 
 /* Alone in its group a replica has logged whatever it applied. */

@@ -76,7 +76,8 @@ static void walk(void *context)
         last_size = name.size < sizeof last ? name.size : 0;
         memcpy(last, name.data, last_size);
         self->count++;
-        self->visit(self->report, self->tables, name, span_of_val(value));
+        if (self->visit != NULL)
+            self->visit(self->report, self->tables, name, span_of_val(value));
     }
 }
 

@@ -113,7 +113,7 @@ unsigned wire_record_format(struct span bytes)
 uint8_t wire_record_format_for(uint64_t features)
 {
     if ((features & ~(uint64_t)WIRE_FEATURES_FORMAT_6) != 0)
-        return WIRE_RECORD_FORMAT_LIFE_CYCLE;
+        return WIRE_RECORD_FORMAT_RUNS;
     return (features & ~(uint64_t)WIRE_FEATURES_FORMAT_4) != 0 ? WIRE_RECORD_FORMAT_NOTED : WIRE_RECORD_FORMAT;
 }
 

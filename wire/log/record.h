@@ -41,8 +41,10 @@
 /* The identity record has this one from before the directory holds anything that programs of commit 3015e02 do not know,
  * such as a note of a feature above bit 7. They refuse the directory and change nothing in it. */
 #define WIRE_RECORD_FORMAT_LIFE_CYCLE 7
+/* Likewise, and the state may have runs (actors/storage/runs.h). A note of such a feature brings this one. */
+#define WIRE_RECORD_FORMAT_RUNS 8
 /* The highest format that this program reads. */
-#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_LIFE_CYCLE
+#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_RUNS
 
 /* The format that the identity record needs before the log notes these features (wire/log/feature.h). */
 uint8_t wire_record_format_for(uint64_t features);

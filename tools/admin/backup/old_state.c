@@ -4,12 +4,13 @@
 #include <stdlib.h>
 
 #include "actors/storage/database.h"
+#include "actors/storage/runs.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
 
-enum { HASH_BYTES = 8, TABLES = 3, PATH_BYTES = 4200 };
+enum { HASH_BYTES = 8, PATH_BYTES = 4200 };
 
 /* A changed pair. An empty value means that the key was removed. */
 struct change {
@@ -21,25 +22,21 @@ struct old_state {
     struct smr_base base;   /* the interface for the state machine */
     MDB_env *env;           /* NULL: there is no checkpoint */
     MDB_txn *txn;           /* read-only */
-    MDB_dbi pairs, meta;    /* tables */
+    struct runs pairs;      /* where the pairs are */
+    struct runs meta;       /* the table of the other records */
     struct change *changes; /* keys ascending */
     size_t change_count;    /* how many */
     size_t capacity;        /* room at changes */
 };
 
-static struct span span_of_val(MDB_val value)
-{
-    return span_of(value.mv_data, value.mv_size);
-}
-
 /* Returns the record of a key, a hash followed by the value; empty if the key is absent. */
-static struct span find(const struct old_state *self, MDB_dbi table, struct span key)
+static struct span find(const struct old_state *self, const struct runs *where, struct span key)
 {
-    MDB_val at = {.mv_size = key.size, .mv_data = (void *)(uintptr_t)key.data}, value;
-    if (self->env == NULL || mdb_get(self->txn, table, &at, &value) != 0 ||
+    MDB_val value;
+    if (self->env == NULL || runs_get(where, self->txn, RUNS_ANY, key, &value) != 0 ||
         value.mv_size < HASH_BYTES)
         return span_of(NULL, 0);
-    return span_of_val(value);
+    return database_span(value);
 }
 
 static struct span value_of(struct span record)
@@ -53,14 +50,14 @@ static struct span value_of(struct span record)
 static struct buf *state_get(void *state, struct span key)
 {
     const struct old_state *self = state;
-    struct span record = find(self, self->pairs, key);
+    struct span record = find(self, &self->pairs, key);
     return record.size == 0 ? NULL : buf_copy(value_of(record));
 }
 
 static size_t state_weigh(void *state, struct span key, uint64_t *hash)
 {
     const struct old_state *self = state;
-    struct span record = find(self, self->pairs, key);
+    struct span record = find(self, &self->pairs, key);
     *hash = record.size == 0 ? 0 : wire_get_u64(record.data);
     return value_of(record).size;
 }
@@ -69,22 +66,20 @@ static void state_scan(void *state, struct span from, bool after, smr_base_visit
                        void *context)
 {
     const struct old_state *self = state;
-    MDB_cursor *cursor;
-    MDB_val key = {.mv_size = from.size, .mv_data = (void *)(uintptr_t)from.data}, value;
-    if (self->env == NULL || mdb_cursor_open(self->txn, self->pairs, &cursor) != 0)
+    struct runs_cursor cursor;
+    if (self->env == NULL)
         return;
-    int code = mdb_cursor_get(cursor, &key, &value, from.size == 0 ? MDB_FIRST : MDB_SET_RANGE);
-    if (code == 0 && after && span_equal(span_of_val(key), from))
-        code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
-    while (code == 0 && visit(context, span_of_val(key), value_of(span_of_val(value))))
-        code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT);
-    mdb_cursor_close(cursor);
+    int code = runs_cursor_open(&cursor, &self->pairs, self->txn, from, after);
+    while (code == 0 &&
+           visit(context, cursor.heap[0].key, value_of(database_span(cursor.heap[0].record))))
+        code = runs_cursor_next(&cursor);
+    runs_cursor_close(&cursor);
 }
 
 static struct buf *state_image(void *state)
 {
     const struct old_state *self = state;
-    struct span record = find(self, self->meta, span_text("image"));
+    struct span record = find(self, &self->meta, span_text("image"));
     return record.size == 0 ? NULL : buf_copy(value_of(record));
 }
 
@@ -132,12 +127,13 @@ static int open_tables(struct old_state *self)
 {
     int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &self->txn);
     if (code == 0)
-        code = mdb_dbi_open(self->txn, "meta", 0, &self->meta);
+        code = mdb_dbi_open(self->txn, "meta", 0, &self->meta.tree);
     if (code != 0)
         return code;
-    struct span current = value_of(find(self, self->meta, span_text("current")));
-    return mdb_dbi_open(self->txn, span_equal(current, span_text("kv2")) ? "kv2" : "kv", 0,
-                        &self->pairs);
+    struct span current = value_of(find(self, &self->meta, span_text("current")));
+    MDB_dbi tree;
+    code = mdb_dbi_open(self->txn, span_equal(current, span_text("kv2")) ? "kv2" : "kv", 0, &tree);
+    return code == 0 ? runs_open(&self->pairs, self->txn, tree, self->meta.tree) : code;
 }
 
 struct old_state *old_state_open(const char *backer_path)
@@ -159,7 +155,7 @@ struct old_state *old_state_open(const char *backer_path)
     snprintf(path, sizeof path, "%s/state", backer_path);
     int code = mdb_env_create(&self->env);
     if (code == 0)
-        code = mdb_env_set_maxdbs(self->env, TABLES);
+        code = mdb_env_set_maxdbs(self->env, DATABASE_TABLES_MAX);
     if (code == 0 && database_open(self->env, path, MDB_RDONLY | MDB_NOLOCK | MDB_NOTLS, problem,
                                    sizeof problem) == WIRE_OK)
         code = open_tables(self);
