@@ -38,6 +38,7 @@ struct node_flags {
     const char *peer_addrs;  /* --peer_addrs */
     const char *backer_path; /* --backer_path */
     const char *threads;     /* --threads */
+    const char *peer_sockets; /* --peer_sockets */
     const char *log_format;  /* --log_format */
     uint64_t spin_us;        /* --spin_us */
     uint64_t far_ms;         /* --far_ms */
@@ -61,6 +62,10 @@ struct node_flags {
      .argument = "role|fused", \
      .help = "a thread per role, or one for all but the log (default role)", \
      .text = &(flags).threads}, \
+    {.name = "peer_sockets", \
+     .argument = "libzmq|builtin", \
+     .help = "sockets between replicas; builtin ones are faster, and a group may mix both (default libzmq)", \
+     .text = &(flags).peer_sockets}, \
     {.name = "spin_us", \
      .argument = "N", \
      .help = "how long threads look for the next call before they sleep; 0: only while there " \
@@ -120,6 +125,7 @@ struct node {
     struct wire_address peers[WIRE_REPLICA_COUNT_MAX]; /* by replica; the own one is empty */
     const char *backer_path;                           /* NULL: memory only */
     const struct replica_placement *placement;         /* which actor on which thread */
+    bool has_builtin_sockets;                          /* to peers */
     wire_time spin;                                    /* see runtime_spin */
     wire_time far;                                     /* see smr_timing_far */
     size_t checkpoint_bytes;                           /* changes in memory before a checkpoint */

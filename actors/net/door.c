@@ -37,6 +37,7 @@ struct door {
     struct door_limits limits;
     struct door_keys keys;
     struct door_gate gate;
+    bool is_for_peers;
 
     struct door_client **clients;                       /* by place; NULL: free */
     uint32_t place_count;                               /* size of `clients` */
@@ -48,6 +49,7 @@ struct door {
     bool looked;                         /* epoll was polled in this round */
     struct door_client *turn, **turns;   /* queue of clients with input: head, and tail link */
     struct door_client *shake, **shakes; /* the same for clients amid a handshake with keys */
+    struct wire_client last;             /* whose message was taken last, at a door for peers */
     unsigned taken;                      /* messages taken in the current turn */
     struct door_client *dirty;           /* list of clients with new output */
     struct door_client *closed;          /* freed when no event can name them any more */
@@ -65,14 +67,29 @@ struct door {
 
 static struct wire_client id_of(const struct door_client *client)
 {
+    if (client->is_named)
+        return client->zmtp.identity;
     struct wire_client id = {.size = ID_BYTES, .right = (uint8_t)client->right};
     wire_put_u32(id.bytes, client->place + 1); /* as all ids: the first bytes are not all zero */
     wire_put_u64(id.bytes + 4, client->number);
     return id;
 }
 
+static struct door_client *find_named(const struct door *self, const struct wire_client *name)
+{
+    for (uint32_t i = 0; i < self->place_count; i++) {
+        struct door_client *client = self->clients[i];
+        if (client != NULL && client->is_named && client->zmtp.identity.size == name->size &&
+            memcmp(client->zmtp.identity.bytes, name->bytes, name->size) == 0)
+            return client;
+    }
+    return NULL;
+}
+
 static struct door_client *find(const struct door *self, const struct wire_client *id)
 {
+    if (id->size < ID_BYTES)
+        return find_named(self, id);
     uint32_t place = id->size == ID_BYTES ? wire_get_u32(id->bytes) - 1 : UINT32_MAX;
     struct door_client *client = place < self->place_count ? self->clients[place] : NULL;
     return client != NULL && client->number == wire_get_u64(id->bytes + 4) ? client : NULL;
@@ -178,7 +195,10 @@ static struct door_client *add_client(struct door *self, int file, wire_time now
         free(client);
         return NULL;
     }
-    wire_stream_watch(file, IDLE_S, PROBES, UNACKED_MS);
+    if (self->is_for_peers)
+        wire_stream_watch(file, SOCKET_PEER_IDLE_S, SOCKET_PROBES, SOCKET_PEER_UNACKED_MS);
+    else
+        wire_stream_watch(file, IDLE_S, PROBES, UNACKED_MS);
     client->place = take_place(self);
     self->clients[client->place] = client;
     door_keys_greet(&self->keys, client);
@@ -382,6 +402,20 @@ static void refuse(struct door *self, struct door_client *client)
     wire_port_flush(&client->tcp, now);
 }
 
+/* Lets a peer go by its identity once its handshake has ended. Only identities that are shorter than
+ * the door's own ids count, so that the two kinds never meet. Of two connections the later one stays. */
+static void name_peer(struct door *self, struct door_client *client)
+{
+    const struct wire_client *name = &client->zmtp.identity;
+    if (!self->is_for_peers || client->is_named || client->zmtp.stage != ZMTP_OPEN ||
+        name->size == 0 || name->size >= ID_BYTES)
+        return;
+    struct door_client *other = find_named(self, name);
+    client->is_named = true;
+    if (other != NULL)
+        close_client(self, other->number < client->number ? other : client);
+}
+
 /* Reads the client's next whole message. */
 static enum zmtp_event read_client(struct door *self, struct door_client *client,
                                    struct wire_message *message)
@@ -400,6 +434,8 @@ static enum zmtp_event read_client(struct door *self, struct door_client *client
     charge(self, client);
     if (event == ZMTP_BAD || (event == ZMTP_NOTHING && client->ends))
         close_client(self, client);
+    else
+        name_peer(self, client);
     self->closed_bad += event == ZMTP_BAD;
     return event;
 }
@@ -419,6 +455,8 @@ enum frames_outcome door_receive(struct door *self, struct wire_message *message
         }
         if (event == ZMTP_MESSAGE)
             message->client = id_of(client);
+        if (more && self->is_for_peers)
+            self->last = id_of(client);
         if (event == ZMTP_MESSAGE && self->gate.self != NULL)
             message->client.is_held_back =
                 self->gate.holds_back(self->gate.self, message, client->tcp.stream.descriptor);
@@ -426,6 +464,15 @@ enum frames_outcome door_receive(struct door *self, struct wire_message *message
             return event == ZMTP_MESSAGE ? FRAMES_MESSAGE : FRAMES_BAD_HEAD;
     }
     return FRAMES_NOTHING;
+}
+
+const char *door_last_host(const struct door *self, char host[WIRE_NUMBER_BYTES])
+{
+    const struct door_client *client = find(self, &self->last);
+    if (client == NULL)
+        return NULL;
+    socket_far_number(client->tcp.stream.descriptor, host);
+    return host;
 }
 
 /* --- out -------------------------------------------------------------------------------------- */
@@ -515,7 +562,7 @@ wire_time door_deadline(const struct door *self)
         return 0;
     wire_time due =
         self->port.listens || self->sweep_at < self->listen_at ? self->sweep_at : self->listen_at;
-    bool watches_list = self->keys.own != NULL && self->port.count > 0;
+    bool watches_list = self->keys.key_list != NULL && self->port.count > 0;
     return watches_list && self->keys.look_at < due ? self->keys.look_at : due;
 }
 
@@ -553,6 +600,18 @@ struct door *door_open(const char *flag, const char *address, char *problem)
                                         .unread_time = WIRE_UNREAD_TIME,
                                         .unread_client_bytes = (size_t)WIRE_UNREAD_CLIENT_BYTES,
                                         .kept_bytes = (uint64_t)WIRE_KEPT_BYTES_MAX};
+    return self;
+}
+
+struct door *door_open_for_peers(const char *flag, const char *address,
+                                 const struct wire_keys *keys, char *problem)
+{
+    struct door *self = door_open(flag, address, problem);
+    if (self == NULL)
+        return NULL;
+    self->is_for_peers = true;
+    self->files_max = INT32_MAX;
+    self->keys = (struct door_keys){.own = keys, .is_for_peers = true};
     return self;
 }
 
@@ -600,7 +659,8 @@ void door_close(struct door **door)
     *door = NULL;
     if (self == NULL)
         return;
-    linger(self);
+    if (!self->is_for_peers) /* they send again what gets no answer */
+        linger(self);
     for (uint32_t i = 0; i < self->place_count; i++)
         if (self->clients[i] != NULL) {
             door_client_hang_up(self->clients[i]);
@@ -641,3 +701,46 @@ void door_figures(const struct door *self, struct wire_writer *out)
     wire_figure_number(out, "clients.closed_for_other_protocols", self->closed_bad);
     door_keys_figures(&self->keys, self->clients, self->place_count, out);
 }
+
+/* --- as a channel ------------------------------------------------------------------------------ */
+
+static int channel_descriptor(const void *self)
+{
+    return door_descriptor(self);
+}
+
+static wire_time channel_deadline(const void *self)
+{
+    return door_deadline(self);
+}
+
+static enum frames_outcome channel_receive(void *self, struct wire_message *message)
+{
+    return door_receive(self, message);
+}
+
+static bool channel_send(void *self, const struct wire_client *to,
+                         const struct wire_message *message, struct wire_writer *room)
+{
+    return door_send(self, to, message, room);
+}
+
+static void channel_flush(void *self)
+{
+    door_flush(self);
+}
+
+static void channel_close(void *self)
+{
+    struct door *door = self;
+    door_close(&door);
+}
+
+const struct channel_ops door_channel = {
+    .descriptor = channel_descriptor,
+    .deadline = channel_deadline,
+    .receive = channel_receive,
+    .send = channel_send,
+    .flush = channel_flush,
+    .close = channel_close,
+};

@@ -28,17 +28,24 @@
  * Handshakes run after a round's answers are written, a few at a time, so that strangers cannot
  * delay connected clients.
  *
+ * A door can also be the port for peers, in place of libzmq's ROUTER. There a connection goes by the
+ * identity that it brings, and a later one with that identity replaces it. Only the cluster's own
+ * key comes in, and nobody is a guest.
+ *
  * Thread: one, the actor's; door_open and door_close: `main`. */
 #ifndef MADKV_ACTORS_DOOR_H
 #define MADKV_ACTORS_DOOR_H
 
-#include "actors/net/frames.h"
+#include "actors/net/channel.h"
 #include "actors/net/key_list.h"
-#include "wire/base/pack.h"
+#include "wire/net/names.h"
 
 #define DOOR_ADDRESS_BYTES 128
 
 struct door;
+
+/* The functions below, for an actor. */
+extern const struct channel_ops door_channel;
 
 /* What a client may cost; those of wire/base/limits.h unless a test sets others. */
 struct door_limits {
@@ -60,6 +67,9 @@ struct door_gate {
 /* Listens on host:port, 0: any free port. NULL: `problem`, of SOCKET_PROBLEM_BYTES, holds a line
  * that begins with the flag that gave the address. */
 struct door *door_open(const char *flag, const char *address, char *problem);
+/* Likewise for peers. `keys` must outlive the door; NULL: connections stay plain. */
+struct door *door_open_for_peers(const char *flag, const char *address,
+                                 const struct wire_keys *keys, char *problem);
 /* Waits up to half a second for unsent answers. *door becomes NULL; NULL is ignored. */
 void door_close(struct door **door);
 
@@ -78,6 +88,8 @@ void door_address(const struct door *self, char address[DOOR_ADDRESS_BYTES]);
 /* Takes the next message, from the clients in turn. Returns FRAMES_NOTHING if there is none; the
  * door polls for more input after the next door_flush. */
 enum frames_outcome door_receive(struct door *self, struct wire_message *message);
+/* Returns the IP address that the last message came from, or NULL if its connection is gone. */
+const char *door_last_host(const struct door *self, char host[WIRE_NUMBER_BYTES]);
 /* Queues a message for one client. Returns false if the client is gone, or was closed for its
  * unread answers. room: scratch space; it holds the message's head afterwards. */
 bool door_send(struct door *self, const struct wire_client *to, const struct wire_message *message,

@@ -4,13 +4,16 @@ enum {
     ROOM_MIN = 2048,             /* bytes; most calls fit */
     READ_MAX = 64 * 1024,        /* read at a time, so that every client has its turn */
     READS_MAX = 16,              /* reads that drain the input before a close */
+    PEER_ROOM = 512 * 1024,      /* bytes; a batch of many calls takes one read */
     ROOM_SLACK = READ_MAX + 1024 /* beyond the largest message */
 };
 
 bool door_client_fill(struct door_client *self)
 {
     struct wire_stream *stream = &self->tcp.stream;
-    enum wire_intake intake = wire_stream_receive(stream, ROOM_MIN, ROOM_MIN / 2, READ_MAX);
+    enum wire_intake intake = self->is_named
+                                  ? wire_stream_receive(stream, PEER_ROOM, PEER_ROOM / 2, PEER_ROOM)
+                                  : wire_stream_receive(stream, ROOM_MIN, ROOM_MIN / 2, READ_MAX);
     self->ends |= intake == WIRE_INTAKE_ENDED;
     return intake != WIRE_INTAKE_BROKEN && stream->in.size < 2 * WIRE_FRAME_BYTES_MAX + ROOM_SLACK;
 }
@@ -25,7 +28,7 @@ enum zmtp_event door_client_next(struct door_client *self, struct wire_message *
     stream->in_read = stream->in.size - rest.size;
     /* Shrink the buffer: after a large message it might stay large for long. */
     if (event == ZMTP_NOTHING || rest.size == 0)
-        wire_stream_shrink(stream, WIRE_PORT_KEPT_BYTES);
+        wire_stream_shrink(stream, self->is_named ? PEER_ROOM : WIRE_PORT_KEPT_BYTES);
     return event;
 }
 

@@ -11,6 +11,7 @@ struct door_client {
     uint32_t place;              /* among the door's clients */
     uint64_t number;             /* of the connection, since the process began */
     struct zmtp zmtp;            /* the protocol's state */
+    bool is_named;               /* it is a peer, and goes by zmtp.identity */
     enum wire_right right;       /* of its key, once it is open */
     wire_time came_at;           /* the timeout for its greeting counts from here */
     wire_time heard_at;          /* when it came or sent something last */
@@ -41,7 +42,8 @@ static inline size_t door_client_untaken(const struct door_client *self)
     return wire_stream_untaken(&self->tcp.stream);
 }
 
-/* Reads up to about 64 KB from the connection. Returns false if the connection is broken. */
+/* Reads up to about 64 KB from the connection, more from a peer. Returns false if the connection is
+ * broken. */
 bool door_client_fill(struct door_client *self);
 /* Parses the next message from those bytes; see zmtp_read. */
 enum zmtp_event door_client_next(struct door_client *self, struct wire_message *message);

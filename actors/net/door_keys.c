@@ -1,6 +1,7 @@
 #include "actors/net/door_keys.h"
 
 #include "actors/net/socket.h"
+#include "actors/net/warden.h"
 #include "wire/base/figures.h"
 #include "wire/net/zmtp_keys.h"
 
@@ -8,7 +9,7 @@ static bool find_right(const struct door_keys *self, const struct wire_key *key,
                        enum wire_right *right)
 {
     if (!wire_keys_are_own(self->own, key))
-        return key_list_find(self->key_list, key, right);
+        return self->key_list != NULL && key_list_find(self->key_list, key, right);
     *right = WIRE_RIGHT_NODE;
     return true;
 }
@@ -38,7 +39,7 @@ bool door_keys_judge(struct door_keys *self, struct door_client *client)
 
 bool door_keys_have_changed(struct door_keys *self, wire_time now)
 {
-    if (self->own == NULL)
+    if (self->own == NULL || self->key_list == NULL)
         return false;
     uint64_t before = self->version;
     self->version = key_list_version(self->key_list);
@@ -57,8 +58,12 @@ void door_keys_note_refusal(struct door_keys *self, const struct door_client *cl
     char host[WIRE_NUMBER_BYTES];
     self->refused++;
     socket_far_number(client->tcp.stream.descriptor, host);
-    wire_say_gated(&self->gate, now, "refused a client at %s: %s", host,
-                   reasons[client->zmtp.refusal]);
+    if (!self->is_for_peers)
+        wire_say_gated(&self->gate, now, "refused a client at %s: %s", host,
+                       reasons[client->zmtp.refusal]);
+    else if (client->zmtp.refusal ==
+             ZMTP_UNLISTED) /* peers cause the others while keys are changed */
+        warden_say_refused(&self->gate, host);
 }
 
 void door_keys_figures(const struct door_keys *self, struct door_client *const *clients,

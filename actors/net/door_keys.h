@@ -12,7 +12,8 @@
 /* Zero-initialised: the door has none. */
 struct door_keys {
     const struct wire_keys *own; /* the cluster's; NULL: every connection is plain */
-    struct key_list *key_list;   /* the clients' */
+    struct key_list *key_list;   /* the clients'; NULL: none is listed */
+    bool is_for_peers;           /* of the door */
     uint64_t version;            /* of the list that open connections were judged by */
     wire_time look_at;           /* for a new list, if nothing else wakes the door */
     uint64_t refused;            /* handshakes, for a missing or wrong key */

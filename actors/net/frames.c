@@ -339,12 +339,18 @@ void frames_inbox_free(struct frames_inbox *self)
     zmq_msg_close(&self->frame);
 }
 
+bool frames_inbox_is_empty(struct frames_inbox *self)
+{
+    const struct frames_parcel *parcel = zmq_msg_data(&self->frame);
+    return zmq_msg_size(&self->frame) != sizeof *parcel || parcel->next == parcel->count;
+}
+
 enum frames_outcome frames_unpack(struct frames_inbox *self, void *socket,
                                   struct wire_message *message)
 {
     for (;;) {
         struct frames_parcel *parcel = zmq_msg_data(&self->frame);
-        if (zmq_msg_size(&self->frame) == sizeof *parcel && parcel->next < parcel->count) {
+        if (!frames_inbox_is_empty(self)) {
             *message = parcel->messages[parcel->next++];
             return FRAMES_MESSAGE;
         }

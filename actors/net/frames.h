@@ -85,6 +85,8 @@ struct frames_inbox {
 void frames_inbox_init(struct frames_inbox *self);
 /* Destroys what was not unpacked. */
 void frames_inbox_free(struct frames_inbox *self);
+/* Returns true if frames_unpack would have to ask the socket for a new parcel. */
+bool frames_inbox_is_empty(struct frames_inbox *self);
 /* As frames_receive, from a socket to which parcels are posted. */
 enum frames_outcome frames_unpack(struct frames_inbox *self, void *socket,
                                   struct wire_message *message);

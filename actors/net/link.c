@@ -25,13 +25,17 @@ static bool wants_plain(const struct link *self)
     return self->identity.size > 0 && (atomic_load(&plain_peers) >> self->replica & 1) != 0;
 }
 
+static size_t identity_bytes(const struct link *self)
+{
+    return self->is_plain ? LINK_NAME_BYTES : self->identity.size;
+}
+
 /* Sets the socket's identity, which takes effect with the next connection. */
 static void introduce(struct link *self)
 {
-    size_t size = self->is_plain ? LINK_NAME_BYTES : self->identity.size;
-    int failed = self->identity.size == 0
-                     ? 0
-                     : zmq_setsockopt(self->socket, ZMQ_ROUTING_ID, self->identity.bytes, size);
+    size_t size = identity_bytes(self);
+    int failed =
+        size == 0 ? 0 : zmq_setsockopt(self->socket, ZMQ_ROUTING_ID, self->identity.bytes, size);
     assert(failed == 0);
     (void)failed;
 }
@@ -41,6 +45,12 @@ static void introduce(struct link *self)
 static void move(struct link *self, const char *old)
 {
     const char *endpoint = self->dial.endpoint;
+    if (self->dealer != NULL) {
+        struct wire_ends ends;
+        dealer_connect(self->dealer, wire_dial_ends(&self->dial, &ends) ? &ends : NULL,
+                       identity_bytes(self));
+        return;
+    }
     int ipv6 = strchr(endpoint, '[') != NULL;
     int failed = old[0] == '\0' ? 0 : zmq_disconnect(self->socket, old);
     assert(failed == 0);
@@ -52,6 +62,14 @@ static void move(struct link *self, const char *old)
     (void)failed;
 }
 
+static struct link *begin(struct link *self, const char *address, wire_time now)
+{
+    snprintf(self->listed, sizeof self->listed, "%s", address);
+    wire_dial_begin(&self->dial, address, now);
+    move(self, "");
+    return self;
+}
+
 struct link *link_new(void *socket, const char *address, wire_time now)
 {
     struct link *self = wire_calloc(1, sizeof *self);
@@ -61,10 +79,15 @@ struct link *link_new(void *socket, const char *address, wire_time now)
     (void)failed;
     self->identity.size = (uint8_t)size;
     self->socket = socket;
-    snprintf(self->listed, sizeof self->listed, "%s", address);
-    wire_dial_begin(&self->dial, address, now);
-    move(self, "");
-    return self;
+    return begin(self, address, now);
+}
+
+struct link *link_new_builtin(struct dealer *dealer, const char *address, wire_time now)
+{
+    struct link *self = wire_calloc(1, sizeof *self);
+    self->identity = dealer_identity(dealer);
+    self->dealer = dealer;
+    return begin(self, address, now);
 }
 
 void link_free(struct link **link)

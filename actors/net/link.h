@@ -22,6 +22,7 @@
 #ifndef MADKV_ACTORS_LINK_H
 #define MADKV_ACTORS_LINK_H
 
+#include "actors/net/dealer.h"
 #include "actors/net/gauge.h"
 #include "actors/net/line.h"
 #include "actors/net/places.h"
@@ -49,7 +50,8 @@
 struct link {
     struct wire_dial dial;              /* where it leads */
     char listed[WIRE_ADDRESS_TEXT_MAX]; /* the address in the flags */
-    void *socket;                       /* the DEALER; the actor owns it */
+    void *socket;                       /* the DEALER of libzmq, ... */
+    struct dealer *dealer;              /* ... or else the builtin one; the actor owns it */
     struct line line;                   /* whether the process there has ended */
     struct gauge gauge;                 /* whether large packets reach it */
     bool fell_silent;                   /* since the last link_is_narrow */
@@ -73,6 +75,7 @@ struct link {
 /* Begins to connect. socket: a DEALER that is not connected, with its identity, if it is to have
  * one. */
 struct link *link_new(void *socket, const char *address, wire_time now);
+struct link *link_new_builtin(struct dealer *dealer, const char *address, wire_time now);
 void link_free(struct link **link);
 /* Ties the link to a replica, so that it follows when that replica is moved. */
 void link_seat(struct link *self, uint32_t group, wire_replica replica, enum places_port port);

@@ -15,14 +15,6 @@
 #include "actors/net/warden.h"
 
 enum {
-    PEER_UNACKED_MS = 3000, /* sent and not acknowledged by the kernel there: the link is dead */
-    PEER_IDLE_S = 2, /* nothing came for so long: the kernel asks, every so long, PROBES times */
-    PROBES = 2,
-    /* Whoever greets no faster is cut off, and with it all it has said by then: a second is too short on
-     * a machine with forty threads waiting for its cores. */
-    HANDSHAKE_MS = 5000,
-    CONNECT_TIMEOUT_MS = 1000,
-    RECONNECT_MS = 100,
     RECONNECT_MAX_MS = 200,
     HOST_BYTES = 256,
     /* Fits the smallest packets that IPv6 allows, 1280 bytes, and so any tunnel: some lose larger ones without a word.
@@ -105,14 +97,14 @@ close_one:
  * Links that nothing is sent on are the kernel's to watch. */
 static void set_tcp(void *socket)
 {
-    set(socket, ZMQ_TCP_MAXRT, PEER_UNACKED_MS);
+    set(socket, ZMQ_TCP_MAXRT, SOCKET_PEER_UNACKED_MS);
     set(socket, ZMQ_SNDHWM, SOCKET_PEER_MESSAGES);
     set(socket, ZMQ_RCVHWM, 0);
     set(socket, ZMQ_TCP_KEEPALIVE, 1);
-    set(socket, ZMQ_TCP_KEEPALIVE_IDLE, PEER_IDLE_S);
-    set(socket, ZMQ_TCP_KEEPALIVE_INTVL, PEER_IDLE_S);
-    set(socket, ZMQ_TCP_KEEPALIVE_CNT, PROBES);
-    set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
+    set(socket, ZMQ_TCP_KEEPALIVE_IDLE, SOCKET_PEER_IDLE_S);
+    set(socket, ZMQ_TCP_KEEPALIVE_INTVL, SOCKET_PEER_IDLE_S);
+    set(socket, ZMQ_TCP_KEEPALIVE_CNT, SOCKET_PROBES);
+    set(socket, ZMQ_HANDSHAKE_IVL, SOCKET_HANDSHAKE_MS);
     int64_t size_max = WIRE_FRAME_BYTES_MAX;
     int failed = zmq_setsockopt(socket, ZMQ_MAXMSGSIZE, &size_max, sizeof size_max);
     assert(failed == 0);
@@ -211,8 +203,8 @@ void *socket_new_peer(void *context, const struct wire_client *identity, char *p
     set_tcp(socket);
     set(socket, ZMQ_IMMEDIATE, 1);
     warden_lock_socket(socket, wire_keys_default(), false);
-    set(socket, ZMQ_CONNECT_TIMEOUT, CONNECT_TIMEOUT_MS);
-    set(socket, ZMQ_RECONNECT_IVL, RECONNECT_MS);
+    set(socket, ZMQ_CONNECT_TIMEOUT, SOCKET_CONNECT_TIMEOUT_MS);
+    set(socket, ZMQ_RECONNECT_IVL, SOCKET_RECONNECT_MS);
     set(socket, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
     int failed = identity == NULL ? 0
                                   : zmq_setsockopt(socket, ZMQ_ROUTING_ID, identity->bytes,

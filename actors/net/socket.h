@@ -27,6 +27,18 @@
 #define SOCKET_PROBLEM_BYTES 256    /* room for a line */
 #define SOCKET_ENDPOINT_BYTES 128   /* room for tcp://host:port */
 
+/* Of connections between replicas. */
+enum {
+    SOCKET_PEER_UNACKED_MS = 3000, /* sent and not acknowledged by the kernel there: the link is dead */
+    SOCKET_PEER_IDLE_S = 2,        /* nothing came for so long: the kernel asks, every so long, ... */
+    SOCKET_PROBES = 2,             /* ... so many times */
+    /* Whoever greets no faster is cut off, and with it all it has said by then: a second is too short on
+     * a machine with forty threads waiting for its cores. */
+    SOCKET_HANDSHAKE_MS = 5000,
+    SOCKET_CONNECT_TIMEOUT_MS = 1000,
+    SOCKET_RECONNECT_MS = 100,
+};
+
 static_assert(SOCKET_PAIR_MESSAGES > 2 * (WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX),
               "a submit and a read of every call fit between API and proposer");
 

@@ -76,6 +76,14 @@ static bool is_peer(const struct warden *self, const struct question *question)
     return wire_keys_are_own(self->keys, &key);
 }
 
+void warden_say_refused(struct wire_say_gate *gate, const char *host)
+{
+    wire_say_gated(
+        gate, clock_now(),
+        "refused a connection from %s at the peers' port: it does not have the cluster's key",
+        host);
+}
+
 /* Without an answer libzmq's handshake runs out of time, so a failed send lets no stranger in. */
 static void answer(struct warden *self, const struct question *question)
 {
@@ -96,10 +104,7 @@ static void answer(struct warden *self, const struct question *question)
             continue;
     }
     if (!passes)
-        wire_say_gated(
-            &self->gate, clock_now(),
-            "refused a connection from %s at the peers' port: it does not have the cluster's key",
-            question->frames[ADDRESS]);
+        warden_say_refused(&self->gate, question->frames[ADDRESS]);
 }
 
 /* The socket stays bound while the context lives: without a handler libzmq would admit any key. */

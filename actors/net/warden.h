@@ -8,6 +8,7 @@
 #define MADKV_ACTORS_WARDEN_H
 
 #include "actors/net/key_list.h"
+#include "wire/cli/say.h"
 
 #define WARDEN_LOOK_MS 200 /* between two readings of the list */
 
@@ -18,6 +19,9 @@ struct warden;
 struct warden *warden_start(void *context, const struct wire_keys *keys, struct key_list *key_list);
 /* The thread ends when the context is terminated; this waits for it. NULL is ignored. */
 void warden_join(struct warden **warden);
+
+/* Logs that a stranger at that IP address came to the peers' port. */
+void warden_say_refused(struct wire_say_gate *gate, const char *host);
 
 /* Gives a socket of libzmq the newest keys, as a server (a ROUTER, which then asks the warden) or
  * as a client. If `keys` is NULL, the socket stays plain. */

@@ -25,10 +25,17 @@ bool selector_add(struct selector *self, const struct pollfd *items, size_t coun
 {
     for (size_t i = 0; i < count; i++) {
         struct epoll_event event = {.events = EPOLLIN, .data.fd = items[i].fd};
-        if (epoll_ctl(self->set, EPOLL_CTL_ADD, items[i].fd, &event) != 0 && errno != EEXIST)
+        if (items[i].fd != SELECTOR_NONE &&
+            epoll_ctl(self->set, EPOLL_CTL_ADD, items[i].fd, &event) != 0 && errno != EEXIST)
             return false;
     }
     return true;
+}
+
+bool selector_add_bell(struct selector *self, const struct bell *bell)
+{
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.fd = bell->descriptor};
+    return epoll_ctl(self->set, EPOLL_CTL_ADD, bell->descriptor, &event) == 0;
 }
 
 /* epoll_wait counts in milliseconds, and epoll_pwait2 needs Linux 5.11. So ppoll times a short

@@ -10,18 +10,20 @@
 #include "actors/os/clock.h"
 #include "actors/os/crash.h"
 #include "actors/os/process.h"
+#include "actors/os/selector.h"
 #include "actors/net/socket.h"
 
 struct actor *actor_new(const struct actor_config *config)
 {
     assert(config->replica_count >= 1 && config->replica_count <= WIRE_REPLICA_COUNT_MAX);
-    assert(config->self.replica < config->replica_count || config->reach.context != NULL);
+    assert(config->self.replica < config->replica_count || config->reach.is_elastic);
     struct actor *self = wire_calloc(1, sizeof *self);
     self->role = config->role;
     self->self = config->self;
     self->seats = config->replica_count;
-    self->replica_count = config->reach.context != NULL ? WIRE_REPLICA_COUNT_MAX : config->replica_count;
+    self->replica_count = config->reach.is_elastic ? WIRE_REPLICA_COUNT_MAX : config->replica_count;
     self->reach = config->reach;
+    self->peer_sockets = config->peer_sockets;
     self->link_patience = config->link_patience;
     self->asks_peers = config->asks_peers;
     self->seat = config->seat;
@@ -45,11 +47,12 @@ void actor_destroy(struct actor **actor)
         frames_inbox_free(&self->sockets[i].inbox);
         if (actor_socket_is_zmq(&self->sockets[i]))
             zmq_close(self->sockets[i].handle);
+        else if (self->sockets[i].channel != NULL)
+            self->sockets[i].channel->close(self->sockets[i].handle);
     }
     for (int to = 0; to < WIRE_ROLE_COUNT; to++)
         for (wire_replica r = 0; r < WIRE_REPLICA_COUNT_MAX; r++)
             link_free(&self->routes[to][r].link);
-    door_close(&self->door);
     if (self->outlet.ops != NULL)
         self->outlet.ops->destroy(self->outlet.self);
     self->role.ops->destroy(self->role.self);
@@ -71,9 +74,11 @@ size_t actor_socket_count(const struct actor *self)
 
 static int descriptor_of(const struct actor *self, const struct actor_socket *socket)
 {
+    if (socket->sibling != NULL)
+        return SELECTOR_NONE;
     if (socket->link == ACTOR_LINK_GROUPS)
         return self->outlet.ops->descriptor(self->outlet.self);
-    return socket->link == ACTOR_LINK_CLIENTS ? door_descriptor(socket->handle) : socket_descriptor(socket->handle);
+    return socket->channel != NULL ? socket->channel->descriptor(socket->handle) : socket_descriptor(socket->handle);
 }
 
 void actor_poll_items(const struct actor *self, struct pollfd *items)
@@ -423,21 +428,22 @@ static bool drain(struct actor *self, struct actor_socket *socket)
     return true;
 }
 
-/* Whether there is cause to ask the socket for messages. */
-static bool is_ready(const struct actor_socket *socket, const struct pollfd *item)
+/* When the socket has to be asked for messages, whatever its descriptor says. */
+static wire_time socket_deadline(const struct actor_socket *socket)
 {
-    return item->revents != 0 || socket->ready ||
-           (socket->link == ACTOR_LINK_CLIENTS && door_deadline(socket->handle) <= clock_now());
+    if (socket->ready || actor_socket_has_parcel(socket))
+        return 0;
+    return socket->channel != NULL ? socket->channel->deadline(socket->handle) : WIRE_NEVER;
 }
 
 /* True if any socket had something. */
-static bool drain_all(struct actor *self, const struct pollfd *items)
+static bool drain_all(struct actor *self, const struct pollfd *items, wire_time now)
 {
     bool any = false;
     size_t first = self->first_socket;
     for (size_t i = 0; i < self->socket_count; i++) {
         size_t at = (first + i) % self->socket_count;
-        if (!is_ready(&self->sockets[at], &items[at]))
+        if (items[at].revents == 0 && socket_deadline(&self->sockets[at]) > now)
             continue;
         any = drain(self, &self->sockets[at]) || any;
     }
@@ -493,7 +499,7 @@ static wire_time role_deadline(const struct actor *self)
 void actor_round(struct actor *self, const struct pollfd *items)
 {
     wire_time begun = clock_now();
-    bool due = drain_all(self, items);
+    bool due = drain_all(self, items, begun);
     wire_time now = clock_now();
     if (role_deadline(self) <= now) {
         self->role.ops->wake(self->role.self, now, &self->out);
@@ -504,18 +510,16 @@ void actor_round(struct actor *self, const struct pollfd *items)
     due = actor_watch_lines(self, now) || due;
     if (due || self->dirty || actor_flush_due(self) <= now || compaction_due(self) <= now)
         finish_round(self, begun);
-    if (self->door != NULL)
-        door_flush(self->door);
+    for (size_t i = 0; i < self->socket_count; i++)
+        if (self->sockets[i].channel != NULL)
+            self->sockets[i].channel->flush(self->sockets[i].handle);
 }
 
 wire_time actor_deadline(const struct actor *self)
 {
-    for (size_t i = 0; i < self->socket_count; i++)
-        if (self->sockets[i].ready)
-            return 0;
     wire_time deadline = role_deadline(self);
-    if (self->door != NULL && door_deadline(self->door) < deadline)
-        deadline = door_deadline(self->door);
+    for (size_t i = 0; i < self->socket_count; i++)
+        deadline = wire_time_min(deadline, socket_deadline(&self->sockets[i]));
     wire_time flush = actor_flush_due(self);
     wire_time due = self->dirty ? commit_due(self) : WIRE_NEVER;
     if (flush < due)

@@ -14,6 +14,10 @@
  * send may eat that up (zmq_getsockopt, ZMQ_FD). So a socket is drained until it is empty, or stays `ready`
  * by itself, and after a send it is asked whether something has come (ZMQ_EVENTS).
  *
+ * Each such question costs system calls, and so does the next send to a socket that was found empty. So two actors
+ * of a replica count the parcels on their pair (actor_pair): the receiver asks only for those that are there, and the
+ * sender rings its thread's bell (actors/os/bell.h).
+ *
  * Drops are counted by kind and said at a limited rate. What comes from outside and makes no sense
  * is dropped; from another actor of this replica it is a bug and ends the process. Whoever a
  * message says it is from must be at the other end of the connection, so that a role may rely on
@@ -39,6 +43,7 @@
 
 #include "wire/cluster/seat.h"
 #include "actors/net/door.h"
+#include "actors/os/bell.h"
 #include "smr/role.h"
 
 #define ACTOR_SOCKETS_MAX 16                    /* sockets of an actor */
@@ -85,7 +90,7 @@ struct actor_outlet {
 
 /* What an actor needs to connect to peers while it runs (actors/runtime/actor_reach.c). The texts must outlive it. */
 struct actor_reach {
-    void *context;                              /* of ZeroMQ; NULL: its group keeps its size */
+    bool is_elastic;                            /* its group may change its size */
     struct wire_client identity;                /* of its connections; size 0: it makes none */
     enum wire_role there;                       /* who answers them */
     const char *listed[WIRE_REPLICA_COUNT_MAX]; /* by seat: the address in the flags; NULL or empty: none */
@@ -93,11 +98,19 @@ struct actor_reach {
     bool opens_port;                            /* it is an acceptor that does not listen there yet */
 };
 
+/* Which sockets lead to peers. Both kinds speak DEALER and ROUTER, and so with each other. */
+struct actor_peer_sockets {
+    void *context;                /* of ZeroMQ */
+    bool are_builtin;             /* a door and dealers (actors/net/dealer.h) instead of libzmq's sockets, ... */
+    const struct wire_keys *keys; /* ... with these keys, which outlive the actor; NULL: plain */
+};
+
 struct actor_config {
     struct smr_role role;    /* owned by the actor from now on */
     struct wire_sender self; /* who it is; the sender of what the runtime answers in its name */
     uint8_t replica_count;   /* r of its group, at the start */
     struct actor_reach reach; /* see there */
+    struct actor_peer_sockets peer_sockets; /* likewise */
     wire_time link_patience; /* how long a PEER may be silent to what is sent; usually
                                 ACTOR_LINK_PATIENCE */
     bool asks_peers;         /* it asks silent peers who they are: one actor of a replica does */
@@ -116,6 +129,21 @@ struct actor *actor_new(const struct actor_config *config);
  * and replica say who is there, for SIBLING, PEER and MANAGER. */
 void actor_add_socket(struct actor *self, void *socket, enum actor_link link, enum wire_role role,
                       wire_replica replica);
+
+/* Hands the two ends of a pair (socket_pair) to two actors of one replica, which count its parcels. */
+void actor_pair(struct actor *one, struct actor *other, void *ends[2]);
+/* Names the bell of the thread that runs the actor. Call it before any actor of the replica runs. */
+void actor_set_bell(struct actor *self, struct bell *bell);
+/* Returns true if a counted parcel waits. Then a round is due. */
+bool actor_has_parcel(const struct actor *self);
+
+/* Opens the port for peers. Returns false with a line in `problem` (SOCKET_PROBLEM_BYTES). */
+bool actor_listen_to_peers(struct actor *self, const char *address, char *problem);
+/* Returns that port's host:port, with the port that was chosen. */
+void actor_peers_address(const struct actor *self, char address[DOOR_ADDRESS_BYTES]);
+/* Makes a socket to that actor of a peer, not connected yet. Returns false likewise. */
+bool actor_add_peer(struct actor *self, const struct wire_client *identity, enum wire_role role, wire_replica peer,
+                    char *problem);
 
 /* Connects a socket of PEER or MANAGER, which must not be connected yet, to host:port. */
 void actor_connect(struct actor *self, enum wire_role role, wire_replica replica, const char *address);

@@ -106,11 +106,43 @@ void actor_add_socket(struct actor *self, void *socket, enum actor_link link, en
     }
 }
 
+void actor_add_channel(struct actor *self, void *handle, const struct channel_ops *channel, enum actor_link link,
+                       enum wire_role role, wire_replica replica)
+{
+    actor_add_socket(self, handle, link, role, replica);
+    self->sockets[self->socket_count - 1].channel = channel;
+}
+
+void actor_pair(struct actor *one, struct actor *other, void *ends[2])
+{
+    struct actor_socket *here = &one->sockets[one->socket_count], *there = &other->sockets[other->socket_count];
+    actor_add_socket(one, ends[0], ACTOR_LINK_SIBLING, other->self.role, other->self.replica);
+    actor_add_socket(other, ends[1], ACTOR_LINK_SIBLING, one->self.role, one->self.replica);
+    here->sibling = other;
+    here->far_end = there;
+    there->sibling = one;
+    there->far_end = here;
+}
+
+void actor_set_bell(struct actor *self, struct bell *bell)
+{
+    self->bell = bell;
+}
+
+bool actor_has_parcel(const struct actor *self)
+{
+    for (size_t i = 0; i < self->socket_count; i++)
+        if (actor_socket_has_parcel(&self->sockets[i]))
+            return true;
+    return false;
+}
+
 void actor_connect(struct actor *self, enum wire_role role, wire_replica replica, const char *address)
 {
     struct actor_route *route = &self->routes[role][replica];
     assert(route->handle != NULL && !route->is_sibling && !route->routed && route->link == NULL);
-    route->link = link_new(route->handle, address, clock_now());
+    route->link = self->sockets[route->socket].channel != NULL ? link_new_builtin(route->handle, address, clock_now())
+                                                               : link_new(route->handle, address, clock_now());
     route->link->asks = self->asks_peers;
     self->links_due = clock_now();
     if (role == WIRE_ROLE_MANAGER)
@@ -123,7 +155,7 @@ void actor_add_door(struct actor *self, struct door *door)
 {
     assert(self->door == NULL);
     self->door = door;
-    actor_add_socket(self, door, ACTOR_LINK_CLIENTS, WIRE_ROLE_CLIENT, 0);
+    actor_add_channel(self, door, &door_channel, ACTOR_LINK_CLIENTS, WIRE_ROLE_CLIENT, 0);
 }
 
 void actor_add_outlet(struct actor *self, const struct actor_outlet *outlet)
@@ -159,13 +191,19 @@ static void pack(struct actor *self, struct actor_route *route, wire_time due,
         route->parcel_due = 0;
 }
 
-/* False: it was not taken. */
+/* to: the connection, where the socket is a ROUTER; else NULL. False: it was not taken. */
+static bool put_on(struct actor *self, struct actor_socket *socket, const struct wire_client *to,
+                   const struct wire_message *message)
+{
+    socket->sent = true;
+    return socket->channel != NULL ? socket->channel->send(socket->handle, to, message, &self->scratch)
+                                   : frames_send(socket->handle, to, message, &self->scratch);
+}
+
 static bool put_outside(struct actor *self, const struct actor_route *route, const struct wire_message *message)
 {
-    if (route->handle == self->door)
-        return door_send(self->door, &message->client, message, &self->scratch);
-    self->sockets[route->socket].sent = true;
-    return frames_send(route->handle, route->routed ? &route->to : NULL, message, &self->scratch);
+    const struct wire_client *to = route->routed ? &route->to : NULL;
+    return put_on(self, &self->sockets[route->socket], route->handle == self->door ? &message->client : to, message);
 }
 
 /* Out of this process. */
@@ -202,7 +240,7 @@ void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
     assert((unsigned)to < WIRE_ROLE_COUNT && to_replica < WIRE_REPLICA_COUNT_MAX);
     bool is_one = to == WIRE_ROLE_CLIENT || to == WIRE_ROLE_GROUP; /* for all of them */
     struct actor_route *route = &self->routes[to][is_one ? 0 : to_replica];
-    assert(route->handle != NULL || (self->reach.context != NULL && to_replica != self->self.replica));
+    assert(route->handle != NULL || (self->reach.is_elastic && to_replica != self->self.replica));
     if (route->handle == NULL && !actor_reach_peer(self, to, to_replica))
         route->refused++;
     else if (to == WIRE_ROLE_GROUP)
@@ -230,9 +268,27 @@ wire_time actor_flush_due(const struct actor *self)
     return first;
 }
 
+/* False: it was not taken. */
+static bool post(struct actor_socket *socket, struct frames_parcel **parcel)
+{
+    bool is_taken = frames_post(socket->handle, parcel);
+    socket->sent = socket->sibling == NULL;
+    if (is_taken && socket->sibling != NULL) {
+        atomic_fetch_add(&socket->far_end->posted, 1);
+        bell_ring(socket->sibling->bell);
+    }
+    return is_taken;
+}
+
+/* Peers first, since their way is longest. Clients get their answers at the end of the round. */
 void actor_flush(struct actor *self)
 {
     size_t kept = 0;
+    for (size_t i = 0; i < self->socket_count; i++) {
+        const struct actor_socket *socket = &self->sockets[i];
+        if (socket->sent && socket->channel != NULL && socket->link != ACTOR_LINK_CLIENTS)
+            socket->channel->flush(socket->handle);
+    }
     for (size_t i = 0; i < self->open_count; i++) {
         struct actor_route *route = self->open[i];
         size_t count = frames_parcel_count(route->parcel);
@@ -240,8 +296,7 @@ void actor_flush(struct actor *self)
             self->open[kept++] = route;
             continue;
         }
-        self->sockets[route->socket].sent = true;
-        if (frames_post(route->handle, &route->parcel))
+        if (post(&self->sockets[route->socket], &route->parcel))
             route->sent += count;
         else
             route->refused += count;
@@ -262,7 +317,7 @@ void actor_look_again(struct actor *self)
         struct actor_socket *socket = &self->sockets[i];
         int events = 0;
         size_t size = sizeof events;
-        if (!socket->sent || socket->link == ACTOR_LINK_CLIENTS)
+        if (!socket->sent)
             continue;
         socket->sent = false;
         if (socket->link == ACTOR_LINK_GROUPS) {
@@ -272,7 +327,7 @@ void actor_look_again(struct actor *self)
         }
         if (socket->link == ACTOR_LINK_PEER)
             actor_watch_soon(self);
-        if (!socket->ready && zmq_getsockopt(socket->handle, ZMQ_EVENTS, &events, &size) == 0)
+        if (socket->channel == NULL && !socket->ready && zmq_getsockopt(socket->handle, ZMQ_EVENTS, &events, &size) == 0)
             socket->ready = (events & ZMQ_POLLIN) != 0;
     }
 }
@@ -334,16 +389,26 @@ static bool speaker_fits(const struct actor *self, const struct actor_socket *so
     return false;
 }
 
+static enum frames_outcome unpack(struct actor_socket *socket, struct wire_message *message)
+{
+    bool counts = socket->sibling != NULL && frames_inbox_is_empty(&socket->inbox);
+    if (counts && !actor_socket_has_parcel(socket))
+        return FRAMES_NOTHING;
+    enum frames_outcome outcome = frames_unpack(&socket->inbox, socket->handle, message);
+    socket->taken += counts && outcome != FRAMES_NOTHING;
+    return outcome;
+}
+
 static enum frames_outcome take_message(const struct actor *self, struct actor_socket *socket,
                                         struct wire_message *message)
 {
+    if (socket->channel != NULL)
+        return socket->channel->receive(socket->handle, message);
     switch (socket->link) {
     case ACTOR_LINK_GROUPS:
         return self->outlet.ops->receive(self->outlet.self, message) ? FRAMES_MESSAGE : FRAMES_NOTHING;
     case ACTOR_LINK_SIBLING:
-        return frames_unpack(&socket->inbox, socket->handle, message);
-    case ACTOR_LINK_CLIENTS:
-        return door_receive(socket->handle, message);
+        return unpack(socket, message);
     case ACTOR_LINK_PEERS:
         return frames_receive_head(socket->handle, FRAMES_OUTSIDE | FRAMES_ROUTED, message,
                                    &socket->inbox.frame);
@@ -366,7 +431,11 @@ enum { ORIGIN_BYTES = WIRE_ADDRESS_TEXT_MAX + 8 };
 static const char *origin_of(struct actor *self, const struct actor_socket *socket, char text[ORIGIN_BYTES])
 {
     const struct link *link = link_of(self, socket);
-    const char *address = link != NULL ? link->dial.address : frames_host(&socket->inbox.frame);
+    char host[WIRE_NUMBER_BYTES];
+    const char *address = link != NULL                     ? link->dial.address
+                          : socket->channel == NULL        ? frames_host(&socket->inbox.frame)
+                          : socket->link == ACTOR_LINK_PEERS ? door_last_host(socket->handle, host)
+                                                           : NULL;
     text[0] = '\0';
     if (address != NULL)
         snprintf(text, ORIGIN_BYTES, " (%s)", address);
@@ -543,13 +612,13 @@ static void note_identity(struct actor *self, const struct wire_message *message
     streamer->bytes[0] = LETTER_STREAMER;
 }
 
-bool actor_take_outside(struct actor *self, const struct actor_socket *socket, const struct wire_message *message)
+bool actor_take_outside(struct actor *self, struct actor_socket *socket, const struct wire_message *message)
 {
     if (socket->link == ACTOR_LINK_PEERS)
         note_identity(self, message);
     if (socket->link == ACTOR_LINK_PEERS && message->type == WIRE_MESSAGE_STATUS_ASK) {
         struct wire_message answer = actor_status(self, message);
-        frames_send(socket->handle, &message->client, &answer, &self->scratch);
+        put_on(self, socket, &message->client, &answer);
         wire_message_clear(&answer);
         return true;
     }
@@ -620,6 +689,8 @@ static bool is_connected(struct actor_socket *socket)
 {
     int events = 0;
     size_t size = sizeof events;
+    if (socket->channel != NULL)
+        return dealer_is_connected(socket->handle);
     if (zmq_getsockopt(socket->handle, ZMQ_EVENTS, &events, &size) != 0)
         return false;
     socket->ready = socket->ready || (events & ZMQ_POLLIN) != 0; /* its descriptor may no longer tell */

@@ -11,12 +11,17 @@
 #include "wire/cli/say.h"
 
 struct actor_socket {
-    void *handle;         /* the ZeroMQ socket, owned; CLIENTS: the door, GROUPS: the outlet, likewise */
+    void *handle;         /* the ZeroMQ socket, the channel's state, or of GROUPS the outlet; owned */
+    const struct channel_ops *channel; /* of a door or a dealer; else NULL */
     enum actor_link link; /* who may be there */
     enum wire_role role;  /* of SIBLING and PEER: who is */
     wire_replica replica; /* likewise */
     bool ready;           /* there is more to take, whatever the descriptor says */
     bool sent;            /* something was sent since it was last looked at */
+    struct actor *sibling;        /* who is there, if the parcels are counted, ... */
+    struct actor_socket *far_end; /* ... and with which socket */
+    _Atomic uint64_t posted;      /* parcels that the sibling has sent to this end */
+    uint64_t taken;               /* of them, those that were received */
     struct frames_inbox inbox; /* of a SIBLING: what came and was not taken up yet; of others: the last head */
 };
 
@@ -39,6 +44,8 @@ struct actor_route {
 struct actor {
     struct smr_role role;                                           /* the core */
     struct wire_sender self;                                        /* who it is */
+    struct bell *bell;                                              /* of its thread */
+    struct actor_peer_sockets peer_sockets;                         /* as configured */
     struct door *door;                                              /* of the clients, or NULL */
     struct actor_outlet outlet;                                     /* to other groups, or ops NULL */
     uint8_t replica_count;                                          /* seats that its group may have */
@@ -98,8 +105,17 @@ struct actor {
 /* Whether it is one of ZeroMQ's. */
 static inline bool actor_socket_is_zmq(const struct actor_socket *socket)
 {
-    return socket->link != ACTOR_LINK_CLIENTS && socket->link != ACTOR_LINK_GROUPS;
+    return socket->channel == NULL && socket->link != ACTOR_LINK_GROUPS;
 }
+
+static inline bool actor_socket_has_parcel(const struct actor_socket *socket)
+{
+    return atomic_load(&socket->posted) != socket->taken;
+}
+
+/* As actor_add_socket, for a door or a dealer. */
+void actor_add_channel(struct actor *self, void *handle, const struct channel_ops *channel, enum actor_link link,
+                       enum wire_role role, wire_replica replica);
 
 /* Puts a message on the way; a refusal is counted as a loss. */
 void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
@@ -108,7 +124,7 @@ void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
 /* To a sibling, soon: SEND_LAZY of smr/out.h. */
 void actor_send_lazy(struct actor *self, enum wire_role to, const struct wire_message *message);
 
-/* Posts what is packed: now siblings see it. What may wait for company waits. */
+/* Writes what is queued for peers, and posts what is packed: now siblings see it. What may wait for company waits. */
 void actor_flush(struct actor *self);
 /* When it will not wait any longer; WIRE_NEVER: nothing waits. */
 wire_time actor_flush_due(const struct actor *self);
@@ -138,7 +154,7 @@ void actor_watch_soon(struct actor *self);
 /* Tells the role of peers whose processes have ended, if it is time to look. True: there was something to tell. */
 bool actor_watch_lines(struct actor *self, wire_time now);
 /* Whether a message is not for the role, but about who and where replicas are: a question, an answer or a notice. */
-bool actor_take_outside(struct actor *self, const struct actor_socket *socket, const struct wire_message *message);
+bool actor_take_outside(struct actor *self, struct actor_socket *socket, const struct wire_message *message);
 
 /* The answer to a STATUS_ASK in the name of the role; the caller clears it. */
 struct wire_message actor_status(struct actor *self, const struct wire_message *ask);

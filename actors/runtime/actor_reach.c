@@ -1,12 +1,51 @@
-/* The sockets that a running replica opens when its group grows: links to seats that its flags do
- * not name, and the peer port if it was alone. A new seat connects to the others first and tells
- * them its address (actors/net/places.h). */
+/* The sockets to peers. A running replica opens more when its group grows: links to seats that its
+ * flags do not name, and the peer port if it was alone. A new seat connects to the others first and
+ * tells them its address (actors/net/places.h). */
 #include "actors/runtime/actor_private.h"
+
+#include <assert.h>
 
 #include "actors/os/clock.h"
 #include "actors/net/socket.h"
 
 #define LISTEN_AGAIN (1 * WIRE_SECOND)
+
+bool actor_listen_to_peers(struct actor *self, const char *address, char *problem)
+{
+    const struct actor_peer_sockets *kind = &self->peer_sockets;
+    void *handle = kind->are_builtin
+                       ? door_open_for_peers("--p2p_listen", address, kind->keys, problem)
+                       : socket_bind_peers(kind->context, "--p2p_listen", address, problem);
+    if (handle != NULL)
+        actor_add_channel(self, handle, kind->are_builtin ? &door_channel : NULL, ACTOR_LINK_PEERS,
+                          WIRE_ROLE_PROPOSER, 0);
+    return handle != NULL;
+}
+
+void actor_peers_address(const struct actor *self, char address[DOOR_ADDRESS_BYTES])
+{
+    const struct actor_socket *socket = self->sockets;
+    while (socket->link != ACTOR_LINK_PEERS) {
+        socket++;
+        assert(socket < self->sockets + self->socket_count);
+    }
+    if (socket->channel != NULL)
+        door_address(socket->handle, address);
+    else
+        socket_bound_address(socket->handle, address);
+}
+
+bool actor_add_peer(struct actor *self, const struct wire_client *identity, enum wire_role role,
+                    wire_replica peer, char *problem)
+{
+    const struct actor_peer_sockets *kind = &self->peer_sockets;
+    void *handle = kind->are_builtin ? dealer_new(identity, kind->keys, problem)
+                                     : socket_new_peer(kind->context, identity, problem);
+    if (handle != NULL)
+        actor_add_channel(self, handle, kind->are_builtin ? &dealer_channel : NULL, ACTOR_LINK_PEER,
+                          role, peer);
+    return handle != NULL;
+}
 
 bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer)
 {
@@ -20,12 +59,10 @@ bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer
     bool is_listed = listed != NULL && listed[0] != '\0';
     if (!is_listed && !places_find(self->self.group, peer, PLACES_P2P, address))
         return false;
-    void *socket = socket_new_peer(reach->context, &reach->identity, problem);
-    if (socket == NULL) {
+    if (!actor_add_peer(self, &reach->identity, role, peer, problem)) {
         wire_say_gated(&self->gate, clock_now(), "%s", problem);
         return false;
     }
-    actor_add_socket(self, socket, ACTOR_LINK_PEER, role, peer);
     actor_connect(self, role, peer, is_listed ? listed : address);
     return true;
 }
@@ -64,12 +101,10 @@ void actor_reach_listen(struct actor *self, wire_time now)
         return;
     self->listen_again = now + LISTEN_AGAIN;
     const char *address = self->reach.p2p_listen;
-    void *socket = socket_bind_peers(self->reach.context, "--p2p_listen", address, problem);
-    if (socket == NULL) {
+    if (!actor_listen_to_peers(self, address, problem)) {
         wire_say_gated(&self->gate, now, "the group cannot grow: %s", problem);
         return;
     }
-    actor_add_socket(self, socket, ACTOR_LINK_PEERS, WIRE_ROLE_PROPOSER, 0);
     wire_say("listening on %s for peers: the group grows", address);
     self->reach.opens_port = false;
     self->wants_peers = false;

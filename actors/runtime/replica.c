@@ -20,7 +20,7 @@ const struct replica_placement replica_fused = {
 struct replica {
     struct runtime *runtime; /* owns the actors */
     struct door *door;       /* the clients'; owned by the API */
-    void *p2p_listen;        /* the peers' ROUTER, NULL where r is 1; owned by the acceptor */
+    struct wire_keys *peer_keys; /* of builtin sockets to peers, or NULL */
     struct actor *actors[REPLICA_ACTORS]; /* owned by the runtime; NULL: there is no such one */
 };
 
@@ -74,7 +74,7 @@ static bool is_alone(const struct replica_config *config)
 static struct actor_reach reach_of(const struct assembly *self, enum replica_actor actor)
 {
     const struct replica_config *config = self->config;
-    struct actor_reach reach = {.context = config->is_elastic ? config->context : NULL};
+    struct actor_reach reach = {.is_elastic = config->is_elastic};
     for (size_t i = 0; i < CALLERS && config->is_elastic; i++) {
         if (callers[i].owner != actor)
             continue;
@@ -98,6 +98,7 @@ static void make_actors(struct assembly *self)
             .self = config->self,
             .replica_count = config->replica_count,
             .reach = reach_of(self, (enum replica_actor)i),
+            .peer_sockets = {config->context, config->has_builtin_sockets, self->replica->peer_keys},
             .link_patience = ACTOR_LINK_PATIENCE,
             .asks_peers = i == REPLICA_PROPOSER,
             .company = config->company,
@@ -128,9 +129,7 @@ static bool make_pair(struct assembly *self, enum replica_actor one, enum replic
              wire_role_text(roles[other]));
     if (!socket_pair(config->context, name, ends, self->problem))
         return false;
-    wire_replica own = config->self.replica;
-    actor_add_socket(self->actors[one], ends[0], ACTOR_LINK_SIBLING, roles[other], own);
-    actor_add_socket(self->actors[other], ends[1], ACTOR_LINK_SIBLING, roles[one], own);
+    actor_pair(self->actors[one], self->actors[other], ends);
     return true;
 }
 
@@ -163,14 +162,7 @@ static bool listen_to_peers(struct assembly *self)
     if (is_alone(config))
         return true;
     assert(config->p2p_listen != NULL);
-    void *socket =
-        socket_bind_peers(config->context, "--p2p_listen", config->p2p_listen, self->problem);
-    if (socket == NULL)
-        return false;
-    self->replica->p2p_listen = socket;
-    actor_add_socket(self->actors[REPLICA_ACCEPTOR], socket, ACTOR_LINK_PEERS, WIRE_ROLE_PROPOSER,
-                     0);
-    return true;
+    return actor_listen_to_peers(self->actors[REPLICA_ACCEPTOR], config->p2p_listen, self->problem);
 }
 
 /* A DEALER to a peer's p2p_listen. */
@@ -178,11 +170,7 @@ static bool make_peer(struct assembly *self, size_t caller, wire_replica peer)
 {
     const struct replica_config *config = self->config;
     struct wire_client identity = actor_peer_identity(callers[caller].as, config->self.replica, self->process);
-    void *socket = socket_new_peer(config->context, &identity, self->problem);
-    if (socket != NULL)
-        actor_add_socket(self->actors[callers[caller].owner], socket, ACTOR_LINK_PEER, callers[caller].there,
-                         peer);
-    return socket != NULL;
+    return actor_add_peer(self->actors[callers[caller].owner], &identity, callers[caller].there, peer, self->problem);
 }
 
 static bool make_peers(struct assembly *self)
@@ -230,6 +218,8 @@ struct replica *replica_new(const struct replica_config *config, char *problem)
         .config = config, .replica = self, .actors = self->actors, .problem = problem, .process = random_u64()};
     const struct replica_placement *placement =
         config->placement == NULL ? &replica_thread_per_actor : config->placement;
+    if (config->has_builtin_sockets && wire_keys_default() != NULL)
+        self->peer_keys = wire_keys_copy_newest(wire_keys_default());
     make_actors(&assembly);
     self->runtime = runtime_new(config->context);
     runtime_spin(self->runtime, config->spin);
@@ -268,8 +258,7 @@ void replica_api_address(const struct replica *self, char address[SOCKET_ENDPOIN
 
 void replica_p2p_address(const struct replica *self, char address[SOCKET_ENDPOINT_BYTES])
 {
-    assert(self->p2p_listen != NULL);
-    socket_bound_address(self->p2p_listen, address);
+    actor_peers_address(self->actors[REPLICA_ACCEPTOR], address);
 }
 
 void replica_leave(struct replica *self, long patience_ms)
@@ -284,5 +273,6 @@ void replica_destroy(struct replica **replica)
     if (self == NULL)
         return;
     runtime_destroy(&self->runtime);
+    wire_keys_free(&self->peer_keys);
     free(self);
 }

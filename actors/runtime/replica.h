@@ -57,6 +57,7 @@ struct replica_config {
     const char *api_flag;    /* the flag api_listen came from, for messages */
     const char *api_listen;  /* host:port for clients */
     const char *p2p_listen;  /* host:port for peers, or NULL; a replica that is alone listens once it is not */
+    bool has_builtin_sockets;        /* to peers: see struct actor_peer_sockets */
     struct key_list *key_list;       /* the listed clients, in a process with keys; outlives the replica */
     struct door_gate gate;           /* of the clients' port; owned once that listens */
     struct smr_role roles[REPLICA_ACTORS]; /* owned by the replica from the call on; ops NULL: there

@@ -35,6 +35,7 @@ struct runtime_thread {
     void *inside;                                    /* the thread's end of the control pair */
     void *outside;                                   /* main's end */
     struct selector selector;                        /* has the descriptors of all its sockets */
+    struct bell bell;                                /* which siblings of its actors ring */
     pthread_t thread;                                /* while it runs */
     bool runs;                                       /* started and not joined */
     bool background;                                 /* others go first */
@@ -77,6 +78,7 @@ void runtime_host(struct runtime *self, struct actor *actor, unsigned thread)
     assert(thread < RUNTIME_THREADS_MAX);
     struct runtime_thread *host = &self->threads[thread];
     assert(!host->runs && host->actor_count < RUNTIME_THREAD_ACTORS_MAX);
+    actor_set_bell(actor, &host->bell);
     host->actors[host->actor_count++] = actor;
 }
 
@@ -141,13 +143,32 @@ static wire_time spin_time(const struct runtime_thread *self)
     return lone && self->spin < LONE_SPIN ? LONE_SPIN : self->spin;
 }
 
+static bool has_parcel(const struct runtime_thread *self)
+{
+    for (size_t i = 0; i < self->actor_count; i++)
+        if (actor_has_parcel(self->actors[i]))
+            return true;
+    return false;
+}
+
+/* Returns true if something has come. */
+static bool wait_until(struct runtime_thread *self, struct pollfd *items, nfds_t count, wire_time deadline)
+{
+    wire_time timeout = time_until(deadline);
+    if (timeout > 0)
+        bell_arm(&self->bell);
+    bool ready = selector_wait(&self->selector, items, count, has_parcel(self) ? 0 : timeout);
+    bell_disarm(&self->bell);
+    return ready || has_parcel(self);
+}
+
 /* Looks again and again, giving way to others in between, until something is there. */
 static bool spin(const struct runtime_thread *self, struct pollfd *items, nfds_t count, wire_time deadline)
 {
     wire_time until = wire_time_min(deadline, self->last_event + spin_time(self));
     while (clock_now() < until) {
         sched_yield();
-        if (selector_wait(&self->selector, items, count, 0))
+        if (selector_wait(&self->selector, items, count, 0) || has_parcel(self))
             return true;
     }
     return false;
@@ -165,8 +186,7 @@ static void note_event(struct runtime_thread *self)
 static void wait_for_events(struct runtime_thread *self, struct pollfd *items, nfds_t count)
 {
     wire_time deadline = next_deadline(self);
-    bool ready = (self->is_busy && spin(self, items, count, deadline)) ||
-                 selector_wait(&self->selector, items, count, time_until(deadline));
+    bool ready = (self->is_busy && spin(self, items, count, deadline)) || wait_until(self, items, count, deadline);
     if (ready && spin_time(self) > 0)
         note_event(self);
 }
@@ -262,7 +282,8 @@ static bool open_control(struct runtime_thread *self, void *context)
     snprintf(endpoint, sizeof endpoint, "inproc://control.%p", (void *)self);
     self->inside = zmq_socket(context, ZMQ_PAIR);
     self->outside = zmq_socket(context, ZMQ_PAIR);
-    bool ok = self->inside != NULL && self->outside != NULL &&
+    bool ok = self->inside != NULL && self->outside != NULL && bell_open(&self->bell) &&
+              selector_add_bell(&self->selector, &self->bell) &&
               zmq_setsockopt(self->inside, ZMQ_LINGER, &linger, sizeof linger) == 0 &&
               zmq_setsockopt(self->outside, ZMQ_LINGER, &linger, sizeof linger) == 0 &&
               zmq_bind(self->inside, endpoint) == 0 && zmq_connect(self->outside, endpoint) == 0;
@@ -362,8 +383,10 @@ void runtime_destroy(struct runtime **runtime)
     if (self == NULL)
         return;
     runtime_stop(self);
-    for (int i = 0; i < RUNTIME_THREADS_MAX; i++)
+    for (int i = 0; i < RUNTIME_THREADS_MAX; i++) {
         for (size_t k = 0; k < self->threads[i].actor_count; k++)
             actor_destroy(&self->threads[i].actors[k]);
+        bell_close(&self->threads[i].bell); /* only now can no thread ring it */
+    }
     free(self);
 }

@@ -82,6 +82,7 @@ def test_wrong_flags_are_told_with_what_was_given(place):
         (MANAGER, manager, "protocol", "paxos"), (MANAGER, manager, "protocol", ""),
         (SERVER, server, "reads", "never"), (SERVER, server, "threads", "many"),
         (SERVER, server, "log_format", "xml"),
+        (SERVER, server, "peer_sockets", "zmq"), (MANAGER, manager, "peer_sockets", "mixed"),
         (SERVER, server, "spin_us", "10001"), (MANAGER, manager, "spin_us", "-1"),
         (SERVER, server, "far_ms", "301"), (MANAGER, manager, "far_ms", "80ms"),
     ]

@@ -126,6 +126,14 @@ def protocol_of_environment():
     return os.environ.get("MADKV_PROTOCOL") or MULTIPAXOS
 
 
+def socket_flags(name):
+    """A node's flags for what MADKV_PEER_SOCKETS says: libzmq, builtin, or mixed: libzmq for each second replica."""
+    kind = os.environ.get("MADKV_PEER_SOCKETS")
+    if kind == "mixed":
+        kind = ("builtin", "libzmq")[int(name.split(".")[1]) % 2]
+    return ["--peer_sockets", kind] if kind else []
+
+
 def free_ports(count):
     """`count` distinct free loopback ports, chosen by the kernel.
 
@@ -707,7 +715,7 @@ class Cluster:
     def _spawn(self, name, args=(), env=None):
         flags = self._moved.get(name) or self.topology.flags(name, self.data_path(name))
         command = [*self._before, program_path(self.topology.program(name), self._builds.get(name, self.build)),
-                   *flags, *self._args[name[0]], *args]
+                   *flags, *socket_flags(name), *self._args[name[0]], *args]
         if self.network:
             command = self.network.inside(self._machines.get(name, name), command)
         disk = self.disks.env(name, self.data_path(name)) if self.disks else {}

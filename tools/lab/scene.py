@@ -257,6 +257,7 @@ def under_load(place, title, rf=3, seed=1, quick=False, net=None, prepare=None):
     """
     protocol = local.protocol_of_environment()
     title += "" if protocol == local.MULTIPAXOS else "-" + protocol
+    title += "-" + sockets if (sockets := os.environ.get("MADKV_PEER_SOCKETS")) else ""
     history = os.path.join(story.output_directory("chaos"), title + ".history")
     write(history, "")  # that it cannot be written is better known now than at the end
     with place.cluster(MANAGERS, PARTITIONS, rf, network=net) as cluster:

@@ -29,6 +29,15 @@ struct wire_keys *wire_keys_new(void)
     return keys;
 }
 
+struct wire_keys *wire_keys_copy_newest(const struct wire_keys *keys)
+{
+    struct wire_keys *copy = wire_keys_new();
+    *copy = *keys;
+    copy->count = 1;
+    copy->is_optional = false;
+    return copy;
+}
+
 void wire_keys_free(struct wire_keys **keys)
 {
     if (*keys != NULL)

@@ -13,14 +13,14 @@ bool wire_connection_open(struct wire_connection *self, int epoll, void *owner,
                           const struct wire_ends *ends)
 {
     const struct wire_keys *keys = wire_connection_keys(self);
-    self->zmtp = (struct zmtp){0};
+    self->zmtp = (struct zmtp){.identity = self->identity};
     self->refusal = ZMTP_NOT_REFUSED;
     if (!wire_stream_open(&self->stream, epoll, owner, ends))
         return false;
     if (keys != NULL && self->way < keys->count)
         zmtp_keys_connect(&self->zmtp, keys, self->way, &self->stream.out);
     else
-        zmtp_write_hello(ZMTP_DEALER, &self->stream.out);
+        zmtp_write_hello_of(&self->zmtp, &self->stream.out);
     return true;
 }
 

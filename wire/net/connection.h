@@ -13,6 +13,7 @@ struct wire_connection {
     struct wire_stream stream; /* flush and fill it */
     struct zmtp zmtp;          /* how far the peer is */
     const struct wire_keys *keys; /* the owner's, which outlive it; NULL: wire_keys_default */
+    struct wire_client identity;  /* by which a ROUTER is to know it; size 0: none */
     size_t way;                /* of those keys; their count: plain. Closed and not 0: open it again at once */
     enum zmtp_refusal refusal; /* while it is closed: why the peer took none of the ways */
 };

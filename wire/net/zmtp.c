@@ -31,10 +31,17 @@ void zmtp_write_frame(struct wire_writer *out, uint8_t flags, struct span bytes)
 static const char dealer_properties[] = "\13Socket-Type\0\0\0\6DEALER\10Identity\0\0\0";
 static const char router_properties[] = "\13Socket-Type\0\0\0\6ROUTER\10Identity\0\0\0";
 
-struct span zmtp_properties(enum zmtp_side side)
+static_assert(sizeof dealer_properties + WIRE_CLIENT_ID_BYTES_MAX <= PROPERTIES_BYTES,
+              "an identity fits");
+
+struct span zmtp_properties(const struct zmtp *self, uint8_t room[PROPERTIES_BYTES])
 {
-    return side == ZMTP_ROUTER ? span_of(router_properties, sizeof router_properties)
-                               : span_of(dealer_properties, sizeof dealer_properties);
+    if (self->side == ZMTP_ROUTER)
+        return span_of(router_properties, sizeof router_properties);
+    memcpy(room, dealer_properties, sizeof dealer_properties);
+    room[sizeof dealer_properties - 1] = self->identity.size;
+    memcpy(room + sizeof dealer_properties, self->identity.bytes, self->identity.size);
+    return span_of(room, sizeof dealer_properties + self->identity.size);
 }
 
 void zmtp_write_greeting(const char *mechanism, bool as_server, struct wire_writer *out)
@@ -47,7 +54,13 @@ void zmtp_write_greeting(const char *mechanism, bool as_server, struct wire_writ
 
 void zmtp_write_hello(enum zmtp_side side, struct wire_writer *out)
 {
-    struct span name = span_text("\5READY"), properties = zmtp_properties(side);
+    zmtp_write_hello_of(&(struct zmtp){.side = side}, out);
+}
+
+void zmtp_write_hello_of(const struct zmtp *self, struct wire_writer *out)
+{
+    uint8_t room[PROPERTIES_BYTES];
+    struct span name = span_text("\5READY"), properties = zmtp_properties(self, room);
     zmtp_write_greeting("NULL", false, out);
     zmtp_write_frame_head(out, FLAG_COMMAND, name.size + properties.size);
     wire_write_raw(out, name);
@@ -156,19 +169,25 @@ static bool is_partner(enum zmtp_side side, struct span type)
 }
 
 /* As libzmq reads it: a peer need not say its type, and properties of other names do not matter. */
-bool zmtp_properties_fit(enum zmtp_side side, struct span properties)
+bool zmtp_read_properties(struct zmtp *self, struct span properties)
 {
     struct span name, value;
-    while (take_property(&properties, &name, &value))
-        if (span_equal(name, span_text("Socket-Type")) && !is_partner(side, value))
+    while (take_property(&properties, &name, &value)) {
+        if (span_equal(name, span_text("Socket-Type")) && !is_partner(self->side, value))
             return false;
+        if (span_equal(name, span_text("Identity")) && self->side == ZMTP_ROUTER &&
+            value.size <= WIRE_CLIENT_ID_BYTES_MAX) {
+            self->identity.size = (uint8_t)value.size;
+            memcpy(self->identity.bytes, value.data, value.size);
+        }
+    }
     return properties.size == 0;
 }
 
-static bool read_ready(const struct zmtp *self, struct span bytes)
+static bool read_ready(struct zmtp *self, struct span bytes)
 {
     return starts_with(bytes, "\5READY", 6) &&
-           zmtp_properties_fit(self->side, span_of(bytes.data + 6, bytes.size - 6));
+           zmtp_read_properties(self, span_of(bytes.data + 6, bytes.size - 6));
 }
 
 /* --- commands and messages -------------------------------------------------------------------- */

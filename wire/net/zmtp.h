@@ -41,10 +41,14 @@ struct zmtp {
     size_t between;         /* bytes of commands already handled between a message's two frames */
     struct zmtp_keys *keys; /* of wire/net/zmtp_keys.h; NULL: the connection is plain */
     enum zmtp_refusal refusal; /* set with ZMTP_BAD */
+    struct wire_client
+        identity; /* the DEALER's, which a ROUTER has once it is open; size 0: none, or too long */
 };
 
 /* Appends the greeting and READY. */
 void zmtp_write_hello(enum zmtp_side side, struct wire_writer *out);
+/* Likewise, with the identity of `self`. */
+void zmtp_write_hello_of(const struct zmtp *self, struct wire_writer *out);
 /* Appends a message. `room` is scratch space. */
 void zmtp_write_message(const struct wire_message *message, struct wire_writer *room,
                         struct wire_writer *out);

@@ -7,13 +7,14 @@
 
 enum {
     GREETING_BYTES = 64,
-    VERSION_AT = 10,   /* in the greeting: major version, then the minor one */
-    MECHANISM_AT = 12, /* in the greeting: 20 bytes */
-    AS_SERVER_AT = 32, /* in the greeting: 1 from the server of CURVE */
-    FLAG_MORE = 1,     /* further frames of the message follow */
-    FLAG_LONG = 2,     /* the size takes 8 bytes */
-    FLAG_COMMAND = 4,  /* the frame is a command, not part of a message */
-    PONG_BYTES = 21,   /* the name, and up to 16 bytes of the PING's context */
+    VERSION_AT = 10,       /* in the greeting: major version, then the minor one */
+    MECHANISM_AT = 12,     /* in the greeting: 20 bytes */
+    AS_SERVER_AT = 32,     /* in the greeting: 1 from the server of CURVE */
+    FLAG_MORE = 1,         /* further frames of the message follow */
+    FLAG_LONG = 2,         /* the size takes 8 bytes */
+    FLAG_COMMAND = 4,      /* the frame is a command, not part of a message */
+    PONG_BYTES = 21,       /* the name, and up to 16 bytes of the PING's context */
+    PROPERTIES_BYTES = 80, /* room for those that this side sends */
 };
 
 /* One frame; it points into the input. */
@@ -37,9 +38,10 @@ enum zmtp_event zmtp_see_greeting(struct span in);
 bool zmtp_greets_with(struct span in, const char *mechanism);
 
 /* Returns the properties that this side sends. */
-struct span zmtp_properties(enum zmtp_side side);
-/* Returns true if the peer's properties are well-formed and fit this side. */
-bool zmtp_properties_fit(enum zmtp_side side, struct span properties);
+struct span zmtp_properties(const struct zmtp *self, uint8_t room[PROPERTIES_BYTES]);
+/* Returns true if the peer's properties are well-formed and fit this side. A ROUTER notes the
+ * identity. */
+bool zmtp_read_properties(struct zmtp *self, struct span properties);
 /* Returns the PONG for a PING, and no bytes for any other command. */
 struct span zmtp_pong(struct span command, uint8_t room[PONG_BYTES]);
 

@@ -119,15 +119,16 @@ static enum zmtp_event read_greeting(struct zmtp *self, struct span *in, struct 
     return ZMTP_MESSAGE;
 }
 
-static bool properties_fit(const struct zmtp *self, const struct curve_command *properties)
+static bool properties_fit(struct zmtp *self, const struct curve_command *properties)
 {
-    return zmtp_properties_fit(self->side, span_of(properties->bytes, properties->size));
+    return zmtp_read_properties(self, span_of(properties->bytes, properties->size));
 }
 
 static enum zmtp_event step_as_door(struct zmtp *self, struct span command, struct wire_writer *out)
 {
     struct zmtp_keys *keys = self->keys;
     struct curve_command answer = {0}, properties = {0};
+    uint8_t room[PROPERTIES_BYTES];
     if (!keys->has_stepped) {
         if (!curve_take_hello(&keys->curve, command, &answer)) {
             zmtp_write_frame(out, FLAG_COMMAND, ERROR_OTHER_CLUSTER);
@@ -141,7 +142,7 @@ static enum zmtp_event step_as_door(struct zmtp *self, struct span command, stru
             zmtp_write_frame(out, FLAG_COMMAND, ERROR_UNLISTED);
             return refuse(self, ZMTP_UNLISTED);
         }
-        curve_ready(&keys->curve, zmtp_properties(self->side), &answer);
+        curve_ready(&keys->curve, zmtp_properties(self, room), &answer);
     }
     write_command(&answer, out);
     return ZMTP_MESSAGE;
@@ -152,6 +153,7 @@ static enum zmtp_event step_as_client(struct zmtp *self, struct span command,
 {
     struct zmtp_keys *keys = self->keys;
     struct curve_command made = {0};
+    uint8_t room[PROPERTIES_BYTES];
     if (span_equal(command, ERROR_OTHER_CLUSTER))
         return refuse(self, ZMTP_OTHER_CLUSTER);
     if (span_equal(command, ERROR_UNLISTED))
@@ -160,7 +162,7 @@ static enum zmtp_event step_as_client(struct zmtp *self, struct span command,
         return curve_take_ready(&keys->curve, command, &made) && properties_fit(self, &made)
                    ? ZMTP_MESSAGE
                    : ZMTP_BAD;
-    if (!curve_take_welcome(&keys->curve, command, zmtp_properties(self->side), &made))
+    if (!curve_take_welcome(&keys->curve, command, zmtp_properties(self, room), &made))
         return ZMTP_BAD;
     write_command(&made, out);
     return ZMTP_MESSAGE;

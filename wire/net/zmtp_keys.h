@@ -17,8 +17,8 @@
 /* Whether the client with that public key may come in. */
 typedef bool zmtp_admit_fn(void *context, const struct wire_key *client);
 
-/* Call one of these instead of zmtp_write_hello, on a `self` that is zero but for its side. `keys`
- * must outlive it. */
+/* Call one of these instead of zmtp_write_hello, on a `self` that is zero but for its side and
+ * identity. `keys` must outlive it. */
 void zmtp_keys_connect(struct zmtp *self, const struct wire_keys *keys, size_t way,
                        struct wire_writer *out);
 void zmtp_keys_accept(struct zmtp *self, const struct wire_keys *keys, zmtp_admit_fn *admit,

@@ -10,6 +10,7 @@ actors_test_exe = executable(
   'compaction_test.c',
   'convert_test.c',
   'dead_reader.c',
+  'dealer_test.c',
   'door_hostile_test.c',
   'door_stand.c',
   'door_test.c',

@@ -24,10 +24,12 @@ struct trio {
     struct toy_log logs[3];             /* its logs */
 };
 static struct trio trio;
+static unsigned builtin; /* a bit for each replica with builtin sockets to its peers */
 
 static void setup(void)
 {
     context = zmq_ctx_new();
+    builtin = 0;
 }
 
 static void teardown(void)
@@ -50,6 +52,7 @@ static struct replica_config config_of(wire_replica r, uint8_t count)
         .api_flag = "--api_listen",
         .api_listen = "localhost:0",
         .p2p_listen = count == 1 ? NULL : "127.0.0.1:0",
+        .has_builtin_sockets = (builtin >> r & 1) != 0,
         .log = toy_log_of(&trio.logs[r]),
     };
     for (int i = 0; i < REPLICA_ACTORS; i++) {
@@ -180,8 +183,9 @@ static void applier_receives(struct toy *self, wire_time now, const struct wire_
 
 TEST_CASE("replica", "all", .setup = setup, .teardown = teardown, .timeout_s = 60);
 
-TEST_LOOP(test_replica_reaches_every_actor_of_every_replica, 0, 2)
+TEST_LOOP(test_replica_reaches_every_actor_of_every_replica, 0, 4)
 {
+    builtin = _i < 2 ? 0 : 3; /* so each kind of socket meets both kinds */
     for (int r = 0; r < 3; r++) {
         trio.toys[r][REPLICA_PROPOSER].wake = proposer_wakes;
         trio.toys[r][REPLICA_PROPOSER].receive = proposer_receives;
@@ -189,7 +193,7 @@ TEST_LOOP(test_replica_reaches_every_actor_of_every_replica, 0, 2)
         trio.toys[r][REPLICA_ACCEPTOR].receive = acceptor_receives;
         trio.toys[r][REPLICA_APPLIER].receive = applier_receives;
     }
-    make_three(_i == 0 ? NULL : &replica_fused);
+    make_three(_i % 2 == 0 ? NULL : &replica_fused);
     tally_wait(&tally, 3 * (EDGES_PROPOSER + 1 + EDGES_LEARNER));
 }
 
@@ -392,7 +396,7 @@ static void relay_figure(struct toy *self, wire_time now, const struct wire_mess
     (void)out;
     uint64_t dropped = toy_figure(buf_span(message->payload), "toy.dropped_sender_messages");
     uint64_t stale = toy_figure(buf_span(message->payload), "toy.dropped_stale_messages");
-    if (dropped != UINT64_MAX && dropped >= 5 && stale >= 1)
+    if (dropped != UINT64_MAX && dropped >= 5 && (builtin != 0 ? dropped >= 6 : stale >= 1)) /* see is_stale */
         tally_add(self->context, 1);
 }
 
@@ -403,8 +407,9 @@ static void ask_acceptor(struct toy *self, wire_time now, struct smr_out *out)
              self->sender.replica);
 }
 
-TEST(test_replica_drops_peers_under_a_false_name)
+TEST_LOOP(test_replica_drops_peers_under_a_false_name, 0, 2)
 {
+    builtin = (unsigned)_i;
     static struct tally dropped = TALLY_INIT;
     struct wire_client own = actor_peer_identity(WIRE_ROLE_PROPOSER, 0, 7);
     struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1, 7);
@@ -445,8 +450,9 @@ static void tell_streamer(struct toy *self, wire_time now, const struct wire_mes
 }
 
 /* It is asked for a snapshot before it has sent anything, so it is known by its replica's other connections. */
-TEST(test_replica_reaches_a_streamer_that_has_not_spoken)
+TEST_LOOP(test_replica_reaches_a_streamer_that_has_not_spoken, 0, 2)
 {
+    builtin = (unsigned)_i;
     struct wire_client proposer = actor_peer_identity(WIRE_ROLE_PROPOSER, 1, 7);
     struct wire_client streamer = actor_peer_identity(WIRE_ROLE_STREAMER, 1, 7);
     char address[SOCKET_ENDPOINT_BYTES], endpoint[SOCKET_ENDPOINT_BYTES + 8];
@@ -539,8 +545,9 @@ TEST_LOOP(test_courier_speaks_with_managers_through_their_clients_port, 0, 2)
 
 /* --- addresses -------------------------------------------------------------------------------- */
 
-TEST(test_replica_names_the_flag_of_an_address_in_use)
+TEST_LOOP(test_replica_names_the_flag_of_an_address_in_use, 0, 2)
 {
+    builtin = (unsigned)_i;
     char taken[SOCKET_ENDPOINT_BYTES];
     make(0, 3, NULL);
     replica_api_address(trio.replicas[0], taken);

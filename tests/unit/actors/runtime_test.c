@@ -34,16 +34,17 @@ static void host_two(struct toy *api, struct toy *proposer, unsigned thread, uns
     const unsigned threads[2] = {thread, other_thread};
     char problem[SOCKET_PROBLEM_BYTES];
     void *ends[2];
+    struct actor *actors[2];
     ck_assert(socket_pair(context, "two", ends, problem));
     for (int i = 0; i < 2; i++) {
         toys[i]->sender = toy_sender(roles[i], 0);
         toys[i]->tally = &tally;
         struct actor_config config = {
             .role = toy_role(toys[i]), .self = toys[i]->sender, .replica_count = 1};
-        struct actor *actor = actor_new(&config);
-        actor_add_socket(actor, ends[i], ACTOR_LINK_SIBLING, roles[1 - i], 0);
-        runtime_host(runtime, actor, threads[i]);
+        actors[i] = actor_new(&config);
+        runtime_host(runtime, actors[i], threads[i]);
     }
+    actor_pair(actors[0], actors[1], ends);
 }
 
 /* The tests' loop variable: one thread or two, with and without spinning. */

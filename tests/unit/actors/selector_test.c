@@ -107,3 +107,20 @@ TEST(test_selector_passes_on_a_refusal)
     ck_assert(!selector_add(&selector, &(struct pollfd){.fd = -1}, 1));
     ck_assert_int_eq(errno, EBADF);
 }
+
+TEST(test_selector_hears_an_armed_bell_once)
+{
+    struct bell bell = {0};
+    bell_ring(&bell);
+    ck_assert(bell_open(&bell) && selector_add_bell(&selector, &bell));
+    ck_assert(selector_add(&selector, &(struct pollfd){.fd = SELECTOR_NONE}, 1));
+    for (int i = 0; i < 2; i++) {
+        bell_ring(&bell);
+        ck_assert(!selector_wait(&selector, items, ITEMS, 0));
+        bell_arm(&bell);
+        bell_ring(&bell);
+        ck_assert(selector_wait(&selector, items, ITEMS, 0));
+        expect_input_only_at(-1);
+    }
+    bell_close(&bell);
+}
