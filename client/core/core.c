@@ -147,7 +147,8 @@ void client_core_destroy(struct client_core **core_p)
 
 static struct call *call_new(struct client_core *core, const struct client_call *from)
 {
-    struct call *call = wire_calloc(1, sizeof *call + from->key.size + from->value.size);
+    struct call *call = wire_alloc(sizeof *call + from->key.size + from->value.size);
+    *call = (struct call){0};
     uint8_t *bytes = (uint8_t *)(call + 1);
     if (from->key.size > 0)
         memcpy(bytes, from->key.data, from->key.size);

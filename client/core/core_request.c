@@ -175,11 +175,8 @@ static uint32_t take_place(struct client_core *core)
 struct request *request_new(struct client_core *core, enum request_purpose purpose,
                             enum wire_call_kind kind, uint32_t group, struct buf *payload)
 {
-    struct request *request = wire_calloc(1, sizeof *request);
-    request->purpose = purpose;
-    request->kind = kind;
-    request->group = group;
-    request->payload = payload;
+    struct request *request = wire_alloc(sizeof *request); /* glibc's calloc bypasses the thread's cache */
+    *request = (struct request){.purpose = purpose, .kind = kind, .group = group, .payload = payload};
     request->place = take_place(core);
     core->requests[request->place] = request;
     return request;

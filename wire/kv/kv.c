@@ -119,6 +119,18 @@ void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *ou
         wire_write_uint(out, call->share);
 }
 
+/* The writer borrows the buf's bytes, and never has to grow. */
+struct buf *wire_kv_call_to_buf(const struct wire_kv_call *call)
+{
+    enum { FRAMING_BYTES = 48 }; /* an array, two bins, three numbers and two bools take 40 at most */
+    struct wire_writer out = {.capacity = call->key.size + call->value.size + FRAMING_BYTES};
+    struct buf *buf = buf_new(out.capacity, &out.data);
+    wire_kv_call_encode(call, &out);
+    assert(out.data == buf->data);
+    buf->size = out.size;
+    return buf;
+}
+
 void wire_question_encode(const struct wire_question *question, struct wire_writer *out)
 {
     struct wire_writer body = {0};

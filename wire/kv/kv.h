@@ -112,6 +112,8 @@ bool wire_kv_is_text(struct span bytes);
 uint64_t wire_kv_needs(struct span body);
 
 void wire_kv_call_encode(const struct wire_kv_call *call, struct wire_writer *out);
+/* Likewise, into a new buf with one reference. */
+struct buf *wire_kv_call_to_buf(const struct wire_kv_call *call);
 /* Likewise a WATCH with that body. */
 void wire_question_encode(const struct wire_question *question, struct wire_writer *out);
 /* WIRE_OK, WIRE_MALFORMED (also for illegal keys and values, and for those that are no text without WIRE_KV_ANY).
