@@ -24,7 +24,7 @@
 
 enum {
     SECONDS_DEFAULT = 10, /* of a run whose length is not given */
-    LOADERS = 20,         /* clients that load the records */
+    LOADERS = 20,         /* clients that load the records, at least */
     THROUGH_BYTES_MAX = 4096, /* of --through's command */
     THROUGH_WORDS_MAX = 32,
 };
@@ -65,7 +65,7 @@ static struct arguments {
     const char *seconds;       /* or NULL */
     uint64_t clients, threads, depth, ops, records, value_bytes, rate, warmup, seed, transfers;
     bool clients_given, rate_given; /* else a property file may say them */
-    bool load, no_load, json, phases;
+    bool load, no_load, json, phases, put;
 } given = {.clients = 1, .threads = 1, .depth = 1, .seed = 1};
 
 static const struct wire_flag FLAGS[] = {
@@ -149,6 +149,7 @@ static const struct wire_flag FLAGS[] = {
      .help = "an UPDATE is a transfer between two of --records accounts: see below",
      .number = &given.transfers,
      .max = WIRE_PARTITION_COUNT_MAX},
+    {.name = "put", .help = "an UPDATE is a PUT, which returns no old value", .on = &given.put},
     {.name = "load", .help = "load the records first (the default)", .on = &given.load},
     {.name = "no_load", .help = "the records are there already", .on = &given.no_load},
     {.name = "seed",
@@ -277,12 +278,12 @@ static void raise_descriptor_limit(void)
 static struct bench_plan plan_load(const struct bench_plan *run)
 {
     struct bench_plan plan = *run;
-    uint64_t loaders = run->open != NULL ? run->clients : LOADERS;
+    uint64_t loaders = run->open != NULL || run->clients > LOADERS ? run->clients : LOADERS;
     plan.load = true;
     plan.keys = NULL;
     plan.ops = run->workload->record_count;
     plan.clients = plan.ops < loaders ? plan.ops : loaders;
-    plan.threads = plan.depth = 1;
+    plan.threads = 1;
     plan.duration = plan.warmup = 0;
     plan.rate = 0;
     return plan;
@@ -362,6 +363,7 @@ static void fill_plan(struct bench_plan *plan)
     plan->depth = given.depth;
     plan->value_bytes = given.value_bytes;
     plan->transfers = given.transfers;
+    plan->updates_by_put = given.put;
     plan->seed = given.seed;
     plan->rate = given.rate;
     plan->warmup = (wire_time)given.warmup * WIRE_SECOND;

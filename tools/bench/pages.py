@@ -20,6 +20,7 @@ STORES = {  # as tools/rivals/run names them: as the pages do
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
 }
+ROWS = {"madkv": STORES["madkv"], "madkv-builtin": "MadKV, `--peer_sockets builtin`", **STORES}  # of their table
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain"}
 
 
@@ -61,13 +62,21 @@ def rivals(stores: Results, caption: str) -> str:
     return table(["workload, clients", *(name for _, name in points), "flushes a second"],
                  ([label, *(with_p99(stores[store][key]["tput"], stores[store][key]["p99_us"] / 1000)
                             for key, _ in points), flushes(stores[store]["w100"])]
-                  for store, label in STORES.items()), caption)
+                  for store, label in ROWS.items()), caption)
 
 
 def settings(ratios: Results, caption: str) -> str:
     points = point_names("cw")
     return table(["workload, clients", *(name for _, name in points)],
                  ([label, *(f"{row[key]:.2f}" for key, _ in points)] for label, row in ratios.items()), caption)
+
+
+def growth(sizes: Results, caption: str) -> str:
+    def cell(run: Results) -> str:
+        return with_p99(run["tput"], run["p99_us"] / 1000)
+    return table(["records", "updates", "longest update, ms", "reads", "a replica's own memory, MB"],
+                 ([label, cell(row["w"]), f"{row['w']['max_us'] / 1000:,.0f}", cell(row["c"]),
+                   f"{row['own_bytes'] / 1e6:,.0f}"] for label, row in sizes.items()), caption)
 
 
 def transactions(runs: Results, caption: str) -> str:
