@@ -62,18 +62,18 @@ struct base {
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
     enum table current;            /* the table of pairs that is the base */
     struct runs runs;           /* that table and the runs above it, after the last transaction */
-    uint64_t run_bytes;         /* of the runs, which `tree` and `pairs` include */
     atomic_uint run_count;      /* of `runs`, for other threads */
+    uint64_t run_bytes;         /* of the runs, which `tree` and `pairs` include */
     _Atomic uint64_t run_seeks; /* that scans have made in the runs of this file */
     struct run_filter *filter;  /* of the runs' keys */
     struct base_run run;        /* see there */
     const _Atomic uint8_t *format; /* of the directory; NULL: unknown */
     bool has_staged;               /* the staging table is not empty */
-    struct compaction compaction;  /* of the file */
-    /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
-    pthread_mutex_t view_lock; /* held while a view is being opened */
-    pthread_mutex_t read_lock; /* held while the applier reads */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
+    struct compaction compaction; /* of the file */
+    /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
+    pthread_mutex_t view_lock;            /* held while a view is being opened */
+    pthread_mutex_t read_lock;            /* held while the applier reads */
     char problem[DATABASE_PROBLEM_BYTES]; /* why its file cannot be opened, if that is known; else
                                              empty */
 };

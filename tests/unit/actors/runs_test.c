@@ -13,6 +13,7 @@
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/small_disk.h"
 #include "tests/unit/support/capture.h"
+#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
 #include "wire/base/random.h"
 
@@ -177,7 +178,7 @@ static void assert_state(void)
 {
     char key[WIRE_KEY_BYTES_MAX];
     char value[LARGE_BYTES];
-    for (unsigned i = 0; i < KEYS; i++) {
+    for (unsigned i = 0; i < KEYS; i += sample_step()) {
         struct buf *found = base->ops->get(base->self, key_of(i, key));
         if (!span_equal(buf_span(found), value_of(model.versions[i], value)))
             ck_abort_msg("key %u has a wrong value", i);
@@ -207,7 +208,7 @@ TEST_CASE("runs", "runs", .setup = base_setup, .teardown = teardown, .timeout_s 
           .tags = "disk");
 
 /* Checkpoints of each kind, restarts and views come at every stage of a merge. */
-TEST_LOOP(test_state_with_runs_is_the_model, 0, 3)
+TEST_LOOP(test_state_with_runs_is_the_model, 0, is_sample() ? 1 : 3)
 {
     unsigned merges = 0;
     unsigned runs_meanwhile = 0; /* checkpoints while a merge copied the later runs */
@@ -306,7 +307,7 @@ static void work_and_die(void *place)
     step_until_merged();
 }
 
-TEST_LOOP(test_runs_survive_a_crash_amid_a_checkpoint_or_a_merge, 0, 10)
+TEST_LOOP(test_runs_survive_a_crash_amid_a_checkpoint_or_a_merge, 0, is_sample() ? 5 : 10)
 {
     static char places[][20] = {"checkpoint.part", "checkpoint.before", "compact.step:2",
                                 "compact.copied", "compact.placed"};
@@ -395,6 +396,8 @@ static void merge_on_a_small_disk(void *context)
     checkpoint(FEW);
     leave_free(2 * STORE_LOW_BYTES + lmdb->pairs);
     step_until_merged();
+    assert_state_after_restart(); /* by which the old file's space is free */
+    leave_free(2 * STORE_LOW_BYTES + lmdb->pairs);
     checkpoint(FEW);
     ck_assert_uint_eq(runs_count(&lmdb->runs), 0);
     assert_state();
