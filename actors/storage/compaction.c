@@ -16,12 +16,13 @@
 #define LOOK_EVERY WIRE_SECOND    /* while there is nothing to copy */
 #define STEP_EVERY (20 * WIRE_MS) /* while there is */
 
+#define MERGE_GROWTH_BYTES ((uint64_t)4 << 30) /* for the runs that are written during a merge */
+
 enum {
     MEGABYTE = 1000 * 1000,
     RECORD_BYTES = 256,        /* a step counts this overhead for each record */
     LAST_BYTES = 1024 * 1024,  /* disk space that even the smallest copy leaves free */
     COPY_SLACK_BYTES = 131072, /* of a copy: LMDB's own pages */
-    MERGE_GROWTH_MAX = 64,     /* of a small file during a merge, by RUNS_MAX runs */
 };
 
 /* --- when -------------------------------------------------------------------------------------- */
@@ -231,7 +232,9 @@ static int complete(const struct compaction *self, const struct compaction_file 
 /* A copy that outgrows the old file is of no use, so its map ends there, unless it merges runs. */
 static int begin(struct compaction *self, const struct compaction_file *file)
 {
-    uint64_t map_bytes = database_extent(*file->env) * (file->is_merge_due ? MERGE_GROWTH_MAX : 1);
+    uint64_t map_bytes = database_extent(*file->env);
+    if (file->is_merge_due)
+        map_bytes += map_bytes + MERGE_GROWTH_BYTES;
     self->directory = file->directory;
     self->merged_end = file->runs == NULL ? 0 : file->runs->end;
     self->later.key_size = runs_key(self->merged_end, span_of(NULL, 0), self->later.key).size;

@@ -119,6 +119,22 @@ int runs_get(const struct runs *self, MDB_txn *txn, uint64_t candidates, struct 
 
 /* --- all keys in order ------------------------------------------------------------------------- */
 
+/* No checksum covers a run's number, and a damaged one must not hide the rest of the run. Behind a
+ * run comes the list of the next one, or an unfinished run, which has no list and is the last. */
+static int check_end_of_run(struct runs_source *source)
+{
+    if (runs_number_of(source->key) != source->rank)
+        return MDB_CORRUPTED;
+    if (source->key.size == RUNS_NUMBER_BYTES)
+        return MDB_NOTFOUND;
+    int code = mdb_cursor_get(source->cursor, &source->stored_key, &source->record, MDB_NEXT);
+    if (code != 0)
+        return code;
+    struct span next = database_span(source->stored_key);
+    bool is_unfinished = runs_number_of(next) == source->rank && next.size > RUNS_NUMBER_BYTES;
+    return is_unfinished ? MDB_NOTFOUND : MDB_CORRUPTED;
+}
+
 /* Returns MDB_NOTFOUND at the end of the source. */
 static int move(struct runs_source *source, MDB_cursor_op how)
 {
@@ -129,7 +145,7 @@ static int move(struct runs_source *source, MDB_cursor_op how)
     if (source->rank == 0)
         return 0;
     if (runs_number_of(source->key) != source->rank - 1)
-        return MDB_NOTFOUND;
+        return check_end_of_run(source);
     source->key = without_number(source->key);
     return 0;
 }

@@ -22,10 +22,10 @@ class Writer:
         self.random = random.Random(1)
         self.pairs: dict[str, str] = {}
 
-    def draw(self, count: int) -> str:
+    def draw(self, count: int, among: range = range(PAIRS)) -> str:
         """Returns the text of so many PUTs."""
         drawn = {f"pair{number}": f"{self.random.getrandbits(64):0{VALUE_BYTES}}"
-                 for number in self.random.sample(range(PAIRS), count)}
+                 for number in self.random.sample(among, count)}
         self.pairs.update(drawn)
         return "".join(f"PUT {key} {value}\n" for key, value in drawn.items()) + "STOP\n"
 
@@ -50,11 +50,13 @@ def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place) -> Non
     with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
         writer = Writer(cluster)
         writer.write(PAIRS)
-        for point in ("checkpoint.part:2", "compact.step:3", "compact.placed", "checkpoint.after:2"):
+        for turn, point in enumerate(("checkpoint.part:2", "checkpoint.before:2", "compact.step:3", "compact.copied",
+                                      "compact.placed", "checkpoint.after:2")):
+            half = range(turn % 2, PAIRS, 2)  # no later write hides a loss in the other half
             kill(cluster, "s0.0")
             cluster.restart("s0.0", env={"MADKV_CRASH_AT": point})
             with open(place.path("pairs"), "w+", encoding="ascii") as text:
-                text.write("".join(writer.draw(PAIRS).removesuffix("STOP\n") for _ in range(2)) + "STOP\n")
+                text.write("".join(writer.draw(len(half), half).removesuffix("STOP\n") for _ in range(4)) + "STOP\n")
                 text.seek(0)
                 with running(cluster.command("madkv-client", "load"), stdin=text) as loader:
                     wait_end(cluster, "s0.0", -9)

@@ -147,7 +147,7 @@ static void merge(void *context)
     struct merge *self = context;
     MDB_txn *txn = self->tables->txn;
     MDB_dbi tree, meta;
-    struct runs runs;
+    struct runs runs = {0};
     int code = mdb_dbi_open(txn, self->tree, 0, &tree);
     if (code == 0)
         code = mdb_dbi_open(txn, "meta", 0, &meta);
@@ -157,7 +157,8 @@ static void merge(void *context)
         code = runs_cursor_open(&self->cursor, &runs, txn, span_of(NULL, 0), false);
     for (; code == 0; code = runs_cursor_next(&self->cursor))
         visit_pair(self->report, self->tables, self->cursor.heap[0].key, database_span(self->cursor.heap[0].record));
-    self->code = code;
+    bool is_miscounted = code == MDB_NOTFOUND && runs_count(&runs) > 0 && self->report->pair_count != runs.pairs;
+    self->code = is_miscounted ? MDB_CORRUPTED : code;
 }
 
 /* A damaged table may hide a key's newest value, so pairs are visited only if both tables are whole. */

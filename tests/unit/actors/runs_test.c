@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "actors/os/crash.h"
@@ -480,4 +481,52 @@ TEST_LOOP(test_damaged_record_of_a_run_ends_the_process, 0, 4)
         damage(META, span_text(RUNS_NAME), false);
     base_close(&lmdb);
     ck_assert_int_eq(capture_run(open_and_read, NULL).status, WIRE_EXIT_STORAGE);
+}
+
+static bool skip(void *context, struct span key, struct span value)
+{
+    (void)context;
+    (void)key;
+    (void)value;
+    return true;
+}
+
+static void open_and_scan(void *context)
+{
+    (void)context;
+    open_state();
+    base->ops->scan(base->self, span_text(""), false, skip, NULL);
+}
+
+/* Flips bits in the run's number wherever the closed file has that key. */
+static void damage_number(struct span stored_key, int bits)
+{
+    char path[PATH_MAX];
+    snprintf(path, sizeof path, "%s/state/data.mdb", base_directory);
+    int file = open(path, O_RDWR | O_CLOEXEC);
+    size_t size = (size_t)lseek(file, 0, SEEK_END);
+    uint8_t *bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
+    ck_assert_ptr_ne(bytes, MAP_FAILED);
+    for (uint8_t *at = bytes;
+         (at = memmem(at, size - (size_t)(at - bytes), stored_key.data, stored_key.size)) != NULL;)
+        at[RUNS_NUMBER_BYTES - 1] ^= (uint8_t)bits;
+    munmap(bytes, size);
+    close(file);
+}
+
+/* Else the scan would go on with older values in place of the rest of the run. */
+TEST_LOOP(test_scan_that_meets_a_damaged_run_number_ends_the_process, 1, 3)
+{
+    char key[WIRE_KEY_BYTES_MAX];
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    unsigned number = KEYS / 2;
+    fill(1);
+    struct model before = model;
+    checkpoint(FEW);
+    base_close(&lmdb);
+    while (model.versions[number] == before.versions[number] || model.versions[number] % 50 == 0)
+        number++;
+    ck_assert_int_eq(capture_run(open_and_scan, NULL).status, 0);
+    damage_number(runs_key(0, key_of(number, key), room), _i);
+    ck_assert_int_eq(capture_run(open_and_scan, NULL).status, WIRE_EXIT_STORAGE);
 }
