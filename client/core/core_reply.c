@@ -1,7 +1,7 @@
 /* Answers, by status. See core_inside.h and enum wire_status.
  *
- * An answer that belongs to an earlier send counts only if it is the result itself. Refusals of
- * earlier sends are dropped: such a send left the request in doubt, and nothing takes that back. */
+ * An answer that belongs to an earlier send counts only if it is the result itself, or a refusal that all later sends
+ * would get, too. Other refusals of earlier sends are dropped: such a send left the request in doubt, and nothing takes that back. */
 #include "client/core/core_watch_inside.h"
 
 #include <assert.h>
@@ -270,6 +270,16 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         call_fail(core, request->call, is_new ? CLIENT_REASON_OLDER : CLIENT_REASON_REFUSED);
 }
 
+/* Such a refusal comes from the log. If a commit takes longer than a send's timeout, it is always late. */
+static bool is_final(const struct client_core *core, const struct answer *answer)
+{
+    const struct request *request = answer->request;
+    enum wire_status status = (enum wire_status)answer->message->reply.status;
+    if (request->kind != WIRE_CALL_WRITE || !request->in_doubt || request->state == REQUEST_HELD)
+        return false;
+    return status == WIRE_STATUS_GONE || (status == WIRE_STATUS_WRONG_GROUP && has_moved(core, answer));
+}
+
 void reply_handle(struct client_core *core, struct request *request, wire_replica from, bool last,
                   const struct wire_message *message)
 {
@@ -283,7 +293,7 @@ void reply_handle(struct client_core *core, struct request *request, wire_replic
         on_ok(core, &answer);
     } else if (elsewhere) {
         on_elsewhere(core, &answer);
-    } else if (!last) {
+    } else if (!last && !is_final(core, &answer)) {
         core->counters.duplicates++;
     } else if (status == WIRE_STATUS_BUSY || status == WIRE_STATUS_FULL) {
         on_overload(core, &answer);

@@ -156,6 +156,23 @@ TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner
     finish_put(world_call(world, WIRE_KV_PUT, key_in(0), "v"), 0, 9, 2); /* the session was kept */
 }
 
+/* Where a commit takes longer than a send's timeout, every refusal answers an earlier send. */
+TEST_LOOP(test_shape_late_refusal_from_the_log_ends_the_repeats_of_a_write, 0, 2)
+{
+    uint64_t call = put_in_doubt(1);
+    world_until_send(world);
+    world_forget(world);
+    if (_i == 0) {
+        world_reply(world, &sent, WIRE_STATUS_GONE);
+        world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_SESSION_GONE);
+        return;
+    }
+    refuse(&sent, 0);
+    give_shape(1, 2, 3);
+    world_give_session(world, 1, 10);
+    finish_put(call, 1, 10, 1);
+}
+
 TEST(test_shape_with_a_second_partition_takes_a_read_there_before_any_refusal)
 {
     world_call(world, WIRE_KV_GET, key_in(1), NULL);
