@@ -90,7 +90,7 @@ static bool has_one_seat(const struct chains *self, const struct wire_map *map)
 }
 
 /* Alone in its chain there is nobody to bring a replica back, so its owner was asked before another disk
- * of it was registered (server/join.c): the chain begins anew with that. */
+ * of it was registered (server/joiner/joiner.h): the chain begins anew with that. */
 static bool begins_anew(const struct wire_chain *chain, const struct wire_map *map,
                         const struct wire_chain_call *call)
 {
@@ -105,6 +105,7 @@ static enum wire_chain_verdict change(struct chains *self, const struct wire_map
     if (call->term != self->term || call->epoch != chain->epoch || (call->drop | call->add) == 0)
         return WIRE_CHAIN_REFUSED;
     uint64_t add = self->wish == 0 ? call->add : call->add & ((UINT64_C(1) << self->wish) - 1);
+    add &= ~self->vacant;
     if (add != call->add && chain->epoch > 0)
         return WIRE_CHAIN_REFUSED;
     struct wire_chain next = *chain;

@@ -23,6 +23,7 @@ struct chains {
     struct wire_chain *chains; /* by partition; owned */
     uint8_t replicas;          /* seats in use, if the map has more; no part of a checkpoint */
     uint8_t wish;              /* no seat from here on joins the chain of the call; 0: any may. Likewise */
+    uint64_t vacant;           /* likewise: a bit for each seat without a disk in the present incarnation */
 };
 
 /* As many empty chains. */
@@ -36,7 +37,7 @@ struct wire_chain_answer chains_run(struct chains *self, const struct wire_map *
                                     const struct wire_chain_call *call);
 
 /* Whether others hold everything too, or this replica's disk does not: another one may take its place. Alone in
- * its chain its owner was asked (server/join.c). */
+ * its chain its owner was asked (server/joiner/joiner.h). */
 bool chains_spare(const struct chains *self, const struct wire_map *map, uint32_t partition,
                   wire_replica replica);
 

@@ -264,10 +264,21 @@ static void run_seat_call(struct map_machine *self, const struct wire_seat_call 
     wire_seats_free(&moves);
 }
 
+/* The oracle may have heard a server of the earlier incarnation in such a seat. Older managers make it a member all the
+ * same, and all must apply their log alike. */
+static uint64_t vacant_seats(const struct wire_shape *all, uint32_t partition)
+{
+    uint64_t vacant = 0;
+    for (wire_replica i = 0; all->has_lifecycles && wire_map_has(&all->map, partition, i); i++)
+        vacant |= (uint64_t)wire_shape_is_bygone(all, partition, all->map.servers[partition * all->map.server_rf + i].birth) << i;
+    return vacant;
+}
+
 static void run_chain_call(struct map_machine *self, const struct wire_chain_call *call, struct wire_writer *answer)
 {
     self->chains.replicas = shape_replicas(&self->shape);
     self->chains.wish = call->partition < self->chains.count ? shape_plan(&self->shape, call->partition).wish : 0;
+    self->chains.vacant = vacant_seats(&self->shape.all, call->partition);
     struct wire_chain_answer answered = chains_run(&self->chains, &self->shape.all.map, call);
     if (call->op == WIRE_CHAIN_PULSE && call->partition < self->chains.count &&
         wire_shape_is_bygone(&self->shape.all, call->partition, call->birth))

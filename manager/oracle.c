@@ -49,6 +49,7 @@ struct oracle {
     wire_time taken_at;         /* leases of earlier terms were granted at the latest then */
     bool under_way;             /* a command of ours is */
     struct wire_chain_call call; /* that command */
+    uint32_t first;             /* the chain to look at first: one whose change was refused must not hold up the others */
     wire_time next_check;       /* look at the chains then */
     struct chain_watch *watches; /* by partition; owned */
     struct oracle_counters counters;
@@ -425,7 +426,8 @@ static bool join(const struct oracle *self, uint32_t partition, wire_time now,
 
 static bool decide(struct oracle *self, wire_time now, struct wire_chain_call *call)
 {
-    for (uint32_t p = 0; p < self->partitions; p++) {
+    for (uint32_t i = 0; i < self->partitions; i++) {
+        uint32_t p = (self->first + i) % self->partitions;
         avoid(self, &self->watches[p], now);
         bool found = self->watches[p].chain.epoch == 0
                          ? form(self, p, now, call)
@@ -506,6 +508,7 @@ static void oracle_done(void *role, wire_time now, enum wire_status status, stru
             count_done(self, now, &answer);
         else
             self->next_check = now + ORACLE_CHECK;
+        self->first = answer.verdict == WIRE_CHAIN_OK ? 0 : self->call.partition + 1;
         self->watches[self->call.partition].chain = answer.chain;
     }
 }

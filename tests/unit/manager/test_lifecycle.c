@@ -213,6 +213,22 @@ TEST(test_chain_gets_no_slots_before_it_has_all_members)
     ck_assert_int_eq(stage(2), WIRE_STAGE_SERVING);
 }
 
+TEST(test_returning_chain_takes_no_seat_whose_disk_is_of_its_earlier_incarnation)
+{
+    found(WIRE_PROTOCOL_CHAIN, false);
+    name_partition(2);
+    wish(3);
+    join(2, 0, 1);
+    resize(2);
+    wish(3);
+    ck_assert_int_eq(join(2, 1, 2), WIRE_MAP_OK);
+    wire_chain_call_encode(
+        &(struct wire_chain_call){.op = WIRE_CHAIN_CHANGE, .partition = 2, .add = 3}, &body);
+    run_at(0);
+    const struct wire_chain *chain = map_machine_chain(machine, 2);
+    ck_assert(chain->count == 1 && chain->members[0].replica == 1);
+}
+
 TEST(test_partition_returns_with_the_present_number_of_replicas)
 {
     found(WIRE_PROTOCOL_MULTIPAXOS, false);

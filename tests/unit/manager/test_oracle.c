@@ -567,3 +567,43 @@ TEST(test_oracle_lets_out_no_lease_for_who_is_cut_out_when_it_leads_no_more)
     ck_assert(!pulse(now, 2, WIRE_PULSE_WHOLE));
     wire_writer_free(&body);
 }
+
+TEST(test_oracle_forms_a_chain_although_an_earlier_partition_refuses_its_change)
+{
+    struct wire_chain_call call = {0};
+    oracle.ops->lead(oracle.self, 0, true);
+    ck_assert_int_eq(grant(0), WIRE_CHAIN_TAKE);
+    for (wire_time now = 0; now < 10 * WIRE_SECOND && call.partition == 0; now += SMR_CHAIN_PULSE) {
+        struct wire_writer body = {0};
+        struct wire_chain_answer answer = {.term = chains.term};
+        for (uint32_t i = 0; i < 2 * 3; i++) {
+            answer.partition = i / 3;
+            answer.replica = (wire_replica)(i % 3);
+            answer.birth = map.servers[answer.replica].birth;
+            wire_chain_answer_encode(&answer, &body);
+            oracle.ops->answered(oracle.self, now, wire_writer_span(&body));
+            wire_writer_clear(&body);
+            wire_chain_call_encode(&(struct wire_chain_call){.op = WIRE_CHAIN_PULSE,
+                                                             .cluster = 7,
+                                                             .start = 1,
+                                                             .reached = 7,
+                                                             .partition = answer.partition,
+                                                             .replica = answer.replica,
+                                                             .birth = answer.birth,
+                                                             .flags = WIRE_PULSE_WHOLE},
+                                   &body);
+            oracle.ops->asked(oracle.self, now, wire_writer_span(&body));
+            wire_writer_clear(&body);
+        }
+        oracle.ops->wish(oracle.self, now, &body);
+        if (body.size > 0) {
+            ck_assert_int_eq(wire_chain_call_decode(wire_writer_span(&body), &call), WIRE_OK);
+            wire_writer_clear(&body);
+            answer.verdict = WIRE_CHAIN_REFUSED;
+            wire_chain_answer_encode(&answer, &body);
+            oracle.ops->done(oracle.self, now, WIRE_STATUS_OK, wire_writer_span(&body));
+        }
+        wire_writer_free(&body);
+    }
+    ck_assert_uint_eq(call.partition, 1);
+}
