@@ -4,6 +4,7 @@
 #include "wire/log/feature.h"
 
 #define RECENT (2 * SMR_QUEST_PATIENCE)
+#define GUESS_HOLDS (5 * WIRE_SECOND)
 
 void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
                     const struct smr_config *config, uint64_t known)
@@ -37,12 +38,21 @@ static uint64_t demanded(const struct smr_quest *self, wire_time now)
     return now - self->wanted_since < RECENT ? self->wanted & ~self->used : 0;
 }
 
-/* A founding does not wait for replicas that have never answered. */
-static uint64_t agreed(const struct smr_quest *self)
+/* That a replica knows no feature is a guess, which lost or repeated messages can make wrong
+ * (smr/keeper/programs.c). A founding drops it if a call waits and that replica is silent. */
+static bool has_answered(const struct smr_quest *self, wire_time now, wire_replica replica)
+{
+    const struct smr_quest_answer *answer = &self->answers[replica];
+    bool is_old_guess = answer->known == 0 && now - answer->at >= GUESS_HOLDS;
+    return answer->is_given && !(is_old_guess && demanded(self, now) != 0);
+}
+
+/* A founding does not wait for replicas that have not answered. */
+static uint64_t agreed(const struct smr_quest *self, wire_time now)
 {
     uint64_t known = self->known;
     for (wire_replica i = 0; i < self->replica_count; i++) {
-        if (self->answers[i].is_given || !self->is_founding)
+        if (has_answered(self, now, i) || !self->is_founding)
             known &= self->answers[i].known;
     }
     return known;
@@ -52,7 +62,7 @@ static bool counts(const struct smr_quest *self, wire_time now, wire_replica rep
 {
     const struct smr_quest_answer *answer = &self->answers[replica];
     if (self->is_founding)
-        return answer->is_given || replica == self->self.replica;
+        return has_answered(self, now, replica) || replica == self->self.replica;
     return answer->is_given && now - answer->at < RECENT;
 }
 
@@ -87,7 +97,7 @@ static void submit_use(const struct smr_quest *self, wire_time now, uint64_t fea
 
 static void order(struct smr_quest *self, wire_time now, struct smr_out *out)
 {
-    uint64_t features = (missing(self) | demanded(self, now)) & agreed(self);
+    uint64_t features = (missing(self) | demanded(self, now)) & agreed(self, now);
     wire_time pause = demanded(self, now) != 0 ? SMR_QUEST_AGAIN : SMR_QUEST_PATIENCE / 2;
     bool is_due = self->ordered == 0 || now - self->ordered >= pause;
     if (!self->leads || features == 0 || !is_due || !can_commit(self, now))

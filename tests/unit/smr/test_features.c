@@ -243,6 +243,23 @@ TEST(test_founder_orders_all_features_first_while_a_replica_is_down)
     stand_free(stand);
 }
 
+/* Odd loop index: the replica stays up, and is older indeed. */
+TEST_LOOP(test_call_to_a_founder_does_not_wait_for_a_silent_replica_that_seemed_older, 0, 2)
+{
+    struct stand *stand = api_following(3, ALL, 1);
+    hear(stand, 2, 0, 0);
+    lead(stand, 1, true, 0);
+    stand_pass(stand, 10 * SMR_QUEST_PATIENCE);
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), 0);
+    if (_i == 1)
+        hear(stand, 2, 0, 0);
+    ask(stand, "wn");
+    hear(stand, 1, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), _i == 1 ? 0 : ALL);
+    stand_free(stand);
+}
+
 TEST(test_founder_waits_for_a_majority)
 {
     struct stand *stand = api_following(5, ALL, 1);
