@@ -141,7 +141,6 @@ struct node {
     node_outlet_fn *outlet;                            /* of a conductor */
     const char *managers[WIRE_REPLICA_COUNT_MAX];      /* addresses that one speaks with */
     size_t manager_count;                              /* how many */
-    bool starts_over;                                  /* they say that its directory is of an earlier incarnation */
     bool is_unmanaged;                                 /* they did not answer before it served */
     char listed[WIRE_ADDRESS_TEXT_MAX];                /* where the managers send its clients; empty: not told */
     /* Called when its directory is open and nothing in it has changed: ends the process if the flags are wrong. NULL: only
@@ -184,15 +183,13 @@ const struct wire_identity *node_identity(const struct node *self);
 void node_put_identity(struct node *self, const struct wire_identity *identity);
 /* Gives a directory that has none a birth, durably, before anybody hears of it. */
 void node_ensure_birth(struct node *self);
-/* Gives it a birth of that generation, likewise. */
-void node_take_birth(struct node *self, uint32_t generation);
 /* Whether no other replica is certain to hold its data. The directory must be open. */
 bool node_is_alone(const struct node *self);
-/* Notes durably which seats vote, as the managers say, unless the flags say the same. */
-void node_put_electorate(struct node *self, const struct wire_electorate *electorate);
-/* Whether this disk may vote. */
-bool node_is_admitted(struct node *self);
-/* Makes it so, durably. */
+/* The hard state in the open directory. */
+struct wire_hard_state node_state(struct node *self);
+/* Makes it durable. */
+void node_put_state(struct node *self, const struct wire_hard_state *state);
+/* Lets this disk vote, durably. */
 void node_admit(struct node *self);
 
 /* The topology in its directory, which may be empty; wire_topology_free it. Warns if it cannot be read. */

@@ -298,7 +298,7 @@ int main(int argc, char **argv)
     node_open(&node, &known, (const char *)description->data);
     node_ensure_birth(&node);
     /* Alone there is nobody to ask; in a group the acceptor asks the others (smr/keeper/birth.c). */
-    if (node.replica_count == 1 && !node_is_admitted(&node))
+    if (node.replica_count == 1 && !node_state(&node).admitted)
         node_admit(&node);
 
     const struct map_flags told = {.map = &map,

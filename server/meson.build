@@ -4,6 +4,7 @@ server_lib = static_library('server', files(
   'coordinator/conductor_look.c', 'coordinator/conductor_wait.c', 'coordinator/courier.c', 'coordinator/mover.c',
   'coordinator/mover_copy.c', 'coordinator/mover_fence.c', 'coordinator/parts.c', 'coordinator/probe.c',
   'coordinator/topology.c',
+  'joiner/guest.c', 'joiner/joiner.c', 'joiner/refusals.c',
   'machine/kv_check.c', 'machine/kv_deal.c', 'machine/kv_fill.c', 'machine/kv_frees.c', 'machine/kv_machine.c',
   'machine/kv_move.c', 'machine/kv_news.c', 'machine/kv_page.c', 'machine/kv_parting.c', 'machine/kv_reach.c',
   'machine/kv_sweep.c', 'machine/kv_topics.c', 'machine/kv_turn.c', 'machine/kv_waiters.c',
@@ -13,5 +14,5 @@ server_lib = static_library('server', files(
 server_dep = declare_dependency(link_with: server_lib, include_directories: root_inc,
                                 dependencies: [smr_dep, bsd_dep])
 
-madkv_server_exe = executable('madkv-server', 'main.c', 'guest.c', 'incarnation.c', 'join.c', 'coordinator/outlet.c', 'reach.c', 'stored.c', include_directories: root_inc,
+madkv_server_exe = executable('madkv-server', 'main.c', 'catch_up.c', 'join.c', 'coordinator/outlet.c', 'reach.c', 'stored.c', include_directories: root_inc,
   dependencies: [actors_dep, client_dep, server_dep], install: true)

@@ -7,6 +7,7 @@
 #include "actors/net/places.h"
 #include "actors/ports.h"
 #include "client/net/ask.h"
+#include "server/joiner/joiner.h"
 #include "wire/net/dial.h"
 #include "wire/cli/say.h"
 
@@ -35,14 +36,6 @@ static void refuse_other(const struct node *node, const struct wire_sender *foun
     if (!wire_dial_is_name(node->listed))
         wire_say_die(WIRE_EXIT_TOPOLOGY, "%s", line);
     wire_warn("%s", line);
-}
-
-void reach_refuse_second(const struct node *node, const char *address)
-{
-    wire_say_die(WIRE_EXIT_IDENTITY,
-                 "this replica is running already, at %s, with another directory than '%s'; stop "
-                 "that process first",
-                 address, node->backer_path == NULL ? "none" : node->backer_path);
 }
 
 static void refuse_nobody(const struct node *node)
@@ -82,7 +75,8 @@ void reach_check(const struct node *node, uint64_t cluster)
     bool answered = client_who_is(node->listed, ANSWER_MS, &found);
     if (answered && found.cluster == cluster && found.group == node->group &&
         found.replica == node->replica)
-        reach_refuse_second(node, node->listed);
+        wire_say_die(WIRE_EXIT_IDENTITY, JOIN_RUNS_ALREADY, node->listed,
+                     node->backer_path == NULL ? "none" : node->backer_path);
     if (!are_free)
         wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
     if (answered)

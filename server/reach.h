@@ -21,9 +21,6 @@ bool reach_is_here(const struct node *node);
  * placard. Returns NULL for a replica's first disk, which the managers do not check. */
 struct placard *reach_show_disk(const struct node *node);
 
-/* Ends the process with the message that this replica runs already, at that address. */
-_Noreturn void reach_refuse_second(const struct node *node, const char *address);
-
 /* Ends the process if an address in --peer_addrs leads to another node than that peer. Skips the
  * peers in `up` (a bit each), which connect to this replica and report their addresses. */
 void reach_check_peers(const struct node *node, uint64_t cluster, unsigned up);

@@ -21,7 +21,7 @@ static wire_time timeout_of(const struct conductor *self, const struct rpc *rpc,
  * probe. */
 static bool has_place(const struct conductor *self)
 {
-    return client_core_unfinished(self->caller.core) < CLIENT_CALLS_MAX - MOVER_CALLS_MAX - 1;
+    return client_core_unfinished(self->caller.core) < self->rpcs_max;
 }
 
 bool conductor_ask(struct conductor *self, struct rpc *rpc, enum wire_call_kind kind,
@@ -150,7 +150,7 @@ static void receive_call(struct conductor *self, const struct wire_message *m)
         note_repeat(self, m);
     if (m->conduct.again)
         return;
-    if (self->request_count == CALLS_MAX || (!self->leads && !m->conduct.reads)) {
+    if (self->request_count == self->requests_max || (!self->leads && !m->conduct.reads)) {
         tell_api(self, m->conduct.tag, false,
                  self->leads ? WIRE_STATUS_BUSY : WIRE_STATUS_NOT_LEADER, span_of(NULL, 0));
         return;
@@ -446,6 +446,9 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
                                             .try_timeout = TRY_TIMEOUT + 2 * config->timing.far};
     self->self = config->self;
     self->self.role = WIRE_ROLE_CONDUCTOR;
+    self->requests_max = CALLS_MAX;
+    self->deals_max = DEALS_MAX;
+    self->rpcs_max = CLIENT_CALLS_MAX - MOVER_CALLS_MAX - 1;
     self->partition = config->self.group;
     self->number = wire_deal_first_number(config->self.incarnation);
     wire_table_found(&self->founded, config->conducts);
@@ -485,6 +488,15 @@ const char *conductor_address(struct smr_role conductor, struct client_endpoint 
 {
     assert(conductor.ops == &conductor_ops);
     return client_core_address(((const struct conductor *)conductor.self)->caller.core, endpoint);
+}
+
+void conductor_bound(struct smr_role conductor, size_t requests)
+{
+    struct conductor *self = conductor.self;
+    assert(requests <= CALLS_MAX / 2);
+    self->requests_max = requests;
+    self->deals_max = requests * DEALS_MAX / CALLS_MAX;
+    self->rpcs_max = self->deals_max + MOVER_CALLS_MAX + 1;
 }
 
 struct mover *conductor_mover(struct smr_role conductor)

@@ -55,6 +55,8 @@ const char *conductor_address(struct smr_role conductor, struct client_endpoint 
 /* Returns the value that `client` must have in messages received from that endpoint. */
 struct wire_client conductor_connection(struct client_endpoint endpoint);
 
+/* For tests: lowers the bound on requests under way, and those on deals and RPCs with it. */
+void conductor_bound(struct smr_role conductor, size_t requests);
 /* For tests: its mover, whose bounds they may set. */
 struct mover *conductor_mover(struct smr_role conductor);
 /* For tests: returns the number of transactions and requests under way. */

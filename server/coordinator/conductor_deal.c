@@ -27,7 +27,7 @@ struct deal *deal_new(struct conductor *self, const struct wire_deal *name, enum
     size_t count = 0;
     for (size_t i = 0; i < sizeof parts->bits / sizeof *parts->bits; i++)
         count += (size_t)__builtin_popcountll(parts->bits[i]);
-    if (self->deal_count == DEALS_MAX)
+    if (self->deal_count == self->deals_max)
         return NULL;
     struct deal *deal = wire_calloc(1, sizeof *deal + count * sizeof deal->parts[0]);
     deal->name = *name;

@@ -1,5 +1,5 @@
 /* The conductor's structures, and the functions that its files share. Otherwise only the
- * simulator's trace includes this.
+ * simulator includes this.
  *
  *     conductor.c        events, clients' requests, leadership
  *     conductor_deal.c   two-phase commit: TRY, DECIDE, END
@@ -155,15 +155,16 @@ struct conductor {
     struct rpc list_rpc;   /* RPC_LIST */
     struct rpc forget_rpc; /* RPC_FORGET */
 
-    TAILQ_HEAD(, txn_request) requests; /* clients' calls, oldest first */
-    size_t request_count;               /* how many */
-    TAILQ_HEAD(, deal) deals;           /* in no order */
-    size_t deal_count;                  /* how many */
-    struct partition_health *health;    /* by partition */
-    wire_time silence;                  /* SILENCE, as configured */
-    wire_time command_time;             /* COMMAND_TIME, likewise */
-    wire_time retry;                    /* when to retry RPCs; WIRE_NEVER: none needs it */
-    wire_time watch_due;                /* when to check for timeouts; WIRE_NEVER: no need */
+    TAILQ_HEAD(, txn_request) requests;       /* clients' calls, oldest first */
+    size_t request_count;                     /* how many */
+    size_t requests_max, deals_max, rpcs_max; /* bounds, which only tests lower */
+    TAILQ_HEAD(, deal) deals;                 /* in no order */
+    size_t deal_count;                        /* how many */
+    struct partition_health *health;          /* by partition */
+    wire_time silence;                        /* SILENCE, as configured */
+    wire_time command_time;                   /* COMMAND_TIME, likewise */
+    wire_time retry;                          /* when to retry RPCs; WIRE_NEVER: none needs it */
+    wire_time watch_due;                      /* when to check for timeouts; WIRE_NEVER: no need */
 
     wire_time known_due;     /* when to list the unfinished transactions again */
     uint64_t known_reign;    /* the reign when DEALS was last sent */

@@ -14,7 +14,7 @@ struct topology_store {
     /* Called on the conductor's thread, and must not block. The topology is good for the call. */
     void (*put)(void *context, const struct wire_topology *topology);
     /* Likewise called after `put` once the managers say that this server is left over. The server
-     * is to start again, and so to start over (server/incarnation.h). */
+     * is to start again, and so to start over (server/joiner/joiner.h). */
     void (*restart)(void *context);
     void *context; /* the first argument of both */
 };

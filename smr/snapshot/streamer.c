@@ -69,7 +69,7 @@ static struct buf *image_for_backups(const struct streamer *self, struct smr_ima
 }
 
 /* A backup names the slot of its pause in `from` and in `snapshot`. A guest, which comes through the API as well, begins
- * by asking for any snapshot, and its `from` is lower (server/guest.c). */
+ * by asking for any snapshot, and its `from` is lower (server/joiner/guest.c). */
 static bool is_of_backup(const struct wire_message *ask)
 {
     return ask->sender.role == WIRE_ROLE_API && ask->snapshot_ask.from == ask->snapshot_ask.snapshot;

@@ -7,6 +7,8 @@ promise of several megabytes, and for what breaks no promise at once, such as a 
 often. The old text must occur exactly
 once in the file, so a mutant that no longer fits the code is an error, never a silent pass. The names
 up to `session table ignored` are the ones the project promises from its first day on.
+
+Where two guards cover each other, a mutant breaks both: then file, old text and new text are tuples.
 """
 
 MUTANTS = [

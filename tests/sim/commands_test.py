@@ -49,7 +49,7 @@ class Commands(unittest.TestCase):
     def fake(self, script="exit 0"):
         """A simulator that gets its first seed as $2, and their number as $4."""
         with open(self.other, "w", encoding="ascii") as file:
-            file.write(f"#!/bin/sh\n{script}\n")
+            file.write(f"#!/bin/sh\nshift\n{script}\n")
         os.chmod(self.other, 0o755)
         return "--simulator", self.other
 
@@ -96,11 +96,20 @@ class Commands(unittest.TestCase):
         self.assertIn("given seed 1, which passes", done.stderr)
 
     def test_pairs_that_never_met_are_counted(self):
-        printed = run(PROGRAM, "--seed", "1", "--features", "--pairs").stdout
-        count = len(re.findall("^has ", printed, re.M))
+        printed = run(PROGRAM, "--seeds", "40", "--only", "loss,crash,replicas", "--pairs").stdout
         never, pairs = map(int, re.search(r"(\d+) of (\d+) pairs", printed).groups())
-        self.assertGreater(count, 2)
-        self.assertEqual(pairs - never, count * (count - 1) // 2)
+        self.assertEqual(pairs - never, 3)
+
+    def test_a_sweep_fails_if_a_pair_never_met(self):
+        script = 'echo "loss never met: crash $([ $2 = 1 ] || echo drift)"'
+        done = run(NIGHTLY, "10000", "--seed", "1", *self.fake(script))
+        self.assertEqual((done.returncode, re.findall(".* never met .*", done.stdout)), (1, ["loss never met crash"]))
+
+    def test_seeds_without_a_wanted_feature_are_skipped(self):
+        printed = run(PROGRAM, "--seeds", "60", "--with", "restore", "--features").stdout
+        count = int(re.search(r"(\d+) seeds from", printed)[1])
+        self.assertEqual(printed.count("has restore:"), count)
+        self.assertIn(count, range(1, 30))
 
     def test_a_mutant_is_found_and_shrunk(self):
         build_mutant(self.other)

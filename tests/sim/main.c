@@ -1,8 +1,6 @@
 /* madkv-sim: many lives, one per seed. Prints how often everything happened, and fails if something
  * that ought to happen never did: seeds must not pass because nothing went wrong. */
 #include "tests/sim/sim_features.h"
-#include "tests/sim/sim_grow.h"
-#include "tests/sim/sim_move.h"
 
 #include <errno.h>
 #include <inttypes.h>
@@ -15,6 +13,8 @@
 #include "wire/cli/flags.h"
 
 enum { REPLAY_BYTES = 2048 }; /* of the command that replays a seed */
+
+enum { PAIRS_SEEDS = 1000 };  /* in so many seeds each pair of faults and features must meet */
 
 static volatile uint64_t current_seed;
 static const char *commit; /* of the sources, if given */
@@ -92,10 +92,19 @@ static void keep_freed_memory(void)
     mallopt(M_TRIM_THRESHOLD, 1 << 30);
 }
 
+static void take_names(const struct wire_program *program, const char *flag, const char *list,
+                       bool (*take)(const char *list, struct span *unknown))
+{
+    struct span unknown;
+    if (list != NULL && !take(list, &unknown))
+        wire_flags_fail(program, flag, strndup((const char *)unknown.data, unknown.size),
+                        "none, or names that --features prints, between commas");
+}
+
 int main(int argc, char **argv)
 {
-    uint64_t seed = 1, seeds = 300;
-    const char *protocol = NULL, *events = NULL, *only = NULL;
+    uint64_t seed = 1, seeds = 300, lives = 0;
+    const char *protocol = NULL, *events = NULL, *only = NULL, *with = NULL;
     bool verbose = false, pairs = false, quiet = false, seeds_given = false, seed_given = false;
     const struct wire_flag flags[] = {
         {.name = "seed", .argument = "N", .help = "the first seed", .number = &seed,
@@ -111,10 +120,11 @@ int main(int argc, char **argv)
          .text = &sim_only_fault},
         {.name = "only", .argument = "NAME,...|none",
          .help = "leave out all other faults and features that a seed has (tests/sim/sim_features.c)", .text = &only},
+        {.name = "with", .argument = "NAME,...", .help = "skip the seeds that lack one of these", .text = &with},
         {.name = "variant", .argument = "N", .help = "begin as the seed says, and then draw other numbers",
          .number = &sim_selection.variant, .max = UINT64_MAX},
         {.name = "features", .help = "print the faults and features of each seed", .on = &sim_selection.prints},
-        {.name = "pairs", .help = "print the pairs of them that no seed had together", .on = &pairs},
+        {.name = "pairs", .help = "print the pairs of them that met in no seed", .on = &pairs},
         {.name = "verbose", .help = "print who said what", .on = &verbose},
         {.name = "events", .argument = "FILE", .help = "write the events of one seed there, as JSON lines",
          .text = &events},
@@ -135,13 +145,10 @@ int main(int argc, char **argv)
         seeds = 1;
     if (protocol != NULL && !wire_protocol_parse(protocol, &sim_protocol))
         wire_flags_fail(&program, "protocol", protocol, "multipaxos, chain or raft");
-    if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_grow_is_lesson(sim_only_fault) &&
-        !sim_moves_is_lesson(sim_only_fault))
+    if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
-    struct span unknown;
-    if (only != NULL && !sim_features_keep_only(only, &unknown))
-        wire_flags_fail(&program, "only", strndup((const char *)unknown.data, unknown.size),
-                        "none, or names that --features prints, between commas");
+    take_names(&program, "only", only, sim_features_keep_only);
+    take_names(&program, "with", with, sim_features_require);
     if (events != NULL && seeds != 1)
         wire_flags_fail(&program, "events", events, "it together with one --seed");
     struct sim_outputs outputs = {.transcript = verbose ? stdout : NULL};
@@ -165,16 +172,17 @@ int main(int argc, char **argv)
     clock_gettime(CLOCK_MONOTONIC, &begin);
     for (uint64_t i = 0; i < seeds; i++) {
         current_seed = seed + i;
-        sim_run(seed + i, &counters, &happenings, outputs);
+        lives += sim_run(seed + i, &counters, &happenings, outputs);
     }
     if (outputs.events != NULL)
         fclose(outputs.events); /* every line was flushed, and checked then */
     clock_gettime(CLOCK_MONOTONIC, &end);
     double took = (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9;
-    int missing = quiet || seeds < 100 ? 0 : report(&counters, &happenings);
-    if (pairs)
-        sim_features_print_pairs();
-    print_speed(seeds, seed, took, happenings.simulated_ms);
+    int missing = quiet || seeds < 100 || with != NULL ? 0 : report(&counters, &happenings);
+    bool needs_pairs = !quiet && seeds >= PAIRS_SEEDS && only == NULL && with == NULL && sim_only_fault == NULL && protocol == NULL;
+    int unmet = pairs || needs_pairs ? sim_features_print_pairs() : 0;
+    missing += needs_pairs ? unmet : 0;
+    print_speed(lives, seed, took, happenings.simulated_ms);
     printf("%s\n", missing > 0 ? "; but not everything happened that should" : "");
     return missing > 0 ? 1 : 0;
 }

@@ -1,10 +1,13 @@
 sim_exe = executable('madkv-sim', files(
-  'main.c', 'sim.c', 'sim_backup.c', 'sim_chain.c', 'sim_check.c', 'sim_client.c', 'sim_damage.c', 'sim_events.c', 'sim_electorates.c', 'sim_far.c', 'sim_features.c', 'sim_grow.c', 'sim_faults.c', 'sim_fill.c',
-  'sim_guarded.c', 'sim_inbox.c', 'sim_leases.c', 'sim_lines.c', 'sim_mirror.c', 'sim_lifecycle.c', 'sim_move.c', 'sim_network.c', 'sim_shares.c', 'sim_node.c', 'sim_peek.c', 'sim_prefer.c', 'sim_raft.c', 'sim_rest.c', 'sim_return.c', 'sim_roles.c', 'sim_stage.c', 'sim_truth.c', 'sim_values.c',
-  'sim_versions.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
+  'main.c', 'sim.c', 'sim_backup.c', 'sim_chain.c', 'sim_check.c', 'sim_client.c', 'sim_cluster.c', 'sim_damage.c',
+  'sim_directory.c', 'sim_electorates.c', 'sim_events.c', 'sim_far.c', 'sim_faults.c', 'sim_features.c', 'sim_fill.c',
+  'sim_guarded.c', 'sim_health.c', 'sim_inbox.c', 'sim_join.c', 'sim_leases.c', 'sim_lines.c', 'sim_machines.c',
+  'sim_mirror.c', 'sim_network.c', 'sim_node.c', 'sim_operator.c', 'sim_peek.c', 'sim_prefer.c', 'sim_raft.c',
+  'sim_rest.c', 'sim_restore.c', 'sim_roles.c', 'sim_serial.c', 'sim_shares.c', 'sim_stage.c', 'sim_truth.c',
+  'sim_values.c', 'sim_versions.c', 'sim_waits.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
   'sim_trace.c', 'sim_trace_calls.c', 'sim_trace_origin.c', 'sim_trace_state.c', 'sim_trace_transaction.c',
 ), include_directories: root_inc,
-  dependencies: [smr_dep, server_dep, manager_dep, client_dep, madkv_check_dep])
+  dependencies: [smr_dep, server_dep, manager_dep, client_dep, monitor_dep, madkv_check_dep])
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.
 sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1000'] : ['--seeds', '60', '--quiet']
 test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim', priority: 2) # the longest tests begin first

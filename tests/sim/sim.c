@@ -1,10 +1,11 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_features.h"
-#include "tests/sim/sim_grow.h"
+#include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
-#include "tests/sim/sim_move.h"
+#include "tests/sim/sim_serial.h"
+#include "tests/sim/sim_truth.h"
 
 const char *sim_replay_command = "madkv-sim";
 enum wire_protocol sim_protocol = WIRE_PROTOCOLS;
@@ -18,6 +19,9 @@ const char *sim_only_fault;
 #include "smr/keeper/keeper.h"
 
 enum { LINE_BYTES_MAX = 1024 }; /* of a note or a failure */
+enum { NEW_CLIENT_CALLS = 8, LOCKED_ROUND_TRIPS = 16 };
+#define ORDERS_WITHIN (60 * WIRE_SECOND)    /* after the last call */
+#define CONVERGED_WITHIN (32 * WIRE_SECOND) /* after the last order */
 
 static const char *commit; /* of the sources, or NULL */
 
@@ -33,12 +37,12 @@ void sim_fail_in(const char *file, const struct sim *sim, const char *format, ..
     va_start(arguments, format);
     vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
+    fflush(NULL);
     if (commit != NULL)
         fprintf(stderr, "commit %s ", commit);
     fprintf(stderr, "seed %" PRIu64 " FAILED at %10.6f %s\n", sim->seed, (double)sim->now / 1e6, text);
     fprintf(stderr, "see it again with: %s --seed %" PRIu64 " --verbose\n", sim_replay_command,
             sim->seed);
-    fflush(NULL);
     if (sim->trace != NULL)
         sim_trace_failure(sim, file, text);
     _Exit(1);
@@ -54,127 +58,6 @@ void sim_note_in(const char *file, const struct sim *sim, const char *format, ..
     vsnprintf(line, sizeof line, format, arguments);
     va_end(arguments);
     sim_trace_note(sim, file, line);
-}
-
-/* --- the cluster -------------------------------------------------------------------------------------- */
-
-/* Of the servers. */
-static enum wire_protocol protocol_of(const struct sim *sim)
-{
-    return sim->chain ? WIRE_PROTOCOL_CHAIN : sim->raft ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
-}
-
-static struct buf *found_command(struct sim *sim)
-{
-    static struct wire_map_server servers[SIM_NODES_MAX];
-    uint32_t count = 0;
-    uint8_t rf = 0;
-    for (int i = 1; i <= (int)sim_founding(sim, 0).partitions; i++) {
-        rf = sim->grow != NULL ? sim->grow->founded : (uint8_t)sim->groups[i].replica_count;
-        for (int j = 0; j < rf; j++)
-            snprintf(servers[count++].address, WIRE_ADDRESS_TEXT_MAX, "s%d.%d:1", i - 1, j);
-    }
-    struct wire_map_call call = {
-        .op = WIRE_MAP_FOUND,
-        .map = {.cluster = 7,
-                .server_rf = rf,
-                .protocol = protocol_of(sim),
-                .server_count = count,
-                .servers = servers}};
-    struct wire_writer out = {0};
-    wire_map_call_encode(&call, &out);
-    struct buf *bytes = wire_writer_take(&out);
-    wire_writer_free(&out);
-    return bytes;
-}
-
-static void add_group(struct sim *sim, uint32_t group, int replica_count)
-{
-    struct sim_cluster_group *g = &sim->groups[sim->group_count];
-    *g = (struct sim_cluster_group){
-        .group = group,
-        .protocol = group == WIRE_GROUP_MANAGERS && sim->chain ? WIRE_PROTOCOL_MULTIPAXOS : protocol_of(sim),
-        .first_node = sim->node_count,
-        .replica_count = replica_count};
-    for (int i = 0; i < replica_count; i++) {
-        struct sim_node *node = &sim->nodes[sim->node_count];
-        node->index = sim->node_count++;
-        node->group = group;
-        node->group_index = sim->group_count;
-        node->replica = (wire_replica)i;
-        if (group == WIRE_GROUP_MANAGERS)
-            snprintf(node->name, sizeof node->name, "m%d", i);
-        else
-            snprintf(node->name, sizeof node->name, "s%u.%d", group % 10, i);
-        node->birth = (struct wire_birth){.generation = 1, .nonce = 100 + (uint64_t)node->index};
-        node->log = smr_memory_log_new();
-        node->base = smr_memory_base_new();
-    }
-    sim->group_count++;
-}
-
-/* Servers are admitted by the managers before their first life; managers admit each other. */
-static void admit(struct sim *sim)
-{
-    for (int i = 0; i < sim->node_count; i++) {
-        struct sim_node *node = &sim->nodes[i];
-        if (node->group == WIRE_GROUP_MANAGERS && sim->groups[0].replica_count > 1)
-            continue;
-        struct wire_hard_state state = {.admitted = true};
-        node->log.ops->put_state(node->log.self, &state);
-        node->log.ops->commit(node->log.self);
-    }
-}
-
-/* Managers, if there are any, begin with the map. */
-static void found(struct sim *sim)
-{
-    for (int i = 0; i < sim->groups[0].replica_count && sim->group_count > 1; i++) {
-        sim->nodes[i].opening_bytes = found_command(sim);
-        sim->nodes[i].opening = buf_span(sim->nodes[i].opening_bytes);
-    }
-}
-
-static void build(struct sim *sim)
-{
-    static const int factors[] = {1, 3, 3, 5, 5};
-    int factor = factors[sim_below(sim, 5)];
-    enum wire_protocol by_seed = sim->seed % 3 == 0   ? WIRE_PROTOCOL_CHAIN
-                                 : sim->seed % 2 == 0 ? WIRE_PROTOCOL_RAFT
-                                                      : WIRE_PROTOCOL_MULTIPAXOS;
-    enum wire_protocol protocol = sim_protocol == WIRE_PROTOCOLS ? by_seed : sim_protocol;
-    sim->chain = protocol == WIRE_PROTOCOL_CHAIN;
-    sim->raft = protocol == WIRE_PROTOCOL_RAFT;
-    sim->happenings->chain_lives += sim->chain;
-    sim->happenings->raft_lives += sim->raft;
-    sim_grow_draw(sim);
-    uint32_t moving = sim_moves_draw(sim);
-    if (moving > 0) {
-        add_group(sim, WIRE_GROUP_MANAGERS, sim_only_fault == NULL && sim_chance(sim, 500) ? 3 : 1);
-        for (uint32_t i = 0; i < moving; i++)
-            add_group(sim, i, sim_only_fault != NULL || factor > 1 ? 3 : 1);
-        found(sim);
-    } else if (sim->grow != NULL) {
-        add_group(sim, WIRE_GROUP_MANAGERS, sim_only_fault == NULL && sim_chance(sim, 500) ? 3 : 1);
-        add_group(sim, 0, SIM_REPLICAS_MAX);
-        if (sim_only_fault == NULL && sim_chance(sim, 200))
-            add_group(sim, 1, SIM_REPLICAS_MAX);
-        found(sim);
-    } else if (sim_only_fault != NULL) {
-        if (sim->chain)
-            add_group(sim, WIRE_GROUP_MANAGERS, 1);
-        add_group(sim, 0, strcmp(sim_only_fault, "figure_8") == 0 ? 5 : 3);
-        found(sim);
-    } else if (sim_chance(sim, 400) || sim->chain) {
-        add_group(sim, WIRE_GROUP_MANAGERS, sim_chance(sim, 800) ? 3 : 1);
-        add_group(sim, 0, factor);
-        if (sim_chance(sim, 500))
-            add_group(sim, 1, factor);
-        found(sim);
-    } else {
-        add_group(sim, 0, factor);
-    }
-    admit(sim);
 }
 
 /* --- clocks ------------------------------------------------------------------------------------------- */
@@ -214,8 +97,11 @@ static void happen(struct sim *sim, struct sim_event *event)
     case SIM_FAULT:
         sim_fault_event(sim, event);
         break;
-    case SIM_GROW:
-        sim_grow_look(sim);
+    case SIM_OPERATOR:
+        sim_operator_look(sim);
+        break;
+    case SIM_STRIKE:
+        sim_operator_strike(sim, &sim->groups[sim->nodes[event->node].group_index]);
         break;
     case SIM_LINE:
         sim_lines_event(sim, event);
@@ -225,7 +111,6 @@ static void happen(struct sim *sim, struct sim_event *event)
         break;
     }
     sim_letter_free(&event->letter);
-    sim_moves_look(sim);
 }
 
 /* Nothing is asked of a life with such a group but that it does nothing wrong. */
@@ -251,7 +136,7 @@ static void check_doomed(struct sim *sim)
     }
     for (int i = 0; i < sim->group_count; i++) {
         const struct sim_cluster_group *group = &sim->groups[i];
-        if (group->protocol != WIRE_PROTOCOL_CHAIN || !sim_chain_is_lost(sim, group))
+        if (group->protocol != WIRE_PROTOCOL_CHAIN || !group->wiped || !sim_chain_is_lost(sim, group))
             continue;
         sim->happenings->chains_lost++;
         if (!sim_chain_is_silent(sim, group))
@@ -260,56 +145,68 @@ static void check_doomed(struct sim *sim)
     }
 }
 
-static bool all_is_well(const struct sim *sim)
+/* Returns true if the group lacks a server that has not joined, and that is not kept down on purpose. */
+static bool is_being_joined(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    if (sim->now <= sim->faults_end || !sim_clients_done(sim) || !sim_grow_is_done(sim) || !sim_moves_are_done(sim))
-        return false;
-    for (int i = 0; i < sim->group_count; i++) {
-        if (sim->groups[i].protocol == WIRE_PROTOCOL_CHAIN &&
-            !sim_chain_is_whole(sim, &sim->groups[i]))
-            return false;
+    for (int i = 0; i < group->plan.seats; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        if (node->dir.identity.cluster == 0 && node->start_at != WIRE_NEVER)
+            return true;
     }
-    for (int i = 0; i < sim->node_count && sim->chain; i++) {
-        if (sim->nodes[i].replica >= sim_wished(sim, &sim->groups[sim->nodes[i].group_index]))
-            continue;
-        if (!sim->nodes[i].alive || !smr_keeper_votes(sim->nodes[i].roles.acceptor))
-            return false;
-    }
-    for (int i = 0; i < sim->group_count; i++) {
-        if (sim->groups[i].led_at == 0)
-            return false;
-    }
-    return true;
+    return false;
 }
 
-/* Until `until`, or until after healing every group is led and every call is answered. */
-static void live(struct sim *sim, wire_time until, bool stop_when_done)
+void sim_progress_watch(struct sim *sim)
+{
+    for (int i = 0; i < sim->group_count; i++) {
+        struct sim_cluster_group *group = &sim->groups[i];
+        bool chain = group->protocol == WIRE_PROTOCOL_CHAIN;
+        wire_time since = group->joined_at > sim->faults_end ? group->joined_at : sim->faults_end;
+        if (group->led_at != 0 || !sim_group_is_in_use(group))
+            continue;
+        if (chain ? sim_chain_has_head(sim, group) : sim_check_has_leader(sim, group))
+            group->led_at = sim->now;
+        else if (!group->doomed && !is_being_joined(sim, group) && sim->now >= since + SIM_LEADER_WITHIN)
+            sim_fail(sim, "the group of %s has no leader %d s after healing",
+                     sim->nodes[group->first_node].name, (int)(SIM_LEADER_WITHIN / WIRE_SECOND));
+    }
+}
+
+/* Until `until`, or until `is_done`, which may be NULL, says so. */
+static void live(struct sim *sim, wire_time until, bool (*is_done)(struct sim *))
 {
     struct sim_event event;
-    while (sim_next(sim, &event)) {
+    wire_time ask_at = sim->now;
+    while (sim->now < until && sim_next(sim, &event)) {
         sim->now = event.at;
         happen(sim, &event);
         if (sim->trace != NULL)
             sim_trace_changes(sim);
-        if (sim->now >= until)
+        if (is_done == NULL || sim->now < ask_at)
+            continue;
+        if (is_done(sim))
             break;
-        if (stop_when_done && (all_is_well(sim) || (is_doomed(sim) && sim->now > sim->faults_end + 8 * WIRE_SECOND)))
-            break;
+        ask_at = sim->now + 100 * WIRE_MS;
     }
 }
 
-static void check_chains(const struct sim *sim)
+/* Every call is answered and every group is led, or a doomed life has had its time. */
+static bool is_served(struct sim *sim)
 {
-    for (int i = 0; i < sim->group_count; i++) {
-        const struct sim_cluster_group *group = &sim->groups[i];
-        if (group->protocol != WIRE_PROTOCOL_CHAIN)
-            continue;
-        if (!sim_chain_is_whole(sim, group))
-            sim_fail(sim, "the chain of %s is not whole %d s after healing",
-                     sim->nodes[group->first_node].name,
-                     (int)((sim->deadline - sim->faults_end) / WIRE_SECOND));
-        sim->happenings->chains_whole_again++;
-    }
+    bool all = sim_clients_done(sim);
+    for (int i = 0; i < sim->group_count; i++)
+        all = all && (sim->groups[i].led_at != 0 || !sim_group_is_in_use(&sim->groups[i]));
+    return all || (is_doomed(sim) && sim->now > sim->faults_end + 8 * WIRE_SECOND);
+}
+
+/* A transaction over partitions holds its locks for several round trips, and all open calls may queue behind each
+ * other. That counts only between far replicas. */
+static wire_time answer_within(const struct sim *sim)
+{
+    wire_time calls = 0;
+    for (int i = 0; i < sim->client_count && sim->workload.guarded > 0 && sim->admin.partitions_max > 1; i++)
+        calls += sim->clients[i].pipeline;
+    return SIM_ANSWER_WITHIN + calls * LOCKED_ROUND_TRIPS * 2 * sim->weather.distance;
 }
 
 /* A life may have more work than fits into its time. So each call is judged by its own wait. */
@@ -317,7 +214,7 @@ static void check_waits(const struct sim *sim)
 {
     for (int i = 0; i < sim->client_count; i++) {
         wire_time wait = sim_client_longest_wait(sim, &sim->clients[i], sim->faults_end);
-        if (wait > SIM_ANSWER_WITHIN)
+        if (wait > answer_within(sim))
             sim_fail(sim, "client %d: a call has waited for %d s since healing", i, (int)(wait / WIRE_SECOND));
     }
 }
@@ -328,79 +225,126 @@ static void finish_calls(struct sim *sim)
     check_waits(sim);
     sim_clients_stop(sim);
     if (!sim_clients_done(sim))
-        live(sim, sim->now + SIM_ANSWER_WITHIN + WIRE_SECOND, true);
+        live(sim, sim->now + answer_within(sim) + WIRE_SECOND, is_served);
     check_waits(sim);
 }
 
-/* The last change ends, with the old machines off. Then all seats come to vote. */
-static void finish_changes(struct sim *sim)
+static bool has_ended_orders(struct sim *sim)
 {
-    for (int turn = 0; sim->grow != NULL && turn < 2; turn++) {
-        if (!sim_grow_is_done(sim))
-            live(sim, sim->now + 40 * WIRE_SECOND, true);
-        if (!sim_grow_is_done(sim))
-            sim_fail(sim, "the groups do not have %u replicas, long after healing", sim->grow->wish);
-        sim_grow_end(sim);
-    }
+    return sim_operator_awaits(sim) == NULL;
 }
 
-static void finish_moves(struct sim *sim)
+static void finish_orders(struct sim *sim)
 {
-    if (!sim_moves_are_done(sim))
-        live(sim, sim->now + SIM_ANSWER_WITHIN, true);
-    if (!sim_moves_are_done(sim))
-        sim_fail(sim, "%u partitions do not own just their hash slots, long after healing", sim->moves->wish);
+    live(sim, sim->now + ORDERS_WITHIN, has_ended_orders);
+    if (!has_ended_orders(sim))
+        sim_fail(sim, "%s, long after healing", sim_operator_awaits(sim));
 }
 
-static bool has_converged(const struct sim *sim)
+/* Returns NULL if the node is as its peers, else how it differs. */
+static const char *lag_of(const struct sim *sim, const struct sim_node *node)
 {
-    if (!sim_guarded_is_settled(sim) || !sim_mirrors_are_current(sim))
-        return false;
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    if (!sim_node_is_in_use(sim, node))
+        return NULL;
+    if (!node->alive || !smr_keeper_votes(node->roles.acceptor))
+        return "does not vote";
+    if (group->protocol == WIRE_PROTOCOL_CHAIN && !sim_chain_is_whole(sim, group))
+        return "is in a chain that is not whole";
+    if (smr_applier_applied(node->roles.applier) != group->agreement.applied && node->group != WIRE_GROUP_MANAGERS)
+        return "has not applied all slots"; /* servers never cease to ask managers, perhaps through the log */
+    return NULL;
+}
+
+/* `status` names an older program as a trouble, and the operator may never finish an upgrade. */
+static const char *health_trouble(struct sim *sim)
+{
+    bool is_upgraded = !sim->admin.has_old_managers;
+    for (int i = 0; i < sim->node_count; i++)
+        is_upgraded = is_upgraded && !sim->nodes[i].old;
+    return sim_has_managers(sim) && is_upgraded ? sim_health_trouble(sim) : NULL;
+}
+
+static bool has_converged(struct sim *sim)
+{
     for (int i = 0; i < sim->node_count; i++) {
-        const struct sim_node *node = &sim->nodes[i];
-        const struct sim_node *first = &sim->nodes[sim->groups[node->group_index].first_node];
-        if (!smr_keeper_votes(node->roles.acceptor) ||
-            smr_applier_applied(node->roles.applier) != smr_applier_applied(first->roles.applier))
+        if (lag_of(sim, &sim->nodes[i]) != NULL)
             return false;
     }
-    return true;
+    return sim_guarded_is_settled(sim) && sim_mirrors_are_current(sim) && health_trouble(sim) == NULL;
 }
 
 /* Some seconds without faults later all replicas are equal; later where several fetch snapshots, for of
  * each replica one does at a time, and who began and went elsewhere is waited for. */
 static void converge(struct sim *sim)
 {
-    for (int turn = 0; turn == 0 || (turn < 4 && !has_converged(sim)); turn++)
-        live(sim, sim->now + 8 * WIRE_SECOND, false);
+    wire_time until = sim->now + CONVERGED_WITHIN;
+    live(sim, until, has_converged);
+    for (int i = 0; i < sim->node_count; i++) {
+        if (lag_of(sim, &sim->nodes[i]) != NULL)
+            sim_fail(sim, "%s %s, long after healing", sim->nodes[i].name, lag_of(sim, &sim->nodes[i]));
+    }
+    sim_values_check(sim);
+    sim_guarded_check(sim);
+    sim_mirrors_check(sim);
+    if (sim->now >= until && health_trouble(sim) != NULL)
+        sim_fail(sim, "status says long after healing: %s", health_trouble(sim));
+    sim->happenings->chains_whole_again += sim->chain;
 }
 
-static void check_convergence(const struct sim *sim)
+/* `status` says healthy, so a new client's calls must be answered. */
+static void serve_new_client(struct sim *sim)
 {
-    for (int i = 0; i < sim->node_count; i++) {
-        const struct sim_node *node = &sim->nodes[i];
-        const struct sim_node *first = &sim->nodes[sim->groups[node->group_index].first_node];
-        if (!smr_keeper_votes(node->roles.acceptor))
-            sim_fail(sim, "node %d does not vote, long after healing", i);
-        wire_slot applied = smr_applier_applied(node->roles.applier);
-        if (node->group == WIRE_GROUP_MANAGERS)
-            continue; /* servers never cease to ask, which may go through the log */
-        if (sim_is_stopped(sim, node->group))
-            continue; /* a real one has ended; this one may sweep the copies of an aborted move for ever */
-        if (applied != smr_applier_applied(first->roles.applier))
-            sim_fail(sim, "node %d has applied %" PRIu64 " slots, its peer %" PRIu64, i, applied,
-                     smr_applier_applied(first->roles.applier));
+    sim->clients[0].calls_left = NEW_CLIENT_CALLS;
+    sim->clients[0].timeout = 0;
+    sim_client_replace(sim, &sim->clients[0], true);
+    live(sim, sim->now + answer_within(sim), is_served);
+    finish_calls(sim);
+}
+
+/* In some lives the idle cluster gets one more order, or just runs on. */
+static void finish(struct sim *sim)
+{
+    finish_calls(sim);
+    sim_rest_end(sim);
+    finish_orders(sim);
+    if (sim_chance(sim, 250)) {
+        converge(sim);
+        sim_operator_wish(sim);
+        live(sim, sim->now + (wire_time)sim_below(sim, 10 * WIRE_SECOND), NULL);
+        finish_orders(sim);
     }
+    converge(sim);
+    if (!sim_operator_has_work(&sim->admin))
+        return;
+    serve_new_client(sim);
+    converge(sim);
 }
 
 static bool is_absent(const struct sim *sim, const struct sim_node *node)
 {
-    int count = sim->groups[node->group_index].replica_count;
+    int count = sim->groups[node->group_index].plan.seats;
     /* Managers are needed all, the first time: they admit each other's disks. */
     return sim->workload.absent && node->group != WIRE_GROUP_MANAGERS && count >= 3 &&
            node->replica == count - 1;
 }
 
-void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings *happenings,
+static void draw(struct sim *sim)
+{
+    static const enum wire_protocol by_seed[] = {WIRE_PROTOCOL_CHAIN, WIRE_PROTOCOL_MULTIPAXOS, WIRE_PROTOCOL_RAFT};
+    enum wire_protocol protocol = sim_protocol == WIRE_PROTOCOLS ? by_seed[sim->seed % 3] : sim_protocol;
+    sim->chain = protocol == WIRE_PROTOCOL_CHAIN;
+    sim->raft = protocol == WIRE_PROTOCOL_RAFT;
+    sim->happenings->chain_lives += sim->chain;
+    sim->happenings->raft_lives += sim->raft;
+    sim->is_dense = sim_chance(sim, 40);
+    sim_operator_draw(sim);
+    sim_weather_draw(sim);
+    sim_workload_draw(sim);
+    sim_features_restrict(sim);
+}
+
+bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings *happenings,
              struct sim_outputs outputs)
 {
     struct sim *sim = wire_calloc(1, sizeof *sim);
@@ -408,14 +352,17 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim->random.state = seed;
     sim->counters = counters;
     sim->happenings = happenings;
-    build(sim);
+    draw(sim);
+    if (!sim_features_suffice(sim)) {
+        free(sim);
+        return false;
+    }
+    sim->history = history_new();
+    sim_operator_begin(sim);
+    if (sim->workload.guarded > 0 || sim->workload.watches || sim->admin.changes_partitions || sim->admin.restores)
+        sim->truth = sim_truth_new(sim);
+    sim_cluster_build(sim);
     sim_trace_begin(sim, outputs);
-    sim_check_begin(sim);
-    sim_weather_draw(sim);
-    sim_workload_draw(sim);
-    sim_grow_begin(sim);
-    sim_moves_begin(sim);
-    sim_features_restrict(sim);
     sim_clients_new(sim);
     sim_faults_begin(sim);
     sim_weather_note(sim);
@@ -428,25 +375,18 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
         else if (!sim->nodes[i].rests)
             sim_node_start(sim, &sim->nodes[i]);
     }
-    sim_clients_begin(sim);
     sim_lines_lie(sim);
-    live(sim, sim->deadline, true);
+    live(sim, sim->faults_end + 1, NULL);
+    live(sim, sim->deadline, is_served);
     check_doomed(sim);
-    if (!is_doomed(sim)) {
-        check_chains(sim);
-        finish_calls(sim);
-        finish_changes(sim);
-        finish_moves(sim);
-        sim_rest_end(sim);
-        converge(sim);
-        check_convergence(sim);
-        sim_values_check(sim);
-        sim_guarded_check(sim);
-        sim_mirrors_check(sim);
-    }
+    bool may_finish = !is_doomed(sim);
+    if (may_finish)
+        finish(sim);
+    sim_serial_check(sim, may_finish);
     sim_check_history(sim);
     sim_backup_check(sim);
     happenings->simulated_ms += (uint64_t)(sim->now / WIRE_MS);
+    sim_features_end();
     sim_trace_end(sim);
     sim_clients_free(sim);
     for (int i = 0; i < sim->node_count; i++)
@@ -457,8 +397,12 @@ void sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
     smr_out_free(&sim->spare_out);
-    free(sim->grow);
-    free(sim->moves);
+    sim_truth_free(sim->truth);
+    sim_serial_free(sim);
+    wire_shape_free(&sim->shape);
+    wire_writer_free(&sim->opening);
+    free(sim->admin.restore);
     free(sim->values);
     free(sim);
+    return true;
 }

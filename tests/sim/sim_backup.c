@@ -5,7 +5,7 @@
  * Where a write is in the log is told by its value, which no other call writes. A CHECK over
  * several partitions must be in the point wholly or not at all, once the parts that are kept there
  * are settled (tools/admin/backup/settle.h). */
-#include "tests/sim/sim_move.h"
+#include "tests/sim/sim_cluster.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -36,13 +36,13 @@ static void ask(struct sim *sim, struct sim_node *node)
 {
     const struct sim_backup *self = &sim->backup;
     struct wire_message m = {.type = WIRE_MESSAGE_REQUEST,
-                             .sender = {.cluster = 7, .group = node->group}};
+                             .sender = {.cluster = SIM_CLUSTER, .group = node->group}};
     m.request.kind = self->resumes ? WIRE_CALL_RESUME : WIRE_CALL_PAUSE;
     m.request.tag = self->id << 1 | self->resumes;
     m.request.session = self->id;
     m.request.number = self->resumes
                            ? self->points[self->point_count][node->group_index]
-                           : sim_below(sim, (uint64_t)sim->groups[node->group_index].replica_count);
+                           : sim_below(sim, (uint64_t)sim->groups[node->group_index].plan.seats);
     m.payload = buf_copy(span_of(NULL, 0));
     struct sim_letter letter = sim_letter_write(sim, &m, WIRE_ROLE_API);
     letter.client = (struct wire_client){.size = 3, .bytes = {ID_BYTE}};
@@ -54,13 +54,18 @@ static void ask(struct sim *sim, struct sim_node *node)
                      .kind = SIM_ARRIVE, .node = node->index, .client = -1, .letter = letter});
 }
 
+static bool is_awaited(const struct sim *sim, int index)
+{
+    const struct sim_cluster_group *group = &sim->groups[index];
+    return group->group != WIRE_GROUP_MANAGERS && group->stage != WIRE_STAGE_ABSENT &&
+           !sim->backup.answered[index];
+}
+
 static void ask_all(struct sim *sim)
 {
-    const struct sim_backup *self = &sim->backup;
     for (int i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
-        if (node->group != WIRE_GROUP_MANAGERS && !self->answered[node->group_index] &&
-            sim_node_leads(node))
+        if (is_awaited(sim, node->group_index) && sim_node_leads(node))
             ask(sim, node);
     }
 }
@@ -74,9 +79,16 @@ void sim_backup_begin(struct sim *sim)
     self->id++;
     self->resumes = false;
     memset(self->answered, 0, sizeof self->answered);
-    memset(self->points[self->point_count], 0, sizeof self->points[self->point_count]);
+    for (int i = 0; i < SIM_GROUPS_MAX; i++) /* all that an absent partition did is in the others */
+        self->points[self->point_count][i] =
+            sim->groups[i].stage == WIRE_STAGE_ABSENT ? SIM_SLOTS_MAX : 0;
     sim_note(sim, "---- ******** backup %" PRIu64 " begins", self->id);
     sim_backup_go_on(sim);
+}
+
+void sim_backup_give_up(struct sim *sim)
+{
+    sim->backup.until = 0;
 }
 
 void sim_backup_go_on(struct sim *sim)
@@ -91,7 +103,7 @@ static bool all_answered(const struct sim *sim)
 {
     bool all = true;
     for (int i = 0; i < sim->group_count; i++)
-        all = all && (sim->groups[i].group == WIRE_GROUP_MANAGERS || sim->backup.answered[i]);
+        all = all && !is_awaited(sim, i);
     return all;
 }
 
@@ -243,10 +255,9 @@ static void check_deals(const struct sim *sim, const wire_slot *point)
 {
     const struct sim_backup *self = &sim->backup;
     for (size_t i = 0; i < self->deal_count; i++) {
-        const struct sim_placed_deal *part = &self->deals[i], *home = NULL;
-        for (int g = 0; g < sim->group_count && home == NULL; g++)
-            if (sim->groups[g].group == part->deal.home)
-                home = find_deal(self, &part->deal, g);
+        const struct sim_placed_deal *part = &self->deals[i];
+        int index = sim_group_find(sim, part->deal.home, wire_deal_incarnation(part->deal.number));
+        const struct sim_placed_deal *home = find_deal(self, &part->deal, index);
         if (home == NULL || part->slots[STEP_END] == UINT64_MAX)
             continue;
         bool decided = is_in(home, STEP_DECIDE, point);

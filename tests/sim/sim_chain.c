@@ -1,15 +1,16 @@
-/* What the simulator knows of chains: when one is led, when one is whole again, and a fault that only they
- * know, a server that cannot speak with the managers. */
-#include "tests/sim/sim_grow.h"
+/* What the simulator knows of chains: when one is led, when one is whole again, and the fault that hurts them
+ * most, a server that cannot speak with the managers. */
+#include "tests/sim/sim_cluster.h"
 
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
+#include "manager/shape.h"
 #include "smr/chain/forwarder.h"
 
 /* Every replica is a member, holds everything and answers reads. */
 bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    for (int i = 0; i < sim_wished(sim, group); i++) {
+    for (int i = 0; i < group->plan.wish; i++) {
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         if (!node->alive || !smr_forwarder_serves(node->roles.proposer,
                                                   sim_clock_now(&node->clock, sim->now)))
@@ -39,13 +40,20 @@ bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *g
 
 /* --- disks that were lost ------------------------------------------------------------------------------ */
 
+const struct wire_chain *sim_chain_known_to(const struct sim_node *manager, const struct sim_cluster_group *group)
+{
+    if (!manager->alive ||
+        map_machine_shape(manager->machine)->all.lifecycles[group->group].incarnation != group->founding.incarnation)
+        return NULL;
+    return map_machine_chain(manager->machine, group->group);
+}
+
 /* As some manager knows it, none as a newer one; NULL: nobody knows any. */
-static const struct wire_chain *newest_chain(const struct sim *sim, uint32_t partition)
+static const struct wire_chain *newest_chain(const struct sim *sim, const struct sim_cluster_group *group)
 {
     const struct wire_chain *newest = NULL;
     for (int i = 0; i < sim->groups[0].replica_count; i++) {
-        const struct wire_chain *chain =
-            sim->nodes[i].alive ? map_machine_chain(sim->nodes[i].machine, partition) : NULL;
+        const struct wire_chain *chain = sim_chain_known_to(&sim->nodes[i], group);
         if (chain != NULL && (newest == NULL || chain->epoch >= newest->epoch))
             newest = chain;
     }
@@ -55,9 +63,9 @@ static const struct wire_chain *newest_chain(const struct sim *sim, uint32_t par
 /* The member that this replica is on the disk it has now, or NULL. */
 static const struct wire_chain_member *member_of(const struct sim *sim, const struct sim_node *node)
 {
-    const struct wire_chain *chain = newest_chain(sim, node->group);
+    const struct wire_chain *chain = newest_chain(sim, &sim->groups[node->group_index]);
     int place = chain == NULL ? -1 : wire_chain_place(chain, node->replica);
-    if (place < 0 || !birth_equal(chain->members[place].birth, node->birth))
+    if (place < 0 || !birth_equal(chain->members[place].birth, node->dir.identity.birth))
         return NULL;
     return &chain->members[place];
 }
@@ -70,7 +78,7 @@ bool sim_chain_is_whole_member(const struct sim *sim, const struct sim_node *nod
 
 bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    const struct wire_chain *chain = newest_chain(sim, group->group);
+    const struct wire_chain *chain = newest_chain(sim, group);
     for (int i = 0; i < group->replica_count; i++) {
         if (sim_chain_is_whole_member(sim, &sim->nodes[group->first_node + i]))
             return false;
@@ -89,21 +97,6 @@ bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *
     return true;
 }
 
-bool sim_chain_may_start(const struct sim *sim, const struct sim_node *node)
-{
-    if (!(sim_node_is_chain(sim, node) || sim_grow_has(sim, node)) || node->disks == 0 || node->is_back)
-        return true;
-    for (int i = 0; i < sim->groups[0].replica_count; i++) {
-        if (!sim->nodes[i].alive)
-            continue;
-        const struct wire_map *map = map_machine_map(sim->nodes[i].machine);
-        uint32_t place = node->group * map->server_rf + node->replica;
-        if (wire_map_has(map, node->group, node->replica) && birth_equal(map->servers[place].birth, node->birth))
-            return true;
-    }
-    return false;
-}
-
 void sim_chain_note_wipe(struct sim *sim, const struct sim_node *node)
 {
     const struct wire_chain_member *member = member_of(sim, node);
@@ -117,8 +110,8 @@ bool sim_chain_is_last(const struct sim *sim, const struct sim_node *node)
     int serving = 0;
     for (int i = 0; i < sim->groups[node->group_index].replica_count; i++) {
         const struct sim_node *other = &sim->nodes[sim->groups[node->group_index].first_node + i];
-        serving += sim_node_is_chain(sim, node) && other != node && other->alive && !other->damaged &&
-                   !other->base_damaged &&
+        serving += sim_node_is_chain(sim, node) && other != node && other->alive && !other->is_back && !other->dir.damaged &&
+                   !other->dir.base_damaged &&
                    smr_forwarder_serves(other->roles.proposer,
                                         sim_clock_now(&other->clock, sim->now));
     }
@@ -129,7 +122,7 @@ bool sim_chain_is_last(const struct sim *sim, const struct sim_node *node)
 
 void sim_chain_cut_from_managers(struct sim *sim, const struct sim_node *lone)
 {
-    if (!sim_node_is_chain(sim, lone))
+    if (!sim_node_is_managed(sim, lone))
         return;
     unsigned how = 1 + (unsigned)sim_below(sim, 3);
     sim->happenings->manager_cuts++;

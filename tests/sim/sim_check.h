@@ -11,6 +11,7 @@ struct sim_node;
 struct sim_put;
 struct sim_vote;
 struct smr_out;
+struct wire_chain;
 
 /* --- sim_chain.c ---------------------------------------------------------------------------------- */
 /* Every replica is a member, holds everything and answers reads. */
@@ -20,10 +21,11 @@ bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *g
 /* Every member that held everything was wiped since, as far as any manager knows: nothing of such a
  * chain may ever be served again. */
 bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group);
+/* The chain as that manager has it; NULL if the manager is down or knows another incarnation. */
+const struct wire_chain *sim_chain_known_to(const struct sim_node *manager,
+                                            const struct sim_cluster_group *group);
 /* No replica of it answers reads. */
 bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group);
-/* The managers know its disk, or it is its first: a server of a chain starts no sooner. */
-bool sim_chain_may_start(const struct sim *sim, const struct sim_node *node);
 /* Is its disk to be wiped: how far it has come is counted. */
 void sim_chain_note_wipe(struct sim *sim, const struct sim_node *node);
 /* A member, on the disk it has now, that held everything when a manager heard of it last. */
@@ -47,6 +49,10 @@ void sim_raft_check_spoken(struct sim *sim, struct sim_node *node,
 /* It begins to lead in that term. */
 void sim_raft_check_elected(struct sim *sim, struct sim_node *node, struct wire_ballot ballot);
 
+/* --- sim_waits.c ---------------------------------------------------------------------------------- */
+/* The node's conductor has woken. */
+void sim_waits_check(const struct sim *sim, const struct sim_node *node);
+
 /* --- sim_check.c ---------------------------------------------------------------------------------- */
 /* Two replicas must not have different values for a slot; `what` says how this one is known. */
 void sim_check_agree(struct sim *sim, const struct sim_node *node, wire_slot slot,
@@ -57,7 +63,7 @@ struct sim_vote *sim_check_count(struct sim *sim, const struct sim_node *node,
 /* Whether a majority made it durable. */
 bool sim_check_has_majority(const struct sim *sim, const struct sim_cluster_group *group,
                             const struct sim_vote *vote);
-void sim_check_begin(struct sim *sim);
+void sim_check_add_group(struct sim_cluster_group *group);
 /* A chosen slot is handed to an applier. */
 void sim_check_chosen(struct sim *sim, struct sim_node *node, wire_slot slot, uint64_t checksum);
 /* An applier has finished a step. */

@@ -10,19 +10,19 @@ void sim_damage_record(struct sim *sim, struct sim_node *node)
     wire_slot highest;
     struct wire_hard_state state;
     struct smr_log_entry entry;
-    for (int i = 0; i < sim->node_count && node->alive; i++)
+    for (int i = 0; i < sim->node_count && sim_node_runs(node); i++)
         node = &sim->nodes[(node->index + 1) % sim->node_count];
-    if (node->alive || sim->damaged || !sim_wipe_may(sim, node) ||
-        node->log.ops->load(node->log.self, &state, &highest) != WIRE_OK || highest == 0)
+    if (sim_node_runs(node) || sim->damaged || !sim_wipe_may(sim, node) ||
+        node->dir.log.ops->load(node->dir.log.self, &state, &highest) != WIRE_OK || highest == 0)
         return;
     wire_slot slot = 1 + sim_below(sim, highest);
-    if (node->log.ops->read(node->log.self, slot, &entry) != WIRE_OK)
+    if (node->dir.log.ops->read(node->dir.log.self, slot, &entry) != WIRE_OK)
         return;
     buf_unref(&entry.batch);
-    smr_memory_log_damage(node->log, slot);
+    smr_memory_log_damage(node->dir.log, slot);
     sim->happenings->damaged_records++;
     sim->happenings->chain_records_damaged += sim_node_is_chain(sim, node);
-    sim->damaged = node->damaged = true;
+    sim->damaged = node->dir.damaged = true;
     sim_note(sim, "%-4s ******** its record of slot %" PRIu64 " is damaged", node->name, slot);
 }
 
@@ -36,14 +36,14 @@ void sim_damage_base(struct sim *sim, struct sim_node *node)
     unsigned place =
         (chain && !node->alive) || sim_chance(sim, 200) ? 1000 : (unsigned)sim_below(sim, 1000);
     bool hides = !chain && place < 1000 && sim_chance(sim, 400);
-    if (node->damaged || node->base_damaged || !sim_wipe_may(sim, node) ||
-        !(hides ? smr_memory_base_hide : smr_memory_base_damage)(node->base, place))
+    if (node->dir.damaged || node->dir.base_damaged || !sim_wipe_may(sim, node) ||
+        !(hides ? smr_memory_base_hide : smr_memory_base_damage)(node->dir.base, place))
         return;
     if (chain && node->alive)
-        node->base.ops->lose(node->base.self, "found at once");
+        node->dir.base.ops->lose(node->dir.base.self, "found at once");
     sim->happenings->damaged_bases++;
     sim->happenings->hidden_pairs += hides;
-    node->base_damaged = true;
+    node->dir.base_damaged = true;
     sim_note(sim, "%-4s ******** a record of its base is %s", node->name,
              hides ? "hidden" : "damaged");
 }

@@ -7,38 +7,26 @@
  *     a majority of the voters before;
  *   - once it is settled a majority of its voters holds all that earlier ones have chosen;
  *   - once other seats may be switched off a majority of its voters knows that it is settled. */
-#include "tests/sim/sim_grow.h"
+#include "tests/sim/sim_cluster.h"
 
 #include <inttypes.h>
 
-#include "manager/map_machine.h"
-#include "manager/shape.h"
-#include "smr/applier/applier.h"
 #include "wire/log/batch.h"
 
-static int index_of(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    return (int)(group - sim->groups);
-}
-
-static bool changes(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    return sim->grow != NULL && group->group != WIRE_GROUP_MANAGERS;
-}
+#define STRIKE_WITHIN (200 * WIRE_MS) /* of a step of a change */
 
 int sim_voters(const struct sim *sim, const struct sim_cluster_group *group, uint64_t round)
 {
     uint64_t number = wire_electorate_of_round(round);
-    if (!changes(sim, group))
-        return group->replica_count;
-    if (number >= SIM_ELECTORATES_MAX || sim->grow->voters[index_of(sim, group)][number] == 0)
+    if (number >= SIM_ELECTORATES_MAX || group->voters[number] == 0)
         sim_fail(sim, "round %" PRIu64 " is of an electorate that the managers never began", round);
-    return sim->grow->voters[index_of(sim, group)][number];
+    return group->voters[number];
 }
 
-int sim_wished(const struct sim *sim, const struct sim_cluster_group *group)
+/* The operator's wish, which the managers may not have yet. */
+static uint8_t wish_for(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    return changes(sim, group) ? sim->grow->plans[index_of(sim, group)].wish : group->replica_count;
+    return group->group == WIRE_GROUP_MANAGERS ? sim->admin.managers : sim->admin.replicas;
 }
 
 static bool is_majority(unsigned bits, int voters)
@@ -49,9 +37,7 @@ static bool is_majority(unsigned bits, int voters)
 void sim_electorates_check_elected(struct sim *sim, const struct sim_node *node,
                                    struct wire_ballot ballot, unsigned promises)
 {
-    if (!sim_grow_has(sim, node))
-        return;
-    const struct wire_electorate *newest = &sim->grow->plans[node->group_index].electorate;
+    const struct wire_electorate *newest = &sim->groups[node->group_index].plan.electorate;
     uint64_t number = wire_electorate_of_round(ballot.round);
     int voters = sim_voters(sim, &sim->groups[node->group_index], ballot.round);
     bool is_joint = number == newest->number && newest->before != 0;
@@ -60,8 +46,9 @@ void sim_electorates_check_elected(struct sim *sim, const struct sim_node *node,
     if (!is_majority(promises, voters) || (is_joint && !is_majority(promises, newest->before)))
         sim_fail(sim, "node %d is elected in electorate %" PRIu64 " by the seats %#x alone",
                  node->index, number, promises);
-    if (is_joint && sim_chance(sim, sim->grow->strikes))
-        sim->grow->struck[node->group_index] = 1 + (int)sim_below(sim, 3);
+    if (is_joint)
+        sim_operator_may_strike(sim, &sim->groups[node->group_index], sim->admin.strikes,
+                                STRIKE_WITHIN);
 }
 
 /* --- the managers' steps ---------------------------------------------------------------------- */
@@ -69,14 +56,15 @@ void sim_electorates_check_elected(struct sim *sim, const struct sim_node *node,
 /* A disk that was lost or damaged since may have held anything. */
 static bool is_excused(const struct sim_node *node)
 {
-    return node->disks > 0 || node->damaged;
+    return node->disks > 0 || node->dir.damaged;
 }
 
 static bool holds(const struct sim_node *node, wire_slot slot, uint64_t checksum)
 {
     struct smr_log_entry entry;
-    if (slot <= node->durable_cut || node->log.ops->read(node->log.self, slot, &entry) != WIRE_OK)
-        return slot <= node->saved || slot <= node->durable_cut;
+    if (slot <= node->dir.durable_cut ||
+        node->dir.log.ops->read(node->dir.log.self, slot, &entry) != WIRE_OK)
+        return slot <= node->dir.saved || slot <= node->dir.durable_cut;
     bool same = wire_batch_checksum(buf_span(entry.batch)) == checksum;
     buf_unref(&entry.batch);
     return same;
@@ -110,7 +98,7 @@ static void check_retired(struct sim *sim, const struct sim_cluster_group *group
         const struct sim_node *node = &sim->nodes[group->first_node + i];
         struct wire_hard_state state = {0};
         wire_slot highest;
-        node->log.ops->load(node->log.self, &state, &highest);
+        node->dir.log.ops->load(node->dir.log.self, &state, &highest);
         bool knows = wire_electorate_stamp(&state.electorate) >= wire_electorate_stamp(electorate);
         told |= (unsigned)(knows || is_excused(node)) << i;
     }
@@ -125,7 +113,7 @@ static void check_begun(struct sim *sim, const struct sim_cluster_group *group,
         sim_fail(sim, "electorate %" PRIu32 " begins, and the one before is not settled",
                  next->number);
     for (int i = 0; i < next->voters; i++) {
-        if (sim->nodes[group->first_node + i].life == 0)
+        if (!sim->nodes[group->first_node + i].has_served)
             sim_fail(sim, "node %d is a voter, and was never started", group->first_node + i);
     }
 }
@@ -144,52 +132,40 @@ static void check_step(struct sim *sim, const struct sim_cluster_group *group,
         check_retired(sim, group, now);
 }
 
-static void take_plan(struct sim *sim, int index, const struct wire_plan *next)
+void sim_electorates_take(struct sim *sim, struct sim_cluster_group *group,
+                          const struct wire_plan *next)
 {
-    struct sim_grow *self = sim->grow;
-    const struct wire_plan *last = &self->plans[index];
+    const struct wire_plan *last = &group->plan;
     const struct wire_electorate *now = &next->electorate;
     bool is_new = wire_electorate_stamp(now) > wire_electorate_stamp(&last->electorate);
     if (now->number >= SIM_ELECTORATES_MAX)
         sim_fail(sim, "more electorates than the simulator keeps");
-    uint8_t *voters = &self->voters[index][now->number];
+    uint8_t *voters = &group->voters[now->number];
     if (*voters != 0 && *voters != now->voters)
         sim_fail(sim, "electorate %" PRIu32 " has %u voters, and had %u", now->number, now->voters,
                  *voters);
     *voters = now->voters;
     if (!sim->chain)
-        check_step(sim, &sim->groups[index], last, next);
+        check_step(sim, group, last, next);
     if (is_new || next->seats != last->seats)
         sim_note(sim,
                  "s%-3d ======== electorate %" PRIu32 ": %u voters, %u before, %u seats in use",
-                 index - 1, now->number, now->voters, now->before, next->seats);
-    if ((is_new || next->seats < last->seats) && sim_chance(sim, self->strikes))
-        self->struck[index] = 1 + (int)sim_below(sim, 3);
+                 (int)group->group, now->number, now->voters, now->before, next->seats);
+    if (is_new || next->seats < last->seats)
+        sim->happenings->changes_struck +=
+            sim_operator_may_strike(sim, group, sim->admin.strikes, STRIKE_WITHIN);
     bool is_amid_faults = is_new && now->before == 0 && sim->now < sim->faults_end;
     sim->happenings->groups_changed += is_amid_faults && !sim->chain;
     sim->happenings->chains_changed += is_amid_faults && sim->chain;
-    self->plans[index] = *next;
+    group->plan = *next;
 }
 
-void sim_electorates_note(struct sim *sim, const struct sim_node *manager)
+bool sim_electorates_are_settled(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    struct sim_grow *self = sim->grow;
-    if (self == NULL || manager->group != WIRE_GROUP_MANAGERS)
-        return;
-    const struct shape *shape = map_machine_shape(manager->machine);
-    const struct wire_map *map = &shape->all.map;
-    wire_slot applied = smr_applier_applied(manager->roles.applier);
-    if (applied <= self->applied || map->cluster == 0)
-        return;
-    self->applied = applied;
-    self->orders = shape->all.orders;
-    for (int i = 1; i < sim->group_count; i++) {
-        struct wire_plan plan = shape_plan(shape, sim->groups[i].group);
-        take_plan(sim, i, &plan);
-        for (int k = 0; k < map->server_rf; k++)
-            self->registered[sim->groups[i].first_node + k] =
-                map->servers[(i - 1) * map->server_rf + k].birth;
-    }
+    const struct wire_plan *plan = &group->plan;
+    uint8_t wish = wish_for(sim, group);
+    return plan->electorate.voters == wish && plan->electorate.before == 0 && plan->seats == wish &&
+           plan->wish == wish;
 }
 
 /* --- lost disks ------------------------------------------------------------------------------- */
@@ -200,8 +176,8 @@ static bool has_majority_without(const struct sim *sim, const struct sim_node *n
     unsigned sound = 0;
     for (int i = 0; i < voters; i++) {
         const struct sim_node *other = &first[i];
-        sound |= (unsigned)(other != node && other->life > 0 && !other->is_back &&
-                            !other->damaged && !other->base_damaged && sim_node_is_admitted(other))
+        sound |= (unsigned)(other != node && !other->is_back && !other->dir.damaged &&
+                            !other->dir.base_damaged && sim_node_is_admitted(other))
                  << i;
     }
     return node->replica >= voters || is_majority(sound, voters);
@@ -209,12 +185,14 @@ static bool has_majority_without(const struct sim *sim, const struct sim_node *n
 
 bool sim_electorates_spare(const struct sim *sim, const struct sim_node *node)
 {
-    const struct wire_plan *plan = &sim->grow->plans[node->group_index];
+    const struct wire_plan *plan = &sim->groups[node->group_index].plan;
     const uint8_t sizes[] = {plan->electorate.voters, plan->electorate.before, plan->wish,
-                             sim->grow->wish};
-    bool spare = !node->rests && node->replica < plan->seats &&
-                 birth_equal(sim->grow->registered[node->index], node->birth);
-    for (size_t i = 0; i < sizeof sizes; i++)
+                             wish_for(sim, &sim->groups[node->group_index])};
+    bool spare = sim_node_is_in_use(sim, node) && node->dir.identity.birth.generation != 0 &&
+                 (!sim_node_is_managed(sim, node) ||
+                  birth_equal(node->registered, node->dir.identity.birth));
+    bool is_fixed_chain = sim_node_is_chain(sim, node) && !sim->admin.changes_replicas;
+    for (size_t i = 0; i < sizeof sizes && !is_fixed_chain; i++)
         spare = spare && has_majority_without(sim, node, sizes[i]);
     return spare;
 }

@@ -46,7 +46,7 @@
  *     corruption on the wire         weather; sim_wire                   cluster hostile; fuzzers
  *     two halves, one-way, one       split, one_way, isolate             chaos partition, oneway
  *       replica alone
- *     a server without managers      cut_from_managers: chains only      -
+ *     a server without managers      cut_from_managers                   -
  *     ring: neighbours only          ring                                -
  *     clients cut off                cut_client                          -
  *     clogged links                  clog_links; sim_network held_up     -
@@ -54,8 +54,10 @@
  *     overload                       sim_weather draw_overload           bench with an open loop
  *     client vanishes                client_crash                        killed by hand only
  *     client leaves in good order    client_leave                        STOP: cluster client
- *     another number of replicas     grow, shrink: sim_grow              cluster resize
+ *     resizes, mistakes              sim_operator, sim_machines          cluster resize
  */
+#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_features.h"
 #include "tests/sim/sim_fill.h"
 #include "tests/sim/sim_prefer.h"
 
@@ -77,7 +79,7 @@ enum {
     FAULT_REPLACED, /* is there another leader than the dead one: event.node */
     FAULT_REPLAY,  /* an old message comes again */
     FAULT_HEAL,    /* the end of all faults */
-    FAULT_DOOM,    /* more disks than may be are wiped at once: event.node is of the group */
+    FAULT_DOOM,    /* more disks than may be are wiped at once */
     FAULT_WATCH,   /* after it: has every group a leader? */
     FAULT_STAGE,   /* the next scene of a staged failure */
 };
@@ -97,7 +99,10 @@ static struct sim_node *any_node(struct sim *sim)
 {
     if (sim_only_fault != NULL) /* the same in every protocol: a follower, the tail */
         return &sim->nodes[sim->node_count - 1];
-    return &sim->nodes[sim_below(sim, (uint64_t)sim->node_count)];
+    struct sim_node *node = NULL;
+    for (int tries = 0; tries < 8 && (node == NULL || node->rests); tries++)
+        node = &sim->nodes[sim_below(sim, (uint64_t)sim->node_count)];
+    return node;
 }
 
 static struct sim_client *any_client(struct sim *sim)
@@ -107,16 +112,14 @@ static struct sim_client *any_client(struct sim *sim)
 
 static struct sim_cluster_group *any_group(struct sim *sim)
 {
-    if (sim_only_fault != NULL)
-        return &sim->groups[sim->group_count - 1];
-    return &sim->groups[sim_below(sim, (uint64_t)sim->group_count)];
+    return &sim->groups[any_node(sim)->group_index];
 }
 
 /* A leader if there is one, else anybody. */
 static struct sim_node *some_leader(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
-        struct sim_node *node = &sim->nodes[(i + (int)(sim->now % 7)) % sim->node_count];
+        struct sim_node *node = &sim->nodes[(i + sim->now) % sim->node_count];
         if (sim_node_leads(node) && (sim_only_fault == NULL || node->group != WIRE_GROUP_MANAGERS))
             return node;
     }
@@ -127,12 +130,12 @@ static struct sim_node *some_leader(struct sim *sim)
 
 void sim_fault_crash(struct sim *sim, struct sim_node *node, const char *why)
 {
-    if (!node->alive)
+    if (!sim_node_runs(node))
         return;
     sim_note(sim, "%-4s ******** %s", node->name, why);
     sim_node_crash(sim, node);
     /* Back at once, it may still get what it was sent before. */
-    wire_time down = up_to(sim, sim_chance(sim, 150) ? 10 * WIRE_MS : 5 * WIRE_SECOND);
+    wire_time down = up_to(sim, sim->now >= sim->faults_end || sim_chance(sim, 150) ? 10 * WIRE_MS : 5 * WIRE_SECOND);
     if (sim_only_fault != NULL)
         down = sim->stage > 0 ? WIRE_SECOND * 60 : 3 * WIRE_SECOND;
     schedule_fault(sim, down, FAULT_RESTART, node->index);
@@ -192,7 +195,7 @@ static void crash_group(struct sim *sim)
 /* It is back at once, so that whoever served it has the same snapshot still. */
 static void strike_fetcher(struct sim *sim, struct sim_node *node)
 {
-    if (!node->alive || node->disk_full)
+    if (!sim_node_runs(node) || node->disk_full)
         return;
     if (sim_chance(sim, 300)) {
         sim->happenings->full_disks++;
@@ -208,7 +211,7 @@ static void strike_fetcher(struct sim *sim, struct sim_node *node)
 
 void sim_fault_amid_fetch(struct sim *sim, struct sim_node *node)
 {
-    struct buf *mark = node->base.ops->staged(node->base.self);
+    struct buf *mark = node->dir.base.ops->staged(node->dir.base.self);
     if (mark != NULL && sim->now < sim->faults_end && sim_chance(sim, sim->weather.amid_fetch))
         schedule_fault(sim, up_to(sim, 20 * WIRE_MS), FAULT_FETCHER, node->index);
     buf_unref(&mark);
@@ -229,9 +232,9 @@ static void lose_disk_of(struct sim *sim, struct sim_node *node)
         sim->weather.wipes = 0;
 }
 
-static void restart(struct sim *sim, struct sim_node *node)
+void sim_fault_restart(struct sim *sim, struct sim_node *node)
 {
-    if (node->alive || node->rests)
+    if (sim_node_runs(node) || node->rests)
         return;
     if (node->disk_full) { /* a start commits before anything else, so it would end at once */
         sim->happenings->restarts_put_off++;
@@ -240,15 +243,8 @@ static void restart(struct sim *sim, struct sim_node *node)
     }
     if (sim_disk_is_to_return(sim, node))
         sim_disk_exchange(sim, node);
-    if (sim->now < sim->faults_end && sim_chain_may_start(sim, node) &&
-        sim_chance(sim, sim->weather.wipes) && sim_wipe_may(sim, node))
+    if (sim->now < sim->faults_end && sim_chance(sim, sim->weather.wipes) && sim_wipe_may(sim, node))
         lose_disk_of(sim, node);
-    if (!sim_chain_may_start(sim, node)) {
-        sim->happenings->chain_starts_put_off++;
-        sim_client_register(sim, any_client(sim));
-        schedule_fault(sim, 1 + up_to(sim, 200 * WIRE_MS), FAULT_RESTART, node->index);
-        return;
-    }
     sim_note(sim, "%-4s ******** starts again", node->name);
     sim->happenings->restarts++;
     sim_node_start(sim, node);
@@ -256,7 +252,7 @@ static void restart(struct sim *sim, struct sim_node *node)
 
 static void pause_node(struct sim *sim, struct sim_node *node)
 {
-    if (!node->alive)
+    if (!sim_node_runs(node))
         return;
     node->paused_until = sim->now + up_to(sim, 4 * WIRE_SECOND);
     sim->happenings->pauses++;
@@ -495,15 +491,16 @@ static void order(struct sim *sim)
     struct sim_node *node = sim_chance(sim, 900) ? some_leader(sim) : any_node(sim);
     if (sim_chance(sim, 400) && sim_prefer(sim, node))
         return;
-    uint64_t replicas = (uint64_t)sim->groups[node->group_index].replica_count;
+    uint64_t replicas = sim->groups[node->group_index].plan.seats;
     struct wire_message order = {.type = WIRE_MESSAGE_ADMIN,
-                                 .sender = {.cluster = 7, .group = node->group}};
+                                 .sender = {.cluster = SIM_CLUSTER, .group = node->group}};
     order.admin.action = (uint8_t)sim_below(sim, WIRE_ADMIN_PREFER);
     order.admin.replica = (wire_replica)sim_below(sim, replicas);
     order.admin.tag = sim_check_order_tag(node, &order.admin);
     sim_note(sim, "%-4s ******** is ordered %u, replica %u", node->name, order.admin.action,
              order.admin.replica);
-    if (!sim_network_from_client(sim, any_client(sim), node, &order))
+    if (sim_node_at(sim, node->dir.host) != node ||
+        !sim_network_from_client(sim, any_client(sim), node->dir.host, sim_endpoint_of(node), &order))
         return;
     sim->happenings->orders++;
     strike_amid(sim, node);
@@ -598,7 +595,7 @@ static void client_leave(struct sim *sim)
     X(end_anybody, 100)                                                                            \
     X(client_crash, 200)                                                                           \
     X(client_leave, 150)                                                                           \
-    X(fill_disks, 0) /* by draw_fills alone */                                                     \
+    X(fill_disks, 80)                                                                              \
     X(lose_disk, 0) /* these by --fault alone */                                                   \
     X(figure_8, 0)
 
@@ -611,9 +608,10 @@ enum fault_kind {
 
 static const struct {
     void (*strike)(struct sim *sim); /* what happens */
+    const char *name;                /* of that function */
     unsigned lives;                  /* in how many of a thousand */
 } kinds[KIND_COUNT] = {
-#define X(name, lives) {name, lives},
+#define X(name, lives) {name, #name, lives},
     FAULT_KINDS(X)
 #undef X
 };
@@ -622,13 +620,8 @@ static_assert(KIND_COUNT <= 64, "a bit each");
 
 uint64_t sim_kind_of(const char *name)
 {
-    static const char *const names[KIND_COUNT] = {
-#define X(name, lives) #name,
-        FAULT_KINDS(X)
-#undef X
-    };
     for (int kind = 0; kind < KIND_COUNT; kind++) {
-        if (strcmp(names[kind], name) == 0)
+        if (strcmp(kinds[kind].name, name) == 0)
             return UINT64_C(1) << kind;
     }
     return 0;
@@ -640,7 +633,7 @@ uint64_t sim_kinds_draw(struct sim *sim)
     if (sim_chance(sim, 50))
         return 0; /* nothing but the weather */
     for (int kind = 0; kind < KIND_COUNT; kind++)
-        drawn |= (uint64_t)sim_chance(sim, kinds[kind].lives) << kind;
+        drawn |= (uint64_t)(kinds[kind].lives > 0 && sim_draws(sim, kinds[kind].lives)) << kind;
     return drawn;
 }
 
@@ -660,6 +653,7 @@ static void strike(struct sim *sim)
     kinds[__builtin_ctzll(left)].strike(sim);
     if (sim_only_fault != NULL)
         return;
+    sim_features_note(kinds[__builtin_ctzll(left)].name);
     schedule_fault(sim, 1 + up_to(sim, 2 * sim->weather.fault_gap), FAULT_STRIKE, -1);
 }
 
@@ -667,21 +661,19 @@ static void strike(struct sim *sim)
 
 void sim_faults_begin(struct sim *sim)
 {
-    sim->faults_end = (5 + up_to(sim, 15)) * WIRE_SECOND;
+    sim->faults_end = (5 + up_to(sim, sim->admin.changes_partitions ? 30 : 15)) * WIRE_SECOND;
     if (sim_only_fault != NULL)
         sim->faults_end = 12 * WIRE_SECOND;
     sim->deadline = sim->faults_end + 40 * WIRE_SECOND;
-    sim_clocks_draw(sim);
     schedule_fault(sim, sim->faults_end, FAULT_HEAL, -1);
     if (sim->weather.kinds != 0)
         schedule_fault(sim, sim_only_fault != NULL ? 3 * WIRE_SECOND : up_to(sim, sim->weather.fault_gap), FAULT_STRIKE,
                        -1);
     if (sim->weather.replay > 0)
         schedule_fault(sim, 0, FAULT_REPLAY, -1);
-    int doomed = (int)sim_below(sim, (uint64_t)sim->group_count);
-    if (sim->weather.wipes > 0 && sim_only_fault == NULL && sim->groups[doomed].replica_count >= 3 &&
-        sim_chance(sim, sim->chain ? 80 : 30))
-        schedule_fault(sim, up_to(sim, sim->faults_end), FAULT_DOOM, doomed);
+    if (sim->weather.wipes > 0 && sim_only_fault == NULL &&
+        sim_chance(sim, sim->admin.replicas_max == 1 ? 300 : sim->chain ? 80 : 30))
+        schedule_fault(sim, up_to(sim, sim->faults_end), FAULT_DOOM, -1);
 }
 
 static void heal_node(struct sim *sim, struct sim_node *node)
@@ -692,12 +684,11 @@ static void heal_node(struct sim *sim, struct sim_node *node)
     sim_node_set_full(sim, node, false, false);
     if (node->paused_until > sim->now)
         node->paused_until = sim->now;
-    if (node->alive && (node->ending_until != 0 || node->is_back))
+    if (sim_node_runs(node) && (node->ending_until != 0 || node->is_back))
         sim_node_crash(sim, node); /* it ends, and starts with the others; an old disk is gone for good */
-    if (node->base_damaged && !node->base_lost)
+    if (node->dir.base_damaged && !node->dir.base_lost)
         sim_node_lose_base(sim, node); /* found at last */
-    if (!node->alive)
-        restart(sim, node);
+    sim_fault_restart(sim, node);
 }
 
 /* Clocks go on as they do: drift is no fault that ends. What is under way stays under way. */
@@ -717,25 +708,6 @@ static void heal(struct sim *sim)
     schedule_fault(sim, 0, FAULT_WATCH, -1);
 }
 
-static void watch(struct sim *sim)
-{
-    bool all = true;
-    for (int i = 0; i < sim->group_count; i++) {
-        struct sim_cluster_group *group = &sim->groups[i];
-        bool chain = group->protocol == WIRE_PROTOCOL_CHAIN;
-        if (group->led_at == 0 && (chain ? sim_chain_has_head(sim, group) : sim_check_has_leader(sim, group)))
-            group->led_at = sim->now;
-        if (group->doomed)
-            continue;
-        if (group->led_at == 0 && sim->now >= sim->faults_end + SIM_LEADER_WITHIN)
-            sim_fail(sim, "the group of %s has no leader %d s after healing",
-                     sim->nodes[group->first_node].name, (int)(SIM_LEADER_WITHIN / WIRE_SECOND));
-        all &= group->led_at != 0;
-    }
-    if (!all)
-        schedule_fault(sim, 50 * WIRE_MS, FAULT_WATCH, -1);
-}
-
 void sim_fault_event(struct sim *sim, const struct sim_event *event)
 {
     switch (event->fault) {
@@ -746,7 +718,7 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         strike_fetcher(sim, &sim->nodes[event->node]);
         break;
     case FAULT_RESTART:
-        restart(sim, &sim->nodes[event->node]);
+        sim_fault_restart(sim, &sim->nodes[event->node]);
         break;
     case FAULT_CALM:
         calm(sim);
@@ -784,7 +756,7 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         break;
     case FAULT_DOOM:
         if (sim->now < sim->faults_end)
-            sim_wipe_too_many(sim, event->node);
+            sim_wipe_too_many(sim, any_group(sim));
         break;
     case FAULT_HEAL:
         heal(sim);
@@ -793,7 +765,8 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         sim_stage_next(sim);
         break;
     default:
-        watch(sim);
+        sim_progress_watch(sim);
+        schedule_fault(sim, 50 * WIRE_MS, FAULT_WATCH, -1);
         break;
     }
 }

@@ -3,59 +3,46 @@
 #include <stddef.h>
 #include <stdio.h>
 
-#include "tests/sim/sim_grow.h"
-#include "tests/sim/sim_move.h"
-
 struct sim_selection sim_selection;
 
-/* A feature is a field of struct sim that is zero without it, or is found by a function. With
- * neither it is the kind of fault that has its name (sim_faults.c). */
+/* A feature is a field of struct sim that is zero without it, or else the kind of fault that has its
+ * name (sim_faults.c). */
 struct feature {
-    const char *name;                  /* on the command line */
-    const char *words;                 /* for people */
-    size_t offset, size;               /* of the field; size 0: none */
-    bool (*is_in)(const struct sim *); /* the code that draws it asks sim_features_allow */
+    const char *name;    /* on the command line */
+    const char *words;   /* for people */
+    size_t offset, size; /* of the field; size 0: none */
+    bool is_event; /* it meets others only in a life in which it happens: see sim_features_note */
 };
 
+#define AT(field) offsetof(struct sim, field), sizeof((struct sim *)0)->field
 #define KIND(name, words)                                                                          \
     {                                                                                              \
-        name, words, 0, 0, NULL                                                                    \
+        name, words, 0, 0, true                                                                    \
     }
 #define FIELD(name, field, words)                                                                  \
     {                                                                                              \
-        name, words, offsetof(struct sim, field), sizeof((struct sim *)0)->field, NULL             \
+        name, words, AT(field), false                                                              \
     }
-#define DRAWN(name, is_in, words)                                                                  \
+#define ACTION(name, field, words)                                                                 \
     {                                                                                              \
-        name, words, 0, 0, is_in                                                                   \
+        name, words, AT(admin.field), true                                                         \
     }
-
-static bool changes_replicas(const struct sim *sim)
-{
-    return sim->grow != NULL;
-}
-
-static bool changes_partitions(const struct sim *sim)
-{
-    return sim->moves != NULL;
-}
-
-static bool strikes_changes(const struct sim *sim)
-{
-    return (sim->grow != NULL && sim->grow->strikes > 0) ||
-           (sim->moves != NULL && sim->moves->strikes > 0);
-}
-
-static bool has_watches(const struct sim *sim)
-{
-    return sim->mirrors != NULL && sim_features_allow("watches");
-}
 
 static const struct feature features[] = {
-    DRAWN("replicas", changes_replicas, "an operator changes the number of replicas"),
-    DRAWN("partitions", changes_partitions, "an operator changes the number of partitions"),
-    DRAWN("amid_change", strikes_changes, "faults strike right after steps of such a change"),
-    DRAWN("watches", has_watches, "clients watch keys"),
+    ACTION("replicas", changes_replicas, "the operator changes the number of replicas"),
+    ACTION("partitions", changes_partitions, "it changes the number of partitions"),
+    ACTION("replace", replaces, "it replaces machines"),
+    ACTION("tags", wants_tags, "it turns tags on"),
+    ACTION("restore", restores, "it restores a backup"),
+    ACTION("stopped_early", stops_early, "it stops servers that are still needed"),
+    ACTION("left_running", leaves_running, "it leaves servers running that are not"),
+    ACTION("old_directories", reuses_directories, "it starts servers on old directories"),
+    ACTION("forgotten", forgets, "it forgets to start servers"),
+    ACTION("no_directory", omits_directory, "it starts new servers without a directory"),
+    ACTION("amid_change", strikes, "faults strike right after steps of a resize"),
+    FIELD("amid_join", weather.amid_join, "servers crash while they start"),
+    FIELD("watches", workload.watches, "clients watch keys"),
+    FIELD("few_transactions", weather.transactions_max, "coordinators take few at a time"),
     FIELD("transactions", workload.guarded, "clients make guarded writes and transactions"),
     FIELD("large_values", workload.large, "values have up to half a MiB"),
     FIELD("binary_values", workload.bare, "some keys and values are no text"),
@@ -101,7 +88,7 @@ static const struct feature features[] = {
     KIND("split", "the network splits in two"),
     KIND("one_way", "links are cut in one direction"),
     KIND("isolate", "leaders are cut off"),
-    KIND("cut_from_managers", "servers of chains lose their managers"),
+    KIND("cut_from_managers", "servers lose their managers"),
     KIND("ring", "replicas reach only their neighbours"),
     KIND("cut_client", "clients are cut off"),
     KIND("clog_links", "links hold messages back"),
@@ -114,63 +101,56 @@ static const struct feature features[] = {
 };
 
 enum { COUNT = sizeof features / sizeof features[0] };
-static_assert(COUNT <= 64, "a bit each");
 
-static uint64_t met[COUNT]; /* by feature: the features of all lives that had it */
+static bool is_left_out[COUNT];    /* by the command line */
+static bool is_required[COUNT];    /* likewise */
+static bool has_happened[COUNT];   /* in this life */
+static uint64_t met[COUNT][COUNT]; /* lives in which both happened */
 
-static uint64_t bit(int index)
+/* Returns COUNT if there is none of that name. */
+static int index_of(struct span name)
 {
-    return UINT64_C(1) << index;
+    int index = 0;
+    while (index < COUNT && !span_equal(name, span_text(features[index].name)))
+        index++;
+    return index;
 }
 
-/* Returns 0 if there is none of that name. */
-static uint64_t bit_of(struct span name)
+static bool mark(bool marks[COUNT], bool value, const char *list, struct span *unknown)
 {
-    for (int i = 0; i < COUNT; i++) {
-        if (span_equal(name, span_text(features[i].name)))
-            return bit(i);
-    }
-    return 0;
-}
-
-bool sim_features_keep_only(const char *list, struct span *unknown)
-{
-    sim_selection.left_out = UINT64_MAX;
     if (strcmp(list, "none") == 0)
         return true;
     for (const char *at = list;; at++) {
         *unknown = span_of(at, strcspn(at, ","));
-        if (bit_of(*unknown) == 0)
+        int index = index_of(*unknown);
+        if (index == COUNT)
             return false;
-        sim_selection.left_out &= ~bit_of(*unknown);
+        marks[index] = value;
         at += unknown->size;
         if (*at == '\0')
             return true;
     }
 }
 
-bool sim_features_allow(const char *name)
+bool sim_features_keep_only(const char *list, struct span *unknown)
 {
-    uint64_t its_bit = bit_of(span_text(name));
-    assert(its_bit != 0);
-    return (sim_selection.left_out & its_bit) == 0;
+    memset(is_left_out, true, sizeof is_left_out);
+    return mark(is_left_out, false, list, unknown);
+}
+
+bool sim_features_require(const char *list, struct span *unknown)
+{
+    return mark(is_required, true, list, unknown);
 }
 
 void sim_features_restrict(struct sim *sim)
 {
     for (int i = 0; i < COUNT; i++) {
-        const struct feature *feature = &features[i];
-        if ((sim_selection.left_out & bit(i)) == 0)
-            continue;
-        if (feature->size > 0)
-            memset((char *)sim + feature->offset, 0, feature->size);
-        else if (feature->is_in == NULL)
-            sim->weather.kinds &= ~sim_kind_of(feature->name);
+        if (is_left_out[i] && features[i].size > 0)
+            memset((char *)sim + features[i].offset, 0, features[i].size);
+        else if (is_left_out[i])
+            sim->weather.kinds &= ~sim_kind_of(features[i].name);
     }
-    if (sim->grow != NULL && !sim_features_allow("amid_change"))
-        sim->grow->strikes = 0;
-    if (sim->moves != NULL && !sim_features_allow("amid_change"))
-        sim->moves->strikes = 0;
 }
 
 static bool has(const struct sim *sim, const struct feature *feature)
@@ -179,26 +159,23 @@ static bool has(const struct sim *sim, const struct feature *feature)
     assert(feature->size <= sizeof zero);
     if (feature->size > 0)
         return memcmp((const char *)sim + feature->offset, &zero, feature->size) != 0;
-    if (feature->is_in != NULL)
-        return feature->is_in(sim);
     return (sim->weather.kinds & sim_kind_of(feature->name)) != 0;
+}
+
+bool sim_features_suffice(const struct sim *sim)
+{
+    for (int i = 0; i < COUNT; i++) {
+        if (is_required[i] && !has(sim, &features[i]))
+            return false;
+    }
+    return true;
 }
 
 void sim_features_begin(struct sim *sim)
 {
-    uint64_t present = 0;
-    uint64_t named_kinds = 0;
     for (int i = 0; i < COUNT; i++) {
-        present |= has(sim, &features[i]) ? bit(i) : 0;
-        named_kinds |= sim_kind_of(features[i].name);
-    }
-    /* Each kind of fault that a seed can draw has a row. */
-    assert(sim_only_fault != NULL || (sim->weather.kinds & ~named_kinds) == 0);
-    for (int i = 0; i < COUNT; i++) {
-        if ((present & bit(i)) == 0)
-            continue;
-        met[i] |= present;
-        if (sim_selection.prints)
+        has_happened[i] = !features[i].is_event && has(sim, &features[i]);
+        if (sim_selection.prints && has(sim, &features[i]))
             printf("has %s: %s\n", features[i].name, features[i].words);
     }
     if (sim_selection.prints)
@@ -207,13 +184,28 @@ void sim_features_begin(struct sim *sim)
         sim->random.state ^= wire_random_next(&(struct wire_random){sim_selection.variant});
 }
 
-void sim_features_print_pairs(void)
+void sim_features_note(const char *name)
+{
+    int index = index_of(span_text(name));
+    assert(index < COUNT);
+    has_happened[index] = true;
+}
+
+void sim_features_end(void)
+{
+    for (int i = 0; i < COUNT; i++) {
+        for (int k = 0; k < COUNT; k++)
+            met[i][k] += has_happened[i] && has_happened[k];
+    }
+}
+
+int sim_features_print_pairs(void)
 {
     int count = 0;
     for (int i = 0; i < COUNT; i++) {
         int before = count;
         for (int k = i + 1; k < COUNT; k++) {
-            if ((met[i] & bit(k)) != 0)
+            if (met[i][k] != 0)
                 continue;
             if (count++ == before)
                 printf("%s never met:", features[i].name);
@@ -222,5 +214,6 @@ void sim_features_print_pairs(void)
         if (count > before)
             printf("\n");
     }
-    printf("%d of %d pairs were never drawn for the same seed\n", count, COUNT * (COUNT - 1) / 2);
+    printf("%d of %d pairs never happened in the same seed\n", count, COUNT * (COUNT - 1) / 2);
+    return count;
 }

@@ -7,9 +7,8 @@
 
 /* What the command line asks for. Zero-initialised, it changes no life. */
 struct sim_selection {
-    uint64_t left_out; /* a bit for each row of the table in sim_features.c */
-    uint64_t variant;  /* not 0: the life begins as its seed says, and then draws other numbers */
-    bool prints;       /* each life prints its faults and features before it begins */
+    uint64_t variant; /* not 0: the life begins as its seed says, and then draws other numbers */
+    bool prints;      /* each life prints its faults and features before it begins */
 };
 
 extern struct sim_selection sim_selection;
@@ -17,13 +16,18 @@ extern struct sim_selection sim_selection;
 /* Leaves out all but those in the list: names between commas, or "none". False: a name is unknown,
  * and *unknown points to it in the list. */
 bool sim_features_keep_only(const char *list, struct span *unknown);
-/* Returns true unless the feature of that name, which must exist, is left out. */
-bool sim_features_allow(const char *name);
-/* Takes from the drawn weather and workload what is left out. Before any client is made. */
+/* Likewise, for those that a life must have drawn, or it is skipped. */
+bool sim_features_require(const char *list, struct span *unknown);
+bool sim_features_suffice(const struct sim *sim);
+/* Takes what is left out from what has been drawn. */
 void sim_features_restrict(struct sim *sim);
 /* Notes what this life has, and turns to its variant. After all is drawn, before any node starts. */
 void sim_features_begin(struct sim *sim);
-/* Prints the pairs that no life of this process has had together. */
-void sim_features_print_pairs(void);
+/* That fault has struck, or the operator has done that. */
+void sim_features_note(const char *name);
+/* Counts the pairs that have met in this life. */
+void sim_features_end(void);
+/* Prints the pairs that have met in no life of this process, and returns their number. */
+int sim_features_print_pairs(void);
 
 #endif

@@ -5,7 +5,7 @@
 
 static bool is_nearly_full(const struct sim_node *node)
 {
-    return node->log.ops->is_low(node->log.self);
+    return node->dir.log.ops->is_low(node->dir.log.self);
 }
 
 static void set_all(struct sim *sim, bool low)

@@ -14,7 +14,8 @@
  *
  * All these keys are below the others, where no SCAN goes. */
 #include "tests/sim/sim_guarded.h"
-#include "tests/sim/sim_move.h"
+#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_serial.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,13 +27,6 @@
 
 static const char COUNTER[] = "0counter", FIRST_ACCOUNT[] = "0first";
 
-/* Whether the accounts are in different partitions, however many there are; if there is one only
- * they are not. */
-static bool is_apart(const struct sim *sim)
-{
-    return sim->seed / 6 % 4 != 0;
-}
-
 /* In the partition of the first one, or in another one. */
 static struct span second_account(const struct sim *sim, char text[16])
 {
@@ -41,9 +35,10 @@ static struct span second_account(const struct sim *sim, char text[16])
     for (int i = 0; !fits; i++) {
         second = span_of(text, (size_t)snprintf(text, 16, "0second%d", i));
         fits = true;
-        for (uint32_t partitions = 2; partitions < SIM_GROUPS_MAX; partitions++)
-            fits &= is_apart(sim) == (wire_map_partition(wire_hash_slot(first), partitions) !=
-                                      wire_map_partition(wire_hash_slot(second), partitions));
+        for (uint32_t partitions = 2; partitions <= SIM_PARTITIONS_MAX; partitions++)
+            fits &= sim->workload.accounts_apart ==
+                    (wire_map_partition(wire_hash_slot(first), partitions) !=
+                     wire_map_partition(wire_hash_slot(second), partitions));
     }
     return second;
 }
@@ -59,6 +54,8 @@ enum sim_guarded sim_guarded_draw(struct sim *sim, int key)
         return sim_chance(sim, 200) ? SIM_LEASE : SIM_PEEK;
     if (!sim_chance(sim, sim->workload.guarded))
         return SIM_PLAIN;
+    if (sim_chance(sim, 250))
+        return SIM_RANDOM;
     enum sim_guarded guarded = (enum sim_guarded)(1 + sim_below(sim, SIM_GUARDED_KINDS - 1));
     return guarded == SIM_IF_VERSION && sim->seen[key].version == 0 ? SIM_LOOK : guarded;
 }
@@ -125,6 +122,8 @@ void sim_guarded_begin(struct sim *sim, struct sim_client *client, int place,
         fill_accounts(&check, WIRE_EFFECT_GET, 0, second_account(sim, text));
     else if (guarded == SIM_SECOND)
         check.effects[0] = effect_of(WIRE_EFFECT_GET, second_account(sim, text), 0);
+    else if (guarded == SIM_RANDOM)
+        client->calls[place].number = sim_serial_begin(sim, &check);
     client->calls[place].swapped = guarded == SIM_AUDIT && sim->value_count % 2 == 1;
     if (client->calls[place].swapped)
         swap_effects(&check);
@@ -252,7 +251,9 @@ uint32_t sim_guarded_end(struct sim *sim, const struct sim_client *client, int p
     size_t which;
     *held = done->outcome == CLIENT_OK;
     sim->maybe_counted -= guarded == SIM_COUNT && done->outcome == CLIENT_FAILED;
-    if (!*held)
+    if (guarded == SIM_RANDOM)
+        sim_serial_end(sim, client->calls[place].number, done);
+    if (!*held || guarded == SIM_RANDOM)
         return 0;
     if (guarded == SIM_PEEK) {
         sim_peek_end(sim, client->index, client->calls[place].since, done);
@@ -277,8 +278,9 @@ uint32_t sim_guarded_end(struct sim *sim, const struct sim_client *client, int p
     sim->happenings->transfers += guarded == SIM_TRANSFER;
     sim->happenings->audits += guarded == SIM_AUDIT;
     sim->happenings->transfers_apart +=
-        guarded == SIM_TRANSFER && sim->group_count > 2 && is_apart(sim);
-    sim->happenings->audits_apart += guarded == SIM_AUDIT && sim->group_count > 2 && is_apart(sim);
+        guarded == SIM_TRANSFER && sim->group_count > 2 && sim->workload.accounts_apart;
+    sim->happenings->audits_apart +=
+        guarded == SIM_AUDIT && sim->group_count > 2 && sim->workload.accounts_apart;
     sim->happenings->looks += guarded == SIM_LOOK;
     if (!sim_guarded_is_shared(guarded))
         return 0;
@@ -347,7 +349,7 @@ static size_t deals_of(const struct sim *sim, const struct sim_node *node, bool 
     *began = reign != 0;
     wire_writer_free(&body);
     wire_writer_free(&answer);
-    return sim_is_stopped(sim, node->group) ? kept : open + kept; /* it hears of no END any more */
+    return sim_node_is_in_use(sim, node) ? open + kept : 0; /* others may not hear of an END */
 }
 
 bool sim_guarded_is_settled(const struct sim *sim)
@@ -377,12 +379,13 @@ static void check_deals(const struct sim *sim, const struct sim_node *node)
 void sim_guarded_check(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++)
-        check_deals(sim, &sim->nodes[i]);
+        if (sim->nodes[i].alive)
+            check_deals(sim, &sim->nodes[i]);
     struct wire_writer answer = {0};
     struct wire_item item = {0};
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
-        if (!ask_node(node, span_text(COUNTER), &answer, &item))
+        if (!sim_node_is_in_use(sim, node) || !ask_node(node, span_text(COUNTER), &answer, &item))
             continue;
         uint64_t sum = (uint64_t)number_of(sim, &item);
         if (sum < sim->counted || sum > sim->maybe_counted)

@@ -104,6 +104,7 @@ struct sim_happenings {
     X(peeks_missed)                                                                                \
     X(calm_lives)                                                                                  \
     X(transfers)                                                                                   \
+    X(random_transactions)                                                                         \
     X(audits)                                                                                      \
     X(transfers_apart)                                                                             \
     X(audits_apart)                                                                                \
@@ -155,16 +156,16 @@ struct sim_happenings {
     X(chain_disks_wiped)                                                                           \
     X(chain_members_wiped)                                                                         \
     X(chain_joiners_wiped)                                                                         \
-    X(chain_starts_put_off)                                                                        \
     X(chain_slots_cut)                                                                             \
     X(chain_snapshots)                                                                             \
     X(chain_records_damaged)                                                                       \
     X(chain_bases_lost)                                                                            \
     X(chains_lost)                                                                                 \
     /* other numbers of partitions */                                                              \
-    X(moving_lives)                                                                                \
     X(moves)                                                                                       \
     X(partitions_retired)                                                                          \
+    X(partitions_returned)                                                                         \
+    X(orders_taken_back)                                                                           \
     X(moves_broken_off)                                                                            \
     X(wishes_amid_moves)                                                                           \
     X(move_renewals)                                                                               \
@@ -177,7 +178,6 @@ struct sim_happenings {
     X(struck_after_give)                                                                           \
     X(struck_after_own)                                                                            \
     /* other numbers of replicas */                                                                \
-    X(changing_lives)                                                                              \
     X(groups_changed)                                                                              \
     X(chains_changed)                                                                              \
     X(joint_elections)                                                                             \
@@ -186,6 +186,14 @@ struct sim_happenings {
     X(changes_struck)                                                                              \
     X(seats_switched_off)                                                                          \
     X(seats_let_in_again)                                                                          \
+    /* starts and addresses */                                                                     \
+    X(guests)                                                                                      \
+    X(starts_refused)                                                                              \
+    X(starts_without_managers)                                                                     \
+    X(servers_started_over)                                                                        \
+    X(losses_accepted)                                                                             \
+    X(calls_to_strangers)                                                                          \
+    X(stray_messages)                                                                              \
     /* watchers */                                                                                 \
     X(mirror_pairs)                                                                                \
     X(mirror_changes)                                                                              \

@@ -35,6 +35,7 @@ void sim_lines_end(struct sim *sim, const struct sim_node *node)
                      (struct sim_event){.kind = SIM_CLIENT_LOST,
                                         .node = node->index,
                                         .client = i,
+                                        .from = sim_endpoint_of(node),
                                         .life = sim->clients[i].life});
     }
     tell_peers(sim, node, WIRE_MS, 20 * WIRE_MS);

@@ -1,11 +1,10 @@
 #include "tests/sim/sim_mirror.h"
-#include "tests/sim/sim_features.h"
 
 #include <stdlib.h>
 #include "client/core/core_watch.h"
 #include "server/machine/kv_machine.h"
 #include "smr/applier/applier.h"
-#include "tests/sim/sim_move.h"
+#include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_truth.h"
 
 /* What a mirror knows of a key. */
@@ -34,9 +33,8 @@ struct mirror {
 };
 
 struct sim_mirrors {
-    struct sim_truth *truth; /* what really changed */
-    size_t history_bytes;    /* of each server */
-    bool forgets;            /* a server began from a checkpoint, or took a snapshot and ended */
+    size_t history_bytes; /* of each server */
+    bool forgets;         /* a server began from a checkpoint, or took a snapshot and ended */
     struct mirror mirrors[SIM_CLIENTS_MAX]; /* by client */
 };
 
@@ -66,7 +64,7 @@ static void forget_pairs(struct mirror *mirror)
 static size_t index_of(const struct sim *sim, const struct mirror *mirror, struct span key)
 {
     const struct sim_true_key *known;
-    for (size_t i = 0; (known = sim_truth_key(sim->mirrors->truth, i)) != NULL; i++)
+    for (size_t i = 0; (known = sim_truth_key(sim->truth, i)) != NULL; i++)
         if (span_equal(sim_name_of(known), key) && wire_topic_has(mirror->what.topic, key))
             return i;
     sim_fail(sim, "a watcher is told of a key that it does not watch, or that never was");
@@ -105,7 +103,7 @@ static bool says_the_same(const struct mirror *mirror, const struct wire_event *
 static void take_pair(struct sim *sim, struct mirror *mirror, const struct wire_event *event)
 {
     size_t index = index_of(sim, mirror, event->key);
-    const struct sim_true_key *key = sim_truth_key(sim->mirrors->truth, index);
+    const struct sim_true_key *key = sim_truth_key(sim->truth, index);
     struct copy *copy = &mirror->copies[index];
     size_t at = copy->next == 0 ? 0 : copy->next - 1;
     if (copy->is_there || copy->is_exact || mirror->what.from_now)
@@ -135,15 +133,26 @@ static void check_together(struct sim *sim, struct mirror *mirror, const struct 
     sim->happenings->mirror_commands += event->told.continues;
 }
 
-static void take_change(struct sim *sim, struct mirror *mirror, const struct client_event *event)
+/* Returns the first change from `at` on that stands where the event does; key->count if none. */
+static size_t find_change(const struct sim_true_key *key, size_t at,
+                          const struct client_event *event)
 {
-    size_t index = index_of(sim, mirror, event->told.key), at = 0;
-    const struct sim_true_key *key = sim_truth_key(sim->mirrors->truth, index);
-    struct copy *copy = &mirror->copies[index];
     while (at < key->count && (key->changes[at].position != event->told.behind.position ||
                                key->changes[at].partition != event->partition ||
-                               key->changes[at].kind != event->told.kind))
+                               key->changes[at].kind != event->told.kind ||
+                               key->changes[at].version != event->told.version))
         at++;
+    return at;
+}
+
+static void take_change(struct sim *sim, struct mirror *mirror, const struct client_event *event)
+{
+    size_t index = index_of(sim, mirror, event->told.key);
+    const struct sim_true_key *key = sim_truth_key(sim->truth, index);
+    struct copy *copy = &mirror->copies[index];
+    size_t at = find_change(key, copy->next, event); /* each incarnation counts positions anew */
+    if (at == key->count)
+        at = find_change(key, 0, event);
     if (at == key->count || !says_the_same(mirror, &event->told, &key->changes[at]))
         sim_fail(sim, "a watcher is told a change that is not in the log");
     if (at < copy->next)
@@ -161,7 +170,6 @@ static void take_change(struct sim *sim, struct mirror *mirror, const struct cli
     sim->happenings->mirror_expiries += event->kind == CLIENT_EVENT_EXPIRED;
 }
 
-/* The accounts alone are changed by deals. */
 static bool is_second_account(const struct sim_true_key *key)
 {
     return wire_topic_has((struct wire_topic){span_text("0second"), true}, sim_name_of(key));
@@ -173,7 +181,7 @@ static void take_current(struct sim *sim, struct mirror *mirror)
         sim_fail(sim, "a watcher is told CURRENT without having asked");
     mirror->owes_current = false;
     for (size_t i = 0; i < SIM_TRUTH_KEYS_MAX; i++) {
-        const struct sim_true_key *key = sim_truth_key(sim->mirrors->truth, i);
+        const struct sim_true_key *key = sim_truth_key(sim->truth, i);
         struct copy *copy = &mirror->copies[i];
         if (!copy->is_exact && copy->due == SIZE_MAX)
             copy->due = key == NULL ? 0 : key->count;
@@ -198,9 +206,9 @@ static bool has_taken_a_snapshot(const struct sim_node *node)
 
 static bool may_have_forgotten(const struct sim *sim)
 {
-    bool forgets =
-        sim->mirrors->forgets || sim->mirrors->history_bytes < (size_t)WIRE_HISTORY_BYTES ||
-        sim->workload.large > 0 || (sim->moves != NULL && sim->moves->hand_over_count > 0);
+    bool forgets = sim->mirrors->forgets ||
+                   sim->mirrors->history_bytes < (size_t)WIRE_HISTORY_BYTES ||
+                   sim->workload.large > 0 || sim->hand_over_count > 0;
     for (int i = 0; i < sim->node_count; i++)
         forgets = forgets || (sim->nodes[i].alive && has_taken_a_snapshot(&sim->nodes[i]));
     return forgets;
@@ -319,17 +327,14 @@ static void draw_mirror(struct sim *sim, const struct sim_client *client)
     work_later(sim, client, 4 * WIRE_SECOND);
 }
 
-/* By the seed alone, so that the other lives draw what they would without mirrors. Moves are
- * judged by the truth, too. */
 void sim_mirrors_new(struct sim *sim)
 {
     static const size_t histories[] = {4096, 65536, (size_t)WIRE_HISTORY_BYTES};
-    if (sim->moves == NULL && (sim_only_fault != NULL || sim->seed / 6 % 5 != 0))
+    if (!sim->workload.watches)
         return;
     sim->mirrors = wire_calloc(1, sizeof *sim->mirrors);
-    sim->mirrors->truth = sim_truth_new(sim);
     sim->mirrors->history_bytes = histories[sim_below(sim, sizeof histories / sizeof histories[0])];
-    for (int i = 0; i < sim->client_count && i < 3 && sim_features_allow("watches"); i++)
+    for (int i = 0; i < sim->client_count && i < 3; i++)
         draw_mirror(sim, &sim->clients[i]);
 }
 
@@ -339,7 +344,6 @@ void sim_mirrors_free(struct sim *sim)
         return;
     for (int i = 0; i < SIM_CLIENTS_MAX; i++)
         wire_writer_free(&sim->mirrors->mirrors[i].place);
-    sim_truth_free(sim->mirrors->truth);
     free(sim->mirrors);
 }
 
@@ -349,7 +353,7 @@ void sim_mirrors_start_node(struct sim *sim, const struct sim_node *node,
     if (sim->mirrors == NULL)
         return;
     kv_machine_bound_history(machine, sim->mirrors->history_bytes);
-    sim->mirrors->forgets = sim->mirrors->forgets || node->saved > 0 || node->disks > 0;
+    sim->mirrors->forgets = sim->mirrors->forgets || node->dir.saved > 0 || node->disks > 0;
 }
 
 void sim_mirrors_crash_node(struct sim *sim, const struct sim_node *node)
@@ -358,16 +362,10 @@ void sim_mirrors_crash_node(struct sim *sim, const struct sim_node *node)
         sim->mirrors->forgets = sim->mirrors->forgets || has_taken_a_snapshot(node);
 }
 
-void sim_mirrors_chosen(struct sim *sim, int group_index, wire_slot slot, struct buf *batch)
-{
-    if (sim->mirrors != NULL)
-        sim_truth_chosen(sim->mirrors->truth, group_index, slot, batch);
-}
-
 static bool is_current(const struct sim *sim, const struct mirror *mirror)
 {
     const struct sim_true_key *key;
-    for (size_t i = 0; (key = sim_truth_key(sim->mirrors->truth, i)) != NULL; i++) {
+    for (size_t i = 0; (key = sim_truth_key(sim->truth, i)) != NULL; i++) {
         const struct copy *copy = &mirror->copies[i];
         bool is_equal = copy->is_there == (key->hash != 0) || mirror->what.from_now;
         if (wire_topic_has(mirror->what.topic, sim_name_of(key)) &&

@@ -1,4 +1,4 @@
-/* In a fifth of the lives clients also watch keys, and keep mirrors. They take events at their
+/* In some lives clients also watch keys, and keep mirrors. They take events at their
  * own pace, ask to be synced, and go on from their place after a failure or as another client.
  *
  *   - Each event is a change of the chosen log, and the next one of its key: none comes twice, none
@@ -21,8 +21,6 @@ void sim_mirrors_start_node(struct sim *sim, const struct sim_node *node,
                             struct smr_machine machine);
 /* A node crashes. Its last answers may still be on their way. */
 void sim_mirrors_crash_node(struct sim *sim, const struct sim_node *node);
-/* A slot of servers is chosen: once for each. */
-void sim_mirrors_chosen(struct sim *sim, int group_index, wire_slot slot, struct buf *batch);
 
 /* A DONE of the client's watch. */
 void sim_mirror_told(struct sim *sim, const struct sim_client *client,

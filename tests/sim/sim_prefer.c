@@ -7,9 +7,9 @@ bool sim_prefer(struct sim *sim, const struct sim_node *node)
 {
     const struct sim_client *client =
         &sim->clients[0]; /* who hears the answer, and passes over it */
-    uint64_t replicas = (uint64_t)sim->groups[node->group_index].replica_count;
+    uint64_t replicas = (uint64_t)sim->groups[node->group_index].plan.seats;
     struct wire_message m = {.type = WIRE_MESSAGE_ADMIN,
-                             .sender = {.cluster = 7, .group = node->group}};
+                             .sender = {.cluster = SIM_CLUSTER, .group = node->group}};
     m.admin.action = WIRE_ADMIN_PREFER;
     m.admin.replica =
         sim_chance(sim, 100) ? WIRE_NO_REPLICA : (wire_replica)sim_below(sim, replicas);

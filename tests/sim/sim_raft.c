@@ -30,7 +30,7 @@ static bool read_entry(const struct sim_node *node, wire_slot slot, struct wire_
                        uint64_t *checksum)
 {
     struct smr_log_entry entry;
-    if (node->log.ops->read(node->log.self, slot, &entry) != WIRE_OK)
+    if (node->dir.log.ops->read(node->dir.log.self, slot, &entry) != WIRE_OK)
         return false;
     *ballot = entry.ballot;
     *checksum = wire_batch_checksum(buf_span(entry.batch));
@@ -100,7 +100,7 @@ void sim_raft_check_drop(struct sim *sim, struct sim_node *node, wire_slot last)
                  "node %d: leads in term %" PRIu64 " and drops what is behind slot %" PRIu64
                  " (leader append-only)",
                  node->index, ballot.round, last);
-    if (last < node->durable_chosen)
+    if (last < node->dir.durable_chosen)
         sim_fail(sim, "node %d: drops what is behind slot %" PRIu64 ", and knew more committed",
                  node->index, last);
 }
@@ -110,7 +110,7 @@ static void check_completeness(struct sim *sim, const struct sim_node *node, uin
     const struct sim_agreement *a = &group_of(sim, node)->agreement;
     struct wire_ballot ballot;
     uint64_t checksum;
-    for (wire_slot slot = node->durable_cut + 1; slot <= a->bar; slot++) {
+    for (wire_slot slot = node->dir.durable_cut + 1; slot <= a->bar; slot++) {
         if (a->acked_in[slot] >= term || a->chosen[slot] == 0)
             continue;
         if (!read_entry(node, slot, &ballot, &checksum))
@@ -152,29 +152,29 @@ static void check_bar(struct sim *sim, struct sim_node *node, uint64_t term, wir
 
 static void check_term(struct sim *sim, const struct sim_node *node, uint64_t term)
 {
-    if (term < node->spoken_promise.round)
+    if (term < node->dir.spoken_promise.round)
         sim_fail(sim, "node %d: takes part in term %" PRIu64 " after term %" PRIu64, node->index,
-                 term, node->spoken_promise.round);
-    if (node->durable_promise.round < term)
+                 term, node->dir.spoken_promise.round);
+    if (node->dir.durable_promise.round < term)
         sim_fail(sim, "node %d: speaks of a term that is not durable", node->index);
 }
 
 static void check_vote(struct sim *sim, struct sim_node *node, struct wire_ballot ballot)
 {
     check_term(sim, node, ballot.round);
-    if (ballot_less(node->durable_promise, ballot))
+    if (ballot_less(node->dir.durable_promise, ballot))
         sim_fail(sim, "node %d: speaks of a vote that is not durable", node->index);
     if (node->voted.round == ballot.round && node->voted.replica != ballot.replica)
         sim_fail(sim,
                  "node %d: votes for replica %u in term %" PRIu64 ", and helped elect %u in it",
                  node->index, ballot.replica, ballot.round, node->voted.replica);
-    if (node->spoken_promise.round == ballot.round && node->spoken_vote == ballot.round &&
-        node->spoken_promise.replica != ballot.replica)
+    if (node->dir.spoken_promise.round == ballot.round && node->spoken_vote == ballot.round &&
+        node->dir.spoken_promise.replica != ballot.replica)
         sim_fail(sim, "node %d: votes for replicas %u and %u in term %" PRIu64, node->index,
-                 node->spoken_promise.replica, ballot.replica, ballot.round);
-    if (ballot_is_none(node->spoken_promise))
-        node->spoken_first = ballot;
-    node->spoken_promise = ballot;
+                 node->dir.spoken_promise.replica, ballot.replica, ballot.round);
+    if (ballot_is_none(node->dir.spoken_promise))
+        node->dir.spoken_first = ballot;
+    node->dir.spoken_promise = ballot;
     node->spoken_vote = ballot.round;
 }
 
@@ -186,14 +186,14 @@ static void check_appended(struct sim *sim, struct sim_node *node,
     uint64_t checksum;
     check_term(sim, node, said->ballot.round);
     if (said->slot > smr_keeper_chosen(node->roles.acceptor) &&
-        node->durable_promise.round == said->ballot.round &&
+        node->dir.durable_promise.round == said->ballot.round &&
         !read_entry(node, said->slot, &ballot, &checksum))
         sim_fail(sim, "node %d: speaks of slot %" PRIu64 ", which is not durable", node->index,
                  said->slot);
-    if (said->ballot.round > node->spoken_promise.round) {
-        if (ballot_is_none(node->spoken_promise))
-            node->spoken_first = said->ballot;
-        node->spoken_promise = said->ballot;
+    if (said->ballot.round > node->dir.spoken_promise.round) {
+        if (ballot_is_none(node->dir.spoken_promise))
+            node->dir.spoken_first = said->ballot;
+        node->dir.spoken_promise = said->ballot;
     }
 }
 
@@ -202,7 +202,7 @@ void sim_raft_check_spoken(struct sim *sim, struct sim_node *node,
 {
     switch (message->type) {
     case WIRE_MESSAGE_REQUEST_VOTE:
-        if (ballot_less(node->durable_promise, message->request_vote.ballot))
+        if (ballot_less(node->dir.durable_promise, message->request_vote.ballot))
             sim_fail(sim, "node %d: speaks of a term of its own that is not durable", node->index);
         break;
     case WIRE_MESSAGE_PROMISE:

@@ -1,15 +1,15 @@
 /* Lives that end with a bare majority. When faults end, as many replicas of a group stay down as it
  * can spare, until all calls are answered. A group that stops until a spare replica's message wakes
  * it hangs here, and nowhere else. */
-#include "tests/sim/sim.h"
+#include "tests/sim/sim_cluster.h"
 
 #include "wire/log/feature.h"
 #include "wire/base/figures.h"
 
 static bool is_sound(const struct sim_node *node)
 {
-    return !node->rests && !node->is_back && !node->damaged && !node->base_damaged &&
-           !node->base_lost && sim_node_is_admitted(node);
+    return !node->rests && !node->is_back && !node->dir.damaged && !node->dir.base_damaged &&
+           !node->dir.base_lost && sim_node_is_admitted(node);
 }
 
 /* Whether the group's other replicas are a majority without this one. */
@@ -17,11 +17,12 @@ static bool can_be_spared(const struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     int others = 0;
-    for (int i = 0; i < group->replica_count; i++) {
+    for (int i = 0; i < group->plan.seats; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
         others += other != node && is_sound(other);
     }
-    return !group->doomed && others > group->replica_count / 2;
+    return !group->doomed && sim_node_is_in_use(sim, node) &&
+           sim_electorates_are_settled(sim, group) && others > group->plan.seats / 2;
 }
 
 static bool uses_features(const struct sim *sim, const struct sim_node *node)
@@ -48,7 +49,7 @@ static bool is_awaited(const struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     bool awaited = sim->weather.old > 0 && node->group != WIRE_GROUP_MANAGERS;
-    for (int i = 0; i < group->replica_count && awaited; i++) {
+    for (int i = 0; i < group->plan.seats && awaited; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
         bool is_older = other != node && stays_older(other);
         awaited = !other->alive || !(is_older || uses_features(sim, other));
@@ -62,11 +63,9 @@ void sim_rest_begin(struct sim *sim)
         struct sim_node *node = &sim->nodes[i];
         if (!can_be_spared(sim, node) || is_awaited(sim, node))
             continue;
-        if (node->alive)
-            sim_node_crash(sim, node);
-        node->rests = true;
+        sim_machine_switch_off(sim, node, "stays down until all calls are answered");
+        node->start_at = WIRE_NEVER;
         sim->happenings->rests++;
-        sim_note(sim, "%-4s ******** stays down until all calls are answered", node->name);
     }
 }
 
@@ -74,9 +73,10 @@ void sim_rest_end(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
-        if (!node->rests)
+        if (node->start_at != WIRE_NEVER)
             continue;
-        node->rests = false;
-        sim_node_start(sim, node);
+        node->start_at = 0;
+        node->rests = sim_has_managers(sim); /* then the operator starts it */
+        sim_fault_restart(sim, node);
     }
 }

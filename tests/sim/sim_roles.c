@@ -1,13 +1,17 @@
-/* What the roles of a node are made with beside their configuration. */
+/* The roles of a node, made from its directory as actors/node.c and the two programs make them. */
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
 #include "server/coordinator/conductor.h"
 #include "server/coordinator/courier.h"
 #include "server/coordinator/mover.h"
 #include "server/machine/kv_machine.h"
-#include "tests/sim/sim_grow.h"
+#include "server/store/kv_founding.h"
+#include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_mirror.h"
-#include "tests/sim/sim_move.h"
+
+const enum wire_role sim_node_roles[SIM_NODE_ROLES] = {
+    WIRE_ROLE_ACCEPTOR, WIRE_ROLE_APPLIER, WIRE_ROLE_CHECKPOINTER, WIRE_ROLE_STREAMER,
+    WIRE_ROLE_PROPOSER, WIRE_ROLE_API,     WIRE_ROLE_COURIER,      WIRE_ROLE_CONDUCTOR};
 
 struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
 {
@@ -31,75 +35,117 @@ struct smr_role sim_role_of(const struct sim_node *node, enum wire_role role)
     }
 }
 
-struct smr_machine sim_roles_machine(struct sim *sim, const struct sim_node *node)
+struct wire_sender sim_node_sender(const struct sim_node *node)
 {
-    if (node->group == WIRE_GROUP_MANAGERS) {
-        struct smr_machine managers = map_machine_new(&(struct map_flags){.base = &node->base});
-        sim_lifecycle_fit_managers(sim, &managers);
-        return managers;
-    }
-    const struct kv_founding founding = sim_founding(sim, node->group);
-    struct smr_machine machine = kv_machine_found(&node->base, &founding);
-    sim_mirrors_start_node(sim, node, machine);
-    if (node->old)
-        sim_version_downgrade(&machine);
-    return machine;
+    const struct wire_identity *identity = &node->dir.identity;
+    return (struct wire_sender){.cluster = identity->cluster,
+                                .group = node->group,
+                                .replica = node->replica,
+                                .incarnation = identity->incarnation,
+                                .birth = identity->birth,
+                                .start = identity->start};
 }
 
-static const char *const managers[] = {"m:1", "m:2", "m:3"};
+/* --- the stored topology ---------------------------------------------------------------------- */
 
 static void store_topology(void *context, const struct wire_topology *topology)
 {
     struct sim_node *node = context;
-    wire_writer_clear(&node->topology);
-    wire_topology_encode(topology, &node->topology);
+    wire_writer_clear(&node->dir.topology);
+    wire_topology_encode(topology, &node->dir.topology);
 }
 
-/* A new disk has none. An old one may have any earlier topology, and calls must still be right. */
-static void restore_topology(struct sim *sim, struct sim_node *node)
+static void start_again(void *node)
+{
+    ((struct sim_node *)node)->starts_again = true;
+}
+
+struct wire_topology sim_roles_stored_topology(const struct sim *sim, const struct sim_node *node)
 {
     struct wire_topology stored = {0};
-    if (node->starts > 1 && node->topology.size > 0 &&
-        wire_topology_decode(wire_writer_span(&node->topology), &stored) != WIRE_OK)
+    if (node->dir.topology.size > 0 &&
+        wire_topology_decode(wire_writer_span(&node->dir.topology), &stored) != WIRE_OK)
         sim_fail(sim, "node %d: its stored topology does not decode", node->index);
-    conductor_restore(node->conductor,
-                      &(struct topology_store){.put = store_topology, .context = node}, &stored);
+    return stored;
+}
+
+void sim_roles_store_shape(const struct sim *sim, struct sim_node *node,
+                           const struct wire_shape *shape)
+{
+    struct wire_topology stored = sim_roles_stored_topology(sim, node);
+    store_topology(node, &(struct wire_topology){stored.manager_count, stored.managers, *shape});
     wire_topology_free(&stored);
 }
 
-void sim_roles_add_conductor(struct sim *sim, struct sim_node *node, struct smr_config *config)
+/* --- the two programs ------------------------------------------------------------------------- */
+
+static void add_conductor(struct sim *sim, struct sim_node *node, const struct smr_config *config)
 {
-    node->conductor = (struct smr_role){0};
-    if (node->group == WIRE_GROUP_MANAGERS || node->old || sim->group_count <= 2)
-        return;
-    config->conducts = sim_founding(sim, 0).partitions;
-    node->conductor = conductor_new(config, managers, (size_t)sim->groups[0].replica_count);
-    restore_topology(sim, node);
-    if (sim->moves == NULL)
-        return;
-    mover_bound_pages(conductor_mover(node->conductor), sim->moves->page_bytes);
-    if (sim_only_fault == NULL && sim->seed / 48 % 4 != 0) /* else few moves would need a renewal */
+    const struct topology_store store = {
+        .put = store_topology, .restart = start_again, .context = node};
+    struct wire_topology stored = sim_roles_stored_topology(sim, node);
+    node->conductor = conductor_new(config, sim_first_addresses, sim->admin.managers);
+    conductor_restore(node->conductor, &store, &stored);
+    wire_topology_free(&stored);
+    if (sim->weather.transactions_max > 0)
+        conductor_bound(node->conductor, sim->weather.transactions_max);
+    mover_bound_pages(conductor_mover(node->conductor), sim->weather.page_bytes);
+    if (sim->weather.short_own_waits) /* else few moves would need a renewal */
         mover_bound_own_wait(conductor_mover(node->conductor), 2);
 }
 
-/* Of chains: managers have an oracle, servers somebody who speaks with it. */
-void sim_roles_add_oracle(struct sim *sim, struct sim_node *node, struct smr_config *config)
+static void make_server(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
-    node->courier = (struct smr_role){0};
-    node->overseer = (struct smr_overseer){0};
-    sim_grow_configure(sim, node, config);
-    if (!sim->chain && !config->is_elastic)
-        return;
-    if (node->old)
+    node->dir.identity.group = node->group;
+    const struct kv_founding founding = kv_founding_of(&node->dir.identity);
+    config->is_founder = sim_version_is_founder(sim, node);
+    config->is_elastic = sim_has_managers(sim) && !node->old;
+    config->conducts = config->is_elastic ? founding.partitions : 0;
+    node->machine = kv_machine_found(&node->dir.base, &founding);
+    sim_mirrors_start_node(sim, node, node->machine);
+    if (node->old) {
         config->timing.chain_lease = SMR_CHAIN_LEASE_MAX;
-    if (node->group == WIRE_GROUP_MANAGERS)
-        node->overseer = oracle_new(sim_founding(sim, 0).partitions,
-                                    sim->grow != NULL ? sim->grow->founded
-                                                      : (uint8_t)sim->groups[1].replica_count,
-                                    config->seed);
-    else
-        node->courier = courier_new(config, managers, (size_t)sim->groups[0].replica_count);
-    config->overseer = node->overseer;
-    if (node->group == WIRE_GROUP_MANAGERS && sim_chance(sim, sim->weather.old))
+        sim_version_downgrade(&node->machine);
+    }
+    if (config->is_elastic || sim->chain)
+        node->courier = courier_new(config, sim_first_addresses, sim->admin.managers);
+    if (config->is_elastic)
+        add_conductor(sim, node, config);
+}
+
+static void make_manager(struct sim *sim, struct sim_node *node, struct smr_config *config)
+{
+    const struct sim_cluster_group *first = &sim->groups[1];
+    config->opening = wire_writer_span(&sim->opening);
+    node->machine = map_machine_new(
+        &(struct map_flags){.base = &node->dir.base, .manager_count = sim->admin.managers});
+    if (sim->admin.has_old_managers)
+        sim_version_downgrade_manager(&node->machine);
+    if (!sim->chain)
+        return;
+    config->overseer = node->overseer =
+        oracle_new(first->founding.partitions, first->voters[0], config->seed);
+    if (sim_chance(sim, sim->weather.old))
         sim_version_downgrade_overseer(&config->overseer);
+}
+
+void sim_roles_new(struct sim *sim, struct sim_node *node)
+{
+    struct smr_config config = {
+        .self = sim_node_sender(node),
+        .replica_count = node->dir.identity.replica_count,
+        .protocol = sim->groups[node->group_index].protocol,
+        .seed = wire_random_next(&sim->random),
+        .checkpointing = sim->weather.checkpointing,
+        .reads = sim->weather.reads,
+        .allow_admin = sim->weather.allow_admin,
+        .api_calls_max = sim->weather.api_calls_max,
+        .session_count_max = sim->weather.session_count_max,
+    };
+    config.timing = sim_version_timing(sim, node);
+    if (node->group == WIRE_GROUP_MANAGERS)
+        make_manager(sim, node, &config);
+    else
+        make_server(sim, node, &config);
+    node->roles = smr_group_new(&config, node->machine, node->dir.log);
 }

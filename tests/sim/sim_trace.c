@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include "tests/sim/sim_cluster.h"
 #include <stdarg.h>
 #include <stdlib.h>
 #include "smr/proposer/proposer.h"
@@ -108,6 +109,15 @@ void sim_trace_begin(struct sim *sim, struct sim_outputs outputs)
     trace_close(sim);
 }
 
+void sim_trace_group(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    struct json *json = trace_open(sim, "added");
+    json_open_member(json, "groups", '[');
+    add_group(json, sim, group);
+    json_close(json, ']');
+    trace_close(sim);
+}
+
 void sim_trace_end(struct sim *sim)
 {
     if (sim->trace == NULL)
@@ -149,6 +159,8 @@ void sim_trace_note(const struct sim *sim, const char *file, const char *line)
 
 void sim_trace_failure(const struct sim *sim, const char *file, const char *text)
 {
+    if (sim->trace->outputs.transcript != NULL)
+        sim_health_print(sim, sim->trace->outputs.transcript);
     doubt_all_logs(sim);
     sim_trace_changes(sim);
     struct json *json = trace_open(sim, "failure");

@@ -20,6 +20,7 @@ struct client_done;
 struct history_record;
 struct sim;
 struct sim_client;
+struct sim_cluster_group;
 struct sim_letter;
 struct sim_node;
 
@@ -31,6 +32,8 @@ struct sim_outputs {
 
 /* Sets sim->trace if there is an output. The nodes must exist. The files stay the caller's. */
 void sim_trace_begin(struct sim *sim, struct sim_outputs outputs);
+/* A group was added. */
+void sim_trace_group(const struct sim *sim, const struct sim_cluster_group *group);
 void sim_trace_end(struct sim *sim);
 
 /* `file` is the source file that reports it. A note of the form "NODE ******** text" is a fault, and

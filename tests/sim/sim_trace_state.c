@@ -81,9 +81,9 @@ static struct standing standing_of(const struct sim *sim, const struct sim_node 
 {
     struct standing now = {.role = "down",
                            .life = node->life,
-                           .ballot = node->durable_promise,
-                           .chosen = node->durable_chosen,
-                           .cut = node->durable_cut,
+                           .ballot = node->dir.durable_promise,
+                           .chosen = node->dir.durable_chosen,
+                           .cut = node->dir.durable_cut,
                            .votes = true};
     if (!node->alive || node->roles.acceptor.ops == NULL)
         return now;
@@ -149,7 +149,7 @@ static void compare_standing(const struct sim *sim, int end, const struct standi
 static struct record read_record(const struct sim *sim, const struct sim_node *node, wire_slot slot)
 {
     struct smr_log_entry entry;
-    enum wire_error error = node->log.ops->read(node->log.self, slot, &entry);
+    enum wire_error error = node->dir.log.ops->read(node->dir.log.self, slot, &entry);
     if (error != WIRE_OK)
         return (struct record){.damaged = error != WIRE_NOT_FOUND};
     struct record record = {.batch = trace_batch(sim, node, buf_span(entry.batch)),
@@ -178,7 +178,7 @@ static void compare_log(const struct sim *sim, const struct sim_node *node)
     struct log *log = &sim->trace->state->logs[node->index];
     struct wire_hard_state state = {0};
     wire_slot highest = 0;
-    node->log.ops->load(node->log.self, &state, &highest);
+    node->dir.log.ops->load(node->dir.log.self, &state, &highest);
     if (log->highest < highest)
         log->highest = highest;
     for (wire_slot slot = state.cut + 1; slot <= log->highest && slot < SIM_SLOTS_MAX; slot++) {

@@ -4,13 +4,14 @@
 #include "server/machine/kv_machine.h"
 #include "server/store/kv_store.h"
 #include "smr/applier/applier.h"
-#include "tests/sim/sim_move.h"
+#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_serial.h"
 
 struct partition {
-    struct smr_machine machine; /* in memory; the applier's */
-    struct smr_role applier;    /* ops NULL: this group is the managers */
-    struct buf **early;         /* by slot: batches that came before their turn */
-    uint32_t number;            /* of the partition */
+    struct smr_machine machine;      /* in memory; the applier's */
+    struct smr_role applier;         /* ops NULL: this group is the managers */
+    struct buf **early;              /* by slot: batches that came before their turn */
+    struct sim_cluster_group *group; /* whose log it applies */
 };
 
 struct sim_truth {
@@ -30,7 +31,7 @@ static struct sim_change *add_change(struct sim_true_key *key, const struct smr_
     key->changes = wire_realloc(key->changes, ++key->count * sizeof *key->changes);
     struct sim_change *change = &key->changes[key->count - 1];
     *change =
-        (struct sim_change){.partition = key->partition,
+        (struct sim_change){.partition = key->owner->group,
                             .position = moment->slot * WIRE_BATCH_COMMANDS_MAX + moment->index,
                             .kind = kind,
                             .chosen_at = truth->sim->now};
@@ -48,10 +49,11 @@ static void compare(struct sim_true_key *key, const struct kv_record *record,
     else if (record == NULL)
         add_change(key, moment, WIRE_EVENT_REMOVED);
     key->hash = key->expiry = 0;
+    struct kv_head head;
+    struct span value = kv_value_read(record == NULL ? span_of(NULL, 0) : record->value, &head);
+    sim_serial_see(truth->sim, sim_name_of(key), value);
     if (record == NULL)
         return;
-    struct kv_head head;
-    struct span value = kv_value_read(record->value, &head);
     struct sim_change *change = add_change(key, moment, WIRE_EVENT_PUT);
     if (head.version != 0 && head.version <= key->version)
         sim_fail(truth->sim, "the version of a key does not rise");
@@ -73,7 +75,6 @@ static bool is_known(struct span key)
 static void compare_all(const struct kv_store *store, const struct smr_moment *moment)
 {
     const struct kv_tree *pairs = &store->active;
-    uint32_t partition = truth->applying->number;
     uint64_t found = 0;
     for (size_t i = 0; i < truth->key_count; i++) {
         struct sim_true_key *key = &truth->keys[i];
@@ -88,7 +89,7 @@ static void compare_all(const struct kv_store *store, const struct smr_moment *m
             continue;
         assert(truth->key_count < SIM_TRUTH_KEYS_MAX);
         struct sim_true_key *key = &truth->keys[truth->key_count++];
-        *key = (struct sim_true_key){.key = buf_copy(record->key), .partition = partition};
+        *key = (struct sim_true_key){.key = buf_copy(record->key), .owner = truth->applying->group};
         compare(key, record, moment);
         found++;
     }
@@ -99,7 +100,7 @@ static void take_over(struct sim_true_key *key, const struct kv_store *store)
 {
     const struct kv_record *record = kv_tree_find(&store->active, sim_name_of(key));
     const struct sim_change *last = &key->changes[key->count - 1];
-    uint64_t given_ms = truth->sim->moves->stores[key->partition]->share.now.time_ms;
+    uint64_t given_ms = key->owner->store->share.now.time_ms;
     struct kv_head head;
     struct span value = kv_value_read(record == NULL ? span_of(NULL, 0) : record->value, &head);
     if ((record != NULL) != (key->hash != 0) || (head.expiry != 0) != (key->expiry != 0) ||
@@ -107,7 +108,7 @@ static void take_over(struct sim_true_key *key, const struct kv_store *store)
         sim_fail(truth->sim, "a target takes over another pair than its source had");
     if (key->expiry != 0 && key->expiry <= given_ms && head.expiry > store->now_ms)
         sim_fail(truth->sim, "a pair that had expired at its source is there again");
-    key->partition = truth->applying->number;
+    key->owner = truth->applying->group;
     key->hash = record == NULL ? 0 : record->hash;
     key->expiry = head.expiry;
     truth->sim->happenings->pairs_moved += record != NULL;
@@ -118,9 +119,33 @@ static void take_over_all(const struct kv_store *store)
 {
     for (size_t i = 0; i < truth->key_count; i++) {
         struct sim_true_key *key = &truth->keys[i];
-        if (key->partition != truth->applying->number &&
-            kv_share_owns(&store->share, sim_name_of(key)))
+        if (key->owner != truth->applying->group && kv_share_owns(&store->share, sim_name_of(key)))
             take_over(key, store);
+    }
+}
+
+/* That DECIDE has committed a transaction. Its prepared parts are written later. */
+static void foresee_parts(struct span body)
+{
+    struct wire_kv_call call;
+    struct wire_check part;
+    struct wire_decide decide;
+    if (wire_kv_call_decode_with(body, &call, &part) != WIRE_OK ||
+        wire_decide_decode(call.value, &decide, &part) != WIRE_OK)
+        sim_fail(truth->sim, "a transaction commits without a DECIDE");
+    const struct wire_deal deal = {
+        .home = truth->applying->group->group, .reign = decide.reign, .number = decide.number};
+    for (int i = 1; i < truth->sim->group_count; i++) {
+        const struct kv_prepared *kept;
+        TAILQ_FOREACH(kept, &truth->sim->groups[i].store->deals.kept, link)
+        {
+            struct wire_reader keys = wire_reader_of(kept->keys);
+            struct kv_prepared_key key;
+            while (wire_deal_equal(&kept->deal, &deal) && kv_prepared_next(&keys, &key)) {
+                if (key.use == KV_USE_WRITES)
+                    sim_serial_foresee(truth->sim, key.key, key.value);
+            }
+        }
     }
 }
 
@@ -130,9 +155,11 @@ static enum wire_status apply(void *self, const struct smr_moment *moment, struc
     const struct kv_store *store = kv_machine_store(truth->applying->machine);
     uint64_t before = store->active.hash_sum;
     uint64_t revision = store->share.revision;
+    size_t committed = store->deals.open_count;
     enum wire_status status = real_ops.apply(self, moment, body, answer);
-    if (truth->sim->moves != NULL)
-        sim_shares_applied(truth->sim, truth->applying->number, moment, body);
+    if (store->deals.open_count > committed)
+        foresee_parts(body);
+    sim_shares_applied(truth->sim, truth->applying->group, moment, body);
     if (store->share.revision != revision)
         take_over_all(store);
     if (store->active.hash_sum != before)
@@ -140,18 +167,17 @@ static enum wire_status apply(void *self, const struct smr_moment *moment, struc
     return status;
 }
 
-static void begin_partition(struct sim *sim, struct partition *partition, uint32_t number)
+void sim_truth_add_group(struct sim_truth *self, struct sim_cluster_group *group)
 {
+    struct partition *partition = &self->partitions[group->index];
     static struct smr_machine_ops ops;
-    const struct smr_config config = {.self = {.group = number},
+    const struct smr_config config = {.self = {.group = group->group},
                                       .replica_count = 1,
                                       .timing = smr_timing_default(),
-                                      .session_count_max = sim->weather.session_count_max};
-    const struct kv_founding founding = sim_founding(sim, number);
-    partition->number = number;
-    partition->machine = kv_machine_found(NULL, &founding);
-    if (sim->moves != NULL)
-        sim->moves->stores[number] = kv_machine_store(partition->machine);
+                                      .session_count_max = self->sim->weather.session_count_max};
+    partition->group = group;
+    partition->machine = kv_machine_found(NULL, &group->founding);
+    group->store = kv_machine_store(partition->machine);
     kv_machine_bound_history(partition->machine, 0);
     ops = real_ops = *partition->machine.ops;
     ops.apply = apply;
@@ -164,14 +190,13 @@ struct sim_truth *sim_truth_new(struct sim *sim)
 {
     truth = wire_calloc(1, sizeof *truth);
     truth->sim = sim;
-    for (int i = 0; i < sim->group_count; i++)
-        if (sim->groups[i].group != WIRE_GROUP_MANAGERS)
-            begin_partition(sim, &truth->partitions[i], sim->groups[i].group);
     return truth;
 }
 
 void sim_truth_free(struct sim_truth *self)
 {
+    if (self == NULL)
+        return;
     for (int i = 0; i < SIM_GROUPS_MAX; i++) {
         struct partition *partition = &self->partitions[i];
         if (partition->applier.ops == NULL)

@@ -1,4 +1,4 @@
-/* What really changed in a partition, for judging watchers. An applier of its own gets each chosen
+/* What really changed in a partition, for the checks. An applier of its own gets each chosen
  * slot, and after each command its pairs are compared with those before. So the truth owes nothing
  * to the history that replicas keep. */
 #ifndef MADKV_TESTS_SIM_SIM_TRUTH_H
@@ -7,7 +7,7 @@
 #include "tests/sim/sim.h"
 #include "wire/kv/watch.h"
 
-enum { SIM_TRUTH_KEYS_MAX = SIM_KEYS_MAX + 8 }; /* the shared keys, accounts, counter and lease */
+enum { SIM_TRUTH_KEYS_MAX = SIM_KEYS_MAX + 16 }; /* the shared keys, and those of guarded calls */
 
 struct sim_change {
     uint32_t partition;        /* that owned the key then */
@@ -21,18 +21,19 @@ struct sim_change {
 
 /* A key that was there at some time. */
 struct sim_true_key {
-    struct buf *key;            /* its bytes */
-    uint32_t partition;         /* its owner, or the last one */
-    uint64_t hash;              /* of its pair now; 0: there is none */
-    uint64_t expiry;            /* of that pair */
-    uint64_t version;           /* the highest that it had */
-    struct sim_change *changes; /* all of them, in order */
-    size_t count;               /* how many */
+    struct buf *key;                       /* its bytes */
+    const struct sim_cluster_group *owner; /* or the last one */
+    uint64_t hash;                         /* of its pair now; 0: there is none */
+    uint64_t expiry;                       /* of that pair */
+    uint64_t version;                      /* the highest that it had */
+    struct sim_change *changes;            /* all of them, in order */
+    size_t count;                          /* how many */
 };
 
 struct sim_truth;
 
 struct sim_truth *sim_truth_new(struct sim *sim);
+void sim_truth_add_group(struct sim_truth *self, struct sim_cluster_group *group);
 void sim_truth_free(struct sim_truth *self);
 /* That slot of that group is chosen: once for each, in any order. */
 void sim_truth_chosen(struct sim_truth *self, int group_index, wire_slot slot, struct buf *batch);

@@ -10,14 +10,14 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-uint32_t sim_value_new(struct sim *sim, int key)
+uint32_t sim_value_new(struct sim *sim, int key, bool may_be_large)
 {
     if (sim->value_count + 1 >= sim->value_capacity) {
         sim->value_capacity = sim->value_capacity == 0 ? 256 : sim->value_capacity * 2;
         sim->values = wire_realloc(sim->values, sim->value_capacity * sizeof *sim->values);
     }
     uint32_t number = ++sim->value_count;
-    bool large = sim_chance(sim, sim->workload.large);
+    bool large = may_be_large && sim_chance(sim, sim->workload.large);
     bool bare = !large && sim_chance(sim, sim->workload.bare);
     sim->happenings->large_values += large;
     sim->happenings->bare_values += bare;

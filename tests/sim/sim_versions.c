@@ -17,6 +17,7 @@
 #include "smr/round.h"
 #include "wire/log/batch.h"
 #include "wire/log/entry.h"
+#include "wire/log/feature.h"
 
 /* The machine of this version, which the older one is made of. */
 static struct smr_machine_ops this_version;
@@ -62,6 +63,26 @@ void sim_version_downgrade(struct smr_machine *machine)
     machine->ops = &old;
 }
 
+/* The managers of commit 3015e02 log no life cycles. */
+static struct smr_machine_ops this_manager;
+
+static struct smr_traits old_manager_describe(struct span body)
+{
+    struct smr_traits traits = this_manager.describe(body);
+    if (wire_shape_op_of(body) == WIRE_SHAPE_RESHAPE)
+        traits.needs &= ~(uint64_t)WIRE_FEATURE_LIFE_CYCLE;
+    return traits;
+}
+
+void sim_version_downgrade_manager(struct smr_machine *machine)
+{
+    static struct smr_machine_ops old;
+    old = this_manager = *machine->ops;
+    old.features &= ~(uint64_t)WIRE_FEATURE_LIFE_CYCLE;
+    old.describe = old_manager_describe;
+    machine->ops = &old;
+}
+
 /* Older managers take every lease for the longest, and hear of no process that has ended. */
 static struct smr_overseer_ops this_overseer;
 
@@ -91,7 +112,8 @@ void sim_versions_draw(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
         struct sim_node *node = &sim->nodes[i];
-        node->old = node->group != WIRE_GROUP_MANAGERS && sim_chance(sim, sim->weather.old) &&
+        node->old = !node->rests && node->group != WIRE_GROUP_MANAGERS &&
+                    sim_chance(sim, sim->weather.old) &&
                     !sim->raft; /* which no older program knows */
         sim->happenings->old_programs += node->old;
         if (node->old)
@@ -99,14 +121,12 @@ void sim_versions_draw(struct sim *sim)
     }
 }
 
-/* Where older programs occur, they have made all directories in every other life. */
 bool sim_version_is_founder(const struct sim *sim, struct sim_node *node)
 {
-    if (node->starts == 1 && node->disks == 0)
-        node->has_first_disk = !node->old && (sim->weather.old == 0 || sim->seed % 2 == 0);
-    bool is_founder = node->has_first_disk && node->birth.generation == 1 &&
-                      node->group != WIRE_GROUP_MANAGERS &&
-                      node->replica < sim->groups[node->group_index].replica_count;
+    if (node->dir.identity.start == 1 && node->disks == 0)
+        node->has_first_disk = !node->old && !sim->weather.old_directories;
+    bool is_added = node->group >= node->dir.identity.partitions;
+    bool is_founder = node->dir.identity.is_founder && (node->has_first_disk || is_added);
     node->may_found |= is_founder;
     return is_founder;
 }

@@ -20,8 +20,9 @@ struct sim_reign {
 
 /* Which servers begin with an older program. */
 void sim_versions_draw(struct sim *sim);
-/* Makes a server's machine, or the overseer of a manager, one of an older version. */
+/* Makes a machine, or the overseer of a manager, one of an older version. */
 void sim_version_downgrade(struct smr_machine *machine);
+void sim_version_downgrade_manager(struct smr_machine *machine);
 void sim_version_downgrade_overseer(struct smr_overseer *overseer);
 /* False: the program of that node does not know such a message, and drops it. Else *message is what
  * it reads. */

@@ -23,7 +23,7 @@ static void draw_timing(struct sim *sim)
     w->timing.silence = (1 + (wire_time)sim_below(sim, 10)) * w->timing.piece * 2;
     if (sim_chance(sim, 500))
         w->timing.lease = sim_lease_draw(sim);
-    w->own_leases = sim_chance(sim, 300) ? 1 + up_to(sim, 900) : 0;
+    w->own_leases = sim_draws(sim, 300) ? 1 + up_to(sim, 900) : 0;
     if (sim_chance(sim, 300)) { /* deposed leaders that do not notice for long */
         w->timing.step_down = (1 + (wire_time)sim_below(sim, 10)) * WIRE_SECOND;
         w->timing.silence_min = (1 + (wire_time)sim_below(sim, 9)) * 100 * WIRE_MS;
@@ -42,7 +42,7 @@ static void draw_timing(struct sim *sim)
         w->timing.company = (1 + (wire_time)sim_below(sim, 20)) * WIRE_MS;
     w->lazy = sim_chance(sim, 500) ? 0 : (1 + (wire_time)sim_below(sim, 100)) * WIRE_MS;
     w->fault_gap = (1 + (wire_time)sim_below(sim, 25)) * 100 * WIRE_MS;
-    w->lie_gap = sim_chance(sim, 250) ? (1 + (wire_time)sim_below(sim, 300)) * WIRE_MS : 0;
+    w->lie_gap = sim_draws(sim, 250) ? (1 + (wire_time)sim_below(sim, 300)) * WIRE_MS : 0;
     if (sim_chance(sim, 150)) { /* leaders that lose office and win it back at once, amid old votes */
         w->timing.step_down = 150 * WIRE_MS;
         w->timing.silence_min = 100 * WIRE_MS;
@@ -58,37 +58,28 @@ static void draw_timing(struct sim *sim)
             SMR_CHAIN_PULSE + (50 + (wire_time)sim_below(sim, WIRE_CHAIN_LEASE_MS_MAX - 149)) * WIRE_MS;
 }
 
-void sim_clocks_draw(struct sim *sim)
-{
-    sim->happenings->drifting_clocks += sim->weather.drift > 0;
-    for (int i = 0; i < sim->node_count; i++)
-        sim_clock_set(sim, &sim->nodes[i].clock);
-    for (int i = 0; i < sim->client_count; i++)
-        sim_clock_set(sim, &sim->clients[i].clock);
-}
-
 void sim_weather_draw(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
     unsigned storm = up_to(sim, 4); /* 0: calm */
     w->loss = storm == 0 ? 0 : up_to(sim, 60 * storm);
     w->duplication = storm == 0 ? 0 : up_to(sim, 100 * storm);
-    w->corruption = sim_chance(sim, 300) ? 1 + up_to(sim, 60) : 0;
-    w->amid_fetch = sim_chance(sim, 300) ? up_to(sim, 200) : 0;
-    w->forgery = sim_chance(sim, 200) ? up_to(sim, 300) : 0;
-    w->inproc_loss = sim_chance(sim, 300) ? up_to(sim, 30) : 0;
-    w->replay = sim_chance(sim, 400) ? 5 + up_to(sim, 100) : 0;
+    w->corruption = sim_draws(sim, 300) ? 1 + up_to(sim, 60) : 0;
+    w->amid_fetch = sim_draws(sim, 300) ? up_to(sim, 200) : 0;
+    w->forgery = sim_draws(sim, 200) ? up_to(sim, 300) : 0;
+    w->inproc_loss = sim_draws(sim, 300) ? up_to(sim, 30) : 0;
+    w->replay = sim_draws(sim, 400) ? 5 + up_to(sim, 100) : 0;
     w->replay_gap = (1 + (wire_time)sim_below(sim, 30)) * WIRE_MS;
     w->buffering = sim_chance(sim, 500) ? 300 : 0;
     w->delay_max = sim_chance(sim, 500) ? 300 : 30 * WIRE_MS;
     w->straggle = sim_chance(sim, 500) ? up_to(sim, 50) : 0;
     w->commit_min = 50;
     w->commit_max = sim_chance(sim, 700) ? 1000 : 40 * WIRE_MS;
-    w->stall = sim_chance(sim, 300) ? up_to(sim, 20) : 0;
+    w->stall = sim_draws(sim, 300) ? up_to(sim, 20) : 0;
     w->hiccups = 20;
-    w->long_saves = sim_chance(sim, 300) ? 300 : 0;
+    w->long_saves = sim_draws(sim, 300) ? 300 : 0;
     w->drift = sim_chance(sim, 500) ? up_to(sim, 51) : 0;
-    w->session_count_max = sim_chance(sim, 80) ? 1 + up_to(sim, 6) : 0;
+    w->session_count_max = sim_draws(sim, 80) ? 1 + up_to(sim, 6) : 0;
     w->checkpointing = (struct smr_checkpointing){
         .changed_bytes = 14 * (64 + (size_t)sim_below(sim, 4000)), /* a change counts 1536 at the least */
         .log_bytes = 200 + (size_t)sim_below(sim, 20000),
@@ -110,9 +101,15 @@ void sim_weather_draw(struct sim *sim)
     if (sim->chain && w->reads == SMR_READS_INDEX)
         w->reads = SMR_READS_LEASE; /* chains know no other way but the log */
     w->kinds = sim_kinds_draw(sim);
-    w->wipes = sim_chance(sim, sim->chain ? 600 : 350) ? (sim->chain ? 500 : 300) : 0;
-    w->old = sim_chance(sim, 300) ? 100 + up_to(sim, 900) : 0;
+    w->wipes = sim_draws(sim, sim->chain ? 600 : 350) ? (sim->chain ? 500 : 300) : 0;
+    w->old = sim_draws(sim, 300) ? 100 + up_to(sim, 900) : 0;
     w->upgrades = up_to(sim, 1000);
+    w->old_directories = w->old > 0 && sim_chance(sim, 500);
+    w->amid_join = sim_draws(sim, 200) ? 1 + up_to(sim, 50) : 0;
+    w->transactions_max = sim_draws(sim, 200) ? 1 + up_to(sim, 4) : 0;
+    w->page_bytes = sim_chance(sim, 500) ? 1 : sim_chance(sim, 500) ? 600 : WIRE_MOVE_PAGE_BYTES;
+    w->short_own_waits = sim_chance(sim, 750);
+    sim->happenings->drifting_clocks += w->drift > 0;
     draw_timing(sim);
 }
 
@@ -171,6 +168,14 @@ static void draw_very_long_life(struct sim *sim)
     sim->weather.loss = sim->weather.straggle = sim->weather.stall = sim->weather.hiccups = 0;
 }
 
+static void fit_large_values(struct smr_checkpointing *checkpointing)
+{
+    checkpointing->changed_bytes = checkpointing->log_bytes = 8 * WIRE_VALUE_BYTES_MAX;
+    checkpointing->unsaved_bytes_max = 32 * WIRE_VALUE_BYTES_MAX;
+    checkpointing->piece_bytes = checkpointing->stage_bytes = 0;
+    checkpointing->pace_bytes = 0; /* the real ones */
+}
+
 /* Values so large that a Promise comes in chunks and a slow acceptor is spared. */
 static void draw_large_values(struct sim *sim)
 {
@@ -187,11 +192,7 @@ static void draw_large_values(struct sim *sim)
     sim->weather.fault_gap = 500 * WIRE_MS;
     sim->weather.commit_max = 40 * WIRE_MS;
     sim->weather.replay = 0;
-    struct smr_checkpointing *checkpointing = &sim->weather.checkpointing;
-    checkpointing->changed_bytes = checkpointing->log_bytes = 8 * WIRE_VALUE_BYTES_MAX;
-    checkpointing->unsaved_bytes_max = 32 * WIRE_VALUE_BYTES_MAX;
-    checkpointing->piece_bytes = checkpointing->stage_bytes = 0;
-    checkpointing->pace_bytes = 0; /* the real ones */
+    fit_large_values(&sim->weather.checkpointing);
 }
 
 /* The timing of real clusters, and nothing that goes wrong at random. */
@@ -200,7 +201,7 @@ static void draw_quiet(struct sim *sim)
     struct sim_weather *w = &sim->weather;
     w->timing = smr_timing_default();
     w->loss = w->duplication = w->corruption = w->inproc_loss = w->replay = 0;
-    w->straggle = w->stall = w->hiccups = w->buffering = w->long_saves = 0;
+    w->straggle = w->stall = w->hiccups = w->buffering = w->long_saves = w->amid_join = 0;
     sim->workload.absent = false;
 }
 
@@ -312,6 +313,18 @@ static void draw_short_reigns(struct sim *sim)
     sim->workload.calls_min = 100;
 }
 
+/* A little of what the lives above have much of, so that it meets all other faults and features. */
+static void draw_mixture(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    sim->workload.large = sim_draws(sim, 10) ? 8 : 0;
+    if (sim->workload.large > 0)
+        fit_large_values(&w->checkpointing);
+    w->bandwidth = sim_draws(sim, 50) ? 20000 + up_to(sim, 100000) : 0;
+    w->api_calls_max = sim_draws(sim, 30) ? 4 + up_to(sim, 24) : 0;
+    w->short_reigns = sim_draws(sim, 30);
+}
+
 /* One fault, and nothing else. */
 static void draw_lesson(struct sim *sim)
 {
@@ -326,6 +339,8 @@ static void draw_lesson(struct sim *sim)
     w->reads = SMR_READS_LEASE;
     w->checkpointing = smr_checkpointing_default();
     w->api_calls_max = w->session_count_max = 0;
+    w->page_bytes = WIRE_MOVE_PAGE_BYTES;
+    w->short_own_waits = w->old_directories = false;
     sim->client_count_max = 2;
     sim->workload = (struct sim_workload){
         .key_count = 3, .calls_min = 150, .calls_more = 1, .pipeline_max = 1, .think_max = 60 * WIRE_MS};
@@ -349,11 +364,13 @@ void sim_workload_draw(struct sim *sim)
         .pipelined = 300,
         .pipeline_max = 16,
         .think_max = 100 * WIRE_MS,
-        .absent = sim_chance(sim, 40),
+        .absent = sim_draws(sim, 40),
         .leave = 500,
     };
     unsigned shape = up_to(sim, 1000);
-    if (sim->moves != NULL && shape >= 130) /* those below promise how soon a call is answered */
+    /* The others promise how soon a call is answered, and so leave most faults out. */
+    bool takes_orders = shape < 130 || (shape >= 200 && shape < 400) || (shape >= 640 && shape < 680);
+    if (sim->is_dense || (sim_operator_has_work(&sim->admin) && !takes_orders))
         shape = 999;
     if (shape < 60)
         draw_overload(sim);
@@ -379,14 +396,22 @@ void sim_workload_draw(struct sim *sim)
         sim_far_move(sim);
     else if (shape >= 680 && shape < 700)
         draw_calm(sim);
-    work->bare_majority = !work->absent && sim_chance(sim, 200);
+    else
+        draw_mixture(sim);
+    work->bare_majority = sim_draws(sim, 200);
+    work->watches = sim_draws(sim, sim->admin.changes_partitions ? 600 : 200);
+    work->accounts_apart = sim_chance(sim, 750);
     sim->happenings->swap_chains += work->swaps;
     work->bare = sim_chance(sim, 500) ? 300 : 0;
-    /* Two large values are more than a CHECK may have; and in a life of SWAPs alone there is nothing else. */
-    work->guarded = !work->swaps && work->large == 0 && (sim_chance(sim, 500) || sim->weather.fills_only) ? 400 : 0;
+    /* In a life of SWAPs alone there is nothing else. */
+    work->guarded = !work->swaps && (sim_draws(sim, sim->admin.partitions_max > 1 ? 850 : 500) || sim->weather.fills_only) ? 450 : 0;
+    if (sim->admin.changes_partitions && work->think_max >= 100 * WIRE_MS) { /* at work while hash slots move */
+        work->calls_min = 80;
+        work->think_max *= 1 + up_to(sim, 4);
+    }
     if (work->peeks_only)
         work->guarded = 1000;
-    if (sim->weather.old > 0)
+    if (sim->weather.old > 0 && !sim->admin.changes_partitions)
         work->guarded /= 8; /* each may take a second there to be refused */
 }
 
@@ -396,7 +421,7 @@ void sim_weather_note(const struct sim *sim)
     const struct sim_workload *work = &sim->workload;
     for (int i = 0; i < sim->group_count; i++)
         sim_note(sim, "---- group of %s: %d replicas",
-                 sim->nodes[sim->groups[i].first_node].name, sim->groups[i].replica_count);
+                 sim->nodes[sim->groups[i].first_node].name, sim->groups[i].plan.seats);
     sim_note(sim, "---- %d clients, %d keys, %s%s; faults until %d s", sim->client_count,
              work->key_count, work->swaps ? "SWAP and GET only" : "all calls",
              work->large > 0 ? ", large values" : "", (int)(sim->faults_end / WIRE_SECOND));

@@ -1,6 +1,6 @@
 /* Disks that are lost: of which replica, when nobody misses it and when everybody does, and what its process
  * finds when it starts again. */
-#include "tests/sim/sim_grow.h"
+#include "tests/sim/sim_cluster.h"
 
 #include "wire/log/batch.h"
 
@@ -8,17 +8,19 @@ bool sim_node_is_admitted(const struct sim_node *node)
 {
     struct wire_hard_state state;
     wire_slot highest;
-    return node->log.ops->load(node->log.self, &state, &highest) == WIRE_OK && state.admitted;
+    return node->dir.identity.cluster != 0 &&
+           node->dir.log.ops->load(node->dir.log.self, &state, &highest) == WIRE_OK && state.admitted;
 }
 
-/* What actors/node.c and server/join.c do with such a directory: a manager's process takes an empty one
- * for its first; a server is told by the managers which one it is. */
+/* A damaged directory takes its next birth by itself (actors/node.c). An empty one gets it from its joiner; a
+ * manager takes it for its first, and learns better from its peers. */
 void sim_wipe(struct sim *sim, struct sim_node *node, bool damaged)
 {
-    assert(!node->alive);
+    assert(!sim_node_runs(node) && !node->is_back);
+    const struct wire_identity old = node->dir.identity;
+    struct wire_identity *identity = &node->dir.identity;
     bool learns_from_peers = node->group == WIRE_GROUP_MANAGERS && !damaged;
-    uint32_t last = node->disk.generation > node->birth.generation ? node->disk.generation
-                                                                   : node->birth.generation;
+    uint32_t last = node->dir.disk.generation > old.birth.generation ? node->dir.disk.generation : old.birth.generation;
     sim->happenings->wiped_disks++;
     if (sim_node_is_chain(sim, node))
         sim_chain_note_wipe(sim, node);
@@ -26,23 +28,19 @@ void sim_wipe(struct sim *sim, struct sim_node *node, bool damaged)
     sim->happenings->wiped_leaders += node->died_leading;
     sim->happenings->wiped_half_reborn += !sim_node_is_admitted(node) && last > 1;
     sim->groups[node->group_index].wiped = true;
-    if (damaged || !sim_disk_keep(sim, node)) {
-        node->log.ops->close(node->log.self);
-        smr_memory_base_free(&node->base);
-    }
-    node->log = smr_memory_log_new();
-    node->base = smr_memory_base_new();
+    sim_disk_replace(sim, node, !damaged);
     node->disks++;
-    if (!damaged)
-        node->starts = 0; /* an empty directory knows of none */
+    node->spoken_vote = 0;
     if (sim_chance(sim, 200))
         node->applier_slow_until = sim->now + (wire_time)sim_below(sim, 5 * WIRE_SECOND);
-    node->damaged = node->base_damaged = node->base_lost = false;
-    node->birth = (struct wire_birth){.generation = learns_from_peers ? 1 : last + 1,
-                                      .nonce = 100 + (uint64_t)node->index + 1000 * node->disks};
-    node->durable_promise = node->spoken_promise = node->spoken_first = (struct wire_ballot){0};
-    node->spoken_vote = 0;
-    node->durable_chosen = node->durable_cut = node->saved = 0;
+    if (damaged || !sim_node_is_managed(sim, node)) {
+        *identity = old;
+        identity->birth = (struct wire_birth){.generation = learns_from_peers ? 1 : last + 1,
+                                              .nonce = 100 + (uint64_t)node->index + 1000 * node->disks};
+        identity->cluster = sim_node_is_managed(sim, node) ? 0 : old.cluster;
+        identity->start = damaged ? old.start : 0;
+        identity->is_founder = false;
+    }
     sim_note(sim, "%-4s ******** its disk %s", node->name,
              damaged ? "has lost what it promised" : "is empty");
 }
@@ -50,35 +48,25 @@ void sim_wipe(struct sim *sim, struct sim_node *node, bool damaged)
 /* A replica whose old disk is back counts for nobody. */
 bool sim_wipe_may(const struct sim *sim, const struct sim_node *node)
 {
-    const struct sim_cluster_group *group = &sim->groups[node->group_index];
-    int voters = 0;
-    if (sim_grow_has(sim, node) && !sim_electorates_spare(sim, node))
-        return false;
-    if (sim_grow_has(sim, node) && !sim_node_is_chain(sim, node))
-        return !node->is_back;
-    if (sim_node_is_chain(sim, node))
-        return !group->doomed && group->replica_count >= 3 && !sim_chain_is_last(sim, node);
-    for (int i = 0; i < group->replica_count; i++) {
-        const struct sim_node *other = &sim->nodes[group->first_node + i];
-        voters += other != node && !other->is_back && !other->damaged && !other->base_damaged &&
-                  sim_node_is_admitted(other);
-    }
-    return !group->doomed && !node->is_back && group->replica_count >= 3 && voters > group->replica_count / 2;
+    return !sim->groups[node->group_index].doomed && !node->is_back && sim_electorates_spare(sim, node) &&
+           !sim_chain_is_last(sim, node);
 }
 
 bool sim_wipe_is_half_done(const struct sim *sim, const struct sim_node *node)
 {
     bool done = sim_node_is_chain(sim, node) ? sim_chain_is_whole_member(sim, node)
                                              : sim_node_is_admitted(node);
-    return node->alive && !done && node->birth.generation + node->disks >= 2;
+    return sim_node_runs(node) && !done && node->disks > 0;
 }
 
 /* All that hold everything, and of the others some. */
 static void doom_chain(struct sim *sim, struct sim_cluster_group *group)
 {
     uint64_t others = wire_random_next(&sim->random), whole = 0;
-    for (int i = 0; i < group->replica_count; i++)
-        whole |= (uint64_t)sim_chain_is_whole_member(sim, &sim->nodes[group->first_node + i]) << i;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        whole |= (uint64_t)(node->is_back || sim_chain_is_whole_member(sim, node)) << i;
+    }
     if (whole == 0)
         return; /* there is no chain yet */
     group->doomed = true;
@@ -88,14 +76,18 @@ static void doom_chain(struct sim *sim, struct sim_cluster_group *group)
         if (((whole | others) >> i & 1) == 0)
             continue;
         sim_fault_crash(sim, node, "crashes, and so do all that hold everything");
+        if (node->is_back)
+            sim_disk_exchange(sim, node);
         sim_wipe(sim, node, false);
+        node->doomed = group->replica_count == 1;
     }
 }
 
-void sim_wipe_too_many(struct sim *sim, int group_index)
+void sim_wipe_too_many(struct sim *sim, struct sim_cluster_group *group)
 {
-    struct sim_cluster_group *group = &sim->groups[group_index];
-    if (sim_grow_has(sim, &sim->nodes[group->first_node]))
+    const struct sim_node *any = &sim->nodes[group->first_node];
+    bool is_managed = sim_node_is_managed(sim, any);
+    if (is_managed ? sim->admin.changes_replicas || !sim_group_is_in_use(group) : group->replica_count == 1)
         return;
     if (group->protocol == WIRE_PROTOCOL_CHAIN) {
         doom_chain(sim, group);

@@ -13,8 +13,8 @@
  *     arrives unharmed but late, as if sent again, and is counted as left to TCP. */
 #include "tests/sim/sim.h"
 
+#include "manager/map_machine.h"
 #include "smr/snapshot/snapshot.h"
-#include "wire/cluster/chain.h"
 #include "wire/log/entry.h"
 
 enum {
@@ -71,14 +71,10 @@ static bool call_is_refused(struct span body, const struct wire_message *sent)
     struct wire_kv_call kv;
     if (sent->sender.group != WIRE_GROUP_MANAGERS)
         return wire_kv_call_decode(body, &kv) != WIRE_OK;
-    struct wire_map_call map;
-    struct wire_chain_call chain;
-    if (wire_chain_call_decode(body, &chain) == WIRE_OK || wire_shape_op_of(body) != WIRE_SHAPE_OPS)
-        return false;
-    if (wire_map_call_decode(body, &map) != WIRE_OK)
-        return true;
-    wire_map_call_free(&map);
-    return false;
+    struct smr_machine managers = map_machine_new(NULL);
+    bool is_refused = managers.ops->describe(body).kind == SMR_BODY_MALFORMED;
+    managers.ops->destroy(managers.self);
+    return is_refused;
 }
 
 static bool payload_is_refused(struct span payload, const struct wire_message *sent)

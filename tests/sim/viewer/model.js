@@ -99,7 +99,7 @@ class Run {
     constructor(events, end) {
         Object.assign(this, {seed: events[0].seed, protocol: events[0].protocol, fault: events[0].fault});
         this.events = events;
-        this.groups = events[0].groups.map(group => new Group(group));
+        this.groups = events.flatMap(event => event.groups || []).map(group => new Group(group));
         this.lanes = new Map(this.groups.flatMap(group => group.lanes).map(lane => [lane.name, lane]));
         this.clients = [];
         this.calls = new Map();    // by number

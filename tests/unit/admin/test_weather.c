@@ -10,7 +10,7 @@
 #include "actors/node.h"
 #include "client/net/ask.h"
 #include "client/net/net.h"
-#include "server/guest.h"
+#include "server/catch_up.h"
 #include "smr/applier/image.h"
 #include "smr/snapshot/snapshot.h"
 #include "tests/unit/admin/command.h"
@@ -109,18 +109,19 @@ static const char *judge_replicas(struct world *world, const char *own)
                : "the managers have not logged the order";
 }
 
-/* A new machine takes the place of s0.2, whose peers' logs do not all reach back (server/guest.h).
+/* A new machine takes the place of s0.2, whose peers' logs do not all reach back (server/catch_up.h).
  */
 static int be_guest(struct world *world, const char *own)
 {
     const char *managers[] = {world_managers(world)};
     struct node node = {.replica = 2, .replica_count = 3, .seats = 3, .backer_path = own};
-    struct wire_shape shape = {0};
+    struct joiner joiner;
     enum wire_map_verdict verdict;
-    if (client_read_shape(managers, 1, false, -1, &verdict, &shape) != WIRE_OK)
+    joiner_init(&joiner, &(struct join_flags){.replica = 2, .replica_count = 3}, 1);
+    if (client_read_shape(managers, 1, false, -1, &verdict, &joiner.shape) != WIRE_OK)
         return WIRE_EXIT_FAILED;
-    guest_catch_up(&node, &shape);
-    wire_shape_free(&shape);
+    server_catch_up(&joiner, node_base(&node));
+    joiner_free(&joiner);
     base_close(&node.base);
     return WIRE_EXIT_OK;
 }

@@ -1,0 +1,70 @@
+/* The verdict of `status`: the monitor's real picture, made of the figures of all roles. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "tests/sim/sim_cluster.h"
+#include "tools/monitor/picture.h"
+
+static struct client_status status_of(const struct sim *sim, const struct sim_node *node)
+{
+    if (node == NULL)
+        return (struct client_status){.error = WIRE_FAILED};
+    struct client_status status = {.sender = sim_node_sender(node)};
+    status.sender.role = WIRE_ROLE_API;
+    for (int i = 0; i < SIM_NODE_ROLES; i++) {
+        struct smr_role role = sim_role_of(node, sim_node_roles[i]);
+        if (role.ops != NULL)
+            role.ops->figures(role.self, sim_clock_now(&node->clock, sim->now), &status.figures);
+    }
+    return status;
+}
+
+const char *sim_health_trouble(struct sim *sim)
+{
+    static char reason[PICTURE_REASON_BYTES];
+    const struct wire_map *map = &sim->shape.map;
+    const char *addresses[SIM_NODES_MAX];
+    struct client_status answers[SIM_NODES_MAX] = {0};
+    const struct picture_plan plan = {.addresses = addresses,
+                                      .manager_count = sim->admin.managers,
+                                      .server_count = map->server_count,
+                                      .server_rf = map->server_rf,
+                                      .cluster = map->cluster};
+    size_t count = 0;
+    for (wire_replica i = 0; i < plan.manager_count; i++)
+        addresses[count++] = sim_listed_address(sim, WIRE_GROUP_MANAGERS, i);
+    for (uint32_t i = 0; i < map->server_count; i++)
+        addresses[count++] = map->servers[i].address;
+    for (size_t i = 0; i < count; i++)
+        answers[i] = status_of(sim, sim_node_at(sim, sim_host_of(addresses[i])));
+    struct picture *picture = picture_new(&plan, answers);
+    bool is_healthy = picture->healthy;
+    snprintf(reason, sizeof reason, "%s", picture->reason);
+    picture_free(&picture);
+    for (size_t i = 0; i < count; i++)
+        wire_writer_free(&answers[i].figures);
+    return is_healthy ? NULL : reason;
+}
+
+void sim_health_print(const struct sim *sim, FILE *file)
+{
+    for (int i = 0; i < sim->node_count; i++) {
+        if (!sim->nodes[i].alive)
+            continue;
+        struct client_status status = status_of(sim, &sim->nodes[i]);
+        struct wire_reader in = wire_reader_of(wire_writer_span(&status.figures));
+        struct wire_figure figure;
+        fprintf(file, "status of %s:", sim->nodes[i].name);
+        while (wire_figure_next(&in, &figure)) {
+            if (figure.number != 0)
+                fprintf(file, " %.*s=%" PRIu64, (int)figure.name.size, figure.name.data,
+                        figure.number);
+            else if (figure.text.size > 0)
+                fprintf(file, " %.*s=%.*s", (int)figure.name.size, figure.name.data,
+                        (int)figure.text.size, figure.text.data);
+        }
+        fputc('\n', file);
+        wire_writer_free(&status.figures);
+    }
+    fflush(file);
+}

@@ -1,0 +1,79 @@
+/* The operator. It orders other numbers of replicas and partitions, often before the last change is
+ * done. It replaces machines, turns tags on and restores a backup, and it makes people's mistakes.
+ * After healing it mends those, and every order must end. Part of sim.h.
+ *
+ * `--fault grow`, `shrink`, `more_partitions` and `fewer_partitions` are quiet lives with one order. */
+#ifndef MADKV_TESTS_SIM_SIM_OPERATOR_H
+#define MADKV_TESTS_SIM_SIM_OPERATOR_H
+
+#include "client/core/core.h"
+
+struct sim;
+struct sim_client;
+struct sim_cluster_group;
+struct sim_node;
+
+struct sim_operator {
+    /* What it does in this life: sim_features.c has the words. */
+    bool changes_replicas, changes_partitions, replaces, wants_tags, restores;
+    bool stops_early, leaves_running, reuses_directories, forgets, omits_directory;
+    unsigned strikes; /* of a step of a change to meet a fault, per thousand */
+
+    uint8_t managers;        /* 0: one group of servers runs by itself */
+    uint8_t replicas_max;    /* that it may order */
+    uint32_t partitions_max; /* likewise */
+    bool founds_with_tags;   /* else it orders them later, if it wants them */
+    bool has_old_managers;   /* they log no life cycles: an emptied partition returns as it is */
+
+    uint8_t replicas;            /* it orders so many, or has; at first it founds so many */
+    uint32_t partitions;         /* likewise */
+    int wishes_left;             /* that it may still make */
+    wire_time next_wish;         /* not before then */
+    struct sim_restore *restore; /* under way; clients wait for it */
+};
+
+/* --- sim_operator.c --------------------------------------------------------------------------- */
+
+/* Returns true if that --fault is an order. */
+bool sim_operator_has_lesson(const char *fault);
+/* First of all: what it will do, and the size of the cluster. */
+void sim_operator_draw(struct sim *sim);
+/* After the weather and the workload were drawn: fits them and the operator to each other. */
+void sim_operator_begin(struct sim *sim);
+/* SIM_OPERATOR: it looks at the cluster. */
+void sim_operator_look(struct sim *sim);
+/* The managers have started that partition. */
+void sim_operator_notice(struct sim *sim, struct sim_cluster_group *group);
+/* It wants another size now, if it changes sizes at all. */
+void sim_operator_wish(struct sim *sim);
+/* Returns NULL if the cluster is as it wants, else what is missing. */
+const char *sim_operator_awaits(const struct sim *sim);
+/* The group has taken a step of a change. Returns true if a fault will strike it within that time. */
+bool sim_operator_may_strike(struct sim *sim, const struct sim_cluster_group *group,
+                             unsigned per_thousand, wire_time within);
+/* SIM_STRIKE: that fault. */
+void sim_operator_strike(struct sim *sim, const struct sim_cluster_group *group);
+
+static inline bool sim_operator_has_work(const struct sim_operator *self)
+{
+    return self->changes_replicas || self->changes_partitions || self->replaces || self->restores;
+}
+
+/* --- sim_machines.c --------------------------------------------------------------------------- */
+
+/* Starts, stops or moves the node, as the managers' state asks, or by mistake. */
+void sim_machine_tend(struct sim *sim, struct sim_node *node);
+/* It stays down until the operator starts it. */
+void sim_machine_switch_off(struct sim *sim, struct sim_node *node, const char *why);
+/* Gives the seat addresses: its last ones, or those of a free host that is not in *taken, a bit each. */
+void sim_machine_choose(struct sim *sim, struct wire_seat *seat, uint64_t *taken);
+
+/* --- sim_restore.c ---------------------------------------------------------------------------- */
+
+struct sim_restore *sim_restore_new(struct sim *sim);
+/* The client sends the restore's next call, unless one is under way. */
+void sim_restore_go_on(struct sim *sim, const struct sim_client *client, struct client_out *out);
+/* That call has ended. */
+void sim_restore_hear(struct sim *sim, const struct client_done *done);
+
+#endif

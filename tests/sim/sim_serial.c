@@ -1,0 +1,288 @@
+#include "tests/sim/sim_serial.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+enum { KEYS = SIM_SERIAL_KEYS, EFFECTS_MAX = 4, TRANSACTIONS_MAX = 4096 };
+
+/* Below the shared keys, where no SCAN goes. With tags, two pairs of them stay together. */
+static const char *const names[KEYS] = {"1{x}a", "1{x}b", "1{y}a", "1{y}b", "1c", "1d"};
+
+/* For each key the index of a version. Version 0 is the key's absence at the beginning. */
+struct versions {
+    uint16_t of[KEYS];
+};
+
+struct transaction {
+    int count;                                /* of its effects ... */
+    int keys[EFFECTS_MAX];                    /* ... their keys ... */
+    enum wire_effect_kind kinds[EFFECTS_MAX]; /* ... and what they do */
+    bool is_guarded;                          /* its first key must have ... */
+    uint64_t expected;                        /* ... this value; 0: none */
+    bool is_committed, is_refused;            /* by the truth; by its answer */
+    bool is_foreseen;           /* it has committed, and its first key is still locked */
+    int seen_count;             /* the first so many keys had ... */
+    uint64_t seen[EFFECTS_MAX]; /* ... these values for it */
+    struct versions before;     /* of a committed one: the newest at its commit */
+    struct versions past;  /* the newest that precede it in each serial order, or are its own */
+    size_t answers_before; /* transactions that were answered when it began */
+};
+
+struct version {
+    uint16_t writer; /* number of its transaction */
+    uint16_t value;  /* that number; 0: the key is absent */
+};
+
+struct sim_serial {
+    struct transaction *all;             /* by number; number 0 wrote versions 0 */
+    size_t count;                        /* numbers given */
+    uint16_t answered[TRANSACTIONS_MAX]; /* their numbers, in the order of the answers */
+    size_t answer_count;                 /* how many */
+    struct version versions[KEYS][TRANSACTIONS_MAX]; /* in the order of the commits */
+    struct versions newest;                          /* of those */
+    uint64_t stored[KEYS];                           /* as the truth has them */
+};
+
+static uint64_t newest_value(const struct sim_serial *self, int key)
+{
+    return self->versions[key][self->newest.of[key]].value;
+}
+
+static uint64_t number_in(const struct sim *sim, struct span value)
+{
+    uint64_t number = value.size == sizeof number ? wire_get_u64(value.data) : 0;
+    if (value.size != 0 && (number == 0 || number > sim->serial->count))
+        sim_fail(sim, "a key has a value that no transaction wrote");
+    return number;
+}
+
+/* --- calls ------------------------------------------------------------------------------------ */
+
+static struct transaction draw(struct sim *sim)
+{
+    static const enum wire_effect_kind kinds[] = {WIRE_EFFECT_GET, WIRE_EFFECT_PUT,
+                                                  WIRE_EFFECT_DELETE};
+    struct transaction drawn = {.count = 1 + (int)sim_below(sim, EFFECTS_MAX),
+                                .answers_before = sim->serial->answer_count};
+    bool writes = sim_chance(sim, 600);
+    unsigned used = 0;
+    for (int i = 0; i < drawn.count; i++) {
+        do
+            drawn.keys[i] = (int)sim_below(sim, KEYS);
+        while ((used >> drawn.keys[i] & 1) != 0);
+        used |= 1U << drawn.keys[i];
+        drawn.kinds[i] = !writes  ? WIRE_EFFECT_GET
+                         : i == 0 ? WIRE_EFFECT_PUT
+                                  : kinds[sim_below(sim, 3)];
+    }
+    drawn.is_guarded = writes && sim_chance(sim, 300);
+    drawn.expected = newest_value(sim->serial, drawn.keys[0]);
+    return drawn;
+}
+
+uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
+{
+    static uint8_t own[sizeof(uint64_t)], expected[sizeof(uint64_t)];
+    if (sim->serial == NULL)
+        sim->serial = wire_calloc(1, sizeof *sim->serial);
+    struct sim_serial *self = sim->serial;
+    const struct transaction drawn = draw(sim);
+    if (++self->count == TRANSACTIONS_MAX)
+        sim_fail(sim, "more transactions than the simulator keeps");
+    self->all = wire_realloc(self->all, (self->count + 1) * sizeof *self->all);
+    self->all[0] = (struct transaction){0};
+    self->all[self->count] = drawn;
+    wire_put_u64(own, self->count);
+    wire_put_u64(expected, drawn.expected);
+    check->effect_count = (size_t)drawn.count;
+    for (int i = 0; i < drawn.count; i++)
+        check->effects[i] = (struct wire_effect){
+            .kind = drawn.kinds[i],
+            .key = span_text(names[drawn.keys[i]]),
+            .value = span_of(own, drawn.kinds[i] == WIRE_EFFECT_PUT ? sizeof own : 0)};
+    check->guard_count = drawn.is_guarded;
+    check->guards[0] =
+        (struct wire_guard){.kind = drawn.expected == 0 ? WIRE_GUARD_ABSENT : WIRE_GUARD_VALUE,
+                            .key = check->effects[0].key,
+                            .value = span_of(expected, drawn.expected == 0 ? 0 : sizeof expected)};
+    return self->count;
+}
+
+static void take_items(const struct sim *sim, uint64_t number, struct wire_reader *items)
+{
+    struct transaction *own = &sim->serial->all[number];
+    struct wire_item item;
+    own->seen_count = own->is_refused ? 1 : own->count;
+    for (int i = 0; i < own->seen_count; i++) {
+        if (!wire_checked_next(items, &item))
+            sim_fail(sim, "the answer to transaction %" PRIu64 " lacks an item", number);
+        uint64_t value = item.has_value ? number_in(sim, item.value) : 0;
+        if (!own->is_committed)
+            own->seen[i] = value;
+        if (item.found != (own->seen[i] != 0) ||
+            (own->kinds[i] == WIRE_EFFECT_GET && value != own->seen[i]))
+            sim_fail(sim, "transaction %" PRIu64 " saw another %s than its commit did", number,
+                     names[own->keys[i]]);
+    }
+    if (own->is_refused && (!own->is_guarded || own->seen[0] == own->expected))
+        sim_fail(sim, "transaction %" PRIu64 " is refused, and its guard held", number);
+}
+
+void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *done)
+{
+    struct sim_serial *self = sim->serial;
+    struct transaction *own = &self->all[number];
+    enum wire_check_outcome outcome = WIRE_CHECK_NOT_HELD;
+    struct wire_reader items = {0};
+    size_t which;
+    if (done->outcome == CLIENT_UNKNOWN)
+        return;
+    if (done->outcome == CLIENT_OK)
+        items = wire_checked_open(done->value, &outcome, &which);
+    own->is_refused = outcome != WIRE_CHECK_HELD;
+    if (own->is_committed != (!own->is_refused && own->kinds[0] == WIRE_EFFECT_PUT))
+        sim_fail(sim, "the answer to transaction %" PRIu64 " contradicts the log", number);
+    if (done->outcome != CLIENT_OK)
+        return;
+    take_items(sim, number, &items);
+    self->answered[self->answer_count++] = (uint16_t)number;
+    sim->happenings->random_transactions++;
+}
+
+/* --- commits ---------------------------------------------------------------------------------- */
+
+static void commit(const struct sim *sim, uint16_t number)
+{
+    struct sim_serial *self = sim->serial;
+    struct transaction *own = &self->all[number];
+    if (own->is_committed || own->is_refused ||
+        (own->is_guarded && newest_value(self, own->keys[0]) != own->expected))
+        sim_fail(sim, "transaction %u commits twice, after its refusal, or against its guard",
+                 number);
+    own->is_committed = true;
+    own->before = self->newest;
+    own->seen_count = own->count;
+    for (int i = 0; i < own->count; i++) {
+        int key = own->keys[i];
+        own->seen[i] = newest_value(self, key);
+        if (own->kinds[i] != WIRE_EFFECT_GET)
+            self->versions[key][++self->newest.of[key]] =
+                (struct version){number, own->kinds[i] == WIRE_EFFECT_PUT ? number : 0};
+        own->past.of[key] = self->newest.of[key];
+    }
+}
+
+/* Returns KEYS for a key of other calls. */
+static int index_of(struct span key)
+{
+    int index = 0;
+    while (index < KEYS && !span_equal(key, span_text(names[index])))
+        index++;
+    return index;
+}
+
+void sim_serial_foresee(struct sim *sim, struct span key, struct span value)
+{
+    uint64_t number = index_of(key) == KEYS ? 0 : number_in(sim, value);
+    if (number == 0 || sim->serial->all[number].keys[0] != index_of(key))
+        return;
+    commit(sim, (uint16_t)number);
+    sim->serial->all[number].is_foreseen = true;
+}
+
+void sim_serial_see(struct sim *sim, struct span key, struct span value)
+{
+    int index = index_of(key);
+    if (index == KEYS)
+        return;
+    uint64_t number = sim->serial->stored[index] = number_in(sim, value);
+    struct transaction *writer = &sim->serial->all[number];
+    if (number == 0 || writer->keys[0] != index)
+        return;
+    if (!writer->is_foreseen)
+        commit(sim, (uint16_t)number);
+    writer->is_foreseen = false;
+}
+
+/* --- the verdict ------------------------------------------------------------------------------ */
+
+/* Raises *past to `other`. Returns true if that changed it. */
+static bool include(struct versions *past, const struct versions *other)
+{
+    bool grows = false;
+    for (int i = 0; i < KEYS; i++) {
+        grows |= other->of[i] > past->of[i];
+        past->of[i] = other->of[i] > past->of[i] ? other->of[i] : past->of[i];
+    }
+    return grows;
+}
+
+/* Returns the oldest version of its i-th key that the transaction can have seen, given its past. */
+static uint16_t version_seen(const struct sim *sim, size_t number, int i)
+{
+    const struct sim_serial *self = sim->serial;
+    const struct transaction *own = &self->all[number];
+    int key = own->keys[i];
+    uint16_t last = own->is_committed ? own->before.of[key] : self->newest.of[key];
+    uint16_t at =
+        (uint16_t)(own->past.of[key] - (own->is_committed && own->kinds[i] != WIRE_EFFECT_GET));
+    while (at <= last && self->versions[key][at].value != own->seen[i])
+        at++;
+    if (at > last)
+        sim_fail(sim,
+                 "not strictly serializable: transaction %zu saw an older %s than its predecessors",
+                 number, names[key]);
+    return at;
+}
+
+/* The writer of a version precedes its reader, and the reader precedes the next writer. A reader
+ * of an absent key may have seen a later absence, so its next writer is not known. */
+static bool follow_dependencies(const struct sim *sim, size_t number)
+{
+    struct sim_serial *self = sim->serial;
+    struct transaction *own = &self->all[number];
+    bool grows = false;
+    for (int i = 0; i < own->seen_count; i++) {
+        const struct version *versions = self->versions[own->keys[i]];
+        uint16_t at = version_seen(sim, number, i);
+        grows |= include(&own->past, &self->all[versions[at].writer].past);
+        if (at < self->newest.of[own->keys[i]] && (own->is_committed || own->seen[i] != 0))
+            grows |= include(&self->all[versions[at + 1].writer].past, &own->past);
+    }
+    return grows;
+}
+
+/* Each past grows until none does. On a cycle some past overtakes a version that was seen. */
+static void check_cycles(const struct sim *sim)
+{
+    struct sim_serial *self = sim->serial;
+    for (bool grows = true; grows;) {
+        struct versions answered = {0};
+        size_t answers = 0;
+        grows = false;
+        for (size_t number = 1; number <= self->count; number++) {
+            for (; answers < self->all[number].answers_before; answers++)
+                include(&answered, &self->all[self->answered[answers]].past);
+            grows |= include(&self->all[number].past, &answered);
+            grows |= follow_dependencies(sim, number);
+        }
+    }
+}
+
+void sim_serial_check(const struct sim *sim, bool is_settled)
+{
+    if (sim->serial == NULL)
+        return;
+    check_cycles(sim);
+    for (int i = 0; is_settled && i < KEYS; i++) {
+        if (sim->serial->stored[i] != newest_value(sim->serial, i))
+            sim_fail(sim, "%s lacks the change of its last transaction", names[i]);
+    }
+}
+
+void sim_serial_free(struct sim *sim)
+{
+    if (sim->serial != NULL)
+        free(sim->serial->all);
+    free(sim->serial);
+}

@@ -1,0 +1,126 @@
+/* The joiner and the guest, in the cases that seeds meet rarely or never. */
+#include "server/joiner/guest.h"
+#include "smr/memory/memory_base.h"
+#include "smr/snapshot/snapshot.h"
+#include "tests/unit/support/test.h"
+
+enum { CLUSTER = 5, OWN = 1, STEPS_MAX = 40 };
+
+static struct joiner joiner;
+static struct wire_shape shape;           /* of the managers */
+static struct wire_map_server servers[6]; /* of its map */
+static enum wire_error plan_error;        /* of their answer to READ_PLAN */
+
+/* Two partitions; the joiner is s1.0. */
+static void begin(uint8_t replicas, const char *path)
+{
+    const struct join_flags flags = {
+        .partition = OWN, .replica_count = replicas, .backer_path = path};
+    struct wire_map map = {.cluster = CLUSTER,
+                           .server_rf = replicas,
+                           .server_count = 2U * replicas,
+                           .servers = servers};
+    for (uint32_t i = 0; i < map.server_count; i++)
+        servers[i] = (struct wire_map_server){.address = "a:1"};
+    wire_shape_of_map(&shape, &map);
+    plan_error = WIRE_OK;
+    joiner_init(&joiner, &flags, 1);
+}
+
+static void teardown(void)
+{
+    joiner_free(&joiner);
+}
+
+/* Returns the last task, or PAUSE. All peers are silent. */
+static enum join_task run(void)
+{
+    struct join_result *result = &joiner.result;
+    for (int i = 0; i < STEPS_MAX; i++) {
+        enum join_task task = joiner_step(&joiner);
+        if (task >= JOIN_SERVE || task == JOIN_PAUSE)
+            return task;
+        result->error = task == JOIN_READ_PLAN ? plan_error : WIRE_OK;
+        result->plan = (struct wire_plan){.electorate.voters = shape.map.server_rf,
+                                          .seats = shape.map.server_rf};
+        result->verdict = WIRE_MAP_OK;
+        result->is_here = true;
+        if (task == JOIN_READ_SHAPE) {
+            result->shape = shape;
+            result->shape.map = (struct wire_map){0};
+            wire_map_copy(&result->shape.map, &shape.map);
+        }
+    }
+    ck_abort_msg("the joiner does not end");
+}
+
+/* The partition was emptied, and is starting again. */
+static void begin_anew(void)
+{
+    shape.orders = 2;
+    shape.bygone[OWN] = 2;
+    shape.lifecycles[OWN].incarnation = 1;
+    wire_table_found(&shape.table, 1);
+    servers[shape.map.server_rf].birth = (struct wire_birth){.generation = 2};
+}
+
+TEST_CASE("joiner", "joiner", .teardown = teardown);
+
+TEST_LOOP(test_returning_partition_takes_no_server_without_a_directory, 0, 2)
+{
+    begin(1, NULL);
+    if (_i == 1)
+        begin_anew();
+    ck_assert_int_eq(run(), _i == 1 ? JOIN_REFUSE : JOIN_SERVE);
+}
+
+TEST_LOOP(test_flags_stand_for_the_plan_only_in_a_cluster_that_never_changed, 0, 2)
+{
+    begin(3, "d");
+    shape.orders = (uint64_t)_i;
+    plan_error = WIRE_MALFORMED;
+    ck_assert_int_eq(run(), _i == 1 ? JOIN_REFUSE : JOIN_SERVE);
+}
+
+TEST(test_disk_that_waits_for_its_peers_joins_their_next_incarnation)
+{
+    begin(3, "d");
+    servers[3].birth = (struct wire_birth){1, 9};
+    ck_assert_int_eq(run(), JOIN_PAUSE);
+    begin_anew();
+    ck_assert_int_eq(run(), JOIN_SERVE);
+    ck_assert(joiner.state.admitted && joiner.identity.birth.generation == 3);
+    ck_assert(joiner.identity.incarnation == 1 && joiner.call.incarnation == 1);
+}
+
+TEST(test_guest_that_gives_up_leaves_no_transaction_open)
+{
+    const struct smr_config config = {.timing = smr_timing_default()};
+    struct smr_base base = smr_memory_base_new();
+    struct client_status *peer = &joiner.result.peers[1];
+    struct wire_writer pairs = {0};
+    struct smr_out out = {0};
+    begin(3, "d");
+    run();
+    peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
+    wire_figure_number(&peer->figures, "acceptor.cut_slot", 9);
+    struct guest *guest = guest_new(&joiner, &base, &config);
+    guest_wake(guest, 1, &out);
+    smr_snapshot_put(&pairs, span_text("k"), span_text("v"));
+    struct wire_message piece = {
+        .type = WIRE_MESSAGE_SNAPSHOT,
+        .snapshot = {.peer = 1, .snapshot = 9, .place = smr_snapshot_place(span_text(""))},
+        .payload = wire_writer_take(&pairs)};
+    guest_receive(guest, 2, &piece, &out);
+    ck_assert_ptr_null(base.ops->staged(base.self));
+    guest_wake(guest, 20 * WIRE_SECOND, &out);
+    ck_assert(guest_deadline(guest) == WIRE_NEVER);
+    struct buf *mark = base.ops->staged(base.self);
+    ck_assert_ptr_nonnull(mark);
+    buf_unref(&mark);
+    guest_free(guest);
+    wire_message_clear(&piece);
+    wire_writer_free(&pairs);
+    smr_out_free(&out);
+    smr_memory_base_free(&base);
+}
