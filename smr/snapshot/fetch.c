@@ -172,9 +172,12 @@ static bool may_ask(const struct smr_fetch *self, wire_time now, wire_replica pe
            (self->without >> peer & 1) == 0;
 }
 
-/* The next one after the last in turn; the leader if it is the only one. */
+/* The next one after the last in turn. The leader is asked if it is the only one, or if two others have failed: it is
+ * probably up, and each dead peer costs a long wait. */
 static wire_replica pick(const struct smr_fetch *self, wire_time now)
 {
+    if (__builtin_popcount(self->without) >= 2 && self->leader < self->replica_count && may_ask(self, now, self->leader))
+        return self->leader;
     wire_replica found = WIRE_NO_REPLICA;
     for (unsigned i = 1; i <= self->replica_count; i++) {
         wire_replica peer = (wire_replica)((self->peer + i) % self->replica_count);

@@ -17,9 +17,9 @@ static struct smr_base own;                     /* of replica 0, which fetches *
 static uint8_t replica_count;                   /* 5: replicas 3 and 4 are down */
 static struct smr_base theirs[3];               /* of the others */
 static struct stand *fetcher;                   /* the checkpointer of replica 0 */
-static struct stand *servers[5];                /* the streamers of the others; NULL: down */
+static struct stand *servers[9];                /* the streamers of the others; NULL: down */
 static wire_slot wanted;                        /* asked for by the acceptor */
-static uint64_t asked[5];                       /* pieces, of each of them */
+static uint64_t asked[9];                       /* pieces, of each of them */
 static size_t pace_bytes;                       /* of the fetcher; 0: as it comes */
 
 static struct smr_config config_of(wire_replica replica)
@@ -312,13 +312,13 @@ TEST(test_snapshot_is_fetched_from_the_leader_only_if_nobody_else_has_it)
 }
 
 /* While one of them is asked the other one is due again. */
-TEST(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead)
+TEST_LOOP(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead, 2, 5)
 {
     end_server(2);
-    replica_count = 5;
+    replica_count = (uint8_t)(2 * _i + 1);
     stand_free(fetcher);
     begin_fetcher();
-    for (int s = 0; s < 60 && asked[1] == 0; s++) {
+    for (int s = 0; s < 35 && asked[1] == 0; s++) {
         want(1);
         carry_on(CARRIED_MAX);
         stand_pass(fetcher, WIRE_SECOND);
