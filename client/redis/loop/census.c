@@ -168,6 +168,11 @@ bool census_begin(struct census *self, const struct client_core_config *core,
     return true;
 }
 
+bool census_is_running(const struct census *self)
+{
+    return self->is_running;
+}
+
 bool census_take(struct census *self, struct census_count *count)
 {
     uint64_t rings;

@@ -25,6 +25,7 @@ int census_descriptor(const struct census *self);
  * in its place; `core` must stay. If hash slots have moved, the managers are asked for the map. False: there is no map yet. */
 bool census_begin(struct census *self, const struct client_core_config *core,
                   const struct wire_map *map);
+bool census_is_running(const struct census *self);
 /* A count has ended; false: none has. */
 bool census_take(struct census *self, struct census_count *count);
 

@@ -44,6 +44,7 @@ struct loop *loop_new(const struct loop_config *config)
     TAILQ_INIT(&self->waiting);
     TAILQ_INIT(&self->orphans);
     TAILQ_INIT(&self->counting);
+    TAILQ_INIT(&self->counting_next);
     self->census = census_new();
     self->host->cursors = cursors_new((uint64_t)client_clock() << 20);
     self->lanes = lanes_new(&config->net, self->port.set);

@@ -63,6 +63,7 @@ struct loop {
     uint64_t swept_commands;         /* ... and how many commands there were by then */
     struct census *census;           /* counts pairs */
     struct job_queue counting;       /* want to know how many */
+    struct job_queue counting_next;  /* likewise, but came after the running count began */
     size_t ahead_bytes;              /* of input that was read ahead, of all connections */
     size_t read_bytes;               /* execution_read_bytes of all jobs */
     wire_time singles_until;         /* no batch begins before it: a server knows no transactions */

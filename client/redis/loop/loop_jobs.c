@@ -219,10 +219,12 @@ bool loop_begin_census(struct loop *self)
     return census_begin(self->census, &self->config.net.core, lanes_map(self->lanes));
 }
 
-/* Whoever comes while pairs are counted gets that number, too. */
+/* A count that began earlier may miss the client's writes, or a server that is back by now. */
 static void count_pairs(struct loop *self, struct job *job)
 {
-    if (loop_begin_census(self))
+    if (census_is_running(self->census))
+        wait_in(&self->counting_next, job);
+    else if (loop_begin_census(self))
         wait_in(&self->counting, job);
     else
         execution_tell_count(job->execution, -1);
@@ -382,6 +384,13 @@ void loop_take_census(struct loop *self)
         stop_waiting(job);
         execution_tell_count(job->execution, count.pairs);
         loop_advance_job(self, job);
+    }
+    while ((job = TAILQ_FIRST(&self->counting_next)) != NULL) {
+        stop_waiting(job);
+        if (loop_begin_census(self))
+            wait_in(&self->counting, job);
+        else
+            loop_advance_job(self, job);
     }
 }
 
