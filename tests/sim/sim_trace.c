@@ -204,9 +204,13 @@ void sim_trace_commit(const struct sim *sim, const struct sim_node *node)
         snprintf(state, sizeof state, ", promised %" PRIu64 ".%u, chosen %" PRIu64,
                  node->put_state.promised.round, node->put_state.promised.replica,
                  node->put_state.chosen);
+    wire_slot lowest = UINT64_MAX, highest = 0;
+    for (size_t i = 0; i < node->put_count; i++) {
+        lowest = node->puts[i].slot < lowest ? node->puts[i].slot : lowest;
+        highest = node->puts[i].slot > highest ? node->puts[i].slot : highest;
+    }
     if (node->put_count > 0)
-        snprintf(slots, sizeof slots, ", slots %" PRIu64 " to %" PRIu64, node->puts[0].slot,
-                 node->puts[node->put_count - 1].slot);
+        snprintf(slots, sizeof slots, ", slots %" PRIu64 " to %" PRIu64, lowest, highest);
     if (node->state_put || node->put_count > 0)
         trace_print(sim, "%-4s disk     durable%s%s", node->name, slots, state);
 }

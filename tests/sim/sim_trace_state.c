@@ -79,7 +79,7 @@ static void read_voter(const struct sim_node *node, struct standing *now)
 /* Of a node that is down: what its disk says. */
 static struct standing standing_of(const struct sim *sim, const struct sim_node *node)
 {
-    struct standing now = {.role = "down",
+    struct standing now = {.role = node->join != NULL ? "starting" : "down",
                            .life = node->life,
                            .ballot = node->dir.durable_promise,
                            .chosen = node->dir.durable_chosen,

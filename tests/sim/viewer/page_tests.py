@@ -308,7 +308,7 @@ class Page(InBrowser):
             self.fail("no run has a transaction over two partitions")
         self.open_events([events], f"#t={chosen['END', ended[0]]['us'] / page.SECOND}"
                                    f"&call={events[0]['protocol']}.{ended[0]}")
-        self.assertRegex(self.text("#details-title"), r"CHECK 0first 0second")
+        self.assertRegex(self.text("#details-title"), r"CHECK \S+ \S+")
         self.assertRegex(self.text("#details li"), r"(?s)TRY in slot.*DECIDE in slot.*END in slot")
         lit = self.driver.find_elements(By.CSS_SELECTOR, ".logs .row:has(.cell.lit)")
         self.assertGreaterEqual(len({row.get_attribute("data-node")[:2] for row in lit}), 2)

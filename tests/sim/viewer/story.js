@@ -143,7 +143,7 @@ class Story {
         if (role === "candidate" && was !== role) {
             this.say("protocol", `${node} stands for election in ${ballotText(this.group, ballot)}.`, "smr/proposer/election.c");
         }
-        if (role === "down" && (was === "leader" || was === "head")) {
+        if (["down", "starting"].includes(role) && (was === "leader" || was === "head")) {
             this.tellUnconfirmed();
         }
         if (chain && epoch > (this.epochs.get(this.group) || 0)) {
@@ -201,7 +201,8 @@ class Story {
         const {us, node, before} = record;
         const isLost = before && before.batch && before.batch !== record.batch && !record.damaged;
         const state = this.lane.stateAt(us);
-        const mayBeAnotherDisk = state.role === "down" || state.us === us && state.before && state.before.life !== state.life;
+        const mayBeAnotherDisk = ["down", "starting"].includes(state.role) ||
+            state.us === us && state.before && state.before.life !== state.life;
         if (isLost && !mayBeAnotherDisk && this.isNews("loses", node, us)) {
             this.tellReplaced(record);
         }

@@ -42,10 +42,10 @@ class Transcript:
         return calls
 
     def durable(self, now):
-        """The time of the last commit of each (node, slot). A commit names its first and its last slot."""
+        """The time of the last commit of each (node, slot). A commit names its lowest and its highest slot."""
         commits = self.matches(r"disk +durable, slots (\d+) to (\d+)", now)
         return {(node, slot): us if slot in (int(found[1]), int(found[2])) else None for us, node, found in commits
-                for slot in range(min(map(int, found.groups())), max(map(int, found.groups())) + 1)}
+                for slot in range(int(found[1]), int(found[2]) + 1)}
 
     def rounds(self, now):
         """Each (slot, round) that a leader has asked an acceptor to store. A Raft entry bears its own term."""
