@@ -69,7 +69,7 @@ MOVE_MUTANTS: list[tuple[str, ...]] = [
      "if (smr_is_final(kept.status))", "if (smr_is_final(kept.status) && kept.status != WIRE_STATUS_WRONG_GROUP)",
      "unit-smr"),
     ("move: a refusal does not settle a call", "server/machine/kv_machine.c",
-     "        wire_write_raw(answer, WIRE_MOVED);", "        ;", "unit-server"),
+     "        wire_write_raw(answer, WIRE_MOVED);", "        ;", "unit-move"),
     ("move: the conductor keeps its old table", "server/coordinator/conductor.c",
      "shape == NULL ? &self->founded : &shape->table", "&self->founded"),
     ("move: the API never hears of a move", "smr/applier/applier.c",

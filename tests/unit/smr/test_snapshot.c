@@ -362,7 +362,7 @@ TEST(test_snapshot_is_begun_anew_if_nobody_has_the_same_any_more)
     ck_assert_uint_eq(counters()->fetches_restarted, 1);
 }
 
-/* Its giver is gone, and when the last peer has said that it has another one, a dead peer is next in turn. */
+/* Its giver is gone, and when all peers were asked for it, a dead peer is next in turn. */
 TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
 {
     const struct wire_message *m = NULL;
@@ -371,8 +371,8 @@ TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
     carry_on(6);
     stand_free(fetcher);
     begin_fetcher();
-    for (wire_replica i = 1; i < 3; i++)
-        give(i, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
+    end_server(1);
+    give(2, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 5});
     for (int s = 0; s < 60 && m == NULL; s++) {
         want(2);
         m = carry_on(CARRIED_MAX);
@@ -381,7 +381,7 @@ TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
     ck_assert_ptr_nonnull(m);
     ck_assert_uint_eq(m->staged.slot, SLOT + 5);
     ck_assert_uint_eq(counters()->fetches_resumed, 1);
-    ck_assert_uint_eq(counters()->servers_given_up, 2); /* each dead one once */
+    ck_assert_uint_eq(counters()->servers_given_up, 3); /* each dead one once */
 }
 
 /* Only what is under way already, and that late. */
