@@ -109,7 +109,10 @@ def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
 
 
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
-    """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
+    """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes.
+
+    The emptied servers run on: while they stop, a guest that still has the old table may get an unknown outcome.
+    """
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
         with judged_load(place, cluster, clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
@@ -120,7 +123,8 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                     kill_leader(cluster, group)
                 torment(cluster, load, count)
                 partitioning.run(cluster, count, "--rate_mb", "0")
-                partitioning.stop_emptied(cluster, count)
+                for name in partitioning.emptied(cluster, count):
+                    cluster.set_aside(name)
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
                 load.wait(CALLS)
 
