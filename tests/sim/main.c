@@ -101,6 +101,19 @@ static void take_names(const struct wire_program *program, const char *flag, con
                         "none, or names that --features prints, between commas");
 }
 
+static void set_replay_command(const char *path, const char *protocol, const char *only)
+{
+    static char replay[REPLAY_BYTES];
+    snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", path, protocol != NULL ? " --protocol " : "",
+             protocol != NULL ? protocol : "", sim_only_fault != NULL ? " --fault " : "",
+             sim_only_fault != NULL ? sim_only_fault : "");
+    if (only != NULL)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --only %s", only);
+    if (sim_selection.variant != 0)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --variant %" PRIu64, sim_selection.variant);
+    sim_replay_command = replay;
+}
+
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, seeds = 300, lives = 0;
@@ -155,15 +168,7 @@ int main(int argc, char **argv)
     if (events != NULL && (outputs.events = fopen(events, "w")) == NULL)
         wire_flags_fail(&program, "events", events, "a file that can be written (%s)", strerror(errno));
     sim_set_commit(commit);
-    char replay[REPLAY_BYTES];
-    snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", argv[0], protocol != NULL ? " --protocol " : "",
-             protocol != NULL ? protocol : "", sim_only_fault != NULL ? " --fault " : "",
-             sim_only_fault != NULL ? sim_only_fault : "");
-    if (only != NULL)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --only %s", only);
-    if (sim_selection.variant != 0)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --variant %" PRIu64, sim_selection.variant);
-    sim_replay_command = replay;
+    set_replay_command(argv[0], protocol, only);
     signal(SIGABRT, on_abort);
     keep_freed_memory();
     struct smr_counters counters = {0};

@@ -7,7 +7,7 @@
  * begins.
  *
  * There are no turns in three cases, and two may stand at the same time. Where a replica starts
- * again before there is a first leader, its turn comes later. Where a dead leader's process is back
+ * late or again before there is a first leader, its turn comes later. Where a dead leader's process is back
  * before there is another one, followers go by its silence, which ends at random. And where a
  * leader dies before its first heartbeat has come, acceptors wait for it as for a candidate. */
 #include "tests/sim/sim.h"
@@ -40,12 +40,28 @@ void sim_far_draw(struct sim *sim)
     w->lie_gap = 0;
 }
 
+/* The first turns count from each replica's own start, and servers join one by one. Returns true
+ * if all starts lie within the time that a turn has to spare. */
+static bool has_started_as_whole(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    const struct sim_weather *w = &sim->weather;
+    const struct sim_node *nodes = &sim->nodes[group->first_node];
+    wire_time spare = w->timing.turn - 3 * (w->distance + w->delay_max) - 2 * w->commit_max;
+    for (int i = 0; i < group->plan.seats; i++) {
+        for (int k = 0; k < group->plan.seats; k++) {
+            if (nodes[i].serves_since > nodes[k].serves_since + spare)
+                return false;
+        }
+    }
+    return true;
+}
+
 /* Whether candidates had no turns after that reign. */
 static bool is_contested(const struct sim *sim, const struct sim_cluster_group *group)
 {
     const struct sim_reign *last = &group->reign;
     if (last->leader == NULL)
-        return group->died_at != 0;
+        return group->died_at != 0 || !has_started_as_whole(sim, group);
     return last->leader->alive ||
            group->died_at < last->began + sim->weather.distance + WIRE_SECOND / 20;
 }
