@@ -23,7 +23,7 @@
 struct wire_place {
     uint64_t position; /* of a command: slot * WIRE_BATCH_COMMANDS_MAX + index; 0: no place yet */
     uint32_t nth;      /* changes of that command that lie before the place */
-    uint64_t hash;     /* of all pairs of the partition at that point */
+    uint64_t hash;     /* of the partition's incarnation, and of its pairs at that point */
 };
 
 /* Orders by the log; the hash plays no part. */

@@ -192,6 +192,19 @@ TEST(test_watch_takes_no_place_of_another_log)
     assert_told("cut");
 }
 
+/* The key may have come and gone in another partition meanwhile. The place is ahead of the new log,
+ * at its end, or within it. */
+TEST_LOOP(test_watch_takes_no_place_of_an_earlier_incarnation_with_the_same_pairs, 0, 3)
+{
+    watches->reach(machine.self, 1);
+    assert_told("current");
+    machine.ops->destroy(machine.self);
+    machine = kv_machine_found(&base, &(struct kv_founding){.partitions = 1, .incarnation = 1});
+    watches->reach(machine.self, 0);
+    watches->reach(machine.self, (wire_slot)_i);
+    assert_told("cut");
+}
+
 /* A member of a chain may be behind the one that was asked before, by slots that change nothing. */
 TEST(test_watch_goes_on_from_a_place_that_is_ahead_without_changes)
 {
