@@ -12,7 +12,7 @@ void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
     *self = (struct smr_quest){.self = *api,
                                .replica_count = config->replica_count,
                                .known = known,
-                               .is_founder = config->is_founder};
+                               .knows_founder = config->is_founder};
 }
 
 static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)
@@ -111,8 +111,9 @@ void smr_quest_hear(struct smr_quest *self, wire_time now, const struct wire_mes
 {
     const struct wire_features_body *said = &message->features;
     self->used |= said->used;
+    self->knows_founder |= (said->known & WIRE_FOUNDER_BIT) != 0;
     /* Only the applier knows whether an earlier leader's USE is in the log. */
-    if (message->sender.role == WIRE_ROLE_APPLIER && self->leads && self->is_founder)
+    if (message->sender.role == WIRE_ROLE_APPLIER && self->leads && self->knows_founder)
         self->is_founding = true;
     self->is_founding = self->is_founding && self->used == 0;
     if (message->sender.role == WIRE_ROLE_APPLIER || said->replica >= WIRE_REPLICA_COUNT_MAX)

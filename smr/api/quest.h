@@ -5,10 +5,11 @@
  * remembers each replica's last answer, also while it does not lead, so the replicas need not be up
  * at the same time. The leader orders a USE in three cases:
  *
- *   founding   The group uses no feature yet, and is new: the leader found the log empty, or it is a
- *              founder (smr_config.is_founder), which finishes what a lost first leader began. It
- *              orders all features that the replicas which have answered know, as soon as these can
- *              commit the USE. An older program that comes later cannot take part.
+ *   founding   The group uses no feature yet, and is new: the leader found the log empty, or it or a
+ *              peer is a founder (smr_config.is_founder), so it finishes what a lost first leader
+ *              began. It orders all features that the replicas which have answered know, as soon as
+ *              these can commit the USE. An older program that comes later cannot take part. While
+ *              no founder is up, the leader cannot tell such a group from an upgraded one.
  *   upgraded   All replicas have answered. It orders what they know of WIRE_FEATURES_FORMAT_6.
  *   on demand  All replicas have answered that they know a later feature, and a call needs it. Until
  *              such a call, the replicas of an upgraded group can go back to commit 3015e02.
@@ -44,7 +45,7 @@ struct smr_quest {
     uint8_t replica_count;   /* seats of the group */
     uint64_t known;          /* what this program knows */
     uint64_t used;           /* in use in the group, as the own applier said last */
-    bool is_founder;         /* as in smr_config */
+    bool knows_founder;      /* this replica is a founder, or one has answered it */
     bool leads;              /* this replica may order a USE */
     bool is_founding;        /* it leads a new group that uses no feature yet */
     uint64_t members;        /* of a chain that it leads: a bit for each; 0: a majority commits */

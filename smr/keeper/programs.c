@@ -9,6 +9,7 @@
 #include "smr/keeper/keeper_state.h"
 
 #include "smr/api/quest.h"
+#include "wire/log/feature.h"
 
 enum { IGNORED_MAX = 3 }; /* questions in a row; fewer may just have been lost */
 
@@ -105,7 +106,7 @@ void programs_receive_ask(const struct keeper *self, const struct wire_message *
     struct wire_message *n = smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_FEATURES,
                                           WIRE_ROLE_LEARNER, m->sender.replica);
     n->features.replica = self->self.replica;
-    n->features.known = self->features;
+    n->features.known = self->features | (self->is_founder ? WIRE_FOUNDER_BIT : 0);
 }
 
 void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)

@@ -43,12 +43,24 @@ static bool stays_older(const struct sim_node *node)
     return node->old && !node->is_too_old && node->ending_until == 0 && is_sound(node);
 }
 
+/* Returns true if the group's other replicas can tell that it was not upgraded. */
+static bool keeps_founder(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    for (int i = 0; i < group->plan.seats && sim->weather.old == 0; i++) {
+        const struct sim_node *other = &sim->nodes[group->first_node + i];
+        if (other != node && is_sound(other) && other->dir.identity.is_founder)
+            return true;
+    }
+    return false;
+}
+
 /* An upgraded partition takes on features only after each replica has been up (smr/api/quest.h). Until
  * then calls that need one wait for this replica, unless an older one makes them fail. */
 static bool is_awaited(const struct sim *sim, const struct sim_node *node)
 {
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
-    bool awaited = sim->weather.old > 0 && node->group != WIRE_GROUP_MANAGERS;
+    bool awaited = node->group != WIRE_GROUP_MANAGERS && !keeps_founder(sim, node);
     for (int i = 0; i < group->plan.seats && awaited; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
         bool is_older = other != node && stays_older(other);

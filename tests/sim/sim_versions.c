@@ -216,6 +216,8 @@ bool sim_version_takes(struct sim *sim, struct sim_node *node, struct wire_messa
         drop_lease(sim, node, &message->heartbeat.round, message->sender.replica);
     if (message->type == WIRE_MESSAGE_LEADERSHIP && is_own)
         node->may_found |= message->leadership.begins_log;
+    if (message->type == WIRE_MESSAGE_FEATURES)
+        node->may_found |= (message->features.known & WIRE_FOUNDER_BIT) != 0;
     if (message->type == WIRE_MESSAGE_SUBMIT && is_own && message->submit.tag == 0 &&
         is_use(message->payload))
         refuse_older_replicas(sim, node);

@@ -40,6 +40,10 @@ enum {
 #undef X
 };
 
+/* No feature: a founder sets this bit beside those that it knows (smr/api/quest.h). The message has
+ * no field for it, because released programs ignore an unknown bit but not an unknown field. */
+#define WIRE_FOUNDER_BIT ((uint64_t)1 << 63)
+
 /* What the released programs know, by their record format (wire/log/record.h). */
 enum {
     /* Commit c9a539e. */

@@ -4,6 +4,8 @@
 #include "smr/applier/applier.h"
 #include "smr/applier/image.h"
 #include "smr/api/quest.h"
+#include "smr/group.h"
+#include "smr/memory/memory_log.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
@@ -319,6 +321,26 @@ TEST_LOOP(test_founder_finishes_what_a_lost_first_leader_began, 0, 2)
     hear(stand, 0, ALL, 0);
     ck_assert_uint_eq(ordered(stand), _i == 0 ? ALL : 0);
     stand_free(stand);
+}
+
+/* The leader has lost its first disk, and replica 2 is down. Odd loop index: replica 1 is a founder. */
+TEST_LOOP(test_leader_learns_from_a_founder_that_its_group_is_new, 0, 2)
+{
+    struct smr_config config = stand_config(3);
+    config.is_founder = _i == 1;
+    config.features = ALL;
+    struct smr_log log = smr_memory_log_new();
+    struct stand *peer = stand_new(&config, smr_group_keeper(&config, log), log);
+    stand_feed(peer, FROM(LEARNER, 1, FEATURES_ASK, .payload = NULL));
+    struct stand *stand = api_following(3, ALL, 2);
+    lead(stand, 4, false, 0);
+    hear(stand, 1, stand_find(peer, WIRE_MESSAGE_FEATURES)->features.known, 0);
+    stand_until(stand, WIRE_MESSAGE_FEATURES_ASK);
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = 0}));
+    hear(stand, 0, ALL, 0);
+    ck_assert_uint_eq(ordered(stand), _i == 1 ? ALL : 0);
+    stand_free(stand);
+    stand_free(peer);
 }
 
 /* An older program may have led there, without ever getting a call. */
