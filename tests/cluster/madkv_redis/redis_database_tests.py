@@ -53,6 +53,23 @@ def test_redis_databases_share_a_cluster_and_nothing_else(place: Place) -> None:
         require(call("FLUSHALL") == "OK" and call("DBSIZE") == 0, "FLUSHALL left some")
 
 
+def test_redis_dbsize_counts_own_writes_while_an_earlier_count_runs(place: Place) -> None:
+    """A paused follower makes each count last a second."""
+    with place.cluster(managers=1, partitions=1, rf=3, protocol=local.MULTIPAXOS) as cluster, \
+            madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, \
+            Speaker(port) as early, Speaker(port) as writer:
+        require(writer.call("SET", "k0", 1) == "OK", "SET")
+        leader = cluster.leader("s0")
+        follower = next(name for name in cluster.servers if name != leader)
+        cluster.pause(follower)
+        early.send("DBSIZE")
+        for number in range(50):
+            require(writer.call("SET", f"k{number}", 1) == "OK", "SET")
+        counted = writer.call("DBSIZE")
+        cluster.resume(follower)
+        require(counted == 50, f"DBSIZE is {counted} after 50 keys were set")
+
+
 def test_redis_exec_lists_no_more_keys_than_memory_is_for(place: Place) -> None:
     """Forty lists of 2 MB each are more than one of 64 MiB."""
     with alone(place) as port, Speaker(port) as speaker:
