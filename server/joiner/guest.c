@@ -13,7 +13,7 @@
 struct guest {
     struct wire_sender self;      /* how it signs, as a client */
     struct smr_machine machine;   /* judges the snapshot, and has the base */
-    struct smr_fetch fetch;       /* what is asked for next */
+    struct smr_fetch fetch;       /* chooses the next peer and piece */
     struct smr_out effects;       /* of the fetch, which takes itself for part of a replica */
     struct smr_counters counters; /* the fetch needs them; they are never reported */
     wire_slot from;               /* it needs a snapshot of this slot or a later one */

@@ -260,6 +260,9 @@ static void check_deals(const struct sim *sim, const wire_slot *point)
         const struct sim_placed_deal *home = find_deal(self, &part->deal, index);
         if (home == NULL || part->slots[STEP_END] == UINT64_MAX)
             continue;
+        if (part->slots[STEP_TRY] ==
+            UINT64_MAX) /* a repeated END has reached a later incarnation */
+            continue;
         bool decided = is_in(home, STEP_DECIDE, point);
         bool open = decided && !is_in(home, STEP_FORGET, point);
         if (decided != (is_in(part, STEP_END, point) || (open && is_in(part, STEP_TRY, point))))

@@ -21,7 +21,7 @@ struct sim_disk {
 struct sim_directory {
     int host;                      /* of its machine; -1: none yet */
     struct wire_identity identity; /* as the joiner wrote it */
-    struct smr_log log;            /* survives crashes but for what is queued */
+    struct smr_log log;            /* a crash loses only its queued writes */
     struct smr_base base;          /* survives crashes but for a checkpoint in the making */
     struct wire_writer topology;   /* stored last, encoded; empty: none */
 

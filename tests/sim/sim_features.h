@@ -19,7 +19,7 @@ bool sim_features_keep_only(const char *list, struct span *unknown);
 /* Likewise, for those that a life must have drawn, or it is skipped. */
 bool sim_features_require(const char *list, struct span *unknown);
 bool sim_features_suffice(const struct sim *sim);
-/* Takes what is left out from what has been drawn. */
+/* Removes the drawn faults and features that the selection leaves out. */
 void sim_features_restrict(struct sim *sim);
 /* Notes what this life has, and turns to its variant. After all is drawn, before any node starts. */
 void sim_features_begin(struct sim *sim);

@@ -351,7 +351,7 @@ static void run_guest(struct sim_join *self, struct smr_out *out)
     sim_check_base(self->sim, self->node);
 }
 
-/* Carries out what is due, and schedules the next WAKE. */
+/* Carries out the due tasks, and schedules the next WAKE. */
 static void settle(struct sim_join *self, struct smr_out *out)
 {
     struct client_done done;

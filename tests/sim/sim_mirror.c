@@ -162,8 +162,12 @@ static void take_change(struct sim *sim, struct mirror *mirror, const struct cli
                        : at > copy->due || (was_there != copy->is_there && !mirror->what.from_now))
         sim_fail(sim, "a watcher misses a change");
     check_together(sim, mirror, event);
-    *copy = (struct copy){
-        .is_there = event->kind == CLIENT_EVENT_PUT, .is_exact = true, .next = at + 1};
+    /* A removal has no version, so a later incarnation may have one that looks the same. */
+    size_t alike = copy->is_exact ? key->count : find_change(key, at + 1, event);
+    *copy = (struct copy){.is_there = event->kind == CLIENT_EVENT_PUT,
+                          .is_exact = alike == key->count,
+                          .next = at + 1,
+                          .due = alike + 1};
     if (sim_chance(sim, 100))
         add_read(sim, key, key->changes[at].value, key->changes[at].chosen_at);
     sim->happenings->mirror_changes++;

@@ -36,7 +36,7 @@ struct sim_operator {
 
 /* Returns true if that --fault is an order. */
 bool sim_operator_has_lesson(const char *fault);
-/* First of all: what it will do, and the size of the cluster. */
+/* Draws the operator's actions and the size of the cluster. Call it first. */
 void sim_operator_draw(struct sim *sim);
 /* After the weather and the workload were drawn: fits them and the operator to each other. */
 void sim_operator_begin(struct sim *sim);
@@ -46,7 +46,7 @@ void sim_operator_look(struct sim *sim);
 void sim_operator_notice(struct sim *sim, struct sim_cluster_group *group);
 /* It wants another size now, if it changes sizes at all. */
 void sim_operator_wish(struct sim *sim);
-/* Returns NULL if the cluster is as it wants, else what is missing. */
+/* Returns NULL if the cluster is as the operator wants it, else a text that names the difference. */
 const char *sim_operator_awaits(const struct sim *sim);
 /* The group has taken a step of a change. Returns true if a fault will strike it within that time. */
 bool sim_operator_may_strike(struct sim *sim, const struct sim_cluster_group *group,
