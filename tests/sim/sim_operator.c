@@ -116,8 +116,8 @@ void sim_operator_begin(struct sim *sim)
     self->has_old_managers = has_old && !self->changes_replicas && sim_chance(sim, 500);
     if (self->restores)
         self->restore = sim_restore_new(sim);
-    /* Else conductors would end every client's session. */
-    if (self->changes_partitions && sim->weather.session_count_max > 0)
+    /* The real bound has room for all coordinators. Without it they end each other's sessions. */
+    if (self->partitions_max > 1 && sim->weather.session_count_max > 0)
         sim->weather.session_count_max += self->partitions_max;
     look_later(sim);
 }
