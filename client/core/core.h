@@ -48,7 +48,7 @@
 #define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: it is tried again */
 #define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
-#define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest pause, before jitter */
+#define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest ordinary pause, before jitter */
 #define CLIENT_SCAN_BYTES_MAX (1024u * 1024 * 1024) /* a scan's result past it: FAILED, TOO_LARGE  \
                                                      */
 

@@ -100,6 +100,7 @@ struct group {
     bool misplaced;            /* replicas have other numbers than the places of their addresses */
     uint32_t hops;             /* hints followed since the last useful answer or pause */
     uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
+    uint32_t lost_sessions;    /* that ended since the last useful answer */
     wire_time renewed;         /* when a newer ballot last made pauses short again */
     wire_time not_before;      /* nothing is sent before it */
     uint64_t epoch;            /* counts changes of target and pause: older news changes nothing */

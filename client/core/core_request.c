@@ -18,6 +18,8 @@ static_assert(REQUEST_PLACE_COUNT >
 #define RENEWAL_TIME WIRE_SECOND
 /* A trouble that a replica gave as its reason outlives mere silence for that long. */
 #define REASON_LIFE (2 * WIRE_SECOND)
+/* After so many lost sessions in a row, pauses grow by that factor. */
+enum { LOST_SESSIONS_MAX = 10, LOST_SESSIONS_FACTOR = 8 };
 
 /* --- groups ----------------------------------------------------------------------------------- */
 
@@ -97,6 +99,16 @@ static wire_replica next_in_turn(struct group *group)
     return group->target;
 }
 
+/* Clients that outnumber a group's sessions end each other's. A transaction that waits for locks
+ * needs its session for longer than an ordinary pause, so with such pauses none might commit. */
+static void note_lost_session(const struct client_core *core, struct group *group)
+{
+    if (group->lost_sessions < LOST_SESSIONS_MAX)
+        group->lost_sessions++;
+    else
+        group->not_before = core->now + (group->not_before - core->now) * LOST_SESSIONS_FACTOR;
+}
+
 void group_retreat(struct client_core *core, struct group *group, uint64_t epoch, wire_replica to,
                    enum client_trouble trouble)
 {
@@ -106,6 +118,8 @@ void group_retreat(struct client_core *core, struct group *group, uint64_t epoch
     if (epoch != group->epoch)
         return;
     group_pause(core, group);
+    if (trouble == CLIENT_TROUBLE_SESSION)
+        note_lost_session(core, group);
     group->target = to == WIRE_NO_REPLICA ? next_in_turn(group) : to;
     group->epoch++;
 }
@@ -150,6 +164,7 @@ wire_replica group_hinted(const struct group *group, wire_replica from, wire_rep
 void group_well(struct group *group)
 {
     group->hops = 0;
+    group->lost_sessions = 0;
     group->pauses = 0;
     group->trouble = CLIENT_TROUBLE_NONE;
 }

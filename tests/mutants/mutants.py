@@ -858,7 +858,7 @@ MUTANTS = [
     ("feature used by a founder without a majority that knows it", "smr/api/quest.c",
      "    return count >= smr_quorum(self->replica_count);", "    return count > 0;", "unit-smr"),
     ("founder leaves undone what a lost first leader began", "smr/api/quest.c",
-     "self->leads && self->is_founder)", "self->leads && false)", "unit-smr"),
+     "self->leads && self->knows_founder)", "self->leads && false)", "unit-smr"),
     ("silent replica taken for an older one", "smr/api/quest.c",
      "is_overdue(self, now) && has_older_replica(self, needs);",
      "is_overdue(self, now) || has_older_replica(self, needs);", "unit-smr"),

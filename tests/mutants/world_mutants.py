@@ -59,6 +59,8 @@ WORLD_MUTANTS = [
            ("smr/keeper/programs.c", "self->is_founder ? WIRE_FOUNDER_BIT : 0", "0")),
     mutant("watch goes on from a place of an earlier incarnation", "unit-kv",
            ("server/store/kv_store.h", " + self->share.founding.incarnation;", ";")),
+    mutant("clients end each other's sessions before any transaction commits", "unit-client-core",
+           ("client/core/core_request.c", "LOST_SESSIONS_FACTOR = 8", "LOST_SESSIONS_FACTOR = 1")),
     mutant("refused change of a chain holds up the later chains", "unit-manager",
            ("manager/oracle.c", "(self->first + i) % self->partitions", "i")),
     mutant("later disk votes at once", "simulator",

@@ -264,7 +264,8 @@ TEST(test_core_pauses_longer_while_each_new_session_ends_at_once)
     struct sent sent;
     struct world *world = world_with_put(3, &call, &sent);
     wire_time pause = 0;
-    for (uint64_t session = 10; session < 20; session++) {
+    for (uint64_t session = 10; session <= 20; session++) {
+        ck_assert_int_le(pause, CLIENT_BACKOFF_MAX);
         wire_time refused = world->now;
         world_reply(world, &sent, WIRE_STATUS_GONE);
         sent_free(&sent);
@@ -273,7 +274,7 @@ TEST(test_core_pauses_longer_while_each_new_session_ends_at_once)
         world_give_session(world, 0, session);
         sent = world_sent_kind(world, WIRE_CALL_WRITE, 0);
     }
-    ck_assert_int_ge(pause, CLIENT_BACKOFF_MAX / 2);
+    ck_assert_int_ge(pause, WIRE_SECOND);
     sent_free(&sent);
     world_free(world);
 }
