@@ -282,15 +282,18 @@ static void replace_machine(struct sim *sim)
     sim_call_managers(sim, &body);
 }
 
-/* Resizes and restores need this version on all servers. Returns true if they have it. */
+bool sim_operator_upgrades_all(const struct sim_operator *self)
+{
+    return self->changes_replicas || self->changes_partitions || self->restores;
+}
+
+/* Returns true if all servers have this version. */
 static bool upgrade(struct sim *sim)
 {
-    const struct sim_operator *self = &sim->admin;
-    bool is_needed = self->changes_replicas || self->changes_partitions || self->restores;
     for (int i = 0; i < sim->node_count; i++) {
         if (!sim->nodes[i].old)
             continue;
-        if (is_needed && sim_chance(sim, 100))
+        if (sim_operator_upgrades_all(&sim->admin) && sim_chance(sim, 100))
             sim_version_upgrade(sim, &sim->nodes[i]);
         return false;
     }

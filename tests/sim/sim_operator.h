@@ -46,6 +46,8 @@ void sim_operator_look(struct sim *sim);
 void sim_operator_notice(struct sim *sim, struct sim_cluster_group *group);
 /* It wants another size now, if it changes sizes at all. */
 void sim_operator_wish(struct sim *sim);
+/* Returns true if it will upgrade all servers: resizes and restores need this version. */
+bool sim_operator_upgrades_all(const struct sim_operator *self);
 /* Returns NULL if the cluster is as the operator wants it, else a text that names the difference. */
 const char *sim_operator_awaits(const struct sim *sim);
 /* The group has taken a step of a change. Returns true if a fault will strike it within that time. */

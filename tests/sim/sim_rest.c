@@ -37,10 +37,11 @@ static bool uses_features(const struct sim *sim, const struct sim_node *node)
     return uses;
 }
 
-/* A restart may upgrade it. */
-static bool stays_older(const struct sim_node *node)
+/* A restart or the operator may upgrade it. */
+static bool stays_older(const struct sim *sim, const struct sim_node *node)
 {
-    return node->old && !node->is_too_old && node->ending_until == 0 && is_sound(node);
+    return node->old && !node->is_too_old && node->ending_until == 0 && is_sound(node) &&
+           !sim_operator_upgrades_all(&sim->admin);
 }
 
 /* Returns true if the group's other replicas can tell that it was not upgraded. */
@@ -63,7 +64,7 @@ static bool is_awaited(const struct sim *sim, const struct sim_node *node)
     bool awaited = node->group != WIRE_GROUP_MANAGERS && !keeps_founder(sim, node);
     for (int i = 0; i < group->plan.seats && awaited; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
-        bool is_older = other != node && stays_older(other);
+        bool is_older = other != node && stays_older(sim, other);
         awaited = !other->alive || !(is_older || uses_features(sim, other));
     }
     return awaited;
