@@ -19,7 +19,7 @@ static bool is_same_seat(const struct wire_seat *a, const struct wire_seat *b)
     return a->group == b->group && a->replica == b->replica;
 }
 
-static bool is_one_of(const char *address, const struct wire_seat *seat)
+bool seats_is_address_of(const char *address, const struct wire_seat *seat)
 {
     return address[0] != '\0' &&
            (strcmp(address, seat->api) == 0 || strcmp(address, seat->p2p) == 0);
@@ -30,13 +30,13 @@ bool seats_are_taken(const struct wire_seats *self, const struct wire_map *map,
 {
     uint32_t own = place_in(map, seat->group, seat->replica);
     for (uint32_t i = 0; i < map->server_count; i++) {
-        if (i != own && is_one_of(map->servers[i].address, seat))
+        if (i != own && seats_is_address_of(map->servers[i].address, seat))
             return true;
     }
     for (uint32_t i = 0; i < self->count; i++) {
         const struct wire_seat *other = &self->seats[i];
         if (!is_same_seat(other, seat) && is_seat(map, other) &&
-            (is_one_of(other->api, seat) || is_one_of(other->p2p, seat)))
+            (seats_is_address_of(other->api, seat) || seats_is_address_of(other->p2p, seat)))
             return true;
     }
     return false;

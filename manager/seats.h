@@ -19,6 +19,8 @@ enum wire_seat_verdict seats_move(struct wire_seats *self, struct wire_map *map,
 
 /* Like seats_move, without its checks. */
 void seats_put(struct wire_seats *self, struct wire_map *map, const struct wire_seat *to);
+/* Returns true if the seat has that address, for clients or for peers. */
+bool seats_is_address_of(const char *address, const struct wire_seat *seat);
 /* Returns true if a manager, or another seat of the map, is known to have one of the seat's
  * addresses. */
 bool seats_are_taken(const struct wire_seats *self, const struct wire_map *map,

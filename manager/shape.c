@@ -260,8 +260,30 @@ static bool is_readable(const struct shape *self)
     return is_sound;
 }
 
+/* A retiring partition has left the map, but its servers must still run. Returns true if one of
+ * them has an address of that seat. Older managers do not ask this, and all must apply their log
+ * alike. */
+static bool is_at_retiring_server(const struct shape *self, const struct wire_seat *seat)
+{
+    const struct wire_shape *all = &self->all;
+    for (uint32_t i = 0; i < all->map.server_count && all->has_lifecycles; i++) {
+        uint32_t partition = i / all->map.server_rf;
+        wire_replica replica = (wire_replica)(i % all->map.server_rf);
+        if (all->lifecycles[partition].stage != WIRE_STAGE_RETIRING || partition == seat->group ||
+            replica >= plan_of(self, partition, false).seats)
+            continue;
+        const struct wire_seat *known = wire_seats_find(&all->seats, partition, replica);
+        if (seats_is_address_of(all->map.servers[i].address, seat) ||
+            (known != NULL && seats_is_address_of(known->p2p, seat)))
+            return true;
+    }
+    return false;
+}
+
 enum wire_seat_verdict shape_move_seat(struct shape *self, const struct wire_seat *to)
 {
+    if (is_at_retiring_server(self, to))
+        return WIRE_SEAT_TAKEN;
     struct wire_map map = shape_present_map(self);
     enum wire_seat_verdict verdict = seats_move(&self->all.seats, &map, to);
     copy_seats(&self->all.map, &map);
@@ -341,7 +363,8 @@ static struct wire_shape_answer check_seats(const struct shape *self, const stru
             memcpy(seat.p2p, known->p2p, sizeof seat.p2p);
         if (seat.api[0] == '\0' || lacks_p2p(self, draft, &seat))
             return blame(WIRE_SHAPE_MISSING, &seat);
-        if (strcmp(seat.api, seat.p2p) == 0 || seats_are_taken(&draft->seats, map, &seat))
+        if (strcmp(seat.api, seat.p2p) == 0 || seats_are_taken(&draft->seats, map, &seat) ||
+            is_at_retiring_server(self, &seat))
             return blame(WIRE_SHAPE_TAKEN, &seat);
     }
     return (struct wire_shape_answer){.verdict = WIRE_SHAPE_OK};

@@ -62,6 +62,8 @@ WORLD_MUTANTS = [
             "MAX, machine->store.hash_sum - machine->store.share.foreign_hash")),
     mutant("clients end each other's sessions before any transaction commits", "unit-client-core",
            ("client/core/core_request.c", "LOST_SESSIONS_FACTOR = 8", "LOST_SESSIONS_FACTOR = 1")),
+    mutant("replacement gets the address of a retiring server", "unit-manager",
+           (SHAPE, "if (is_at_retiring_server(self, to))", "if (false)")),
     mutant("refused change of a chain holds up the later chains", "unit-manager",
            ("manager/oracle.c", "(self->first + i) % self->partitions", "i")),
     mutant("later disk votes at once", "simulator",

@@ -157,6 +157,35 @@ TEST(test_partition_that_holds_a_lock_keeps_only_its_coordinator_from_retiring)
     wish(2);
 }
 
+static enum wire_seat_verdict replace_at(const char *address)
+{
+    struct wire_seat_call call = {WIRE_SEAT_MOVE, {.p2p = "new:2"}};
+    struct wire_seats listed;
+    enum wire_seat_verdict verdict;
+    memcpy(call.seat.api, address, strlen(address) + 1);
+    wire_seat_call_encode(&call, &body);
+    ck_assert_int_eq(wire_seat_answer_decode(run_at(0), &verdict, &listed), WIRE_OK);
+    wire_seats_free(&listed);
+    return verdict;
+}
+
+/* The new server could not start there, and the partition may retire only with its vote. */
+TEST_LOOP(test_retiring_partition_keeps_its_addresses_until_it_is_absent, 0, 2)
+{
+    const char *address = _i == 0 ? "s2-1:1" : "s2-1:2";
+    found(WIRE_PROTOCOL_MULTIPAXOS, false);
+    name_partition(2);
+    resize(3);
+    wish(1);
+    move_all();
+    ck_assert_int_eq(replace_at(address), WIRE_SEAT_TAKEN);
+    name_seat(0, 3);
+    memcpy(name_seat(0, 4)->api, address, strlen(address) + 1);
+    refused((struct wire_shape_call){.replicas = 5}, WIRE_SHAPE_TAKEN, 0, 4);
+    fence(0);
+    ck_assert_int_eq(replace_at(address), WIRE_SEAT_OK);
+}
+
 TEST(test_late_reports_neither_retire_nor_start_a_later_incarnation)
 {
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
