@@ -64,8 +64,8 @@ def start_again(cluster, disks, victim):
 
 
 def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
-    """Of votes and of a promise; at leaders and followers; then the power goes too. A promise takes two flushes,
-    and the second one fails: the leader is paused, so that nobody votes, and another one comes."""
+    """Of votes and of a promise; at leaders and followers; then the power goes too. Both go into the journal.
+    For a promise the leader is paused, so that nobody votes, and another one comes."""
     with on_bad_disks(place) as (cluster, disks, load):
         for promises in (False, True):
             for find in (cluster.leader, lambda group: followers(cluster, group)[0]):
@@ -73,7 +73,7 @@ def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
                 already_said = len(cluster.log(victim).splitlines())
                 if promises:
                     cluster.pause(leader)  # first: it must not fail on a vote of its own
-                disks.tell(victim, "fdatasync fail=EIO skip=1 file=/data.mdb")
+                disks.tell(victim, "fdatasync fail=EIO file=/journal")
                 if promises:
                     if victim == leader:
                         cluster.wait_for("another leader", lambda status: any(
@@ -85,6 +85,21 @@ def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
                 end_of_bad_disk(cluster, disks, victim, already_said)
                 load.wait(100)
                 start_again(cluster, disks, victim)
+
+
+def test_failed_sync_of_the_tables_ends_the_process_and_the_next_one_is_safe(place):
+    """A value of 600 KB is too large for the journal."""
+    with on_bad_disks(place) as (cluster, disks, load):
+        for find in (cluster.leader, lambda group: followers(cluster, group)[0]):
+            victim = find("s0")
+            already_said = len(cluster.log(victim).splitlines())
+            disks.tell(victim, "fdatasync fail=EIO file=/data.mdb")
+            client = cluster.client(name=f"large-{victim}")
+            client.call("PUT a-large " + "x" * 600_000)
+            client.close()
+            end_of_bad_disk(cluster, disks, victim, already_said)
+            load.wait(100)
+            start_again(cluster, disks, victim)
 
 
 def test_manager_whose_promise_cannot_be_synced_ends_and_comes_back(place):
