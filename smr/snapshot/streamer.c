@@ -12,6 +12,7 @@
 #define SAY_STREAMING_EVERY WIRE_SECOND /* to the own acceptor, while it is so */
 #define SPARE_ROOM (5 * WIRE_SECOND)    /* nobody is served for so long: some checkpoints are tried meanwhile */
 #define LOOK_FOR_ROOM WIRE_SECOND       /* while a view is open, whether or not anybody asks */
+#define KEEP_AFTER_END (2 * WIRE_SECOND) /* time for a receiver to ask again for a lost last piece */
 
 struct streamer {
     struct wire_sender self;     /* how it signs */
@@ -27,6 +28,7 @@ struct streamer {
     wire_replica to;             /* which peer is served; WIRE_NO_REPLICA: a backup, through the own API */
     wire_time opened;            /* when */
     wire_time idle_at;           /* closed then unless it asks again */
+    wire_time busy_until;        /* other readers are refused until then */
     wire_time told_at;           /* the acceptor was told last */
     wire_time look_at;           /* for room, then */
     wire_time spared_at;         /* room ran short, and the view was closed; 0: there was enough since */
@@ -203,6 +205,7 @@ static void send_piece(struct streamer *self, wire_time now, const struct wire_m
     self->bytes += n->payload->size;
     self->counters.pieces_sent++;
     self->idle_at = now + WIRE_STREAM_IDLE_MS * WIRE_MS;
+    self->busy_until = last && ask->image && !is_of_backup(m) ? now + KEEP_AFTER_END : self->idle_at;
     /* A peer asks for the image last, a backup for the pairs. */
     if (last && ask->image == (self->to != WIRE_NO_REPLICA)) {
         self->counters.snapshots_sent++;
@@ -237,7 +240,7 @@ static void ask_for_newer(struct streamer *self, wire_time now, wire_slot from, 
 
 static bool is_busy(const struct streamer *self, wire_time now, wire_replica from)
 {
-    return self->view != NULL && self->to != from && now < self->idle_at;
+    return self->view != NULL && self->to != from && now < self->busy_until;
 }
 
 /* Is the view good for whoever asks? It stays open even if the question is about another snapshot: that may

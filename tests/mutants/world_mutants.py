@@ -62,6 +62,8 @@ WORLD_MUTANTS = [
             "MAX, machine->store.hash_sum - machine->store.share.foreign_hash")),
     mutant("clients end each other's sessions before any transaction commits", "unit-client-core",
            ("client/core/core_request.c", "LOST_SESSIONS_FACTOR = 8", "LOST_SESSIONS_FACTOR = 1")),
+    mutant("sender of a snapshot refuses other peers long after the last piece", "unit-smr",
+           ("smr/snapshot/streamer.c", "now < self->busy_until", "now < self->idle_at")),
     mutant("replacement gets the address of a retiring server", "unit-manager",
            (SHAPE, "if (is_at_retiring_server(self, to))", "if (false)")),
     mutant("refused change of a chain holds up the later chains", "unit-manager",

@@ -58,6 +58,25 @@ TEST(test_streamer_serves_one_peer_at_a_time)
     ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
 }
 
+/* All other replicas of a group may need this one's snapshot before it can commit again. */
+TEST(test_streamer_serves_the_next_peer_soon_after_the_last_piece)
+{
+    const struct wire_message *m;
+    uint64_t place = 0;
+    do {
+        struct wire_message ask = ask_of(0, WANTED, SLOT);
+        ask.snapshot_ask.image = true;
+        ask.snapshot_ask.place = place;
+        m = answer_to(ask);
+        ck_assert_int_eq(m->type, WIRE_MESSAGE_SNAPSHOT);
+        place += m->payload->size;
+    } while (!m->snapshot.last);
+    stand_pass(streamer, smr_timing_default().piece); /* the first peer may still ask again */
+    ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
+    stand_pass(streamer, WIRE_SECOND);
+    ck_assert_int_eq(answer_to(ask_of(2, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+}
+
 /* 10 MB a second, which is all that is asked of a fetch while the group is at work, are 36 GB an hour; and by then
  * there is a newer state, of which nothing has come. */
 TEST(test_streamer_serves_a_peer_for_as_long_as_it_asks)
