@@ -40,6 +40,10 @@ for step in sys.argv[2:]:
                 os.pwrite(fds[word], bytes([byte]) * size, offset)
         elif word == "truncate":
             os.ftruncate(fds["plain"], numbers[0])
+        elif word == "replace":
+            with open(path + ".new", "wb") as other:
+                other.write(b"x")
+            os.rename(path + ".new", path + ".other")
         elif word == "fsync":
             os.fsync(fds["plain"])
         else:
@@ -156,6 +160,12 @@ class UndoTest(ShimTest):
         said = self.live("dsync,0,100,2", "dsync,0,100,4")
         self.assertEqual(said, ["ok", str(errno.EIO)])
         self.assertEqual(self.content(), bytes([4]) * 100)
+        self.disks.lose_power("n")
+        self.assertEqual(self.content(), bytes([2]) * 100)
+
+    def test_another_file_may_be_replaced_any_number_of_times(self):
+        said = self.live("plain,0,100,2", "fdatasync", "plain,0,50,4", *["replace"] * 200, "plain,50,50,6")
+        self.assertEqual(said, ["ok"] * 204)
         self.disks.lose_power("n")
         self.assertEqual(self.content(), bytes([2]) * 100)
 

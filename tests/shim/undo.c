@@ -19,9 +19,11 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
 #include <unistd.h>
@@ -45,6 +47,7 @@ struct record {
 
 struct shim_undo {
     pthread_mutex_t mutex; /* held from before a call to after it */
+    atomic_int users;      /* threads that hold the mutex or wait for it */
     dev_t device;          /* which file */
     ino_t inode;           /* likewise */
     int file;              /* a descriptor of its own on it, for reading */
@@ -103,17 +106,30 @@ static void open_undo(struct shim_undo *self, const struct shim_file *file, cons
         shim_die("cannot write the undo log", name);
 }
 
+/* Returns an unused entry of the table, or else frees that of a deleted file. */
+static struct shim_undo *take_entry(const struct shim_file *file)
+{
+    if (table.count < FILES_MAX)
+        return &table.files[table.count++];
+    for (struct shim_undo *entry = table.files; entry < table.files + FILES_MAX; entry++) {
+        struct stat status;
+        if (entry->users == 0 && fstat(entry->file, &status) == 0 && status.st_nlink == 0) {
+            close(entry->file);
+            close(entry->log);
+            return entry;
+        }
+    }
+    shim_die("too many files", file->path);
+}
+
 static struct shim_undo *find(const struct shim_file *file, const char *directory)
 {
     for (int i = 0; i < table.count; i++)
         if (table.files[i].device == file->device && table.files[i].inode == file->inode)
             return &table.files[i];
-    if (table.count == FILES_MAX)
-        shim_die("too many files", file->path);
-    struct shim_undo *self = &table.files[table.count];
+    struct shim_undo *self = take_entry(file);
     *self = (struct shim_undo){.mutex = PTHREAD_MUTEX_INITIALIZER};
     open_undo(self, file, directory);
-    table.count++;
     return self;
 }
 
@@ -124,6 +140,7 @@ struct shim_undo *shim_undo_lock(const struct shim_file *file)
         return NULL;
     pthread_mutex_lock(&table.mutex);
     struct shim_undo *self = find(file, directory);
+    self->users++;
     pthread_mutex_unlock(&table.mutex);
     pthread_mutex_lock(&self->mutex);
     return self;
@@ -131,8 +148,10 @@ struct shim_undo *shim_undo_lock(const struct shim_file *file)
 
 void shim_undo_unlock(struct shim_undo *self)
 {
-    if (self != NULL)
-        pthread_mutex_unlock(&self->mutex);
+    if (self == NULL)
+        return;
+    pthread_mutex_unlock(&self->mutex);
+    self->users--;
 }
 
 /* --- records ---------------------------------------------------------------------------------- */
