@@ -392,7 +392,8 @@ static void go_on(struct smr_fetch *self, wire_time now, enum wire_error error, 
         return;
     }
     if (!self->full_said)
-        smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues");
+        smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; or stop this node, "
+                     "delete only the folder 'state' of its directory, and start it again");
     self->full_said = true;
     self->state = SMR_FETCH_RESTING;
     self->deadline = now + WIRE_SECOND;

@@ -11,7 +11,7 @@ import shutil
 import subprocess
 import time
 
-from checkpoint_tests import SMALL, volume
+from checkpoint_tests import SMALL, require_same_state, volume
 from harness import EXIT_STORAGE, Skip, say
 from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
@@ -26,6 +26,7 @@ SMALL_DISK, LARGE_DISK = "size=48m,mode=700", "size=512m"
 SENDERS_DISK = "size=220m,mode=700"
 SENT_RECORDS = 5000       # 20 MB of live data; with the flags of SMALL some 60 MB on a disk
 SENT_MORE_BYTES = 200e6   # through each log after the receiver has died
+NO_ROOM_FOR_SNAPSHOT = "no room on the disk for a snapshot"
 
 
 @contextlib.contextmanager
@@ -64,8 +65,8 @@ def start_again(cluster, disks, victim):
 
 
 def test_failed_sync_ends_the_process_and_the_next_one_is_safe(place):
-    """Of votes and of a promise; at leaders and followers; then the power goes too. Both go into the journal.
-    For a promise the leader is paused, so that nobody votes, and another one comes."""
+    """The journal's sync fails for a vote or a promise, at a leader or a follower, and then the power goes.
+    To get a promise, the test pauses the leader: that stops the votes and causes an election."""
     with on_bad_disks(place) as (cluster, disks, load):
         for promises in (False, True):
             for find in (cluster.leader, lambda group: followers(cluster, group)[0]):
@@ -198,6 +199,11 @@ def on_small_disks(cluster, names, options=SMALL_DISK):
             kill(cluster, *(name for name in names if cluster.is_running(name)))
 
 
+def resize_disk(cluster, name, options):
+    """Gives a node's file system from on_small_disks another size."""
+    subprocess.run(["mount", "-o", "remount," + options, cluster.data_path(name)], check=True)
+
+
 def require_no_room(client):
     """A call that does not wait for ever is told why it was not taken, and that it was not."""
     def is_told():
@@ -228,8 +234,7 @@ def test_small_disks_fill_up_and_are_freed(place):
                     require(client.call("GET marker") == ["GET marker before"], "a read went wrong")
                     require(all(cluster.is_running(name) for name in SERVERS), "somebody ended")
                 for name in SERVERS:
-                    subprocess.run(["mount", "-o", "remount," + LARGE_DISK, cluster.data_path(name)],
-                                   check=True)
+                    resize_disk(cluster, name, LARGE_DISK)
                 load.wait(CALLS)
             load.require_after(full_ns, CALLS)
             require(any("there is room on the disk again" in cluster.log(name) for name in SERVERS),
@@ -275,7 +280,38 @@ def test_cache_that_fills_small_disks_makes_room_by_itself(place):
             require(set(answers) == {1}, f"shorter lives are refused: {answers}")
         wait_until("room", lambda: cache.call("SET", "new", value) == "OK")
         wait_until("the end of all keys", lambda: cache.call("GET", f"cache:{count - 1}") is None)
+        goal = figure(cluster, cluster.leader("s0"), "applier.applied_slot")
+        for name in SERVERS:
+            wait_until(f"level ({name})", lambda name=name: NO_ROOM_FOR_SNAPSHOT in cluster.log(name) or
+                       figure(cluster, name, "applier.applied_slot") >= goal)
+            if NO_ROOM_FOR_SNAPSHOT in cluster.log(name):   # it was behind when the others dropped their logs
+                resize_disk(cluster, name, LARGE_DISK)
         wait_level(cluster, "s0")
+
+
+def test_replica_without_room_for_a_snapshot_catches_up_once_its_state_is_deleted(place):
+    """Its disk is full of keys that were deleted while it was down."""
+    with place.cluster(managers=1, server_args=SMALL) as cluster, on_small_disks(cluster, [AWAY], LARGE_DISK):
+        path, client = cluster.data_path(AWAY), cluster.client()
+        for number in range(160):
+            client.call(f"PUT large{number} " + "x" * 500_000)
+        wait_level(cluster, "s0")
+        wait_until("saved", lambda: os.path.getsize(os.path.join(path, "state", "data.mdb")) > 70e6)
+        generation = figure(cluster, AWAY, "acceptor.generation")
+        kill(cluster, AWAY)
+        resize_disk(cluster, AWAY, f"size={shutil.disk_usage(path).used + (14 << 20)}")
+        for number in range(40, 160):
+            client.call(f"DELETE large{number}")
+        with volume(cluster, records=100):
+            write_much(cluster)
+        cluster.restart(AWAY)
+        wait_until("told", lambda: NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY))
+        kill(cluster, AWAY)
+        shutil.rmtree(os.path.join(path, "state"))
+        come_back(cluster, AWAY)
+        wait_level(cluster, "s0")
+        require_same_state(cluster)
+        require(figure(cluster, AWAY, "acceptor.generation") == generation, "it counts as a new disk")
 
 
 def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place):
