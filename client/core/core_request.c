@@ -71,9 +71,14 @@ struct group *group_find(struct client_core *core, uint32_t id)
     return id < core->server_groups ? core->servers[id] : NULL;
 }
 
-static void group_pause(struct client_core *core, struct group *group)
+/* Clients that outnumber a group's sessions end each other's. A transaction that waits for locks
+ * needs its session for longer than an ordinary pause, so with such pauses none might commit. */
+static void group_pause(struct client_core *core, struct group *group, enum client_trouble trouble)
 {
-    group->not_before = core->now + core_pause(core, group->pauses++);
+    wire_time pause = core_pause(core, group->pauses++);
+    if (trouble == CLIENT_TROUBLE_SESSION && ++group->lost_sessions > LOST_SESSIONS_MAX)
+        pause *= LOST_SESSIONS_FACTOR;
+    group->not_before = core->now + pause;
     group->hops = 0;
 }
 
@@ -99,16 +104,6 @@ static wire_replica next_in_turn(struct group *group)
     return group->target;
 }
 
-/* Clients that outnumber a group's sessions end each other's. A transaction that waits for locks
- * needs its session for longer than an ordinary pause, so with such pauses none might commit. */
-static void note_lost_session(const struct client_core *core, struct group *group)
-{
-    if (group->lost_sessions < LOST_SESSIONS_MAX)
-        group->lost_sessions++;
-    else
-        group->not_before = core->now + (group->not_before - core->now) * LOST_SESSIONS_FACTOR;
-}
-
 void group_retreat(struct client_core *core, struct group *group, uint64_t epoch, wire_replica to,
                    enum client_trouble trouble)
 {
@@ -117,9 +112,7 @@ void group_retreat(struct client_core *core, struct group *group, uint64_t epoch
         seats_ask(core);
     if (epoch != group->epoch)
         return;
-    group_pause(core, group);
-    if (trouble == CLIENT_TROUBLE_SESSION)
-        note_lost_session(core, group);
+    group_pause(core, group, trouble);
     group->target = to == WIRE_NO_REPLICA ? next_in_turn(group) : to;
     group->epoch++;
 }
@@ -139,7 +132,7 @@ void group_move(struct client_core *core, struct group *group, wire_replica lead
     group->ballot = ballot;
     if (group->hops >= CLIENT_HOPS_MAX) {
         group_note(core, group, CLIENT_TROUBLE_NO_LEADER);
-        group_pause(core, group);
+        group_pause(core, group, CLIENT_TROUBLE_NO_LEADER);
     } else {
         group->hops++;
         group->not_before = core->now;

@@ -73,8 +73,8 @@ static inline uint64_t kv_store_version(const struct kv_store *self, uint64_t pl
 /* The command at that place, and all later ones, write at least that version. */
 void kv_store_raise_versions(struct kv_store *self, uint64_t place, uint64_t version);
 
-/* The hash of the pairs as watchers know it: changes of foreign pairs leave it as it is. It includes the
- * incarnation, whose log counts positions anew: the same pairs at the same position must not pass for the same place. */
+/* The hash of the pairs as watchers know it: changes of foreign pairs leave it as it is. Each incarnation
+ * counts its log positions anew, so the hash includes the incarnation: a watcher from an earlier one gets a reset. */
 static inline uint64_t kv_store_watched_hash(const struct kv_store *self)
 {
     return self->hash_sum - self->share.foreign_hash + self->share.founding.incarnation;
