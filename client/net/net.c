@@ -179,7 +179,8 @@ static void peer_refuse_held(struct client_net *self, struct peer *peer, wire_ti
     drop_held(peer);
 }
 
-/* The link to that endpoint, or NULL if the core has no address for it (any more). */
+/* The link to that endpoint, or NULL if the core has no address for it (any more). If the address has changed, sends
+ * on the old link time out. Reporting them as lost would also put in doubt the writes that have not left yet. */
 static struct peer *peer_find(struct client_net *self, struct client_endpoint endpoint,
                               wire_time now)
 {
@@ -199,7 +200,6 @@ static struct peer *peer_find(struct client_net *self, struct client_endpoint en
     } else if (strcmp(peer->address, address) != 0) {
         peer_refuse_held(self, peer, now);
         peer_close(peer, 0);
-        client_core_lost(self->core, now, endpoint, &self->out);
         peer_open(self, peer, address, now);
     }
     return peer;
