@@ -102,7 +102,6 @@ def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
                 stack.enter_context(visitor)
             yield
         for visitor in visitors:
-            visitor.require_known(stops=())
             say(visitor.judge())
     finally:
         if Mirrored in GUESTS:

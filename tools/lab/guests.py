@@ -19,8 +19,7 @@ import shutil
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from lab import cluster as local
@@ -72,7 +71,6 @@ class Guest(abc.ABC):
         self.directory = directory
         self.stopped = threading.Event()
         self.problems: list[str] = []   # that ended a thread
-        self.unknown: list[tuple[float, float, str]] = []   # repeated writes of unknown outcome: begin, end, error
         self._threads: list[threading.Thread] = []
 
     @abc.abstractmethod
@@ -82,12 +80,6 @@ class Guest(abc.ABC):
     @abc.abstractmethod
     def judge(self) -> str:
         """Requires what must hold, of a healthy cluster that no guest calls any more; returns what was done."""
-
-    def require_known(self, stops: Sequence[tuple[float, float]]) -> None:
-        """A write may have an unknown outcome only if an emptied partition was stopped during the call. `stops`: when
-        each stop began and ended."""
-        for began, ended, error in self.unknown:
-            require(any(began <= end and begin <= ended for begin, end in stops), error)
 
     def __enter__(self) -> "Guest":
         self._threads = [threading.Thread(target=self._repeat, args=(use,), daemon=True) for use in self.uses()]
@@ -307,23 +299,11 @@ class Mirrored(Guest):
             raise Failure(f"a call about {key} failed: {error}") from error
         self.stopped.wait(PAUSE_S)
 
-    def _try_write(self, key: str, value: bytes | None) -> bool:
-        """Returns false if the outcome is unknown."""
-        module, began = sys.modules["madkv"], time.monotonic()
-        try:
-            if value is None:
-                self._client.delete(key)
-            else:
-                self._client.put(key, value)
-        except module.Error as error:
-            if error.outcome != module.Outcome.UNKNOWN:
-                raise
-            self.unknown.append((began, time.monotonic(), f"a write of {key} failed: {error}"))
-            return False
-        return True
-
     def _change(self, key: str, value: bytes | None) -> None:
-        require(self._try_write(key, value) or self._try_write(key, value), f"{key}: the outcome was unknown twice")
+        if value is None:
+            self._client.delete(key)
+        else:
+            self._client.put(key, value)
         self._changes.append(key)
         if random.getrandbits(1):  # the other changes have to come unasked
             self._mirror.sync()

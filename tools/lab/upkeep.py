@@ -77,7 +77,6 @@ class Upkeep:
         self.wants_calm = False         # no new fault may begin
         self.leaving: set[str] = set()  # servers that the change under way takes out of use
         self.new: set[str] = set()      # nodes on a new machine that may not vote yet
-        self.stops: list[tuple[float, float]] = []   # of emptied partitions: when each began and ended
         self._place = place
         self._is_calm = is_calm
         self._past = Past()
@@ -140,16 +139,11 @@ class Upkeep:
         lines = yield from self._admin(*words)
         require(lines[-1]["step"] == "done", f"{' '.join(words)} ended with {lines[-1]}")
 
-    def _stop_emptied(self, names: Sequence[str]) -> None:
-        began = time.monotonic()
-        for name in names:
-            self.cluster.kill(name)
-        if names:
-            self.stops.append((began, time.monotonic()))
-
-    def _set_aside(self) -> None:
+    def _take_out(self, leaves_running: bool = False) -> None:
         """The servers that the command has called stoppable."""
         for name in sorted(self.leaving):
+            if not leaves_running:
+                self.cluster.kill(name)
             self.cluster.set_aside(name)
         self.leaving.clear()
 
@@ -162,7 +156,9 @@ class Upkeep:
                  for replica in range(len(topology.group("s0")))]
         fresh = [name for name in added if group_of(name) not in change.reused]
         yield from self._calm()
-        self._stop_emptied([name for name in self.cluster.aside if group_of(name) in map(group_of, fresh)])
+        for name in self.cluster.aside:
+            if group_of(name) in map(group_of, fresh):
+                self.cluster.kill(name)
         starts = yield from self._order(["--no_wait", "--without_tags", "partitions", str(change.count)], fresh)
         self.leaving.update(name for name in self.cluster.servers if group_of(name) not in groups)
         for name in added:
@@ -172,9 +168,7 @@ class Upkeep:
                 self.cluster.take_back(name)
         topology.partitions = max(topology.partitions, change.count)
         yield from self._finish("partitions", str(change.count))
-        if not change.leaves_running:
-            self._stop_emptied(sorted(self.leaving))
-        self._set_aside()
+        self._take_out(change.leaves_running)
         topology.partitions = change.count
 
     def _replicate(self, change: Replicate) -> Steps[None]:
@@ -186,9 +180,7 @@ class Upkeep:
         for name in added:
             self.cluster.add(name, *starts[name])
         yield from self._finish("replicas", str(change.count))
-        for name in sorted(self.leaving):
-            self.cluster.kill(name)
-        self._set_aside()
+        self._take_out()
 
     def _replace(self, change: Replace) -> Steps[None]:
         yield from self._calm()
