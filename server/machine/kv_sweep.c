@@ -23,7 +23,8 @@ void kv_sweep_restart(struct kv_sweep *self)
 
 enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store)
 {
-    /* A SWEEP also advances log time, by which locks age, and queue entries and holds time out. */
+    /* A SWEEP also advances log time, by which locks age, and queue entries and holds time out.
+     * And each one reminds the conductor to look for prepared parts that got no END. */
     if (store->expiring == 0 && store->deals.kept_count == 0 &&
         store->deals.lock_queue.count == 0 && store->share.held_until_ms == 0)
         return SMR_URGE_NONE;

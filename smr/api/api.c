@@ -136,6 +136,7 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
         break;
     case WIRE_MESSAGE_CHORE:
         api_receive_chore(self, now, m, out);
+        api_remind_of_parts(self, now, out);
         break;
     case WIRE_MESSAGE_PRESSURE:
         self->pressed_until = m->pressure.on ? now + WIRE_PRESSURE_MS * WIRE_MS : now;

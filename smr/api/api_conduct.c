@@ -25,20 +25,12 @@ void api_note_part(struct api *self, wire_time now, struct smr_out *out)
     tell(self, WIRE_MESSAGE_PART, out);
 }
 
-/* Returns true if the command may be a part of another group's call. A blocked command outlives its
- * call entry if this replica stops leading. Its kind is then unknown. */
-static bool may_be_part(struct api *self, uint64_t tag)
+/* The notice of a part's arrival may get lost, or come long before the part is applied. A machine
+ * has chores for as long as it holds a part, so these reminders go on until the part has ended. */
+void api_remind_of_parts(struct api *self, wire_time now, struct smr_out *out)
 {
-    const struct call *call = api_find_call(self, tag);
-    if (call != NULL)
-        return call->is_cross_group && !call->conducted && call->kind == WIRE_CALL_WRITE;
-    return self->conducts > 0 && (self->machine->conduct_needs & ~self->quest.used) == 0;
-}
-
-/* A blocked part is applied long after it arrived, and its coordinator may be gone by then. */
-void api_note_applied_part(struct api *self, wire_time now, uint64_t tag, struct smr_out *out)
-{
-    if (may_be_part(self, tag))
+    bool is_divided = self->conducts > 1 || (self->conducts == 1 && self->division != NULL);
+    if (self->leading && is_divided)
         api_note_part(self, now, out);
 }
 

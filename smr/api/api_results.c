@@ -157,7 +157,6 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
     if (owner == API_OWNER_CALL) {
         measure(self, now, m);
         api_count_pause(self, now, m);
-        api_note_applied_part(self, now, result.tag, out);
     }
     take_answer(self, m->result.given, out);
     if (owner != API_OWNER_WATCH)

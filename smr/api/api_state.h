@@ -277,8 +277,8 @@ enum wire_status api_judge_conduct(struct api *self, wire_time now, const struct
                                    bool *conducted, struct smr_out *out);
 /* Tells the conductor, at a limited rate, that parts of other groups' calls arrive here. */
 void api_note_part(struct api *self, wire_time now, struct smr_out *out);
-/* The same after the command with that tag was applied, if it may be such a part. */
-void api_note_applied_part(struct api *self, wire_time now, uint64_t tag, struct smr_out *out);
+/* The same with each chore, if there are other groups. */
+void api_remind_of_parts(struct api *self, wire_time now, struct smr_out *out);
 /* Passes a call to the conductor: when it is opened, and each time that its client repeats it. */
 void api_conduct(struct api *self, uint64_t tag, const struct wire_message *m, struct smr_out *out);
 /* Takes CONDUCTED: the conductor answers a call, or wants a command ordered. */

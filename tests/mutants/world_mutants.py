@@ -64,6 +64,8 @@ WORLD_MUTANTS = [
            ("client/core/core_request.c", "LOST_SESSIONS_FACTOR = 8", "LOST_SESSIONS_FACTOR = 1")),
     mutant("sender of a snapshot refuses other peers long after the last piece", "unit-smr",
            ("smr/snapshot/streamer.c", "now < self->busy_until", "now < self->idle_at")),
+    mutant("part that is applied after the conductor's last look stays locked", "unit-smr",
+           ("smr/api/api.c", "        api_remind_of_parts(self, now, out);\n", "")),
     mutant("replacement gets the address of a retiring server", "unit-manager",
            (SHAPE, "if (is_at_retiring_server(self, to))", "if (false)")),
     mutant("refused change of a chain holds up the later chains", "unit-manager",

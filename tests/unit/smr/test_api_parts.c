@@ -1,4 +1,4 @@
-/* The API tells the conductor whenever this partition may have begun to keep a part of a deal, and
+/* The API tells the conductor whenever this partition may keep a part of a deal, and
  * whenever a client repeats a call that it conducts. */
 #include "smr/api/api.h"
 #include "tests/unit/smr/counting_machine.h"
@@ -16,22 +16,18 @@ static void lead(bool leading, uint64_t round)
     stand_forget(stand);
 }
 
-/* A leader whose group uses those features orders a write. Returns the command's tag. */
-static uint64_t order_write(uint64_t features)
+static void start(uint32_t groups)
 {
     struct smr_config config = stand_config(3);
-    config.conducts = 2;
+    config.conducts = groups;
     stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
-    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = features}));
-    lead(true, 3);
-    stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = 5, .kind = WIRE_CALL_WRITE,
-                                  .session = 1024, .number = 1));
-    return stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
 }
 
-static bool conductor_hears_of(uint64_t tag)
+static bool chore_reminds_conductor(const char *command)
 {
-    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag}, .payload = text_buf("yes")));
+    stand_pass(stand, WIRE_SECOND / 2);
+    stand_forget(stand);
+    stand_feed(stand, FROM(APPLIER, 0, CHORE, .payload = text_buf(command)));
     return stand_count(stand, WIRE_MESSAGE_PART) > 0;
 }
 
@@ -39,15 +35,31 @@ TEST_CASE("api_parts", "api_parts", .teardown = teardown_stand);
 
 TEST(test_conductor_hears_nothing_of_a_plain_write)
 {
-    ck_assert(!conductor_hears_of(order_write(WIRE_FEATURE_DEALS)));
+    start(2);
+    lead(true, 3);
+    stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = 5, .kind = WIRE_CALL_WRITE,
+                                  .session = 1024, .number = 1));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 1);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PART), 0);
 }
 
-TEST_LOOP(test_conductor_hears_of_a_command_that_outlived_its_call_once_deals_are_in_use, 0, 2)
+TEST(test_each_chore_of_a_leader_reminds_its_conductor_of_parts)
 {
-    uint64_t tag = order_write(_i == 1 ? WIRE_FEATURE_DEALS : 0);
-    lead(false, 3);
-    lead(true, 4);
-    ck_assert_int_eq(conductor_hears_of(tag), _i);
+    start(2);
+    ck_assert(!chore_reminds_conductor("plain"));
+    lead(true, 3);
+    ck_assert(chore_reminds_conductor("plain"));
+    ck_assert(chore_reminds_conductor("plain")); /* the first one is still under way */
+    ck_assert(chore_reminds_conductor(""));      /* as on a full disk */
+}
+
+TEST(test_only_group_is_reminded_of_parts_once_it_was_divided)
+{
+    start(1);
+    lead(true, 3);
+    ck_assert(!chore_reminds_conductor("plain"));
+    stand_feed(stand, FROM(APPLIER, 0, DIVISION, .payload = text_buf("half")));
+    ck_assert(chore_reminds_conductor("plain"));
 }
 
 static enum smr_reach reach_others(struct span body, uint32_t partitions, struct span division)
