@@ -77,11 +77,14 @@ static void receive(struct proposer *self, wire_time now, const struct wire_mess
 }
 
 /* Ballots are totally ordered, and whoever promised a higher one accepts nothing in this one. While
- * asking there is none yet. */
+ * asking there is none yet; but once a rival has this round, a claim would take the next one and
+ * depose that rival. */
 static bool is_beaten(const struct proposer *self, struct wire_ballot by, bool leads)
 {
     (void)leads;
-    return self->state != PROPOSER_ASKING && ballot_less(self->ballot, by);
+    if (self->state == PROPOSER_ASKING)
+        return by.replica != self->self.replica && by.round >= self->ballot.round;
+    return ballot_less(self->ballot, by);
 }
 
 struct smr_role smr_paxos_proposer_new(const struct smr_config *config)

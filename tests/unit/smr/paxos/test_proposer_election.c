@@ -181,6 +181,16 @@ TEST(test_proposer_stops_asking_when_a_leader_is_heard)
     stand_nothing(stand);
 }
 
+TEST(test_proposer_stops_asking_when_its_acceptor_promises_a_rival)
+{
+    struct wire_ballot ballot = campaign_ask(stand, 0, 0);
+    stand_feed(stand, FROM(ACCEPTOR, 0, HEARD, .heard = {.promised = BALLOT(ballot.round, 3), .fit = true}));
+    stand_forget(stand);
+    for (wire_replica i = 0; i < 5; i++)
+        campaign_asked(stand, i, ballot, WIRE_VERDICT_YES);
+    stand_nothing(stand);
+}
+
 /* --- claiming and preparing ------------------------------------------------------------------------- */
 
 TEST(test_proposer_tells_nobody_its_ballot_before_it_is_durable)
