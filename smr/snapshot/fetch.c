@@ -278,10 +278,12 @@ static bool is_awaited(const struct smr_fetch *self, wire_replica peer)
     return self->state == SMR_FETCH_ASKING && peer == self->peer;
 }
 
-/* What is here came in less time than it takes to find out that one peer is dead. */
-static bool is_soon_here_again(const struct smr_fetch *self)
+/* Returns true if what is here came in less time than the search for the rest will have taken after one more dead
+ * peer. */
+static bool is_soon_here_again(const struct smr_fetch *self, wire_time now)
 {
-    return self->at.totals.bytes <= self->bytes && self->alone_since - self->begun < self->timing.silence;
+    wire_time fetched = self->alone_since - self->begun, searched = now - self->alone_since;
+    return self->at.totals.bytes <= self->bytes && fetched < searched + self->timing.silence;
 }
 
 void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_message *m,
@@ -291,7 +293,7 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
     if (!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot)
         return;
     bool has_another = !denied->busy && denied->newest >= self->from && self->at.snapshot != 0;
-    if (has_another && is_soon_here_again(self)) {
+    if (has_another && is_soon_here_again(self, now)) {
         give_up_begun(self);
         ask_next(self, now, out);
         return;

@@ -692,6 +692,24 @@ TEST(test_snapshot_left_for_a_newer_one_gives_a_dead_peer_no_more_time)
     ck_assert_uint_eq(counters()->servers_given_up, 1);
 }
 
+/* The first piece took 9 s. Then a peer offers a newer snapshot, at once or after 3 s more. */
+TEST_LOOP(test_snapshot_is_left_for_a_newer_one_once_the_search_has_taken_as_long, 0, 2)
+{
+    struct wire_message piece = first_piece();
+    wire_replica peer = piece.snapshot.peer;
+    for (int i = 0; i < 45; i++)
+        want_later(0, 0);
+    stand_feed(fetcher, piece);
+    for (int i = 0; i < 15 * _i; i++) {
+        stand_forget(fetcher);
+        want_later(0, 0);
+    }
+    ck_assert_uint_eq(counters()->pieces_staged, 1);
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                             .snapshot_denied = {.peer = peer, .snapshot = SLOT, .newest = SLOT + 5}));
+    ck_assert_uint_eq(counters()->fetches_restarted, _i);
+}
+
 TEST(test_piece_of_no_snapshot_is_misplaced)
 {
     struct wire_message piece = first_piece();
