@@ -278,8 +278,8 @@ static bool is_awaited(const struct smr_fetch *self, wire_replica peer)
     return self->state == SMR_FETCH_ASKING && peer == self->peer;
 }
 
-/* Returns true if what is here came in less time than the search for the rest will have taken after one more dead
- * peer. */
+/* Returns true if starting over costs less than looking for a peer with the begun snapshot. Starting over costs the time
+ * that the staged pieces took. Looking costs the time since the last piece, and one more timeout. */
 static bool is_soon_here_again(const struct smr_fetch *self, wire_time now)
 {
     wire_time fetched = self->alone_since - self->begun, searched = now - self->alone_since;

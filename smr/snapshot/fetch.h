@@ -7,8 +7,7 @@
  * together is thrown away, and its peer avoided for longer.
  *
  * Peers that are left for their silence may each have another snapshot, and what came from one is of no use
- * with the other's. If it came faster than the search for the rest goes, the newer one is taken at once;
- * else all others are asked for the same one
+ * with the other's. If starting over is cheaper the newer one is taken at once, else all others are asked for the same one
  * first, and then the peer that said last that it has another one, which surely lives. Each time something is
  * lost that way they are given twice as long, and where all of them (or this replica itself) are slow, one gets
  * to its end.

@@ -16,11 +16,11 @@ static void lead(bool leading, uint64_t round)
     stand_forget(stand);
 }
 
-static void start(uint32_t groups)
+static void start(const struct smr_machine_ops *ops, uint32_t groups)
 {
     struct smr_config config = stand_config(3);
     config.conducts = groups;
-    stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    stand = stand_new(&config, smr_api_new(&config, ops), (struct smr_log){0});
 }
 
 static bool chore_reminds_conductor(const char *command)
@@ -35,17 +35,21 @@ TEST_CASE("api_parts", "api_parts", .teardown = teardown_stand);
 
 TEST(test_conductor_hears_nothing_of_a_plain_write)
 {
-    start(2);
+    start(&machine, 2);
+    stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = WIRE_FEATURE_DEALS}));
     lead(true, 3);
     stand_feed(stand, FROM_CLIENT(text_buf("word"), .tag = 5, .kind = WIRE_CALL_WRITE,
                                   .session = 1024, .number = 1));
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), 1);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PART), 0);
+    uint64_t tag = stand_find(stand, WIRE_MESSAGE_SUBMIT)->submit.tag;
+    stand_feed(stand, FROM(APPLIER, 0, RESULT, .result = {.tag = tag}, .payload = text_buf("yes")));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PART), 0);
 }
 
 TEST(test_each_chore_of_a_leader_reminds_its_conductor_of_parts)
 {
-    start(2);
+    start(&machine, 2);
     ck_assert(!chore_reminds_conductor("plain"));
     lead(true, 3);
     ck_assert(chore_reminds_conductor("plain"));
@@ -55,7 +59,7 @@ TEST(test_each_chore_of_a_leader_reminds_its_conductor_of_parts)
 
 TEST(test_only_group_is_reminded_of_parts_once_it_was_divided)
 {
-    start(1);
+    start(&machine, 1);
     lead(true, 3);
     ck_assert(!chore_reminds_conductor("plain"));
     stand_feed(stand, FROM(APPLIER, 0, DIVISION, .payload = text_buf("half")));
@@ -83,9 +87,7 @@ TEST(test_conductor_hears_that_a_client_still_waits)
     static const struct smr_machine_ops divided = {.describe = counting_machine_describe,
                                                    .conduct_needs = WIRE_FEATURE_DEALS,
                                                    .reach = reach_others};
-    struct smr_config config = stand_config(3);
-    config.conducts = 2;
-    stand = stand_new(&config, smr_api_new(&config, &divided), (struct smr_log){0});
+    start(&divided, 2);
     stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = WIRE_FEATURES_KNOWN}));
     lead(true, 3);
     struct wire_conduct_body first = conduct_write(5);
