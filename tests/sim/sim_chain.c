@@ -2,9 +2,7 @@
  * most, a server that cannot speak with the managers. */
 #include "tests/sim/sim_cluster.h"
 
-#include "manager/map_machine.h"
 #include "manager/oracle.h"
-#include "manager/shape.h"
 #include "smr/chain/forwarder.h"
 
 /* Every replica is a member, holds everything and answers reads. */
@@ -40,31 +38,11 @@ bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *g
 
 /* --- disks that were lost ------------------------------------------------------------------------------ */
 
-const struct wire_chain *sim_chain_known_to(const struct sim_node *manager, const struct sim_cluster_group *group)
-{
-    if (!manager->alive ||
-        map_machine_shape(manager->machine)->all.lifecycles[group->group].incarnation != group->founding.incarnation)
-        return NULL;
-    return map_machine_chain(manager->machine, group->group);
-}
-
-/* As some manager knows it, none as a newer one; NULL: nobody knows any. */
-static const struct wire_chain *newest_chain(const struct sim *sim, const struct sim_cluster_group *group)
-{
-    const struct wire_chain *newest = NULL;
-    for (int i = 0; i < sim->groups[0].replica_count; i++) {
-        const struct wire_chain *chain = sim_chain_known_to(&sim->nodes[i], group);
-        if (chain != NULL && (newest == NULL || chain->epoch >= newest->epoch))
-            newest = chain;
-    }
-    return newest;
-}
-
 /* The member that this replica is on the disk it has now, or NULL. */
 static const struct wire_chain_member *member_of(const struct sim *sim, const struct sim_node *node)
 {
-    const struct wire_chain *chain = newest_chain(sim, &sim->groups[node->group_index]);
-    int place = chain == NULL ? -1 : wire_chain_place(chain, node->replica);
+    const struct wire_chain *chain = &sim->groups[node->group_index].chain;
+    int place = wire_chain_place(chain, node->replica);
     if (place < 0 || !birth_equal(chain->members[place].birth, node->dir.identity.birth))
         return NULL;
     return &chain->members[place];
@@ -78,12 +56,11 @@ bool sim_chain_is_whole_member(const struct sim *sim, const struct sim_node *nod
 
 bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    const struct wire_chain *chain = newest_chain(sim, group);
     for (int i = 0; i < group->replica_count; i++) {
         if (sim_chain_is_whole_member(sim, &sim->nodes[group->first_node + i]))
             return false;
     }
-    return chain != NULL && chain->count > 0;
+    return group->chain.count > 0;
 }
 
 bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group)

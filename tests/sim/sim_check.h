@@ -18,12 +18,9 @@ struct wire_chain;
 bool sim_chain_is_whole(const struct sim *sim, const struct sim_cluster_group *group);
 /* There is a head, and all members of its chain are in its epoch. */
 bool sim_chain_has_head(const struct sim *sim, const struct sim_cluster_group *group);
-/* Every member that held everything was wiped since, as far as any manager knows: nothing of such a
+/* Every member that held everything was wiped since, as the managers' log has it: nothing of such a
  * chain may ever be served again. */
 bool sim_chain_is_lost(const struct sim *sim, const struct sim_cluster_group *group);
-/* The chain as that manager has it; NULL if the manager is down or knows another incarnation. */
-const struct wire_chain *sim_chain_known_to(const struct sim_node *manager,
-                                            const struct sim_cluster_group *group);
 /* No replica of it answers reads. */
 bool sim_chain_is_silent(const struct sim *sim, const struct sim_cluster_group *group);
 /* Is its disk to be wiped: how far it has come is counted. */

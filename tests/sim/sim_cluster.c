@@ -200,6 +200,7 @@ static void take_stage(struct sim *sim, struct sim_cluster_group *group, enum wi
         stage != WIRE_STAGE_SERVING; /* servers that were left running have joined it */
     if (stage != WIRE_STAGE_ABSENT)
         return;
+    group->chain = (struct wire_chain){0};
     sim->happenings->partitions_retired++;
     sim_shares_check_absent(sim);
     sim_backup_give_up(sim);
@@ -234,6 +235,9 @@ void sim_cluster_follow(struct sim *sim, const struct sim_node *manager)
     if (state->all.map.cluster == 0)
         return;
     read_shape(sim, state);
-    for (uint32_t i = 0; i < wire_map_partition_count(&state->all.map); i++)
+    for (uint32_t i = 0; i < wire_map_partition_count(&state->all.map); i++) {
         follow_partition(sim, state, i);
+        const struct wire_chain *chain = map_machine_chain(manager->machine, i);
+        sim_group_newest(sim, i)->chain = chain == NULL ? (struct wire_chain){0} : *chain;
+    }
 }
