@@ -9,6 +9,8 @@
 #define SHOW_EVERY (WIRE_SECOND / 2)  /* progress */
 #define LOST_MAX 4                    /* times that patience is doubled */
 #define ALONE_EVERY (30 * WIRE_SECOND) /* said if no peer has what is wanted */
+/* The highest slot that a message can hold. No peer has that snapshot, so each living one denies it and names its own. */
+#define PROBE (UINT64_MAX / 2)
 
 static const struct smr_base *base_of(const struct smr_fetch *self)
 {
@@ -158,11 +160,24 @@ static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->deadline = now + patience(self);
 }
 
+/* Asks all other peers at once whether they live and have a snapshot, so that several dead ones cost one timeout. */
+static void probe_others(const struct smr_fetch *self, struct smr_out *out)
+{
+    for (wire_replica peer = 0; peer < self->replica_count; peer++) {
+        if (peer == self->self.replica || peer == self->peer)
+            continue;
+        struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_ACCEPTOR);
+        m->snapshot_ask = (struct wire_snapshot_ask_body){.peer = peer, .from = self->from, .snapshot = PROBE};
+        m->payload = buf_copy(span_text(""));
+    }
+}
+
 static void ask_next(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     self->state = SMR_FETCH_ASKING;
     self->asked = now;
     self->repeats = 0;
+    self->offers = 0;
     send_ask(self, now, out);
 }
 
@@ -172,12 +187,9 @@ static bool may_ask(const struct smr_fetch *self, wire_time now, wire_replica pe
            (self->without >> peer & 1) == 0;
 }
 
-/* The next one after the last in turn. The leader is asked if it is the only one, or if two others have failed: it is
- * probably up, and each dead peer costs a long wait. */
+/* The next one after the last in turn. The leader is asked if it is the only one. */
 static wire_replica pick(const struct smr_fetch *self, wire_time now)
 {
-    if (__builtin_popcount(self->without) >= 2 && self->leader < self->replica_count && may_ask(self, now, self->leader))
-        return self->leader;
     wire_replica found = WIRE_NO_REPLICA;
     for (unsigned i = 1; i <= self->replica_count; i++) {
         wire_replica peer = (wire_replica)((self->peer + i) % self->replica_count);
@@ -290,6 +302,10 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
                       struct smr_out *out)
 {
     const struct wire_snapshot_denied_body *denied = &m->snapshot_denied;
+    if (denied->snapshot == PROBE && denied->newest >= self->from) {
+        self->offers |= 1u << denied->peer;
+        self->alternative = denied->peer;
+    }
     if (!is_awaited(self, denied->peer) || denied->snapshot != self->at.snapshot)
         return;
     bool has_another = !denied->busy && denied->newest >= self->from && self->at.snapshot != 0;
@@ -462,9 +478,12 @@ static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    if (now - self->asked < self->timing.silence << self->lost) {
+    wire_time timeout = self->timing.silence << self->lost;
+    if (now - self->asked < timeout) {
         self->repeats++;
         send_ask(self, now, out);
+        if (self->deadline - self->asked >= timeout / 2)
+            probe_others(self, out);
         return;
     }
     self->counters->servers_given_up++;
@@ -472,6 +491,8 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->left_silent = true;
     shun(self, now, self->timing.silence);
     self->without |= 1u << silent; /* otherwise two dead peers take turns, and the leader is never asked */
+    if (self->offers != 0)
+        self->without |= ~self->offers;
     ask_somebody(self, now, out);
     if (self->state == SMR_FETCH_ASKING)
         smr_out_say(out, false, "replica %u sends no snapshot: asking replica %u", silent, self->peer);

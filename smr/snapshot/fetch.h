@@ -3,7 +3,8 @@
  * One at a time, from one peer at a time, piece by piece: each is asked for when the one before has come,
  * put into the staging table at once and made durable some megabytes at a time. A peer that falls silent,
  * is busy or has nothing new enough is left for a while and another one asked; the leader only if no other
- * will do, or two have failed. While the group is at work it takes its time (smr/snapshot/pace.h). Whatever does not fit is refused and asked for again; a whole snapshot whose parts do not fit
+ * will do. While a peer is silent the others are probed, and if some offer a snapshot, the rest are skipped. While the
+ * group is at work it takes its time (smr/snapshot/pace.h). Whatever does not fit is refused and asked for again; a whole snapshot whose parts do not fit
  * together is thrown away, and its peer avoided for longer.
  *
  * Peers that are left for their silence may each have another snapshot, and what came from one is of no use
@@ -50,6 +51,7 @@ struct smr_fetch {
     bool rests;                 /* pacing: that is settled, and counted from then on */
     unsigned repeats;           /* and how often since */
     unsigned without;           /* bit per peer that does not have this snapshot, or is silent */
+    unsigned offers;            /* bit per peer that answered a probe with a new enough snapshot, since `asked` */
     wire_replica alternative;   /* said last that it has another snapshot; the own one: no peer has in this fetch */
     wire_time alone_since;      /* no peer that may be asked has had anything since ... */
     wire_time alone_said;       /* ... and people were told last */

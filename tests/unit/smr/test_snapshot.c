@@ -125,7 +125,7 @@ static struct wire_message relayed(const struct wire_message *m, enum wire_role 
 static void carry(const struct wire_message *ask)
 {
     wire_replica peer = ask->snapshot_ask.peer;
-    asked[peer]++;
+    asked[peer] += ask->snapshot_ask.snapshot != UINT64_MAX / 2; /* a probe asks for no piece */
     if (servers[peer] == NULL)
         return;
     stand_forget(servers[peer]);
@@ -325,6 +325,52 @@ TEST_LOOP(test_snapshot_is_fetched_from_the_leader_if_two_others_are_dead, 2, 5)
     }
     ck_assert_uint_gt(asked[1], 0);
     ck_assert_uint_eq(counters()->fetches_restarted, 0);
+    ck_assert_uint_eq(counters()->servers_given_up, 1);
+}
+
+/* Runs a fetch until the first timeout. Replica 1 is silent, and only replica 4 answers the probes, with that snapshot.
+ * Returns the peer that is asked next. */
+static wire_replica ask_after_probes(wire_slot newest)
+{
+    replica_count = 5;
+    stand_free(fetcher);
+    begin_fetcher();
+    for (int i = 0; i < CARRIED_MAX; i++) {
+        want_later(0, 0);
+        for (const struct wire_message *m; (m = snapshot_next_message(fetcher)) != NULL;) {
+            const struct wire_snapshot_ask_body ask = m->snapshot_ask;
+            if (counters()->servers_given_up > 0)
+                return ask.peer;
+            if (ask.peer == 4)
+                stand_feed(fetcher, FROM(ACCEPTOR, 0, SNAPSHOT_DENIED,
+                                         .snapshot_denied = {.peer = 4, .snapshot = ask.snapshot, .newest = newest}));
+        }
+    }
+    return WIRE_NO_REPLICA;
+}
+
+/* If the peer that answers has nothing to offer, a slow one may be the only help. */
+TEST(test_snapshot_skips_silent_peers_only_for_one_that_has_it)
+{
+    ck_assert_uint_eq(ask_after_probes(WANTED), 4);
+    ck_assert_uint_eq(ask_after_probes(WANTED - 1), 2);
+}
+
+/* Without an answer to a probe, the dead peers are asked once each, and then the leader. */
+TEST(test_snapshot_is_fetched_from_the_leader_though_all_probes_are_lost)
+{
+    end_server(1);
+    end_server(2);
+    replica_count = 5;
+    stand_free(fetcher);
+    begin_fetcher();
+    for (int s = 0; s < 60 && asked[1] == 0; s++) {
+        want(1);
+        carry_on(CARRIED_MAX);
+        stand_pass(fetcher, WIRE_SECOND);
+    }
+    ck_assert_uint_gt(asked[1], 0);
+    ck_assert_uint_eq(counters()->servers_given_up, 3);
 }
 
 TEST(test_snapshot_goes_on_where_a_crash_left_it)
@@ -381,7 +427,7 @@ TEST(test_snapshot_is_begun_anew_with_a_peer_that_lives)
     ck_assert_ptr_nonnull(m);
     ck_assert_uint_eq(m->staged.slot, SLOT + 5);
     ck_assert_uint_eq(counters()->fetches_resumed, 1);
-    ck_assert_uint_eq(counters()->servers_given_up, 3); /* each dead one once */
+    ck_assert_uint_eq(counters()->servers_given_up, 1); /* one timeout for all dead ones */
 }
 
 /* Only what is under way already, and that late. */
