@@ -15,7 +15,7 @@ struct guest {
     struct smr_machine machine;   /* judges the snapshot, and has the base */
     struct smr_fetch fetch;       /* chooses the next peer and piece */
     struct smr_out effects;       /* of the fetch, which takes itself for part of a replica */
-    struct smr_counters counters; /* the fetch needs them; they are never reported */
+    struct smr_counters counters; /* of the fetch; they are never reported */
     wire_slot from;               /* it needs a snapshot of this slot or a later one */
     wire_time want_at;            /* when to tell the fetch so again; 0: it has not begun */
     uint64_t bytes;               /* received so far */
@@ -109,7 +109,9 @@ static void settle(struct guest *self, wire_time now, struct smr_out *out)
     if (self->fetch.bytes > self->bytes)
         self->helped_at = now;
     self->bytes = self->fetch.bytes;
-    self->is_done = is_whole || now - self->helped_at >= PATIENCE;
+    /* Useless data must not keep it here: the partition may have begun anew, for example. */
+    bool is_futile = self->counters.snapshots_refused >= self->fetch.replica_count;
+    self->is_done = is_whole || is_futile || now - self->helped_at >= PATIENCE;
     if (self->is_done)
         smr_fetch_pause(&self->fetch, now); /* it may have a transaction of the base open */
     bool has_state = is_whole && smr_fetch_install(&self->fetch, now, &self->effects) == WIRE_OK;

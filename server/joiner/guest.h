@@ -3,8 +3,8 @@
  * As a *guest* it has neither a vote nor a seat. It reads a snapshot through the peers' client
  * port, as a backup does (smr/api/api.h), and is not registered yet. So the lost disk stays valid
  * until the new one is nearly ready: if the old machine returns before then, its vote counts
- * again. It goes on where an earlier process stopped. If no peer sends a snapshot, it gives up: the
- * replica then registers its disk first and catches up later.
+ * again. It goes on where an earlier process stopped. If no peer sends a valid snapshot, it gives
+ * up: the replica then registers its disk first and catches up later.
  *
  * Pure. Its sends go to the client port of replica `to_replica`. */
 #ifndef MADKV_SERVER_GUEST_H

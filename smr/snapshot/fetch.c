@@ -302,7 +302,7 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
                       struct smr_out *out)
 {
     const struct wire_snapshot_denied_body *denied = &m->snapshot_denied;
-    if (denied->snapshot == PROBE && denied->newest >= self->from) {
+    if (denied->snapshot == PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
         self->offers |= 1u << denied->peer;
         self->alternative = denied->peer;
     }

@@ -93,18 +93,67 @@ TEST(test_disk_that_waits_for_its_peers_joins_their_next_incarnation)
     ck_assert(joiner.identity.incarnation == 1 && joiner.call.incarnation == 1);
 }
 
-TEST(test_guest_that_gives_up_leaves_no_transaction_open)
+/* Its peers have cut their logs at slot 9. */
+static struct guest *begin_guest(const struct smr_base *base)
 {
     const struct smr_config config = {.timing = smr_timing_default()};
-    struct smr_base base = smr_memory_base_new();
     struct client_status *peer = &joiner.result.peers[1];
-    struct wire_writer pairs = {0};
-    struct smr_out out = {0};
     begin(3, "d");
     run();
     peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
     wire_figure_number(&peer->figures, "acceptor.cut_slot", 9);
-    struct guest *guest = guest_new(&joiner, &base, &config);
+    return guest_new(&joiner, base, &config);
+}
+
+/* Sends the guest a snapshot of one pair, whose image does not decode. */
+static void send_bad_snapshot(struct guest *guest, wire_time now, wire_replica peer,
+                              struct smr_out *out)
+{
+    struct wire_writer pairs = {0};
+    smr_snapshot_put(&pairs, span_text("k"), span_text("v"));
+    struct wire_message piece = {.type = WIRE_MESSAGE_SNAPSHOT,
+                                 .snapshot = {.peer = peer,
+                                              .snapshot = 9,
+                                              .place = smr_snapshot_place(span_text("")),
+                                              .last = true},
+                                 .payload = wire_writer_take(&pairs)};
+    guest_receive(guest, now, &piece, out);
+    piece.snapshot.image = true;
+    piece.snapshot.place = 0;
+    guest_receive(guest, now, &piece, out);
+    wire_message_clear(&piece);
+    wire_writer_free(&pairs);
+}
+
+TEST(test_guest_gives_up_if_it_refuses_the_snapshots_of_all_peers)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct guest *guest = begin_guest(&base);
+    struct smr_out out = {0};
+    int sent = 0;
+    for (wire_time now = 1; now < 60 * WIRE_SECOND; now = guest_deadline(guest)) {
+        guest_wake(guest, now, &out);
+        for (size_t i = 0, count = out.count; i < count; i++) {
+            if (out.effects[i].kind == SMR_SEND) {
+                send_bad_snapshot(guest, now, out.effects[i].to_replica, &out);
+                sent++;
+            }
+        }
+        smr_out_clear(&out);
+    }
+    ck_assert(guest_deadline(guest) == WIRE_NEVER);
+    ck_assert_int_eq(sent, 3);
+    guest_free(guest);
+    smr_out_free(&out);
+    smr_memory_base_free(&base);
+}
+
+TEST(test_guest_that_gives_up_leaves_no_transaction_open)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct guest *guest = begin_guest(&base);
+    struct wire_writer pairs = {0};
+    struct smr_out out = {0};
     guest_wake(guest, 1, &out);
     smr_snapshot_put(&pairs, span_text("k"), span_text("v"));
     struct wire_message piece = {
