@@ -454,7 +454,7 @@ MUTANTS = [
      "    *base->lost |= pair->damaged || pair->hidden;\n    return", "    return"),
     ("snapshot with a damaged record shipped, and its pairs not compared", "smr/memory/memory_base.c",
      "        *base->lost |= pair->damaged || pair->hidden;\n        if (pair->damaged || pair->hidden || !visit(",
-     "        if (!visit("),
+     "        if (!visit(", "damaged states"),
     ("comparison that finds pairs missing, and nothing done about it", "smr/snapshot/scrub.c",
      "    if (fits)\n        return;\n", "    return;\n", "unit-smr"),
     ("part of a snapshot compared as if it were all of it", "smr/snapshot/streamer.c",
