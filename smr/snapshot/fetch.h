@@ -3,7 +3,7 @@
  * One at a time, from one peer at a time, piece by piece: each is asked for when the one before has come,
  * put into the staging table at once and made durable some megabytes at a time. A peer that falls silent,
  * is busy or has nothing new enough is left for a while and another one asked; the leader only if no other
- * will do. While a peer is silent the others are probed, and if some offer a snapshot, the rest are skipped. While the
+ * will do. While a peer is silent the fetch probes the others. If some offer a snapshot, it skips the rest. While the
  * group is at work it takes its time (smr/snapshot/pace.h). Whatever does not fit is refused and asked for again; a whole snapshot whose parts do not fit
  * together is thrown away, and its peer avoided for longer.
  *

@@ -11,7 +11,6 @@ struct sim_node;
 struct sim_put;
 struct sim_vote;
 struct smr_out;
-struct wire_chain;
 
 /* --- sim_chain.c ---------------------------------------------------------------------------------- */
 /* Every replica is a member, holds everything and answers reads. */
