@@ -40,7 +40,7 @@ BALANCE = 1000         # of each, at first
 TELLERS = 2            # transfers at the same time
 AUDIT_PAUSE_S = 0.5
 COPY_PAUSE_S = 3.0     # before a backup or a dump
-COPY_LIMIT_S = 180.0   # for the first backup that comes about
+COPY_LIMIT_S = 180.0   # for the first backup that comes about, and for the first dump
 NOT_DONE = 1           # exit status of a backup that faults have prevented
 
 PREFIX = "mirrored/"   # of the mirror's keys
@@ -187,18 +187,15 @@ class Bank(Guest):
         return [self._transfer] * TELLERS + [self._audit, self._copy]
 
     def __enter__(self) -> "Guest":
-        """The first command over partitions and the first backup need all replicas, so they come before the faults."""
         run("madkv-client", self.managers, "load",
             stdin="".join(f"PUT {name} {BALANCE}\n" for name in self._names) + "STOP\n")
-        for source, target in zip(self._names, self._names[1:] + self._names[:1]):
-            self.example("transfer", source, target, "1")
-        wait_until("dumped", lambda: self._run_copy("dump", "--prefix", self.prefix) is not None, COPY_LIMIT_S)
         return super().__enter__()
 
     def __exit__(self, kind: object, *rest: object) -> None:
         try:
             if kind is None:
                 wait_until("backed up", lambda: self._counts["backups"] or self.problems, COPY_LIMIT_S)
+                wait_until("dumped", lambda: self._counts["dumps"] or self.problems, COPY_LIMIT_S)
         finally:
             super().__exit__(kind, *rest)
 
