@@ -1,12 +1,14 @@
 """A cluster gets more partitions, and fewer, while it serves."""
 
 import contextlib
+import math
 import os
 import pathlib
 import random
 import re
 import shutil
 import subprocess
+import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -19,7 +21,7 @@ from nodes import come_back
 from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
-from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
+from lab.guests import GUESTS, UNKNOWN, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
 from lab.processes import Ended, running
 
@@ -28,6 +30,7 @@ PAIRS = 300
 FAULTS = 4        # at random, amid each change
 BALLAST = 4000    # pairs of 1 KB: at --rate_mb 1 a move of them lasts for seconds
 PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
+MOVED_IN_DOUBT = f"the key moved to another group while the call was in doubt: {UNKNOWN}"
 
 
 def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
@@ -92,13 +95,15 @@ def with_pauses(guest: Guest) -> Guest:
 
 
 @contextlib.contextmanager
-def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
+def guests(cluster: local.Cluster, place: Place,
+           is_refused: Callable[[int, str], bool] = lambda *_: False) -> Iterator[None]:
     """A counter, a lock, a queue, transfers with audits and backups, and a mirror; judged in the end."""
     visitors = [with_pauses(kind(cluster.manager_addrs, "guest-", place.directory))
                 for kind in (Programs, Bank, Mirrored) if kind in GUESTS]
     try:
         with contextlib.ExitStack() as stack:
             for visitor in visitors:
+                visitor.is_refused = is_refused
                 stack.enter_context(visitor)
             yield
         for visitor in visitors:
@@ -111,11 +116,17 @@ def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
     """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes.
 
-    The emptied servers run on: while they stop, a guest that still has the old table may get an unknown outcome.
+    A client with an old table cannot learn the outcome of a write that arrives just while an emptied partition stops
+    (server/operating.md). That partition owns no key, so such a write must have no effect.
     """
+    stopped_ns = 0.0   # when the last emptied server ended: 0 before they stop, and infinite while they do
+
+    def is_refused(began_ns: int, error: str) -> bool:
+        return MOVED_IN_DOUBT in error and began_ns < stopped_ns
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
-        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
+        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1, is_refused=is_refused) as load, \
+                guests(cluster, place, is_refused):
             for count, victims in ((2, ["s1"]), (4, ["s0", "m"]), (1, ["s0"])):
                 partitioning.start(cluster, partitioning.order(cluster, count, "--without_tags", "--rate_mb", "1"))
                 wait_copying(cluster, f"s{count - 1}")
@@ -123,8 +134,10 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                     kill_leader(cluster, group)
                 torment(cluster, load, count)
                 partitioning.run(cluster, count, "--rate_mb", "0")
-                for name in partitioning.emptied(cluster, count):
-                    cluster.set_aside(name)
+                if count == 1:
+                    stopped_ns = math.inf
+                    partitioning.stop_emptied(cluster, count)
+                    stopped_ns = time.monotonic_ns()
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
                 load.wait(CALLS)
 

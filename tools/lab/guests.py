@@ -19,6 +19,7 @@ import shutil
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
 ADDITIONS = "5"        # of one process
 USERS = 2              # of each program, at the same time
 EMPTY = 8              # how a pop ends that finds no task
+UNKNOWN = "may or may not have been applied"   # in the error of a write whose outcome is unknown
 # Whoever finds somebody else in there says so.
 HOLD = 'flock -n "$0" sh -c \'n=$(cat "$0"); echo $((n + 1)) >"$0"\' "$0" || exit 99'
 
@@ -63,7 +65,7 @@ def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
 
 class Guest(abc.ABC):
     """Threads that use a cluster again and again from entry to exit. Its keys begin with `prefix`, and its files
-    are in `directory`."""
+    are in `directory`. A write with an unknown outcome is a failure, unless `is_refused` knows better: see Load."""
 
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
         self.managers = manager_addrs
@@ -71,6 +73,7 @@ class Guest(abc.ABC):
         self.directory = directory
         self.stopped = threading.Event()
         self.problems: list[str] = []   # that ended a thread
+        self.is_refused: Callable[[int, str], bool] = lambda *_: False
         self._threads: list[threading.Thread] = []
 
     @abc.abstractmethod
@@ -101,9 +104,11 @@ class Guest(abc.ABC):
             self.problems.append(str(error))
 
     def example(self, program: str, *words: str, allowed: tuple[int, ...] = (0,)) -> Ended:
-        """Runs a program of client/examples/, which has to end with one of these statuses."""
+        """Runs a program of client/examples/, which has to end with one of these statuses, or at a refused write."""
+        began_ns = time.monotonic_ns()
         done = execute([local.program_path("example-" + program), self.managers, *words])
-        require(done.status in allowed, f"{program} {' '.join(words)} ended with {done.status}: {done.stderr.strip()}")
+        require(self.is_refused(began_ns, done.stderr) if UNKNOWN in done.stderr else done.status in allowed,
+                f"{program} {' '.join(words)} ended with {done.status}: {done.stderr.strip()}")
         return done
 
 
@@ -114,7 +119,7 @@ class Programs(Guest):
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
         super().__init__(manager_addrs, prefix, directory)
         self._held = write(os.path.join(directory, prefix + "held"), "0\n")
-        self._added: list[int] = []    # by processes that ended well
+        self._added: list[int] = []    # by each process
         self._ran: list[int] = []      # exit statuses of commands under the lock
         self._pushed: list[str] = []
         self._popped: list[str] = []
@@ -131,8 +136,8 @@ class Programs(Guest):
     # -- what they do
 
     def _add(self, _: int) -> None:
-        self._run("counter", "visits", "1", ADDITIONS)
-        self._added.append(int(ADDITIONS))
+        status, sums = self._run("counter", "visits", "1", ADDITIONS)
+        self._added.append(int(ADDITIONS) if status == 0 else len(sums.split()))
 
     def _hold(self, _: int) -> None:
         """Status 1: the lock was lost while the cluster did not answer, and the command was ended."""
@@ -141,8 +146,8 @@ class Programs(Guest):
 
     def _push(self, user: int) -> None:
         task = f"{user}.{len(self._pushed)}"
-        self._run("queue", "mail", "push", task)
-        self._pushed.append(task)
+        if self._run("queue", "mail", "push", task)[0] == 0:
+            self._pushed.append(task)
 
     def _pop(self, _: int) -> None:
         status, said = self._run("queue", "mail", "pop", allowed=(0, EMPTY))
@@ -203,7 +208,7 @@ class Bank(Guest):
         source, target = random.sample(self._names, 2)
         amount = random.randint(1, BALANCE // 10)
         done = self.example("transfer", source, target, str(amount), allowed=(0, 1))
-        require(done.status == 0 or "has only" in done.stderr, done.stderr.strip())
+        require(done.status == 0 or "has only" in done.stderr or UNKNOWN in done.stderr, done.stderr.strip())
         if done.status == 0:
             self._moved.append((source, target, amount))
 
@@ -288,12 +293,13 @@ class Mirrored(Guest):
 
     def _write(self, writer: int) -> None:
         key = f"{PREFIX}{random.randrange(writer, KEYS, WRITERS)}"
+        began_ns = time.monotonic_ns()
         try:
             if random.getrandbits(1):
                 self._change(key, None)
             self._change(key, b"%d" % random.getrandbits(64))
         except sys.modules["madkv"].Error as error:
-            raise Failure(f"a call about {key} failed: {error}") from error
+            require(self.is_refused(began_ns, str(error)), f"a call about {key} failed: {error}")
         self.stopped.wait(PAUSE_S)
 
     def _change(self, key: str, value: bytes | None) -> None:

@@ -48,14 +48,9 @@ def start(cluster: local.Cluster, servers: dict[str, list[str]]) -> None:
         cluster.add(name, [int(address.rpartition(":")[2]) for address in addresses], flags)
 
 
-def emptied(cluster: local.Cluster, count: int) -> list[str]:
-    """Returns the servers of the partitions from `count` on."""
-    return [name for name in cluster.servers if int(name[1:].partition(".")[0]) >= count]
-
-
 def stop_emptied(cluster: local.Cluster, count: int) -> None:
     """Ends the servers of the partitions from `count` on."""
-    for name in emptied(cluster, count):
+    for name in [name for name in cluster.servers if int(name[1:].partition(".")[0]) >= count]:
         cluster.remove(name)
 
 
