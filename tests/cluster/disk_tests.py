@@ -17,9 +17,10 @@ from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
 from madkv_redis.resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
-from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.checks import Failure, figure, followers, kill, replicas, require, wait_level, wait_until
 from lab.disks import Disks
 from lab.load import judged_load
+from lab.orders import order_checkpoint
 
 CALLS = 600
 SMALL_DISK, LARGE_DISK = "size=48m,mode=700", "size=512m"
@@ -27,6 +28,10 @@ SENDERS_DISK = "size=220m,mode=700"
 SENT_RECORDS = 5000       # 20 MB of live data; with the flags of SMALL some 60 MB on a disk
 SENT_MORE_BYTES = 200e6   # through each log after the receiver has died
 NO_ROOM_FOR_SNAPSHOT = "no room on the disk for a snapshot"
+
+
+class NoRoomForSnapshot(Failure):
+    """A replica that fell behind has no room for a snapshot beside its old data, and asks a person for help."""
 
 
 @contextlib.contextmanager
@@ -260,37 +265,54 @@ def fill_with_keys_that_expire(cache, value):
     raise AssertionError("the disks never filled up")
 
 
+@contextlib.contextmanager
+def logs_kept_for(cluster, disks, victim):
+    """The other replicas keep all of their logs that `victim` needs after a restart: they cut only what is in their
+    checkpoints, and those stall until it has caught up."""
+    others = [name for name in SERVERS if name != victim]
+    for name in others:
+        order_checkpoint(cluster, name)   # with many unsaved changes, its applier would wait for the stalled one
+        disks.tell(name, "sync delay=3600000 file=state/data.mdb")
+    wait_level(cluster, "s0")
+    order_checkpoint(cluster, victim)   # else a kill makes it forget that its last slots are chosen
+    yield
+    wait_level(cluster, "s0")
+    for name in others:
+        disks.tell(name)
+
+
 def test_cache_that_fills_small_disks_makes_room_by_itself(place):
     """Deletes, shorter lives and time go on while every write is refused, through a restart, too; and what they free is
-    room for new keys."""
+    room for new keys. Replicas with full disks drop their logs, so the one that restarts catches up before they can."""
     value = b"v" * 10000
-    with place.cluster(managers=1) as cluster, on_small_disks(cluster, SERVERS), \
+    disks = Disks(place.path("disks"))
+    if disks.shim is None:
+        raise Skip("this build has no shim")
+    with place.cluster(managers=1, server_args=["--allow_admin"], disks=disks) as cluster, \
+            on_small_disks(cluster, SERVERS), \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "3") as port, \
             Speaker(port) as cache:
         require(cache.call("SET", "lock", "mine", "PX", 4000) == "OK", "no lock is given")
         count = fill_with_keys_that_expire(cache, value)
         victim = followers(cluster, "s0")[0]
-        kill(cluster, victim)
-        require(cache.call("DEL", "cache:0") == 1, "a DEL is refused")
-        cluster.restart(victim)
-        require(cache.call("GETDEL", "cache:1") == value, "a GETDEL is refused")
+        with logs_kept_for(cluster, disks, victim):
+            kill(cluster, victim)
+            require(cache.call("DEL", "cache:0") == 1, "a DEL is refused")
+            cluster.restart(victim)
+            require(cache.call("GETDEL", "cache:1") == value, "a GETDEL is refused")
         wait_until("the end of the lock", lambda: cache.call("GET", "lock") is None)
         for first in range(2, count, 50):
             answers = call_many(cache, [("PEXPIRE", f"cache:{i}", 100) for i in range(first, min(first + 50, count))])
             require(set(answers) == {1}, f"shorter lives are refused: {answers}")
         wait_until("room", lambda: cache.call("SET", "new", value) == "OK")
         wait_until("the end of all keys", lambda: cache.call("GET", f"cache:{count - 1}") is None)
-        goal = figure(cluster, cluster.leader("s0"), "applier.applied_slot")
-        for name in SERVERS:
-            wait_until(f"level ({name})", lambda name=name: NO_ROOM_FOR_SNAPSHOT in cluster.log(name) or
-                       figure(cluster, name, "applier.applied_slot") >= goal)
-            if NO_ROOM_FOR_SNAPSHOT in cluster.log(name):   # it was behind when the others dropped their logs
-                resize_disk(cluster, name, LARGE_DISK)
         wait_level(cluster, "s0")
 
 
-def test_replica_without_room_for_a_snapshot_catches_up_once_its_state_is_deleted(place):
-    """Its disk is full of keys that were deleted while it was down."""
+@contextlib.contextmanager
+def back_with_a_disk_full_of_deleted_keys(place):
+    """A cluster whose replica AWAY has just started again, and needs a snapshot. Its disk is full of keys that were
+    deleted while it was down. After the block it must catch up, and still count as the same disk."""
     with place.cluster(managers=1, server_args=SMALL) as cluster, on_small_disks(cluster, [AWAY], LARGE_DISK):
         path, client = cluster.data_path(AWAY), cluster.client()
         for number in range(160):
@@ -305,13 +327,29 @@ def test_replica_without_room_for_a_snapshot_catches_up_once_its_state_is_delete
         with volume(cluster, records=100):
             write_much(cluster)
         cluster.restart(AWAY)
-        wait_until("told", lambda: NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY))
-        kill(cluster, AWAY)
-        shutil.rmtree(os.path.join(path, "state"))
-        come_back(cluster, AWAY)
+        yield cluster
         wait_level(cluster, "s0")
         require_same_state(cluster)
         require(figure(cluster, AWAY, "acceptor.generation") == generation, "it counts as a new disk")
+
+
+def test_replica_without_room_for_a_snapshot_catches_up_once_its_state_is_deleted(place):
+    """A person does what its log advises."""
+    with back_with_a_disk_full_of_deleted_keys(place) as cluster:
+        wait_until("told", lambda: NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY))
+        kill(cluster, AWAY)
+        shutil.rmtree(os.path.join(cluster.data_path(AWAY), "state"))
+        come_back(cluster, AWAY)
+
+
+def test_replica_whose_disk_is_full_of_deleted_keys_catches_up_by_itself(place):
+    """The snapshot would fit in place of its old data."""
+    with back_with_a_disk_full_of_deleted_keys(place) as cluster:
+        def has_installed():
+            if NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY):
+                raise NoRoomForSnapshot(f"{AWAY} has {NO_ROOM_FOR_SNAPSHOT}, and waits for a person")
+            return figure(cluster, AWAY, "applier.takeovers") > 0
+        wait_until("back by a snapshot", has_installed)
 
 
 def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place):
