@@ -229,3 +229,20 @@ TEST(test_dealer_hangs_up_on_another_protocol)
     close(peer);
     close(listener);
 }
+
+TEST_CASE("dealer", "handshake", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+TEST(test_dealer_sets_a_deadline_for_a_peer_that_accepts_and_stays_silent)
+{
+    int listener = socket_listen("--listen", address, problem);
+    wire_port_name(listener, getsockname, address, sizeof address);
+    connect_dealer(0, NULL, identity.size);
+    ck_assert_int_eq(poll(&(struct pollfd){.fd = listener, .events = POLLIN}, 1, -1), 1);
+    struct pollfd greeting = {.fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC), .events = POLLIN};
+    while (poll(&greeting, 1, 0) == 0)
+        serve();
+    wire_time deadline = dealer_channel.deadline(dealers[0]);
+    ck_assert_int_le(deadline, clock_now() + SOCKET_HANDSHAKE_MS * WIRE_MS);
+    close(greeting.fd);
+    close(listener);
+}

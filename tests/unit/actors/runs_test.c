@@ -530,3 +530,37 @@ TEST_LOOP(test_scan_that_meets_a_damaged_run_number_ends_the_process, 1, 3)
     damage_number(runs_key(0, key_of(number, key), room), _i);
     ck_assert_int_eq(capture_run(open_and_scan, NULL).status, WIRE_EXIT_STORAGE);
 }
+
+TEST_CASE("runs", "leftovers", .setup = base_setup, .teardown = teardown, .timeout_s = 120,
+          .tags = "disk");
+
+/* The view keeps the finished copy from replacing the old file. */
+TEST(test_unfinished_run_leaves_the_copy_of_a_merge_too)
+{
+    fill(1);
+    checkpoint(FEW);
+    base_close(&lmdb);
+    ck_assert_int_eq(capture_run(work_and_die, (char[]){"checkpoint.part"}).status, KILLED);
+    dice.state++;
+    open_state();
+    void *view = base->ops->view_open(base->self);
+    atomic_store(&lmdb->run_seeks, UINT32_MAX); /* so a merge is due */
+    while (!lmdb->compaction.later.has_begun)
+        step();
+    checkpoint(FEW);
+    base->ops->view_close(view);
+    while (lmdb->runs.first == 0)
+        step();
+    assert_state();
+}
+
+/* Runs take the filter's bits in turn. Old keys under a reused bit would slow reads down. */
+TEST(test_new_run_clears_its_own_bit_in_the_filter_and_no_other)
+{
+    const uint64_t hash = 1;
+    fill(1);
+    run_filter_add(lmdb->filter, 0, hash);
+    run_filter_add(lmdb->filter, 1, hash);
+    checkpoint(FEW);
+    ck_assert_uint_eq(run_filter_find(lmdb->filter, hash), runs_bit(1));
+}

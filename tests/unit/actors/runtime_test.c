@@ -4,6 +4,7 @@
 #include <sys/resource.h>
 
 #include "actors/os/clock.h"
+#include "actors/os/selector.h"
 #include "actors/runtime/runtime.h"
 #include "actors/net/socket.h"
 #include "tests/unit/actors/toy.h"
@@ -12,6 +13,7 @@
 
 static void *context;
 static struct runtime *runtime;
+static struct actor *actors[2]; /* that host_two made */
 static struct tally tally = TALLY_INIT;
 
 static void setup(void)
@@ -34,7 +36,6 @@ static void host_two(struct toy *api, struct toy *proposer, unsigned thread, uns
     const unsigned threads[2] = {thread, other_thread};
     char problem[SOCKET_PROBLEM_BYTES];
     void *ends[2];
-    struct actor *actors[2];
     ck_assert(socket_pair(context, "two", ends, problem));
     for (int i = 0; i < 2; i++) {
         toys[i]->sender = toy_sender(roles[i], 0);
@@ -239,4 +240,48 @@ TEST_EXIT(test_runtime_ends_the_process_when_it_cannot_wait_for_a_socket, WIRE_E
     runtime_host(runtime, actor, 0);
     runtime_start(runtime);
     pause(); /* a failed assertion would end with the same status */
+}
+
+/* The linker's --wrap leads the runtime's calls here. */
+__typeof__(bell_arm) __real_bell_arm, __wrap_bell_arm;
+__typeof__(selector_wait) __real_selector_wait, __wrap_selector_wait;
+
+static struct toy *late_sender;        /* sends just before the next bell is armed; may be NULL */
+static _Thread_local bool has_sent;    /* it did, and this thread has not waited since */
+static wire_time timeout_after_sending; /* of that wait */
+
+void __wrap_bell_arm(struct bell *bell)
+{
+    if (late_sender != NULL) {
+        late_sender->wake = serve;
+        late_sender->deadline = 1;
+        actor_round(actors[0], (struct pollfd[ACTOR_SOCKETS_MAX]){0});
+        late_sender = NULL;
+        has_sent = true;
+    }
+    __real_bell_arm(bell);
+}
+
+bool __wrap_selector_wait(const struct selector *self, struct pollfd *items, size_t count, wire_time timeout)
+{
+    if (has_sent) {
+        timeout_after_sending = timeout;
+        tally_add(&tally, 1);
+    }
+    has_sent = false;
+    return __real_selector_wait(self, items, count, timeout);
+}
+
+TEST_CASE("runtime", "sleep", .setup = setup, .teardown = teardown, .timeout_s = 60);
+
+/* No bell rings for that message. */
+TEST(test_thread_does_not_sleep_on_a_message_from_just_before_it_armed_its_bell)
+{
+    struct toy api = {0}, proposer = {0};
+    host_two(&api, &proposer, 0, 0);
+    late_sender = &api;
+    ck_assert(runtime_start(runtime));
+    tally_wait(&tally, 1);
+    runtime_stop(runtime);
+    ck_assert_int_eq(timeout_after_sending, 0);
 }
