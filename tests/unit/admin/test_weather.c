@@ -8,9 +8,11 @@
 #include <unistd.h>
 
 #include "actors/node.h"
+#include "client/madkv.h"
 #include "client/net/ask.h"
 #include "client/net/net.h"
 #include "server/catch_up.h"
+#include "server/store/kv_value.h"
 #include "smr/applier/image.h"
 #include "smr/snapshot/snapshot.h"
 #include "tests/unit/admin/command.h"
@@ -26,6 +28,8 @@ enum {
     VALUE_BYTES = 20000, /* so that a restore needs several messages */
     STEPS_MAX = 100,     /* of a command */
     BACKUP = 6,          /* its id */
+    LOG_TIME_MS = 5000,  /* of the backup */
+    TTL_MS = 100000000,
     TEXT_BYTES = 2048,
     ARGUMENTS_MAX = 9,
 };
@@ -266,9 +270,16 @@ static void make_backup(void)
     struct wire_writer pairs = {0};
     char path[TEXT_BYTES], key[16];
     memset(value, 'v', sizeof value);
-    for (int i = 0; i < PAIRS; i++) {
+    for (int i = 0; i < PAIRS - 1; i++) {
         snprintf(key, sizeof key, "k%02d", i);
         smr_snapshot_put(&pairs, span_text(key), span_of(value, sizeof value));
+    }
+    for (uint64_t i = 0; i < 2; i++) { /* the first has expired, and is not one of PAIRS */
+        struct wire_writer room = {0};
+        const struct kv_head head = {.expiry = LOG_TIME_MS + i * TTL_MS};
+        smr_snapshot_put(&pairs, span_text(i == 0 ? "old" : "ttl"),
+                         kv_value_store(&head, span_text("v"), &room));
+        wire_writer_free(&room);
     }
     snprintf(path, sizeof path, "%s/backup", directory);
     ck_assert_int_eq(archive_create(path, &place), WIRE_EXIT_OK);
@@ -276,6 +287,7 @@ static void make_backup(void)
     ck_assert_int_eq(archive_file_write(&file, wire_writer_span(&pairs)), WIRE_EXIT_OK);
     ck_assert_int_eq(archive_file_end(&file), WIRE_EXIT_OK);
     archive.parts[0] = file.part;
+    archive.parts[0].log_time_ms = LOG_TIME_MS;
     archive_file_close(&file);
     ck_assert_int_eq(archive_complete(&place, &archive), WIRE_EXIT_OK);
     archive_close(&place);
@@ -416,4 +428,31 @@ TEST_LOOP(test_repeated_restore_undoes_nothing_that_clients_did, 0, 6)
     world_stop(&world);
 }
 
-/* --- the backup ------------------------------------------------------------------------------- */
+TEST_CASE("weather", "ttl", .setup = setup, .teardown = teardown, .timeout_s = 300);
+
+static void assert_ttl(uint64_t left_ms)
+{
+    ck_assert_uint_gt(left_ms, TTL_MS / 2);
+    ck_assert_uint_le(left_ms, TTL_MS + 1);
+}
+
+TEST(test_ttl_passes_through_restore_dump_and_the_library)
+{
+    const struct madkv_effect put = {MADKV_DO_PUT, "new", 3, .life_ms = TTL_MS};
+    char output[TEXT_BYTES];
+    struct madkv *kv;
+    struct madkv_item item;
+    struct world *world = world_start(1);
+    ck_assert_int_eq(run_admin(world, "restore %s/backup", directory, output), 0);
+    ck_assert_uint_eq(world_figure(world, 0, "kv.records"), PAIRS);
+    ck_assert_int_eq(run_admin(world, "dump --lives --prefix ttl", "", output), 0);
+    const char *line = strstr(output, "PUT ttl v ");
+    ck_assert_msg(line != NULL, "%s", output);
+    assert_ttl(strtoull(line + strlen("PUT ttl v "), NULL, 10));
+    madkv_open(&(struct madkv_options){.manager_addrs = world_managers(world)}, &kv, NULL);
+    ck_assert_int_eq(madkv_check(kv, NULL, 0, &put, 1, &(struct madkv_checked){0}), MADKV_OK);
+    ck_assert(madkv_next_item(kv, &item));
+    assert_ttl(item.life_ms);
+    madkv_close(&kv);
+    world_stop(&world);
+}

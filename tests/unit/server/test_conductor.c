@@ -210,8 +210,9 @@ static void write_item(struct wire_writer *answer, uint64_t version)
 static void say_tried(const struct wire_message *request, enum wire_tried tried)
 {
     struct wire_writer checked = {0}, answer = {0};
-    if (tried == WIRE_TRIED_YES) {
-        wire_checked_begin(&checked, WIRE_CHECK_HELD, 0, 1);
+    if (tried != WIRE_TRIED_BUSY) {
+        bool holds = tried == WIRE_TRIED_YES;
+        wire_checked_begin(&checked, holds ? WIRE_CHECK_HELD : WIRE_CHECK_NOT_HELD, 0, 1);
         write_item(&checked, 1);
     }
     wire_tried_encode(tried, wire_writer_span(&checked), &answer);
@@ -262,6 +263,18 @@ static void order_deal(void)
     struct wire_message decide = expect_api(CALL, true);
     ck_assert_int_eq(wire_kv_op_of(buf_span(decide.payload)), WIRE_KV_DECIDE);
     ck_assert_ptr_null(said()); /* nothing is ended before the decision is known */
+}
+
+/* Returns the fourth attempt's first TRY, which is patient and goes to the home. */
+static struct wire_message begin_patient_deal(void)
+{
+    struct wire_message try = begin_deal();
+    for (int i = 0; i < 3; i++) {
+        say_tried(&try, WIRE_TRIED_BUSY);
+        pass(25 * WIRE_MS);
+        try = expect_call(i < 2 ? 1 : 0, WIRE_KV_TRY);
+    }
+    return try;
 }
 
 /* --- tests
@@ -328,12 +341,7 @@ TEST(test_partition_of_an_older_version_is_as_if_there_were_no_deals)
 /* The waiting TRY may stop the session's window, and wait for what the other deal keeps. */
 TEST(test_deal_gives_way_while_another_waits_in_line_at_its_partition)
 {
-    struct wire_message try = begin_deal();
-    for (int i = 0; i < 3; i++) { /* then it is patient, and begins with its own part */
-        say_tried(&try, WIRE_TRIED_BUSY);
-        pass(25 * WIRE_MS);
-        try = expect_call(i < 2 ? 1 : 0, WIRE_KV_TRY);
-    }
+    struct wire_message try = begin_patient_deal();
     say_tried(&try, WIRE_TRIED_YES);
     uint64_t number = expect_call(1, WIRE_KV_TRY).request.number;
     uint64_t highest = number;
@@ -644,4 +652,122 @@ TEST(test_transactions_in_the_lock_queue_give_way_to_a_move)
     wire_slots_add(&errand.migration.slots, WIRE_HASH_SLOT_COUNT - 1);
     live(&locked, 2500 * WIRE_MS);
     ck_assert(locked.calls[WIRE_KV_COPY] > 0 && locked.busy == 0);
+}
+
+/* --- every partition counts ------------------------------------------------------------------- */
+
+/* Each partition answers its LOOK with two items. `odd` stands at that position of the four. */
+static void answer_looks_with(const struct wire_item *odd, int position)
+{
+    const struct wire_message looks[] = {expect_call(0, WIRE_KV_LOOK),
+                                         expect_call(1, WIRE_KV_LOOK)};
+    const struct wire_item usual = {.found = true, .version = 1};
+    for (int i = 0; i < PARTITIONS; i++) {
+        struct wire_writer answer = {0};
+        wire_checked_begin(&answer, WIRE_CHECK_HELD, 0, 2);
+        wire_checked_add(&answer, position == 2 * i ? odd : &usual);
+        wire_checked_add(&answer, position == 2 * i + 1 ? odd : &usual);
+        reply(&looks[i], WIRE_STATUS_OK, 0, wire_writer_span(&answer));
+        wire_writer_free(&answer);
+    }
+}
+
+TEST_LOOP(test_read_looks_again_if_any_key_has_changed, 0, 4)
+{
+    begin();
+    conduct(CALL, true);
+    answer_looks_with(NULL, -1);
+    answer_looks_with(&(struct wire_item){.found = true, .version = 2}, _i);
+    expect_call(0, WIRE_KV_LOOK);
+}
+
+/* A read finds no key at that position, so it sends a TRY to each partition. */
+static void read_with_locks(int position, struct wire_message tries[PARTITIONS])
+{
+    begin();
+    conduct(CALL, true);
+    answer_looks_with(&(struct wire_item){0}, position);
+    pass(0);
+    expect_api(0, true);
+    give_reign(REIGN);
+    for (uint32_t i = 0; i < PARTITIONS; i++)
+        tries[i] = expect_call(i, WIRE_KV_TRY);
+}
+
+TEST_LOOP(test_read_begins_anew_if_any_partition_has_lost_its_locks, 0, 4)
+{
+    struct wire_message tries[PARTITIONS];
+    read_with_locks(_i, tries);
+    for (int i = 0; i < PARTITIONS; i++)
+        say_tried(&tries[i], WIRE_TRIED_YES);
+    for (int i = 0; i < PARTITIONS; i++) {
+        struct wire_writer answer = {0};
+        struct wire_message end = expect_call((uint32_t)i, WIRE_KV_END);
+        wire_kv_answer_encode(WIRE_KV_END, &(struct wire_kv_answer){.found = i != _i / 2}, &answer);
+        reply(&end, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
+        wire_writer_free(&answer);
+    }
+    pass(5 * WIRE_MS);
+    expect_call(0, WIRE_KV_TRY);
+}
+
+TEST_LOOP(test_read_is_answered_at_once_if_any_partition_votes_no, 0, PARTITIONS)
+{
+    struct wire_message tries[PARTITIONS];
+    read_with_locks(0, tries);
+    for (int i = 0; i < PARTITIONS; i++)
+        say_tried(&tries[i], i == _i ? WIRE_TRIED_NO : WIRE_TRIED_YES);
+    ck_assert_uint_eq(expect_api(CALL, false).conducted.status, WIRE_STATUS_OK);
+}
+
+/* The other partition answers only once the read has ended. */
+TEST_LOOP(test_failed_read_stays_until_each_partition_has_answered, 0, PARTITIONS)
+{
+    begin();
+    conduct(CALL, true);
+    const struct wire_message looks[] = {expect_call(0, WIRE_KV_LOOK),
+                                         expect_call(1, WIRE_KV_LOOK)};
+    reply(&looks[_i], WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
+    expect_api(CALL, false);
+    ck_assert_uint_eq(conductor_open(conductor), 1);
+    reply(&looks[1 - _i], WIRE_STATUS_MALFORMED, 0, span_of(NULL, 0));
+    ck_assert_uint_eq(conductor_open(conductor), 0);
+}
+
+TEST(test_decision_needs_each_vote_and_names_each_partition)
+{
+    static struct wire_check part;
+    struct wire_decide decide;
+    struct wire_message try = begin_patient_deal();
+    say_tried(&try, WIRE_TRIED_BUSY);
+    pass(50 * WIRE_MS);
+    try = expect_call(0, WIRE_KV_TRY);
+    say_tried(&try, WIRE_TRIED_YES);
+    try = expect_call(1, WIRE_KV_TRY);
+    say_tried(&try, WIRE_TRIED_YES);
+    struct wire_message order = expect_api(CALL, true);
+    ck_assert_int_eq(wire_decide_decode(call_of(&order).value, &decide, &part), WIRE_OK);
+    ck_assert_uint_eq(decide.partitions.bits[0], 3);
+}
+
+/* Other reads show that the last partition answers. */
+TEST_LOOP(test_call_is_busy_if_only_its_first_partition_is_silent, 0, 2)
+{
+    struct wire_message tries[PARTITIONS];
+    bool is_busy = false;
+    if (_i == 0)
+        read_with_locks(0, tries);
+    else
+        begin_patient_deal();
+    for (uint64_t i = 1; i <= 25; i++) {
+        conduct(CALL + i, true);
+        for (const struct wire_message *m = said(); m != NULL; m = said()) {
+            if (m->type == WIRE_MESSAGE_CONDUCTED)
+                is_busy |= m->conducted.tag == CALL && m->conducted.status == WIRE_STATUS_BUSY;
+            else if (m->sender.group == 1 && m->request.kind == WIRE_CALL_READ)
+                reply(m, WIRE_STATUS_OK, 0, span_text("?"));
+        }
+        pass(100 * WIRE_MS);
+    }
+    ck_assert(is_busy);
 }

@@ -448,6 +448,7 @@ TEST(test_watch_waits_only_for_deals_from_before_its_question)
     wire_question_encode(&(struct wire_question){.topic.is_prefix = true, .mode = WIRE_WATCH_SYNC},
                          &body);
     struct span question = wire_writer_span(&body);
+    guard(WIRE_GUARD_ABSENT, "only read");
     ck_assert_int_eq(add_to(1, "a", false), WIRE_STATUS_OK);
     moment.log_time_ms++;
     ck_assert_int_eq(add_to(2, "b", false), WIRE_STATUS_OK);
@@ -566,6 +567,22 @@ TEST_LOOP(test_withdrawn_part_holds_up_no_other_and_is_told_busy, 0, 2)
     assert_there("a", "2");
     buf_unref(&second);
     buf_unref(&third);
+}
+
+TEST(test_withdrawal_takes_each_part_that_it_names)
+{
+    struct wire_withdrawal both = {.count = 2};
+    struct wire_kv_call waiting;
+    add_to(1, "a", false);
+    for (size_t i = 0; i < both.count; i++) {
+        add_to(2 + i, "a", true);
+        wire_kv_call_decode(wire_writer_span(&sent), &waiting);
+        both.ids[i] = kv_turn_id(&waiting);
+    }
+    wire_writer_clear(&sent);
+    wire_withdrawal_encode(&both, &sent);
+    call(WIRE_KV_WITHDRAW, "", wire_writer_span(&sent));
+    ck_assert(add_to(2, "a", true) == WIRE_STATUS_BUSY && add_to(3, "a", true) == WIRE_STATUS_BUSY);
 }
 
 TEST(test_withdrawal_needs_its_feature_and_a_part)
@@ -750,9 +767,11 @@ TEST(test_fate_of_a_deal_stays_until_all_have_ended_it)
     ck_assert(wire_partitions_has(&deal.partitions, 5));
     ck_assert(wire_deals_next(&in, &deal) && wire_deal_equal(&deal.deal, &one));
     ck_assert_uint_eq(deal.age_ms, 60);
-    wire_forget_encode(&(struct wire_deal){.reign = first, .number = 1}, 1, &body);
+    decide(second, 1, WIRE_CHECK_HELD);
+    wire_forget_encode((struct wire_deal[]){{0, first, 1}, {0, second, 1}}, 2, &body);
     ck_assert_int_eq(call(WIRE_KV_FORGET, "", wire_writer_span(&body)), WIRE_STATUS_OK);
     ck_assert_int_eq(fate(first, 1), WIRE_DECISION_NO);
+    ck_assert_int_eq(fate(second, 1), WIRE_DECISION_UNDECIDED);
     wire_writer_free(&body);
 }
 

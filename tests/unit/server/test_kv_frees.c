@@ -64,14 +64,15 @@ TEST(test_a_check_frees_room_if_no_effect_takes_any)
         {{.kind = WIRE_EFFECT_PUT, .value = {(const uint8_t *)"longer", 6}, .life = 10}, false},
     };
     for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
-        struct wire_check check = {.guard_count = 1, .effect_count = 2};
-        check.guards[0] = (struct wire_guard){
+        struct wire_check check = {.guard_count = 3, .effect_count = 3};
+        check.guards[0].key = check.guards[2].key = check.effects[2].key = span_text("beside");
+        check.guards[1] = (struct wire_guard){
             .kind = WIRE_GUARD_VALUE, .key = span_text("k"), .value = span_text("old")};
         check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_GET, .key = span_text("k")};
         check.effects[1] = cases[i].effect;
         check.effects[1].key = span_text("k");
         ck_assert_msg(check_frees(&check) == cases[i].frees, "case %zu", i);
-        check.guards[0].key = span_text("other"); /* nothing is known of the value */
+        check.guards[1].key = span_text("other"); /* nothing is known of the value */
         ck_assert_msg(check_frees(&check) ==
                           (cases[i].frees && cases[i].effect.kind != WIRE_EFFECT_PUT),
                       "case %zu", i);

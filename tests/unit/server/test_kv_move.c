@@ -3,6 +3,7 @@
 #include "server/machine/kv_reach.h"
 #include "tests/unit/server/two_machines.h"
 #include "tests/unit/support/test.h"
+#include "wire/kv/fill.h"
 #include "wire/log/feature.h"
 
 #define MOVES two_key(true, 0)
@@ -234,7 +235,9 @@ TEST(test_copy_with_a_key_of_another_slot_is_refused)
     struct wire_writer pairs = {0};
     struct wire_writer body = {0};
     begin();
-    wire_moved_pair_add(&(struct wire_moved_pair){.key = STAYS, .is_there = true}, &pairs);
+    for (int i = 0; i < 3; i++)
+        wire_moved_pair_add(&(struct wire_moved_pair){.key = two_key(i != 1, i), .is_there = true},
+                            &pairs);
     wire_copy_encode(&(struct wire_copy){.id = id, .page.pairs = wire_writer_span(&pairs)}, &body);
     ck_assert(two_call(TARGET, WIRE_KV_COPY, MOVES, wire_writer_span(&body)) ==
               WIRE_STATUS_MALFORMED);
@@ -335,6 +338,7 @@ TEST(test_pair_that_was_found_gone_does_not_return)
     begin();
     copy_all();
     sides[SOURCE].moment.log_time_ms += 300; /* the target's log time stands still */
+    put_for(SOURCE, two_key(true, 1), 5000); /* a later copy that lags less */
     close_round(1000);
     ck_assert_str_eq(two_get(SOURCE, MOVES), "absent");
     copy_all();
@@ -561,9 +565,11 @@ static struct buf *check_of(const char *first, const char *second)
     struct wire_writer check = {0};
     struct wire_writer body = {0};
     wire_check_encode(
-        &(struct wire_check){.effect_count = 2,
+        &(struct wire_check){.effect_count = 4,
                              .effects = {{.kind = WIRE_EFFECT_DELETE, .key = span_text(first)},
-                                         {.kind = WIRE_EFFECT_GET, .key = span_text(second)}}},
+                                         {.kind = WIRE_EFFECT_GET, .key = span_text(first)},
+                                         {.kind = WIRE_EFFECT_GET, .key = span_text(second)},
+                                         {.kind = WIRE_EFFECT_GET, .key = span_text(first)}}},
         &check);
     wire_kv_call_encode(&(struct wire_kv_call){WIRE_KV_CHECK, .value = wire_writer_span(&check)},
                         &body);
@@ -610,6 +616,21 @@ TEST(test_call_needs_a_conductor_once_its_keys_have_parted)
     finish();
     ck_assert_int_eq(reach_of(stays, moves), SMR_REACH_OTHERS);
     ck_assert(reach_of(stays, stays) == SMR_REACH_OWN && reach_of(moves, stays) == SMR_REACH_OWN);
+}
+
+/* The key at position _i has moved away. With _i == 3 none has. */
+TEST_LOOP(test_fill_writes_all_its_pairs_or_none, 0, 4)
+{
+    struct wire_writer pairs = {0}, body = {0};
+    begin();
+    finish();
+    for (int i = 0; i < 3; i++)
+        wire_fill_add(&(struct wire_fill_pair){.key = two_key(i == _i, i)}, &pairs);
+    wire_fill_encode(&(struct wire_fill){.id = 1, .pairs = wire_writer_span(&pairs)}, &body);
+    two_call(SOURCE, WIRE_KV_FILL, STAYS, wire_writer_span(&body));
+    ck_assert_uint_eq(two_store(SOURCE)->records, _i == 3 ? 3 : 0);
+    wire_writer_free(&pairs);
+    wire_writer_free(&body);
 }
 
 TEST(test_first_move_brings_the_rule_for_tags)

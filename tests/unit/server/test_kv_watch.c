@@ -157,6 +157,18 @@ TEST(test_watch_tells_changes_of_listed_keys_between_the_pages_of_a_list)
     assert_told("current");
 }
 
+TEST_LOOP(test_watch_tells_the_ttl_in_a_list_and_in_a_change, 0, 2)
+{
+    struct wire_news news;
+    struct wire_event event;
+    if (_i == 1)
+        assert_told("current");
+    put_all("a", span_text("v"), 1000);
+    assert_told(_i == 0 ? "L:ka current" : "P:ka current");
+    wire_news_decode(wire_writer_span(&answer), &news);
+    ck_assert(wire_event_next(&news.events, &event) && event.life == 1000);
+}
+
 TEST(test_watch_ends_a_page_between_commands)
 {
     assert_told("current");

@@ -152,7 +152,8 @@ enum wire_tried two_try(uint64_t number, struct span key)
     enum wire_tried said = WIRE_TRIED_NO;
     enum wire_check_outcome outcome;
     size_t which;
-    wire_check_encode(&(struct wire_check){.effect_count = 1, .effects = {put}}, &part);
+    const struct wire_effect get = {.kind = WIRE_EFFECT_GET, .key = two_key(false, 999)};
+    wire_check_encode(&(struct wire_check){.effect_count = 3, .effects = {get, put, get}}, &part);
     wire_try_encode(&(struct wire_try){{2, 1, number}, false, wire_writer_span(&part)}, &body);
     call_with(SOURCE, WIRE_KV_TRY, &body);
     wire_tried_open(wire_writer_span(&sides[SOURCE].answer), &said, &outcome, &which);

@@ -36,7 +36,8 @@ enum wire_status two_put(int side, struct span key, const char *value);
 struct wire_item two_effect(int side, struct wire_effect effect);
 /* The value as text, "absent", or "refused". */
 const char *two_get(int side, struct span key);
-/* Deal `number` keeps that key at the source, to write "dealt" there. */
+/* Deal `number` keeps that key at the source, to write "dealt" there. Before and after it, the
+ * deal reads a key that stays. */
 enum wire_tried two_try(uint64_t number, struct span key);
 void two_end(uint64_t number);
 /* Applies the chore that the machine has. */

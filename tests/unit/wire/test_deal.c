@@ -133,6 +133,17 @@ TEST(test_decide_without_an_own_part_has_none_of_its_places)
     ck_assert_int_eq(wire_decide_decode(wire_writer_span(&body), &read, &check), WIRE_MALFORMED);
 }
 
+TEST(test_decide_counts_no_place_twice)
+{
+    struct wire_check two = {.effect_count = 2};
+    two.effects[0].key = two.effects[1].key = span_text("k");
+    wire_check_encode(&two, &items);
+    struct wire_decide sent = {.reign = 7, .effects = span_of("\2\0", 2)};
+    sent.part = wire_writer_span(&items);
+    wire_decide_encode(&sent, &body);
+    ck_assert_int_eq(wire_decide_decode(wire_writer_span(&body), &sent, &two), WIRE_MALFORMED);
+}
+
 TEST(test_small_bodies_of_deals_arrive_as_they_were_sent)
 {
     struct wire_deal deals[WIRE_FORGET_DEALS_MAX] = {{.home = 3, .reign = 4, .number = 5},
@@ -256,4 +267,22 @@ TEST(test_withdraw_and_forget_take_only_lists_that_fit)
         ck_assert(forgets == (values % 2 == 0 && values <= 2 * WIRE_FORGET_DEALS_MAX));
         ck_assert((!withdraws || withdrawal.count == values) && (!forgets || count == values / 2));
     }
+}
+
+TEST_LOOP(test_fault_or_write_at_each_position_of_a_check_counts, 0, 3)
+{
+    static uint8_t large[WIRE_VALUE_BYTES_MAX];
+    struct wire_check good = {.guard_count = 3, .effect_count = 3}, checks[4];
+    for (int i = 0; i < 3; i++)
+        good.guards[i].key = good.effects[i].key = span_text("k");
+    good.effects[_i].kind = WIRE_EFFECT_PUT;
+    good.effects[_i].value = span_of(large, sizeof large);
+    ck_assert(wire_check_fault(&good) == NULL && wire_check_changes(&good));
+    checks[0] = checks[1] = checks[2] = checks[3] = good;
+    checks[0].guards[_i].key.size = 0;
+    checks[1].effects[_i].key.size = 0;
+    checks[2].effects[(_i + 1) % 3].kind = WIRE_EFFECT_DELETE;
+    checks[3].guards[_i].value = good.effects[_i].value;
+    for (int i = 0; i < 4; i++)
+        ck_assert_msg(wire_check_fault(&checks[i]) != NULL, "check %d", i);
 }
