@@ -174,8 +174,17 @@ TEST(test_door_gives_each_client_its_turn)
     wire_writer_free(&one);
 }
 
-/* Returns true if a client got all answers that the door had for it when it was closed. */
-static bool has_answers_of_a_closed_door(void)
+/* The linker's --wrap leads all calls of clock_now here. */
+__typeof__(clock_now) __real_clock_now, __wrap_clock_now;
+static wire_time stopped_at; /* 0: the clock runs */
+
+wire_time __wrap_clock_now(void)
+{
+    return stopped_at != 0 ? stopped_at : __real_clock_now();
+}
+
+/* The door waits for half a second. Its clock stands still, so the client may read as late as it likes. */
+TEST(test_door_writes_answers_before_it_closes)
 {
     enum { ANSWERS = 8 };
     int got = 0;
@@ -186,7 +195,9 @@ static bool has_answers_of_a_closed_door(void)
     for (int i = 0; i < ANSWERS; i++)
         ck_assert(stand_answer(&stand, &request, LARGE));
     wire_message_clear(&request);
+    stopped_at = clock_now();
     door_close(&stand.door);
+    stopped_at = 0;
     zmq_pollitem_t item = {.socket = dealer, .events = ZMQ_POLLIN};
     for (; got < ANSWERS && zmq_poll(&item, 1, 10000) == 1; got++) {
         struct wire_message reply;
@@ -195,17 +206,7 @@ static bool has_answers_of_a_closed_door(void)
         wire_message_clear(&reply);
     }
     zmq_close(dealer);
-    return got == ANSWERS;
-}
-
-/* The door waits for half a second, and on a busy machine the client may not read in that time. */
-TEST(test_door_writes_answers_before_it_closes)
-{
-    for (int attempts = 1; !has_answers_of_a_closed_door(); attempts++) {
-        ck_assert_int_lt(attempts, 5);
-        teardown();
-        setup();
-    }
+    ck_assert_int_eq(got, ANSWERS);
 }
 
 /* One that always has something unread, as a client with many calls in flight has. */

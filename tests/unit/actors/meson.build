@@ -39,7 +39,8 @@ actors_test_exe = executable(
   'toy.c',
   include_directories: root_inc,
   dependencies: [actors_dep, support_dep, check_dep],
-  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait', # runtime_test.c watches a thread fall asleep
+  # runtime_test.c watches a thread fall asleep, and door_test.c stops the clock.
+  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now',
 )
 # They take longest, so two halves run at a time. Some tests end their process, so each gets its own.
 foreach half, filter : {'wire': 'CK_EXCLUDE_TAGS', 'disk': 'CK_INCLUDE_TAGS'}

@@ -1,8 +1,10 @@
 /* madkv-admin while nodes are in trouble: once, at each step of each command that speaks with a
  * cluster, a node refuses, or its answer is late. And a restore that is repeated after clients came
  * in. */
+#include <signal.h>
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -242,7 +244,8 @@ static void try(const struct command *command, enum weather_kind kind, unsigned 
 
 /* --- all of them ------------------------------------------------------------------------------ */
 
-/* In a process of its own; returns its id. */
+/* In a process of its own; returns its id. Linux may share the processors among sessions, so in one
+ * session all worlds would get the share of one node of a cluster test. */
 static pid_t begin(const struct command *command, enum weather_kind kind, unsigned step,
                    struct outcome *outcome)
 {
@@ -250,6 +253,8 @@ static pid_t begin(const struct command *command, enum weather_kind kind, unsign
     ck_assert_int_ge(child, 0);
     if (child != 0)
         return child;
+    setsid();
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
     char own[TEXT_BYTES / 4];
     snprintf(own, sizeof own, "%s/%d-%u", directory, (int)kind, step);
     if (mkdir(own, 0700) != 0)
