@@ -4,8 +4,8 @@
 
 #include <stddef.h>
 
-/* Runs test(context) in a child, which mounts one, and requires that it passes, if it may mount: only the superuser
- * may. */
+/* Runs test(context) in a child, which mounts one, and requires that it passes. If the child may not mount, the test is
+ * skipped. */
 void small_disk_run(void (*test)(void *context), void *context);
 
 /* Mounts one of that many bytes over the directory; only this process sees it. It ends if it may not. */

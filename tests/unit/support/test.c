@@ -6,12 +6,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #ifdef __SANITIZE_THREAD__
 #include <sanitizer/common_interface_defs.h>
 #endif
 
 static struct test_entry *entries;
 static size_t entry_count;
+static int *skipped; /* how many tests were; their processes share it with main() */
+
+void test_skip(const char *why)
+{
+    fprintf(stderr, "    %s was skipped: %s\n", tcase_name(), why);
+    ++*skipped;
+}
 
 void test_register(struct test_entry entry)
 {
@@ -123,6 +131,10 @@ int main(void)
         fputs("this program has no tests; expected a file with a TEST\n", stderr);
         return EXIT_FAILURE;
     }
+    skipped =
+        mmap(NULL, sizeof *skipped, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    if (skipped == MAP_FAILED)
+        abort();
     qsort(entries, entry_count, sizeof *entries, by_file_and_line);
     SRunner *runner = srunner_create(NULL);
     Suite *suite = NULL;
@@ -153,5 +165,5 @@ int main(void)
         fputs("no test ran: check CK_RUN_SUITE, CK_RUN_CASE, the tags and MADKV_TEST\n", stderr);
         return EXIT_FAILURE;
     }
-    return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+    return failed > 0 ? EXIT_FAILURE : *skipped > 0 ? TEST_SKIPPED : EXIT_SUCCESS;
 }

@@ -28,6 +28,11 @@
 #define TEST_SIGNAL(name, number) TEST_WITH(name, .signal = (number))
 #define TEST_EXIT(name, status) TEST_WITH(name, .exit_status = (status))
 
+/* Reports that the running test cannot run here; the test then returns. If no test fails, the
+ * program ends with TEST_SKIPPED, which meson takes for a skip. */
+void test_skip(const char *why);
+enum { TEST_SKIPPED = 77 };
+
 struct test_case {
     const char *suite;      /* for CK_RUN_SUITE; several files may name one suite */
     const char *name;       /* for CK_RUN_CASE */
