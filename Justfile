@@ -109,7 +109,7 @@ check *args:
 unit name='' *rest:
     @exec tests/unit/run "$@"
 
-# run all tests
+# run both tiers of tests, or those that pytest's arguments select (`-k expiry`, a path)
 [group('3 test'), no-exit-message]
 test *args:
     @exec tests/run "$@"
@@ -132,7 +132,7 @@ torment seconds='600' rf='3' *args:
     @tools/build rel
     @exec tools/torment "$@"
 
-# run all tests with all their repetitions, sizes and protocols
+# run all tests with all their repetitions, sizes and protocols, and the long ones
 [group('4 test for longer'), no-exit-message]
 test-nightly *args:
     @exec tests/run --nightly "$@"

@@ -3,6 +3,8 @@
 import json
 import os
 
+import pytest
+
 import releases
 from backup_tests import admin
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
@@ -35,6 +37,7 @@ def test_checkpoint_saves_what_every_server_has_applied(place: Place) -> None:
         run("madkv-admin", flags).refused(EXIT_FAILED, "--allow_admin")
 
 
+@pytest.mark.alone
 def test_transfer_has_another_replica_lead(place: Place) -> None:
     """Of servers and managers; repeated, it changes nothing. Who takes no orders refuses it."""
     orders = ["--allow_admin"]
@@ -87,6 +90,7 @@ def test_preferred_leader_is_known_to_all_servers_and_outlives_their_processes(p
         prefer(cluster, "s0.1").refused(EXIT_FAILED, "s0: a chain has no leader to prefer")
 
 
+@pytest.mark.slow
 def test_leader_is_preferred_once_all_replicas_are_of_this_version(place: Place) -> None:
     """Until then nothing changes for the others."""
     released = releases.programs(releases.FORMAT_4)

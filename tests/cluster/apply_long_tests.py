@@ -5,12 +5,16 @@ import re
 import shutil
 import subprocess
 
+import pytest
+
 import releases
 from harness import EXIT_FAILED, EXIT_OK, EXIT_UNHEALTHY, in_own_network, say
 from machines import Machines, built_tree
 from lab import cluster as local
 from lab.checks import require
 from lab.processes import execute, running
+
+pytestmark = pytest.mark.long
 
 
 def require_nodes(machines, **counts):

@@ -7,6 +7,8 @@ import re
 import signal
 import sys
 
+import pytest
+
 from harness import (END_TIMEOUT_S, EXIT_FAILED, EXIT_OK, EXIT_USAGE, nobody, run, service, service_flags, tool,
                      wait_gone)
 from keys_tests import as_client, keyed_cluster, make_keys
@@ -94,6 +96,7 @@ def holder(flags, ttl_s, script):
                   script])
 
 
+@pytest.mark.alone
 def test_lock_runs_one_command_at_a_time(_place):
     """It renews the lock, passes signals and the status on, and frees the lock for a waiter, whose token is higher."""
     with service_flags() as flags, watching(flags, "door", "--keys") as watch:

@@ -3,6 +3,8 @@
 import functools
 import time
 
+import pytest
+
 from harness import EXIT_OK, run, say
 from nodes import come_back
 from lab import cluster as local
@@ -59,7 +61,12 @@ def test_pair_with_a_life_goes_in_time_and_leaves_an_idle_cluster(place: Place) 
         require(client.call("GET plain") == ["GET plain v"], "a pair without a life went, too")
 
 
-def lose_leader_amid_a_life(place: Place, protocol: str) -> None:
+@pytest.mark.cases(
+    "protocol",
+    test_pair_with_a_life_goes_though_its_leader_dies=local.MULTIPAXOS,
+    test_pair_with_a_life_goes_though_the_head_of_its_chain_dies=local.CHAIN,
+)
+def test_ttl_through_a_failover(place: Place, protocol: str) -> None:
     """The next leader passes time and sweeps, and so does the old one once it is back."""
     with place.cluster(protocol=protocol) as cluster:
         client = cluster.client()
@@ -72,16 +79,6 @@ def lose_leader_amid_a_life(place: Place, protocol: str) -> None:
         wait_until("swept everywhere", lambda: expiring(cluster) == [1, 1, 1], LATE_S)
         require(client.call("GET long") == ["GET long v"], "a pair went long before its time")
         cluster.wait_healthy()
-
-
-def test_pair_with_a_life_goes_though_its_leader_dies(place: Place) -> None:
-    """Nobody writes meanwhile."""
-    lose_leader_amid_a_life(place, local.MULTIPAXOS)
-
-
-def test_pair_with_a_life_goes_though_the_head_of_its_chain_dies(place: Place) -> None:
-    """Likewise."""
-    lose_leader_amid_a_life(place, local.CHAIN)
 
 
 def sees_end_before_tick(cluster: local.Cluster, client: local.Client, call: str, gone: list[str]) -> bool:

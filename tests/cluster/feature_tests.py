@@ -4,6 +4,8 @@ import contextlib
 import os
 from collections.abc import Iterator
 
+import pytest
+
 import releases
 from bytes_tests import once
 from chain_tests import wait_members
@@ -53,7 +55,16 @@ def test_new_cluster_has_all_features_though_a_replica_was_never_up(place: Place
                 wait_features(cluster, name, figure(cluster, name, "api.features_known"))
 
 
-def refuse_late_release(place: Place, protocol: str, release: str) -> None:
+@pytest.mark.cases(
+    "protocol, release",
+    # With its first disk, which may vote at once.
+    test_released_server_that_comes_late_to_a_new_group_is_refused_by_name=(local.MULTIPAXOS, releases.FORMAT_6),
+    # The log is so short that the server thinks it has caught up.
+    test_released_server_that_comes_late_to_a_new_chain_does_not_stop_it=(local.CHAIN, releases.FORMAT_6),
+    # It does not answer which features it knows.
+    test_first_release_that_comes_late_to_a_new_group_is_refused_by_name=(local.MULTIPAXOS, releases.FORMAT_3),
+)
+def test_late_release(place: Place, protocol: str, release: str) -> None:
     """The others go on, the logs and the status say why it takes no part, and an upgrade mends it."""
     released = releases.programs(release)
     with founded_without(place, ["s0.2"], 1, protocol) as cluster:
@@ -76,21 +87,6 @@ def refuse_late_release(place: Place, protocol: str, release: str) -> None:
         upgrade(cluster, "s0.2")
         cluster.wait_healthy()
         wait_level(cluster, "s0")
-
-
-def test_released_server_that_comes_late_to_a_new_group_is_refused_by_name(place: Place) -> None:
-    """With its first disk, which may vote at once."""
-    refuse_late_release(place, local.MULTIPAXOS, releases.FORMAT_6)
-
-
-def test_released_server_that_comes_late_to_a_new_chain_does_not_stop_it(place: Place) -> None:
-    """The log is so short that the server thinks it has caught up."""
-    refuse_late_release(place, local.CHAIN, releases.FORMAT_6)
-
-
-def test_first_release_that_comes_late_to_a_new_group_is_refused_by_name(place: Place) -> None:
-    """It does not answer which features it knows."""
-    refuse_late_release(place, local.MULTIPAXOS, releases.FORMAT_3)
 
 
 def test_released_programs_leave_the_directories_of_a_new_cluster_as_they_are(place: Place) -> None:

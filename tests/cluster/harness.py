@@ -1,7 +1,7 @@
-"""What the cluster tests share beside the lab (tools/lab): how they are found, and the programs that they run.
+"""What the cluster tests share beside the lab (tools/lab): their networks and ports, and the programs that they run.
 nodes.py has what they do to the nodes of a cluster.
 
-A test is a function `test_<behaviour>(place)` in a module that tests/cluster/run lists. `place` is its
+A test is a function `test_<behaviour>(place)` in a file `<subject>_tests.py`. `place` is its
 lab.checks.Place: a directory of its own, which goes when the test passes and stays, with all data, logs and
 histories, when it fails.
 """
@@ -12,12 +12,10 @@ import functools
 import importlib.machinery
 import importlib.util
 import os
-import re
 import signal
 import socket
 import subprocess
 import sys
-import traceback
 import unittest.mock
 
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
@@ -38,6 +36,7 @@ EXIT_ADDRESS = 4
 EXIT_UNHEALTHY = 5
 EXIT_STORAGE = 6
 EXIT_TOPOLOGY = 7
+NO_SUCH_BUILD_HERE = 4   # of tools/build
 
 END_TIMEOUT_S = 30.0    # for a program that has to end by itself
 TOOL_TIMEOUT_S = 300.0  # for a program of tools/ that starts clusters or loads one
@@ -48,19 +47,8 @@ IS_NIGHTLY = os.environ.get("MADKV_NIGHTLY") == "1"   # tests/run --nightly: all
 CRASHES = {-signal.SIGSEGV, -signal.SIGABRT, -signal.SIGBUS, -signal.SIGILL, -signal.SIGFPE}
 
 
-class Skip(Exception):
+class Skip(unittest.SkipTest):
     """The test cannot be run here; the text says why."""
-
-
-def tests_of(module):
-    """The tests of a module, in the order of its file."""
-    return [value for key, value in vars(module).items()
-            if key.startswith("test_") and value.__module__ == module.__name__]
-
-
-def full_name(function):
-    """MODULE.NAME of a test, as --exactly takes it."""
-    return f"{function.__module__}.{function.__name__}"
 
 
 def need_network():
@@ -70,26 +58,12 @@ def need_network():
 
 
 def in_own_network(function):
-    """Of a test that needs certain ports: runs it in a process in a network of its own, where every port is free."""
+    """Of a test that needs certain ports: moves its process into a network of its own, where every port is free."""
     @functools.wraps(function)
-    def run_inside(place):
-        if os.environ.get(network.INSIDE) == "1":
-            network.enter()
-            function(place)
-            return
+    def run_inside(*arguments):
         need_network()
-        done = local.start_with_parent(
-            [*network.namespaces(), sys.executable, os.path.join(HERE, "run"), "--exactly", full_name(function)],
-            env={**os.environ, network.INSIDE: "1", "TMPDIR": place.directory},   # what it leaves is in `place`
-            stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
-        said, _ = done.communicate()
-        failed = re.search(r"FAILED after [0-9.]+ s: (.*)\n    everything it left", said, re.DOTALL)
-        require(done.returncode == EXIT_OK, failed[1] if failed else said)
-        for line in [line.strip() for line in said.splitlines() if line.startswith("    ")]:
-            if line.startswith("SKIPPED: "):
-                raise Skip(line.partition(": ")[2])
-            if not line.startswith("passed in "):
-                say(line)
+        network.enter()
+        function(*arguments)
     return run_inside
 
 
@@ -130,14 +104,6 @@ class Watch:
         self.last_bad = f"{words[:300]} ended with {local.describe_status(status)}"
         if status in CRASHES and self.last_bad not in self.crashes:
             self.crashes.append(self.last_bad)
-
-    def explain(self, error):
-        """What an error says and what crashed; if it says nothing, what was required, and what ended badly last."""
-        told = str(error)
-        if not told.strip():
-            where = [frame for frame in traceback.extract_tb(error.__traceback__) if frame.name != "require"][-1]
-            told = f"{os.path.basename(where.filename)}:{where.lineno}: {where.line}\n    {self.last_bad}"
-        return "\n    ".join([told, *(crash for crash in self.crashes if crash not in told)])
 
 
 @contextlib.contextmanager
@@ -217,12 +183,25 @@ def output_of(process, status):
     return output
 
 
-def tool_module(name):
-    """Such a program as a module."""
-    loader = importlib.machinery.SourceFileLoader(name.replace("/", "_") + "_tool", tool(name)[1])
+def module_of(path):
+    """A program in Python as a module. `path`: from the top of the tree."""
+    loader = importlib.machinery.SourceFileLoader(path.replace("/", "_"), os.path.join(local.ROOT, path))
     module = importlib.util.module_from_spec(importlib.util.spec_from_loader(loader.name, loader))
     loader.exec_module(module)
     return module
+
+
+def tool_module(name):
+    """Likewise one below tools/."""
+    return module_of(tool(name)[1])
+
+
+def need_build(kind):
+    """Brings a build up to date. Skips the test if this machine cannot have that build."""
+    done = execute([os.path.join(local.ROOT, "tools", "build"), kind])
+    if done.status == NO_SUCH_BUILD_HERE:
+        raise Skip(done.stderr.strip())
+    require(done.status == EXIT_OK, done.stderr)
 
 
 def require_ends_well(process, timeout_s=END_TIMEOUT_S):

@@ -7,6 +7,8 @@ import shutil
 import tempfile
 from typing import Any
 
+import pytest
+
 import releases
 from backup_tests import admin, dump, restored
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, run
@@ -35,7 +37,13 @@ def require_incarnation(cluster: local.Cluster, group: str, number: int) -> None
         figure(cluster, name, "replica.incarnation") == number for name in cluster.topology.group(group)))
 
 
-def return_on_old_directories(place: Place, protocol: str) -> None:
+@pytest.mark.cases(
+    "protocol",
+    test_partition_of_multipaxos_returns_on_its_old_directories=local.MULTIPAXOS,
+    test_partition_of_raft_returns_on_its_old_directories=local.RAFT,
+    test_partition_of_a_chain_returns_on_its_old_directories=local.CHAIN,
+)
+def test_new_incarnation(place: Place, protocol: str) -> None:
     """Two servers run all the time, and one is started again after the order."""
     with place.cluster(1, 2, 3, protocol=protocol) as cluster:
         before = fill(cluster)
@@ -54,21 +62,6 @@ def return_on_old_directories(place: Place, protocol: str) -> None:
         require(after.startswith(before.removesuffix("STOP\n")), "pairs have changed")
         admin(cluster.manager_addrs, "backup", place.path("backup"))
     require(restored(place, place.path("backup")) == after, "the backup differs")
-
-
-def test_partition_of_multipaxos_returns_on_its_old_directories(place: Place) -> None:
-    """As a new incarnation."""
-    return_on_old_directories(place, local.MULTIPAXOS)
-
-
-def test_partition_of_raft_returns_on_its_old_directories(place: Place) -> None:
-    """As a new incarnation."""
-    return_on_old_directories(place, local.RAFT)
-
-
-def test_partition_of_a_chain_returns_on_its_old_directories(place: Place) -> None:
-    """As a new incarnation."""
-    return_on_old_directories(place, local.CHAIN)
 
 
 def test_partition_returns_elsewhere_while_its_old_server_runs(place: Place) -> None:

@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from harness import END_TIMEOUT_S, HERE, nobody, require_ends_well, say
+from harness import END_TIMEOUT_S, HERE, Skip, nobody, require_ends_well
 from monitor_tests import scrape
 from service_tests import unit
 from lab import cluster as local
@@ -83,8 +83,7 @@ def check_query(title: str, target: dict[str, Any], served: dict[str, set[str]])
 def check_grammar(place: Place, queries: list[str]) -> None:
     """By Prometheus's own parser."""
     if shutil.which("promtool") is None:
-        say("promtool is not installed: the grammar of the queries is not checked")
-        return
+        raise Skip("promtool is missing, so the grammar of the queries is not checked: run tools/deps test")
     rules = []
     for number, query in enumerate(queries):
         for variable, value in VARIABLES.items():

@@ -4,6 +4,8 @@ import os
 import subprocess
 import sys
 
+import pytest
+
 import releases
 from harness import EXIT_IDENTITY, EXIT_OK, run
 from nodes import flags_of, upgrade
@@ -69,7 +71,13 @@ def execute(speaker: Speaker, *commands: str) -> object:
     return speaker.call("EXEC")
 
 
-def refuse_until_upgraded(place: Place, replicas: int) -> None:
+@pytest.mark.cases(
+    "replicas",
+    test_check_over_partitions_is_refused_until_a_released_server_is_upgraded=1,   # Nobody else serves its partition.
+    # Two servers of its partition know such checks.
+    test_check_over_partitions_is_refused_until_a_released_follower_is_upgraded=3,
+)
+def test_refusal_until_the_upgrade(place: Place, replicas: int) -> None:
     """Each partition has the first key of a check once. The servers refuse for up to a second longer
     (smr/api/quest.h)."""
     released = releases.programs(releases.FORMAT_4)
@@ -104,16 +112,6 @@ def refuse_until_upgraded(place: Place, replicas: int) -> None:
         require(answer == [2, 2], f"after the upgrade EXEC said {answer!r}")
 
 
-def test_check_over_partitions_is_refused_until_a_released_server_is_upgraded(place: Place) -> None:
-    """Nobody else serves its partition."""
-    refuse_until_upgraded(place, 1)
-
-
-def test_check_over_partitions_is_refused_until_a_released_follower_is_upgraded(place: Place) -> None:
-    """Two servers of its partition know such checks."""
-    refuse_until_upgraded(place, 3)
-
-
 def test_released_clients_check_keys_of_two_partitions(place: Place) -> None:
     """The library with its module, and madkv-redis."""
     released = releases.programs(releases.FORMAT_4)
@@ -128,7 +126,14 @@ def test_released_clients_check_keys_of_two_partitions(place: Place) -> None:
         wait_until("decided", lambda: sum(figure(cluster, name, "deals.decided") for name in ("s0.0", "s1.0")) >= 3)
 
 
-def leave_directories(place: Place, replicas: int) -> None:
+@pytest.mark.cases(
+    "replicas",
+    # It would take the note of such checks for damage, and a server that has no peers loses all by that.
+    test_released_server_leaves_a_directory_with_checks_over_partitions_as_it_is=1,
+    # Where there are peers it would empty its own, and each of them as well.
+    test_released_servers_leave_all_directories_with_checks_over_partitions_as_they_are=3,
+)
+def test_released_server_on_new_directories(place: Place, replicas: int) -> None:
     """A released server is started on each, and then this version again."""
     released = releases.programs(releases.FORMAT_4)
     with place.cluster(1, 2, replicas) as cluster, Adder(cluster.manager_addrs, os.environ["MADKV_BUILD"]) as adder:
@@ -143,13 +148,3 @@ def leave_directories(place: Place, replicas: int) -> None:
             cluster.restart(name)
         cluster.wait_healthy()
         require((said := adder.add(OTHER, ONE)) == "2 2\n", f"after the released server a check said {said!r}")
-
-
-def test_released_server_leaves_a_directory_with_checks_over_partitions_as_it_is(place: Place) -> None:
-    """It would take the note of such checks for damage, and a server that has no peers loses all by that."""
-    leave_directories(place, 1)
-
-
-def test_released_servers_leave_all_directories_with_checks_over_partitions_as_they_are(place: Place) -> None:
-    """Where there are peers it would empty its own, and each of them as well."""
-    leave_directories(place, 3)

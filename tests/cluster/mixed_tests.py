@@ -4,6 +4,8 @@ and goes on where it was killed. The released programs are built from the reposi
 
 import os
 
+import pytest
+
 import releases
 from bytes_tests import once
 from checkpoint_tests import SMALL, STEADY, require_same_state, volume, wait_cut
@@ -39,7 +41,13 @@ def test_released_chain_of_format_3_is_upgraded_under_load(place):
     upgrade_all(place, releases.FORMAT_3, local.CHAIN, True, is_small=True)
 
 
-def upgrade_after_a_kill(place, protocol):
+@pytest.mark.cases(
+    "protocol",
+    # What was answered last stands in the released version's journals alone.
+    test_released_cluster_that_is_killed_under_load_goes_on_as_this_version=local.MULTIPAXOS,
+    test_released_chain_that_is_killed_under_load_goes_on_as_this_version=local.CHAIN,
+)
+def test_upgrade_after_a_kill(place, protocol):
     """Everything dies at once in the middle of much work, three times: the released version goes on, then this one."""
     released = releases.programs()
     with place.cluster(managers=1, server_args=SMALL, protocol=protocol, build=released) as cluster:
@@ -55,16 +63,6 @@ def upgrade_after_a_kill(place, protocol):
             load.wait(CALLS)
         load.require_after(killed_ns, CALLS)
         require_same_state(cluster)
-
-
-def test_released_cluster_that_is_killed_under_load_goes_on_as_this_version(place):
-    """What was answered last stands in the released version's journals alone."""
-    upgrade_after_a_kill(place, local.MULTIPAXOS)
-
-
-def test_released_chain_that_is_killed_under_load_goes_on_as_this_version(place):
-    """Likewise."""
-    upgrade_after_a_kill(place, local.CHAIN)
 
 
 def wait_back(cluster, away):

@@ -227,8 +227,7 @@ def test_metrics_are_what_prometheus_reads(place):
             require_ends_well(watcher, 20)
         require(exposition.problem(body) is None, f"{exposition.problem(body)}")
         if not shutil.which("promtool"):
-            say("promtool is not installed: judged by the grammar only")
-            return
+            raise Skip("promtool is missing, so only the grammar is checked: run tools/deps test")
         execute(["promtool", "check", "metrics"], stdin=body).succeeded()
         alerts = os.path.join(local.ROOT, "tools", "monitor", "prometheus", "alerts.yml")
         execute(["promtool", "check", "rules", alerts]).succeeded()

@@ -10,6 +10,8 @@ import signal
 import subprocess
 import sys
 
+import pytest
+
 from harness import END_TIMEOUT_S, EXIT_OK, EXIT_UNHEALTHY, IS_NIGHTLY, Skip, tool_module
 from madkv_redis.resp import Speaker
 from lab import cluster as local
@@ -369,6 +371,8 @@ def programs_in(place, root):
     return programs
 
 
+@pytest.mark.slow
+@pytest.mark.early
 def test_debian_packages_have_no_errors_and_run_a_cluster(place):
     """lintian finds no error; they work where there is nothing but what they say they need. Programs say the version of
     their package, which is that of the tree."""

@@ -9,6 +9,8 @@ import subprocess
 import sys
 import textwrap
 
+import pytest
+
 from harness import END_TIMEOUT_S, EXIT_OK, HERE, TOOL_TIMEOUT_S, Skip, nobody, run, service
 from keys_tests import make_keys
 from library_tests import library_environment, python
@@ -355,6 +357,7 @@ def test_locks_and_transactions_hold_while_leaders_die_and_holders_are_stopped(p
     judge_workers(paths, stored)
 
 
+@pytest.mark.slow
 def test_wheel_installs_from_a_git_url_and_runs_outside_the_tree(place):
     """In a virtual environment, with Debian's build backend and no index. It runs the front page's example."""
     if not glob.glob(WHEELS + "/wheel-*.whl") or shutil.which("git") is None:

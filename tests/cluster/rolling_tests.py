@@ -7,6 +7,8 @@ import os
 import sys
 import time
 
+import pytest
+
 import releases
 from handover_tests import report_pause
 from harness import run
@@ -19,6 +21,8 @@ from lab.processes import execute
 
 CALLS = 600
 CALLS_BETWEEN = 100
+
+pytestmark = pytest.mark.alone
 
 
 def require_bench(cluster, build):

@@ -120,6 +120,8 @@ def test_replicas_serve_inside_the_sandbox_of_their_unit(place):
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
         cluster.kill(cluster.leader("s0"))
         require(client.call("GET k", timeout_s=WAIT_TIMEOUT_S) == ["GET k v"], "the write is gone")
+    if shutil.which("systemd-analyze") is None:
+        raise Skip("systemd-analyze is not installed: the filter of system calls was not applied")
 
 
 def serve(place, address, closed="", streams=subprocess.DEVNULL):

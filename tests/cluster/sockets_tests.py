@@ -1,4 +1,4 @@
-"""Tests of other files, with --peer_sockets builtin. Chaos and torment test that flag, too (tests/run)."""
+"""Tests of other files, with --peer_sockets builtin. Chaos and torment test that flag, too (tests/fault_tests.py)."""
 
 import os
 import unittest.mock

@@ -4,13 +4,13 @@ The first run builds the package and fetches Debian, which takes some minutes.
 """
 
 import functools
-import os
 import re
+
+import pytest
 
 import debian_machines
 from debian_machines import OPERATOR, USER, DebianMachines
 from harness import EXIT_FAILED, EXIT_UNHEALTHY, in_own_network
-from lab import network
 from lab.checks import require, wait_until
 from lab.processes import read, write
 
@@ -23,13 +23,14 @@ with socket.create_connection(("127.0.0.1", 6379)) as link:
     print(link.makefile().read())
 print(urllib.request.urlopen("http://127.0.0.1:9466/metrics").read().decode())'"""
 
+pytestmark = pytest.mark.long
+
 
 def on_debian(function):
     """Like `in_own_network`, but first fetches Debian, which cannot be reached from there."""
     @functools.wraps(function)
     def prepared(place):
-        if network.INSIDE not in os.environ:
-            debian_machines.prepare()
+        debian_machines.prepare()
         in_own_network(function)(place)
     return prepared
 

@@ -18,6 +18,8 @@ import shutil
 import subprocess
 import time
 
+import pytest
+
 import recipes
 from course_tests import TEXTS
 from harness import EXIT_OK, need_network, say
@@ -73,6 +75,7 @@ def run_page(place, tree, commands):
         return done.returncode, file.read()
 
 
+@pytest.mark.early
 def test_commands_in_texts_do_what_the_texts_say(place):
     """Page by page."""
     need_network()

@@ -10,9 +10,12 @@ import re
 import shutil
 import subprocess
 
+import pytest
+
 import releases
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from nodes import come_back, die_at, flags_of, run_node
+from releases import FORMAT_3, FORMAT_4, FORMAT_6
 from lab.checks import require, wait_level, wait_until
 from lab.load import judged_load
 
@@ -34,68 +37,48 @@ def wait_logged(cluster, words):
     wait_until(f"told '{words}'", lambda: any(words in cluster.log(node) for node in cluster.names))
 
 
-def serve(place, name, release=releases.FORMAT_3, lives=2, words=""):
-    """So many lives of the whole cluster: all answered writes are there, and calls go on. Some node logs `words`."""
+@pytest.mark.cases(
+    "name, release",
+    test_released_partitions_that_ended_in_order_are_served=("multipaxos-1", FORMAT_3),   # Two of them, a replica each.
+    test_released_chain_that_ended_in_order_is_served=("chain-1", FORMAT_3),
+    # Answered writes are in the old journals alone.
+    test_released_replicas_that_were_killed_under_load_are_served=("multipaxos-3", FORMAT_3),
+    test_released_chain_that_was_killed_under_load_is_served=("chain-3", FORMAT_3),
+    # With slots cut, some segments half in use, and a checkpoint.
+    test_released_log_of_several_segments_is_served=("segments", FORMAT_3),
+    test_released_log_of_large_values_is_served=("large", FORMAT_3),   # Their commits went past the journal.
+    # By this version, from where the other one left it.
+    test_snapshot_that_a_released_replica_began_to_fetch_is_continued=("snapshot", FORMAT_3),
+    # They were started once, and never reached the managers.
+    test_released_servers_without_a_birth_are_founded=("fresh", FORMAT_3),
+    test_released_chain_of_format_4_that_was_killed_under_load_is_served=("chain-3", FORMAT_4),
+    test_released_raft_replicas_of_format_4_that_were_killed_under_load_are_served=("raft-3", FORMAT_4),
+    # With slots cut, and a checkpoint.
+    test_released_log_of_format_4_with_several_segments_is_served=("segments", FORMAT_4),
+    # By this version, from where the other one left it.
+    test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continued=("snapshot", FORMAT_4),
+    # They were killed under load.
+    test_released_partitions_of_format_5_that_made_a_transaction_are_served=("transaction", FORMAT_6),
+    # Its hard state holds an electorate.
+    test_released_partition_of_format_6_that_was_resized_is_served=("resized", FORMAT_6),
+    test_released_chain_of_commit_3015e02_that_was_killed_under_load_is_served=("chain-3", FORMAT_6),
+)
+@in_own_network
+def test_directories(place, name, release):
+    """All answered writes are there, and calls go on; after the conversion of format 3, in a second start too."""
     made = releases.Directories(name, release)
     made.unpack(place.path("cluster"))
-    for life in range(lives):
+    for life in range(2 if release == FORMAT_3 else 1):
         with made.cluster(place.path("cluster")) as cluster:
-            wait_logged(cluster, words)
+            if name == "snapshot":
+                wait_logged(cluster, "from where it was left")
             made.require_pairs(cluster.client())
-            if release != releases.FORMAT_3:
+            if release != FORMAT_3:
                 require_life(cluster)
             with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
     for node in cluster.names:
         run("madkv-inspect", [place.path(f"cluster/data/{node}")]).succeeded()
-
-
-@in_own_network
-def test_released_partitions_that_ended_in_order_are_served(place):
-    """Two of them, a replica each."""
-    serve(place, "multipaxos-1")
-
-
-@in_own_network
-def test_released_chain_that_ended_in_order_is_served(place):
-    """Of one replica."""
-    serve(place, "chain-1")
-
-
-@in_own_network
-def test_released_replicas_that_were_killed_under_load_are_served(place):
-    """Answered writes are in the old journals alone."""
-    serve(place, "multipaxos-3")
-
-
-@in_own_network
-def test_released_chain_that_was_killed_under_load_is_served(place):
-    """Likewise."""
-    serve(place, "chain-3")
-
-
-@in_own_network
-def test_released_log_of_several_segments_is_served(place):
-    """With slots cut, some segments half in use, and a checkpoint."""
-    serve(place, "segments")
-
-
-@in_own_network
-def test_released_log_of_large_values_is_served(place):
-    """Their commits went past the journal."""
-    serve(place, "large")
-
-
-@in_own_network
-def test_snapshot_that_a_released_replica_began_to_fetch_is_continued(place):
-    """By this version, from where the other one left it."""
-    serve(place, "snapshot", words="from where it was left")
-
-
-@in_own_network
-def test_released_servers_without_a_birth_are_founded(place):
-    """They were started once, and never reached the managers."""
-    serve(place, "fresh")
 
 
 def test_released_service_without_managers_is_served(place):
@@ -109,69 +92,18 @@ def test_released_service_without_managers_is_served(place):
             require(client.call("PUT new value") == [f"PUT new {expected}"], "a wrong answer")
 
 
-# -- of format 4, in which nothing is converted
-
-@in_own_network
-def test_released_chain_of_format_4_that_was_killed_under_load_is_served(place):
-    """Three replicas."""
-    serve(place, "chain-3", releases.FORMAT_4, lives=1)
-
-
-@in_own_network
-def test_released_raft_replicas_of_format_4_that_were_killed_under_load_are_served(place):
-    """Likewise."""
-    serve(place, "raft-3", releases.FORMAT_4, lives=1)
-
-
-@in_own_network
-def test_released_log_of_format_4_with_several_segments_is_served(place):
-    """With slots cut, and a checkpoint."""
-    serve(place, "segments", releases.FORMAT_4, lives=1)
-
-
-@in_own_network
-def test_snapshot_that_a_released_replica_of_format_4_began_to_fetch_is_continued(place):
-    """By this version, from where the other one left it."""
-    serve(place, "snapshot", releases.FORMAT_4, lives=1, words="from where it was left")
-
-
-def restore(place, release):
+@pytest.mark.cases(
+    "release",
+    test_backup_of_a_released_version_is_restored=FORMAT_4,
+    test_backup_of_commit_3015e02_is_restored=FORMAT_6,
+)
+def test_restore(place, release):
     """A backup of two partitions into one."""
     made = releases.Directories("backup", release)
     made.unpack(place.directory)
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
         run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")]).succeeded()
         made.require_pairs(cluster.client())
-
-
-def test_backup_of_a_released_version_is_restored(place):
-    """Of commit c9a539e."""
-    restore(place, releases.FORMAT_4)
-
-
-# -- of commit 3015e02
-
-@in_own_network
-def test_released_partitions_of_format_5_that_made_a_transaction_are_served(place):
-    """They were killed under load."""
-    serve(place, "transaction", releases.FORMAT_6, lives=1)
-
-
-@in_own_network
-def test_released_partition_of_format_6_that_was_resized_is_served(place):
-    """Its hard state holds an electorate."""
-    serve(place, "resized", releases.FORMAT_6, lives=1)
-
-
-@in_own_network
-def test_released_chain_of_commit_3015e02_that_was_killed_under_load_is_served(place):
-    """Three replicas."""
-    serve(place, "chain-3", releases.FORMAT_6, lives=1)
-
-
-def test_backup_of_commit_3015e02_is_restored(place):
-    """As that of the release before."""
-    restore(place, releases.FORMAT_6)
 
 
 # -- deaths in the middle
@@ -186,7 +118,13 @@ def files_of(directory):
     return found
 
 
-def convert_with_deaths(place, name):
+@pytest.mark.cases(
+    "name",
+    test_conversion_that_is_killed_begins_again="multipaxos-3",   # Of every replica, managers too.
+    test_conversion_of_several_segments_that_is_killed_begins_again="segments",   # With a checkpoint beside the log.
+)
+@in_own_network
+def test_conversion_with_deaths(place, name):
     """Each node dies at each place of its conversion, one life after the other; then all of them serve."""
     made = releases.Directories(name)
     made.unpack(place.path("before"))
@@ -206,18 +144,7 @@ def convert_with_deaths(place, name):
             f"the directories hold {sorted(left)}")
 
 
-@in_own_network
-def test_conversion_that_is_killed_begins_again(place):
-    """Of every replica, managers too."""
-    convert_with_deaths(place, "multipaxos-3")
-
-
-@in_own_network
-def test_conversion_of_several_segments_that_is_killed_begins_again(place):
-    """With a checkpoint beside the log."""
-    convert_with_deaths(place, "segments")
-
-
+@pytest.mark.slow
 @in_own_network
 def test_released_program_opens_a_directory_until_its_conversion_is_complete(place):
     """After a death on the way it serves as before; afterwards it refuses the directory, and says why."""

@@ -6,8 +6,6 @@ from lab.checks import require
 
 PRINTABLE = bytes(range(0x21, 0x7f))
 
-ycsb = tool_module("ycsb")
-
 LOAD = b"""/usr/bin/java -cp ycsb/lib/core-0.17.0.jar site.ycsb.Client -load -db site.ycsb.BasicDB
 ***************** properties *****************
 "workload"="site.ycsb.workloads.CoreWorkload"
@@ -34,6 +32,7 @@ def drive(*words, **options):
 
 def test_ycsb_lines_become_calls(_place):
     """Keys, values without blanks, ends of scans; what is no call is passed over."""
+    ycsb = tool_module("ycsb")
     keys = ycsb.Keys()
     require(ycsb.call_of(b"SCAN t a 3 [ <all fields>]", keys) == ("SCAN", b"SCAN t_a zzzzzzzz"), "no key")
     calls = [call for line in (LOAD + RUN).splitlines() if (call := ycsb.call_of(line, keys))]

@@ -11,8 +11,8 @@
 Each node gets a network namespace with one address, joined by a pair of veths to a bridge; packets
 are dropped by nftables inside the namespace of the node that is cut off, with counters.
 
-Nothing of this can be seen from outside, and nothing has to be removed: `enter` runs the program
-again in a network namespace and a mount namespace of its own, and the bridge, the links and the
+Nothing of this can be seen from outside, and nothing has to be removed: `enter` moves the process
+into a network namespace and a mount namespace of its own, and the bridge, the links and the
 nodes' namespaces exist only in there. They end with the last process inside, however that ends.
 Needs iproute2, nftables, and root or a kernel that lets users have namespaces.
 
@@ -22,13 +22,14 @@ acknowledgements of the other, and soon both are silent. With `payload_only` the
 payload pass, so that one direction is cut and the other goes on as if nothing had happened.
 """
 
+import ctypes
 import json
 import os
 import shutil
-import sys
+import threading
 
 from lab import cluster as local
-from lab.processes import execute
+from lab.processes import execute, write
 
 os.environ["PATH"] += ":/usr/sbin:/sbin"  # where ip and nft are, and a user's PATH does not lead
 
@@ -36,7 +37,8 @@ NETMASK_BITS = 16
 BRIDGE = "madkv0"
 BRIDGE_ADDRESS = "10.77.0.1"
 NAMES_PATH = "/run/netns"         # where ip keeps namespaces by name
-INSIDE = "MADKV_NETWORK_INSIDE"   # set in the environment of the program that `enter` ran
+INSIDE = "MADKV_NETWORK_INSIDE"   # set in the environment of a process that has entered
+NEW_NETWORK, NEW_MOUNTS, NEW_USERS = 0x40000000, 0x20000, 0x10000000   # CLONE_NEW* of unshare(2)
 PROGRAMS = ("unshare", "nsenter", "mount", "ip", "nft", "tc")
 
 OUT, IN, BOTH = ("output",), ("input",), ("output", "input")
@@ -69,18 +71,25 @@ def why_not():
 
 
 def enter():
-    """Run this program again inside, in place of this process; return if it already is inside."""
+    """Move this process in, unless it is inside. It must have no second thread, which would stay outside."""
     if os.environ.get(INSIDE) == "1":
-        os.makedirs(NAMES_PATH, exist_ok=True)
-        _run("mount", "-t", "tmpfs", "tmpfs", NAMES_PATH)
-        _run("ip", "link", "set", "lo", "up")
         return
+    assert threading.active_count() == 1
     if reason := why_not():
         raise NetworkError(reason)
-    sys.stdout.flush()
+    user, group = os.geteuid(), os.getegid()
+    if ctypes.CDLL(None, use_errno=True).unshare(NEW_NETWORK | NEW_MOUNTS | (NEW_USERS if user else 0)) != 0:
+        raise NetworkError(f"unshare: {os.strerror(ctypes.get_errno())}")
+    if user:
+        for name, text in (("setgroups", "deny"), ("uid_map", f"0 {user} 1"), ("gid_map", f"0 {group} 1")):
+            write(f"/proc/self/{name}", text)
     os.environ[INSIDE] = "1"
-    command = [*namespaces(), sys.executable, *sys.argv]
-    os.execvp(command[0], command)
+    _run("mount", "--make-rprivate", "/")
+    if user:   # only the real root may make a folder there
+        _run("mount", "-t", "tmpfs", "tmpfs", os.path.dirname(NAMES_PATH))
+    os.makedirs(NAMES_PATH, exist_ok=True)
+    _run("mount", "-t", "tmpfs", "tmpfs", NAMES_PATH)
+    _run("ip", "link", "set", "lo", "up")
 
 
 def _run(*command, stdin=None):

@@ -5,6 +5,8 @@ php-illuminate-redis and php-symfony-redis-messenger."""
 
 import os
 
+import pytest
+
 from harness import EXIT_OK, Skip, in_own_network, service_flags
 from madkv_redis import HERE
 from madkv_redis.engine import SHORT_LEASE, STEADY, Engine, store_of
@@ -15,6 +17,8 @@ from lab.checks import require
 from lab.processes import execute
 
 HOSTS = ("a", "b", "c", "d", "e")  # of the madkv-redis; the workers use the last two
+
+pytestmark = pytest.mark.long
 
 
 @in_own_network
@@ -27,10 +31,11 @@ def test_engine_gives_each_job_to_one_worker_through_fifty_kills_of_the_owner(pl
         kill_owners_under_workers(engine, members[-2:], 50)
 
 
+@pytest.mark.npm("bull", "bee-queue", "node-resque")
 def test_engine_keeps_the_jobs_of_further_queues_for_node(place):
     """Bull, bee-queue and node-resque."""
     for program in ("bull", "bee-queue", "node-resque"):
-        require_jobs_survive(place, node_program(place, program, program))
+        require_jobs_survive(place, node_program(place, program))
 
 
 def test_engine_keeps_the_jobs_of_further_queues_for_python(place):
@@ -47,9 +52,10 @@ def test_engine_keeps_the_jobs_of_queues_for_php(place):
         require_jobs_survive(place, ["php", os.path.join(HERE, "engine_queues.php"), name])
 
 
+@pytest.mark.npm("socket.io", "@socket.io/redis-adapter")
 def test_engine_carries_the_messages_of_socket_io(place):
     """Between two servers that use different madkv-redis."""
-    command = node_program(place, "socket.io", "socket.io@4", "@socket.io/redis-adapter@8")
+    command = node_program(place, "socket.io")
     with service_flags() as store, Engine(place, store, *STEADY) as engine, \
             worker(place, command, engine.add()) as done:
         put(command, engine.add(), 0, JOBS)

@@ -5,10 +5,11 @@ import os
 import shutil
 import subprocess
 
+import pytest
+
 from harness import EXIT_OK, TOOL_TIMEOUT_S, Skip, service_flags
 from madkv_redis import HERE
 from madkv_redis.engine import OFTEN, STEADY, Engine, store_of
-from madkv_redis.redis_history_tests import install_from_npm
 from madkv_redis.redis_tests import python_with_redis
 from nodes import come_back
 from lab.checks import kill, require, wait_until
@@ -18,9 +19,8 @@ JOBS = 20
 BULLMQ_JOBS = 40
 
 
-def node_program(place, name, *packages):
+def node_program(place, name):
     """The command of a program of engine_queues.js."""
-    install_from_npm(place, "--ignore-scripts", "--omit=optional", "ioredis@5", *packages)
     return ["node", shutil.copy(os.path.join(HERE, "engine_queues.js"), place.directory), name]
 
 
@@ -78,9 +78,10 @@ def test_engine_keeps_the_jobs_of_sidekiq(place):
     require_jobs_survive(place, ["ruby", os.path.join(HERE, "engine_queues.rb"), "sidekiq"])
 
 
+@pytest.mark.npm("bullmq")
 def test_engine_keeps_the_jobs_of_bullmq_while_a_leader_and_then_all_die(place):
     """Through two processes; the last jobs wait in the queue when everything is killed."""
-    command = node_program(place, "bullmq", "bullmq@6")
+    command = node_program(place, "bullmq")
     with place.cluster(1, 1, 3) as cluster, Engine(place, store_of(cluster), *STEADY, **OFTEN) as engine:
         one, other = engine.add(), engine.add()
         with worker(place, command, other) as done, \

@@ -5,9 +5,10 @@ import os
 import shutil
 import subprocess
 
+import pytest
+
 from harness import EXIT_OK
 from madkv_redis import HERE
-from madkv_redis.redis_history_tests import install_node_clients
 from madkv_redis.redis_tests import python_with_redis
 from madkv_redis.resp import Speaker, madkv_redis
 from lab.checks import Place, kill, require
@@ -37,11 +38,10 @@ def contend_while_leaders_die(place: Place, command: list[str]) -> None:
         require(program.returncode == EXIT_OK and said == "all held\n", f"in the end the program said {said}")
 
 
+@pytest.mark.npm("redlock", "rate-limiter-flexible", "rate-limit-redis", "express-rate-limit", "redis-semaphore")
 def test_redis_locks_and_rate_limits_for_node_hold_while_leaders_die(place: Place) -> None:
     """redlock and redis-semaphore have one holder at a time; rate-limiter-flexible and rate-limit-redis count each
     request once."""
-    install_node_clients(place, "redlock@4", "rate-limiter-flexible@11", "rate-limit-redis@6", "express-rate-limit@8",
-                         "redis-semaphore@5")
     contend_while_leaders_die(place, ["node", shutil.copy(os.path.join(HERE, "redis_contenders.js"), place.directory)])
 
 

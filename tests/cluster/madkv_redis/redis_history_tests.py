@@ -1,17 +1,15 @@
-"""Histories of Redis clients through madkv-redis, and clients from npm's registry."""
+"""Histories of Redis clients through madkv-redis, and clients for Node.js."""
 
-import shutil
+import pytest
 
-from harness import EXIT_OK, Skip
 from nodes import come_back
 from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local
 from lab.checks import kill, require
 from lab.load import judged_load
-from lab.processes import JOINED, execute, running, write
+from lab.processes import JOINED, running, write
 
 CALLS = 600
-NPM_LIMIT_S = 120.0
 # Ten thousand additions, a hundred of each client in flight at the same time, and a value of any bytes.
 NODE = """
 const Redis = require('ioredis'), redis = require('redis'), port = Number(process.argv[2]);
@@ -96,18 +94,13 @@ class Door:
         return self.kind(self.port)
 
 
-def test_redis_calls_are_linearizable_while_leaders_die_and_stop(place):
-    """The history that the clients saw passes the checker."""
-    judge_calls(place, Lines)
-
-
-def test_redis_scripts_are_linearizable_while_leaders_die_and_stop(place):
-    """Likewise; many run together."""
-    judge_calls(place, Scripts)
-
-
-def judge_calls(place, kind):
-    """Of clients of that kind."""
+@pytest.mark.cases(
+    "kind",
+    test_redis_calls_are_linearizable_while_leaders_die_and_stop=Lines,
+    test_redis_scripts_are_linearizable_while_leaders_die_and_stop=Scripts,   # Many run together.
+)
+def test_history(place, kind):
+    """The history that clients of that kind saw passes the checker."""
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port:
         with judged_load(place, Door(port, kind), fresh=0.1) as load:
@@ -124,24 +117,9 @@ def judge_calls(place, kind):
         load.require_after(killed_ns, CALLS)
 
 
-def install_node_clients(place, *more):
-    """ioredis and node-redis, as npm has them today, for scripts below the test's directory; and other packages."""
-    install_from_npm(place, "ioredis@5", "redis@5", *more)
-
-
-def install_from_npm(place, *packages):
-    """For scripts below the test's directory."""
-    if shutil.which("node") is None or shutil.which("npm") is None:
-        raise Skip("there is no node or no npm")
-    installed = execute(["npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "--prefix", place.directory,
-                         *packages], joined=True, timeout=NPM_LIMIT_S)
-    if installed.status != EXIT_OK:
-        raise Skip(f"npm cannot install them: {installed.stdout.strip()[-200:]}")
-
-
+@pytest.mark.npm
 def test_redis_clients_for_node_work_while_a_leader_dies(place):
     """Each addition counts once."""
-    install_node_clients(place)
     write(place.path("calls.js"), NODE)
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \

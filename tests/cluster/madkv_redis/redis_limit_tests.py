@@ -6,8 +6,9 @@ import re
 import shutil
 import signal
 
+import pytest
+
 from harness import Skip, in_own_network, nobody, say, service
-from madkv_redis.redis_history_tests import install_node_clients
 from madkv_redis.redis_notify_tests import log_of
 from madkv_redis.redis_script_tests import is_sanitized, process_of
 from madkv_redis.redis_tests import alone, python_with_redis
@@ -113,8 +114,8 @@ def test_redis_refusals_are_exceptions_in_redis_py(place: Place) -> None:
     require_refusals(place, [python_with_redis(), "-c", REDIS_PY])
 
 
+@pytest.mark.npm
 def test_redis_refusals_are_exceptions_in_ioredis_and_node_redis(place: Place) -> None:
-    install_node_clients(place)
     write(place.path("refusals.js"), NODE)
     require_refusals(place, ["node", place.path("refusals.js")], libraries=2)
 

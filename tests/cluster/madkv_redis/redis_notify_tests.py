@@ -9,10 +9,11 @@ import signal
 import socket
 import subprocess
 
+import pytest
+
 import releases
 from harness import EXIT_OK, EXIT_USAGE, nobody, run, service
 from madkv_redis import HERE
-from madkv_redis.redis_history_tests import install_node_clients
 from madkv_redis.redis_tests import alone, choose_seed, python_with_redis
 from madkv_redis.resp import ANSWER_TIMEOUT_S, Said, Speaker, madkv_redis, real_redis
 from lab.checks import Place, kill, require, wait_until
@@ -340,7 +341,7 @@ def test_redis_subscriber_for_python_misses_nothing_while_leaders_die(place: Pla
     follow_while_leaders_die(place, [python_with_redis(), os.path.join(HERE, "redis_subscriber.py")])
 
 
+@pytest.mark.npm
 def test_redis_cache_for_node_stays_current_while_leaders_die(place: Place) -> None:
     """The client-side cache of node-redis."""
-    install_node_clients(place)
     follow_while_leaders_die(place, ["node", shutil.copy(os.path.join(HERE, "redis_follower.js"), place.directory)])

@@ -1,15 +1,15 @@
 """Redis clients on both sides of a cut network."""
 
 import contextlib
-import functools
 import os
 import shutil
 import subprocess
 import time
 
+import pytest
+
 from harness import EXIT_OK, IS_NIGHTLY, in_own_network, say
 from madkv_redis import HERE
-from madkv_redis.redis_history_tests import install_node_clients
 from madkv_redis.redis_tests import python_with_redis
 from madkv_redis.resp import madkv_redis
 from lab import cluster as local, network
@@ -168,17 +168,7 @@ def test_redis_clients_on_both_sides_of_a_cut_get_no_wrong_answer(place):
     be_on_both_sides(place, [python_with_redis(), RECORDER + ".py"])
 
 
-def with_node_clients(function):
-    """Of a test in its own network, from which npm reaches nobody: installs them in the directory around its own."""
-    @functools.wraps(function)
-    def run_with_them(place):
-        if os.environ.get(network.INSIDE) != "1":
-            install_node_clients(place)
-        function(place)
-    return run_with_them
-
-
-@with_node_clients
+@pytest.mark.npm
 @in_own_network
 def test_redis_clients_for_node_on_both_sides_of_a_cut_get_no_wrong_answer(place):
     """Likewise ioredis and node-redis."""

@@ -11,9 +11,10 @@ import signal
 import subprocess
 import time
 
+import pytest
+
 from harness import EXIT_OK, nobody, service, wait_gone
 from madkv_redis import HERE
-from madkv_redis.redis_history_tests import install_node_clients
 from madkv_redis.redis_tests import KEYS, alone, any_call, both, choose_seed, compare, python_with_redis
 from madkv_redis.resp import Speaker, madkv_redis, real_redis, started
 from lab import cluster as local
@@ -378,6 +379,7 @@ LIMITS = (
 LONG = "return ('a'):rep(300000):find(('.-'):rep(10) .. 'b')"
 
 
+@pytest.mark.alone
 def test_redis_scripts_end_at_their_limits(place):
     """With an error that names the limit, and nobody else has to wait for it."""
     with alone(place) as port, Speaker(port) as speaker, Speaker(port) as other:
@@ -481,10 +483,9 @@ def test_redis_scripts_count_right_while_a_leader_and_their_process_die(place):
         require(calls.wait() == EXIT_OK and "all counted" in said[-1], "".join(said))
 
 
+@pytest.mark.npm("redlock", "rate-limiter-flexible", "rate-limit-redis", "express-rate-limit", "redis-semaphore")
 def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place):
     """Locks and rate limiters."""
-    install_node_clients(place, "redlock@4", "rate-limiter-flexible@11", "rate-limit-redis@6", "express-rate-limit@8",
-                         "redis-semaphore@5")
     script = shutil.copy(os.path.join(HERE, "redis_programs.js"), place.directory)
     with real_redis(place) as other, place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port:
@@ -492,9 +493,9 @@ def test_redis_programs_for_node_that_use_scripts_work_as_on_a_real_redis(place)
     require(said[0] == said[1] and said[0].count("\n") == 6, f"on a real Redis:\n{said[0]}\nhere:\n{said[1]}")
 
 
+@pytest.mark.npm("keyv", "@keyv/redis", "unstorage")
 def test_redis_caches_for_node_are_cleared_while_a_leader_dies(place):
     """Each one as a whole, and no other."""
-    install_node_clients(place, "keyv@5", "@keyv/redis@5", "unstorage@1")
     script = shutil.copy(os.path.join(HERE, "redis_caches.mjs"), place.directory)
     with place.cluster(managers=1, partitions=2, rf=3) as cluster, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, "--timeout", "60") as port, \

@@ -10,14 +10,19 @@ import subprocess
 import tempfile
 import unittest
 
-from selenium.webdriver import ActionChains, Keys
-from selenium.webdriver.common.by import By
-from selenium.webdriver.support.wait import WebDriverWait
+import pytest
 
-import browser
 import excerpt
 import page
 from transcript import Transcript
+
+try:
+    from selenium.webdriver import ActionChains, Keys
+    from selenium.webdriver.common.by import By
+    from selenium.webdriver.support.wait import WebDriverWait
+    import browser
+except ModuleNotFoundError as missing:
+    pytestmark = pytest.mark.skip(f"Python lacks {missing.name}: run tools/deps test")
 
 PROTOCOLS = ("multipaxos", "raft", "chain")
 FIGURE_8 = ("--protocol", "raft", "--fault", "figure_8")
@@ -57,7 +62,7 @@ def some(items, count):
 
 
 class InBrowser(unittest.TestCase):
-    """One browser serves all tests. After each, its console must be empty, and it must have loaded only pages."""
+    """After each test, the console must be empty, and the browser must have loaded only pages."""
 
     @classmethod
     def setUpClass(cls):

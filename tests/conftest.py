@@ -1,0 +1,116 @@
+"""Selects and orders the tests, and gives each its environment. summary.py reports the results."""
+
+import ctypes
+import fcntl
+import os
+import shutil
+import signal
+import sys
+
+import pytest
+
+TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
+sys.path[:0] = [os.path.join(TOP, folder) for folder in ("tools", "tests/cluster")]
+# A suppression finds its library only in a stack that is still remembered: hence the longest history. To leave out
+# reports on an address that had one, each suppressed report in libzmq would search a list of thousands.
+os.environ.update(
+    TSAN_OPTIONS=f"suppressions={TOP}/tests/tsan.supp:halt_on_error=0:exitcode=66:second_deadlock_stack=1:"
+                 "history_size=7:suppress_equal_addresses=0",
+    ASAN_OPTIONS="detect_leaks=1:abort_on_error=0:exitcode=99:detect_stack_use_after_return=1",
+    UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1:exitcode=99",
+    CK_TIMEOUT_MULTIPLIER="10",  # sanitizers are slow, and so is a busy machine
+    PATH=f"{os.environ['PATH']}:{TOP}/.build/rivals/usr/bin",  # where tools/deps unpacks promtool
+    MADKV_BUILD=os.environ.get("MADKV_BUILD") or "rel")
+
+pytest_plugins = ["summary"]
+
+PR_SET_PDEATHSIG = 1  # of prctl(2)
+COURSE_LOGS = [f"/tmp/madkv-{project}/{kind}" for project in ("p1", "p2", "p3") for kind in ("bench", "fuzz", "tests")]
+SPARED = ".spared"  # behind the name of such a folder, while a test runs
+
+
+def pytest_addoption(parser):
+    option = parser.getgroup("madkv").addoption
+    option("--stage", action="append", default=[], help="only the tests of this stage (repeatable)")
+    option("--tier", choices=("1", "2"), help="only the tests of this tier")
+    option("--named", action="append", default=[], metavar="TEXT", help="only tests whose name holds TEXT (repeatable)")
+    option("--long", action="store_true", help="the long tests instead of the others")
+    option("--repeat", type=int, default=1, metavar="N", help="run each test N times")
+
+
+def has(item, marker):
+    return item.get_closest_marker(marker) is not None
+
+
+def is_selected(item, option):
+    """Does not look at the tier."""
+    if option.stage and item.get_closest_marker("stage").args[0] not in option.stage:
+        return False
+    if option.named and not any(text in item.name for text in option.named):
+        return False
+    if option.long:
+        return has(item, "long")
+    if os.environ.get("MADKV_NIGHTLY") == "1":
+        return True
+    return not has(item, "long") and (bool(option.named) or not has(item, "nightly"))
+
+
+def rank(item):
+    """Tests that only compute come before the clusters, whose many sessions would leave them little processor time. The
+    longest come first, so that the workers end together."""
+    if has(item, "alone"):
+        return 4
+    if has(item, "early") or has(item, "course"):
+        return 0
+    return 1 if not item.nodeid.startswith(("tests/cluster/", "tests/fault_")) else 2 if has(item, "slow") else 3
+
+
+def pytest_generate_tests(metafunc):
+    if (count := metafunc.config.option.repeat) > 1:
+        metafunc.fixturenames.append("repetition")
+        metafunc.parametrize("repetition", range(count))
+
+
+@pytest.hookimpl(tryfirst=True)  # xdist reads the groups in its own hook
+def pytest_collection_modifyitems(config, items):
+    chosen, left_out = [], []
+    for item in items:
+        if item.nodeid.startswith("tests/sim/viewer/"):
+            item.add_marker(pytest.mark.stage("viewer"))
+            item.add_marker("slow")
+        elif not has(item, "stage"):
+            item.add_marker(pytest.mark.stage("unit"))
+        for group in ("course", "alone"):
+            if has(item, group):
+                item.add_marker(pytest.mark.xdist_group(group))
+        tier = "2" if has(item, "slow") or has(item, "npm") else "1"
+        (chosen if is_selected(item, config.option) and config.option.tier in (None, tier) else left_out).append(item)
+    items[:] = sorted(chosen, key=rank)
+    config.hook.pytest_deselected(items=left_out)
+
+
+@pytest.fixture(autouse=True)
+def own_session(request):
+    """pytest-forked gives each test a process. In a session of its own it does not wait behind the compilers and loads
+    of other tests. Ctrl-C does not reach that session, so the test ends its processes when pytest ends."""
+    os.setsid()
+    signal.signal(signal.SIGHUP, lambda *_: os.killpg(0, signal.SIGKILL))
+    ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGHUP))
+    with open(__file__, "rb") as machine:
+        fcntl.flock(machine, fcntl.LOCK_EX if has(request.node, "alone") else fcntl.LOCK_SH)
+        yield
+
+
+@pytest.fixture(autouse=True)
+def course_logs_spared(request):
+    """Tests write where the course's recipes do, and some make runs that fail on purpose. The user's logs are put back,
+    so that no report is made of the tests' logs."""
+    paths = COURSE_LOGS if has(request.node, "course") else []
+    for path in paths:
+        if os.path.exists(path) and not os.path.exists(path + SPARED):
+            os.rename(path, path + SPARED)
+    yield
+    for path in paths:
+        shutil.rmtree(path, ignore_errors=True)
+        if os.path.exists(path + SPARED):
+            os.rename(path + SPARED, path)

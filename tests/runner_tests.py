@@ -1,0 +1,64 @@
+"""Tests of tests/run, on a small tree with planted results."""
+
+import os
+import re
+import shutil
+
+import pytest
+
+from lab import cluster as local
+from lab.processes import execute
+
+COPIED = ("run", "conftest.py", "summary.py", "pytest.ini")
+PLANTED = """import os, unittest, pytest
+pytestmark = pytest.mark.stage("style")
+def test_sound(): pass
+@pytest.mark.slow
+def test_costly(): pass
+def test_broken(): assert 1 == 2, "planted"
+def test_skipped(): raise unittest.SkipTest("no such disk")
+@pytest.mark.xfail(raises=KeyError, reason="known")
+class TestFault:
+    def test_known(self): raise KeyError
+    def test_other(self): raise ValueError
+    def test_mended(self): pass
+    def test_dies(self): os.kill(os.getpid(), 9)
+"""
+
+
+@pytest.fixture(name="run")
+def small_tree(tmp_path):
+    """Gives a function that runs the tests there, and requires an exit status, a last line and some texts."""
+    (tmp_path / "tests").mkdir()
+    for name in COPIED:
+        shutil.copy(os.path.join(local.ROOT, "tests", name), tmp_path / "tests")
+    (tmp_path / "tests" / "planted_tests.py").write_text(PLANTED)
+
+    def run(words, status, last, *texts):
+        said = execute([str(tmp_path / "tests" / "run"), "--only=style", "-n0", *words.split()],
+                       env={"PYTEST_ADDOPTS": ""}).ended_with(status)
+        assert said.splitlines()[-1] == last and all(re.search(text, said, re.M) for text in texts), said
+    return run
+
+
+@pytest.mark.parametrize("workers", ["-n0", "-n2"])
+def test_each_result_reaches_the_summary(run, workers):
+    run(workers, 1, "2 passed, 4 failed", "^FAILED .*test_broken: .*planted", "^SKIPPED .*test_skipped: no such disk",
+        "^XFAILED .*test_known", "^FAILED .*test_other", "^FAILED .*test_mended", "^FAILED .*test_dies")
+    run(f"{workers} -k mistyped", 1, "0 passed, 1 failed", "no test was selected")
+    run(f"{workers} --named=sound --named=mistyped", 1, "1 passed, 1 failed", "holds 'mistyped'")
+
+
+def test_only_expected_skips_pass(run):
+    run("-k skipped --expected-skips=disk", 0, "0 passed, 0 failed", "^1 skipped")
+    run("-k skipped --expected-skips=network", 1, "0 passed, 1 failed", "unexpected skip: no such disk")
+
+
+def test_file_that_cannot_be_imported_fails(run, tmp_path):
+    (tmp_path / "tests" / "new_tests.py").write_text("import no_such_module\n")
+    run("-k sound -n2", 1, "1 passed, 1 failed", "^FAILED tests/new_tests.py")
+
+
+def test_second_tier_adds_to_the_results_of_the_first(run):
+    run("--results=results --tier=1", 1, "1 passed, 4 failed", "^Not run: the second tier")
+    run("--results=results --tier=2", 1, "2 passed, 4 failed")

@@ -1,0 +1,70 @@
+"""The tests that meson knows: one by one in the release build, and together in each other build."""
+
+import json
+import os
+import re
+import subprocess
+
+import pytest
+
+from harness import IS_NIGHTLY, need_build
+from lab import cluster as local
+from lab.processes import read
+
+TOLD = 6000  # characters of each stream of a program that failed
+OTHER_BUILDS = {  # the arguments of `meson test`
+    "asan": ["--no-suite=lives"],
+    "tsan": ["--suite=threads"],
+    "clang": ["--no-suite=sim", "--no-suite=threads", "--no-suite=lives"],
+    # Tests without LMDB, which maps its file into more addresses than the emulator has.
+    "arm64": ["unit-wire", "unit-smr", "unit-manager", "check", "fuzz-replay", "fuzz-lines-replay"],
+}
+
+
+def release_tests():
+    """The longest come first."""
+    path = os.path.join(local.build_directory("rel"), "meson-info", "intro-tests.json")
+    if not os.path.exists(path):  # tests/run builds first, unless it only lists tests or checks the style
+        return ["not built yet"]
+    tests = json.loads(read(path))
+    return [pytest.param(test["name"], marks=[pytest.mark.lengthy] if {"madkv:slow", "madkv:lives"} & set(test["suite"])
+                         else []) for test in sorted(tests, key=lambda test: -test["priority"])]
+
+
+def meson_test(directory, *arguments):
+    """Is skipped if a test in one of the programs was, and all others passed."""
+    log = f"pytest-{os.getpid()}"
+    done = subprocess.run(["meson", "test", "-C", directory, "--no-rebuild", f"--logbase={log}",
+                           "--timeout-multiplier=4", *arguments], check=False)
+    path = os.path.join(directory, "meson-logs", log)
+    records = [json.loads(line) for line in read(path + ".json").splitlines()]
+    told = "\n".join(text[-TOLD:] for record in records if record["result"] not in ("OK", "SKIP")
+                     for text in (f"{record['name']}: {record['result']}", record["stdout"], record.get("stderr", "")))
+    if done.returncode != 0 or not records:
+        pytest.fail(f"{told}\nsee {path}.txt", pytrace=False)
+    for ending in (".json", ".txt", ".junit.xml"):
+        os.remove(path + ending)
+    if skips := [line for record in records if record["result"] == "SKIP" for line in
+                 [record["name"], *re.findall(r"^.* was skipped: .*", record.get("stderr", ""), re.M)]]:
+        pytest.skip("\n".join(skips))
+
+
+@pytest.mark.parametrize("name", release_tests())
+def test_release_build(name):
+    meson_test(local.build_directory("rel"), name)
+
+
+@pytest.mark.early
+@pytest.mark.parametrize("kind", [
+    pytest.param(kind, marks=[pytest.mark.stage(kind), *([] if kind == "asan" else [pytest.mark.slow])])
+    for kind in OTHER_BUILDS])
+def test_other_build(kind):
+    need_build(kind)
+    if not IS_NIGHTLY:
+        os.environ["MADKV_SAMPLE"] = "1"  # tests/unit/support/sample.h
+    if kind == "asan":
+        os.environ["CK_FORK"] = "no"  # where a suite does without: each process looks for leaks, 0.1 s
+    if kind == "arm64":  # an emulator forks slowly, and takes ten times as long for the rest
+        os.environ.update(CK_FORK="no", CK_EXCLUDE_TAGS="long")
+    meson_test(local.build_directory(kind), "--no-suite=none" if IS_NIGHTLY else "--no-suite=nightly",
+               *OTHER_BUILDS[kind])
