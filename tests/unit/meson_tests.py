@@ -11,6 +11,7 @@ from harness import IS_NIGHTLY, need_build
 from lab import cluster as local
 from lab.processes import read
 
+AT_A_TIME = os.cpu_count() + 1  # programs with threads and disks mostly wait
 TOLD = 6000  # characters of each stream of a program that failed
 OTHER_BUILDS = {  # the arguments of `meson test`
     "asan": ["--no-suite=lives"],
@@ -35,7 +36,7 @@ def meson_test(directory, *arguments):
     """Is skipped if a test in one of the programs was, and all others passed."""
     log = f"pytest-{os.getpid()}"
     done = subprocess.run(["meson", "test", "-C", directory, "--no-rebuild", f"--logbase={log}",
-                           "--timeout-multiplier=4", *arguments], check=False)
+                           "--timeout-multiplier=10", f"--num-processes={AT_A_TIME}", *arguments], check=False)
     path = os.path.join(directory, "meson-logs", log)
     records = [json.loads(line) for line in read(path + ".json").splitlines()]
     told = "\n".join(text[-TOLD:] for record in records if record["result"] not in ("OK", "SKIP")
