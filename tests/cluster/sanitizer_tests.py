@@ -1,4 +1,7 @@
-"""Tests of other files, with a sanitizer in every process."""
+"""Tests of other files, with a sanitizer in every process.
+
+Those under ThreadSanitizer run alone: beside other clusters, its monitor can miss the 2 s limit for the managers' map.
+"""
 
 import os
 
@@ -24,6 +27,7 @@ ASAN = [*TSAN, outage_tests.test_kill_of_everything_under_load_loses_no_answered
 @pytest.mark.slow
 @pytest.mark.parametrize("kind, test", [
     pytest.param(kind, test, marks=[pytest.mark.stage(f"cluster-{kind}"),
+                                    *([pytest.mark.alone] if kind == "tsan" else []),
                                     *([pytest.mark.nightly] if test is WITHOUT_A_FAULT else [])])
     for kind, tests in (("asan", ASAN), ("tsan", TSAN)) for test in tests])
 def test_sanitized(place, kind, test):
