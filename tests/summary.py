@@ -44,7 +44,7 @@ def pytest_runtest_makereport(item):
 def judge(report, expected_skips):
     """Returns the outcome of one phase of a test, and the reason."""
     if report.failed or report.when == "???":  # pytest-forked: the test's process died, which no xfail excuses
-        lines = report.longreprtext.strip().splitlines() or [""]
+        lines = str(report.longrepr).strip().splitlines() or [""]
         return FAILED, next((line[1:].strip() for line in lines if line.startswith("E ")), lines[0])
     if hasattr(report, "wasxfail"):
         return XFAILED, report.wasxfail
