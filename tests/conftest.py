@@ -11,11 +11,8 @@ import pytest
 
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 sys.path[:0] = [os.path.join(TOP, folder) for folder in ("tools", "tests/cluster")]
-# A suppression finds its library only in a stack that is still remembered: hence the longest history. To leave out
-# reports on an address that had one, each suppressed report in libzmq would search a list of thousands.
 os.environ.update(
-    TSAN_OPTIONS=f"suppressions={TOP}/tests/tsan.supp:halt_on_error=0:exitcode=66:second_deadlock_stack=1:"
-                 "history_size=7:suppress_equal_addresses=0",
+    TSAN_OPTIONS=f"suppressions={TOP}/tests/tsan.supp:halt_on_error=0:exitcode=66:second_deadlock_stack=1",
     ASAN_OPTIONS="detect_leaks=1:abort_on_error=0:exitcode=99:detect_stack_use_after_return=1",
     UBSAN_OPTIONS="halt_on_error=1:print_stacktrace=1:exitcode=99",
     CK_TIMEOUT_MULTIPLIER="10",  # sanitizers are slow, and so is a busy machine

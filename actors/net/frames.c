@@ -6,7 +6,8 @@
 #include <zmq.h>
 
 /* libzmq is not built for ThreadSanitizer, which therefore does not see that a frame's receiver
- * comes after its sender. Over inproc both have the same bytes, so their address says it. */
+ * comes after its sender, nor that the thread which drops a sent frame does. They have the same
+ * bytes, so their address says it. */
 #if defined(__SANITIZE_THREAD__)
 #define FRAMES_TSAN 1
 #elif defined(__has_feature)
@@ -18,10 +19,10 @@
 void __tsan_acquire(void *address);
 void __tsan_release(void *address);
 #define HANDED_OVER(frame) __tsan_release(zmq_msg_data(frame))
-#define TAKEN_OVER(frame) __tsan_acquire(zmq_msg_data(frame))
+#define TAKEN_OVER(data) __tsan_acquire(data)
 #else
 #define HANDED_OVER(frame) ((void)(frame))
-#define TAKEN_OVER(frame) ((void)(frame))
+#define TAKEN_OVER(data) ((void)(data))
 #endif
 
 enum {
@@ -86,7 +87,7 @@ static bool receive_frame(void *socket, zmq_msg_t *frame)
         assert(errno == EAGAIN || errno == ETERM);
         return false;
     }
-    TAKEN_OVER(frame);
+    TAKEN_OVER(zmq_msg_data(frame));
     return true;
 }
 
@@ -193,7 +194,7 @@ const char *frames_host(const zmq_msg_t *head)
 static void drop_payload(void *data, void *hint)
 {
     struct buf *buf = hint;
-    (void)data;
+    TAKEN_OVER(data);
     buf_unref(&buf);
 }
 
@@ -282,6 +283,7 @@ static void drop_parcel(void *data, void *hint)
 {
     struct frames_parcel *self = data;
     (void)hint;
+    TAKEN_OVER(data);
     for (size_t i = self->next; i < self->count; i++)
         wire_message_clear(&self->messages[i]);
     free(self);

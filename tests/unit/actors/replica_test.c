@@ -348,8 +348,6 @@ TEST(test_replica_cuts_who_sends_too_large_a_frame)
     ck_assert_int_eq(zmq_socket_monitor(client, monitored, ZMQ_EVENT_DISCONNECTED), 0);
     void *monitor = zmq_socket(context, ZMQ_PAIR);
     ck_assert_int_eq(zmq_connect(monitor, monitored), 0);
-    /* Never written, not even for a copy: of what was, ThreadSanitizer looks for a suppression every eight bytes, and
-     * that takes it half a minute. */
     static uint8_t large[WIRE_FRAME_BYTES_MAX + 1];
     ck_assert_int_ge(zmq_send_const(client, large, sizeof large, 0), 0);
     zmq_pollitem_t item = {.socket = monitor, .events = ZMQ_POLLIN};

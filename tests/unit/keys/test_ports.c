@@ -20,14 +20,6 @@
 
 enum { ROUNDS_MAX = 5000, ROUND_MS = 2 }; /* a guard against hangs */
 
-/* ThreadSanitizer does not see how libzmq hands a message to its thread. It may then weigh and
- * suppress a race for every eight bytes, which takes many seconds for a MiB. */
-#ifdef __SANITIZE_THREAD__
-enum { LARGE_BYTES = 10000 };
-#else
-enum { LARGE_BYTES = WIRE_VALUE_BYTES_MAX };
-#endif
-
 static struct wire_keys *cluster, *listed, *fresh;
 static char directory[64], path[128], problem[WIRE_KEYS_PROBLEM_BYTES], address[DOOR_ADDRESS_BYTES];
 static struct key_list *key_list;
@@ -169,7 +161,7 @@ TEST_LOOP(test_libzmq_gets_in_with_a_listed_key_and_with_the_clusters, 0, 2)
     zmq_setsockopt(client, ZMQ_HEARTBEAT_IVL, &often, sizeof often);
     zmq_setsockopt(client, ZMQ_HEARTBEAT_TIMEOUT, &patience, sizeof patience);
     ck_assert_int_eq(echo(connected(client, address), 1), WIRE_RIGHT_ADMIN);
-    ck_assert_int_eq(echo(client, LARGE_BYTES), WIRE_RIGHT_ADMIN);
+    ck_assert_int_eq(echo(client, (size_t)WIRE_VALUE_BYTES_MAX), WIRE_RIGHT_ADMIN);
     ck_assert_int_eq(echo(node, 300), WIRE_RIGHT_NODE);
 }
 

@@ -7,9 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
-#ifdef __SANITIZE_THREAD__
-#include <sanitizer/common_interface_defs.h>
-#endif
 
 static struct test_entry *entries;
 static size_t entry_count;
@@ -115,16 +112,6 @@ static TCase *make_case(size_t index)
     return tests;
 }
 
-/* ThreadSanitizer reads the debug information of all libraries before it can suppress a report about
- * libzmq. That takes half a second, so the tests' processes inherit the result from this one. */
-static void load_debug_information(void)
-{
-#ifdef __SANITIZE_THREAD__
-    char name[128];
-    __sanitizer_symbolize_pc(__builtin_return_address(0), "%f", name, sizeof name);
-#endif
-}
-
 int main(void)
 {
     if (entry_count == 0) {
@@ -156,7 +143,6 @@ int main(void)
         }
         suite_add_tcase(suite, tests);
     }
-    load_debug_information();
     srunner_run_all(runner, CK_ENV);
     int failed = srunner_ntests_failed(runner);
     int run = srunner_ntests_run(runner);
