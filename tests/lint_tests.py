@@ -11,6 +11,7 @@ import os
 import re
 import shutil
 import subprocess
+import tempfile
 from collections.abc import Callable, Iterator
 
 import pytest
@@ -86,7 +87,7 @@ def new_c_files() -> list[str]:
 
 
 def new_python(is_wanted: Callable[[str], bool] = lambda _: True) -> tuple[list[str], list[str]]:
-    """Modules, which a linter may read together, and programs, which it reads one by one."""
+    """Modules, and programs, whose names have no ending."""
     new = new_files(lambda path: is_python(path) and is_wanted(path))
     return [path for path in new if path.endswith(".py")], [path for path in new if not path.endswith(".py")]
 
@@ -129,11 +130,15 @@ def check_python() -> Iterator[str]:
     """pylint finds nothing in new Python files"""
     need("pylint")
     modules, programs = new_python()
-    if modules:
-        yield from findings("pylint", "--score=n", *modules, PYTHONPATH=python_path())
-    for path in programs:  # by its name, pylint would read the module in its place
-        yield from findings("pylint", "--score=n", f"--msg-template={path}:{{line}}: {{msg}} ({{symbol}})",
-                            "--from-stdin", "program", text=read(path), PYTHONPATH=python_path())
+    with tempfile.TemporaryDirectory() as folder:
+        # One call reads the libraries once. By a program's own name, pylint would read a module in its place.
+        copies = {os.path.join(folder, re.sub(r"\W", "_", path) + ".py"): path for path in programs}
+        for copy, path in copies.items():
+            shutil.copy(os.path.join(TOP, path), copy)
+        if modules or copies:
+            for line in findings("pylint", "--score=n", *modules, *copies, PYTHONPATH=python_path()):
+                path, colon, rest = line.partition(":")
+                yield copies.get(path, path) + colon + rest
 
 
 def check_types() -> Iterator[str]:
