@@ -1,7 +1,9 @@
-"""Tests of tests/run, on a small tree with planted results."""
+"""Tests of tests/run, most of them on a small tree with planted results."""
 
 import os
+import pathlib
 import re
+import runpy
 import shutil
 
 import pytest
@@ -49,6 +51,10 @@ def test_each_result_reaches_the_summary(run, workers):
     run(f"{workers} --named=sound --named=mistyped", 1, "1 passed, 1 failed", "holds 'mistyped'")
 
 
+def test_each_repetition_counts(run):
+    run("-k sound --repeat=3", 0, "3 passed, 0 failed")
+
+
 def test_only_expected_skips_pass(run):
     run("-k skipped --expected-skips=disk", 0, "0 passed, 0 failed", "^1 skipped")
     run("-k skipped --expected-skips=network", 1, "0 passed, 1 failed", "unexpected skip: no such disk")
@@ -62,3 +68,14 @@ def test_file_that_cannot_be_imported_fails(run, tmp_path):
 def test_second_tier_adds_to_the_results_of_the_first(run):
     run("--results=results --tier=1", 1, "1 passed, 4 failed", "^Not run: the second tier")
     run("--results=results --tier=2", 1, "2 passed, 4 failed")
+
+
+def test_lists_of_markers_name_only_what_exists():
+    """Otherwise a renamed test would leave the first tier, or stop running alone, without a word."""
+    folder = pathlib.Path(local.ROOT, "tests", "cluster")
+    lists = runpy.run_path(str(folder / "conftest.py"))
+    known = {name for path in folder.rglob("*_tests.py")
+             for name in (path.stem, *re.findall(r"^def (test_\w+)", path.read_text(), re.M))}
+    named = {*" ".join(lists["MARKED"].values()).split(), *lists["PROMISES"],
+             *(name + "_tests" for name in lists["SLOW_FILES"])}
+    assert not named - known
