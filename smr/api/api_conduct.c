@@ -106,6 +106,15 @@ static void order_own(struct api *self, wire_time now, const struct wire_message
         tell_result(self, &result, NULL, out);
 }
 
+/* Ends the call, at the conductor and at the client. Nothing was logged. */
+static void refuse_order(struct api *self, uint64_t tag, enum wire_status status,
+                         struct smr_out *out)
+{
+    const struct wire_ordered_body result = {.tag = tag, .status = (uint8_t)status};
+    tell_result(self, &result, NULL, out);
+    api_answer_call(self, tag, status, 0, NULL, out);
+}
+
 void api_take_conducted(struct api *self, wire_time now, const struct wire_message *m,
                         struct smr_out *out)
 {
@@ -116,10 +125,9 @@ void api_take_conducted(struct api *self, wire_time now, const struct wire_messa
         api_answer_call(self, m->conducted.tag, (enum wire_status)m->conducted.status,
                         call != NULL && call->read ? self->reads_spread : 0, m->payload, out);
     } else if (call == NULL || !self->leading) {
-        const struct wire_ordered_body result = {.tag = m->conducted.tag,
-                                                 .status = WIRE_STATUS_NOT_LEADER};
-        tell_result(self, &result, NULL, out);
-        api_answer_call(self, m->conducted.tag, WIRE_STATUS_NOT_LEADER, 0, NULL, out);
+        refuse_order(self, m->conducted.tag, WIRE_STATUS_NOT_LEADER, out);
+    } else if (m->payload->size > WIRE_COMMAND_BYTES_MAX) { /* no replica would decode its batch */
+        refuse_order(self, m->conducted.tag, WIRE_STATUS_MALFORMED, out);
     } else {
         call->ordered = true;
         order(self, now, call, m, out);

@@ -82,7 +82,7 @@ static struct wire_conduct_body conduct_write(uint64_t client_tag)
     return stand_find(stand, WIRE_MESSAGE_CONDUCT)->conduct;
 }
 
-TEST(test_conductor_hears_that_a_client_still_waits)
+static void lead_one_of_two(void)
 {
     static const struct smr_machine_ops divided = {.describe = counting_machine_describe,
                                                    .conduct_needs = WIRE_FEATURE_DEALS,
@@ -90,7 +90,27 @@ TEST(test_conductor_hears_that_a_client_still_waits)
     start(&divided, 2);
     stand_feed(stand, FROM(APPLIER, 0, FEATURES, .features = {.used = WIRE_FEATURES_KNOWN}));
     lead(true, 3);
+}
+
+TEST(test_conductor_hears_that_a_client_still_waits)
+{
+    lead_one_of_two();
     struct wire_conduct_body first = conduct_write(5);
     struct wire_conduct_body second = conduct_write(6);
     ck_assert(!first.again && second.again && second.tag == first.tag);
+}
+
+TEST_LOOP(test_command_of_the_conductor_that_is_too_large_fails_alone, 0, 2)
+{
+    static uint8_t bytes[WIRE_COMMAND_BYTES_MAX + 1];
+    lead_one_of_two();
+    uint64_t tag = conduct_write(5).tag;
+    stand_feed(stand, FROM(CONDUCTOR, 0, CONDUCTED, .conducted = {.tag = tag, .order = true},
+                           .payload = buf_copy(span_of(bytes, WIRE_COMMAND_BYTES_MAX + _i))));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SUBMIT), _i == 0);
+    if (_i == 0)
+        return;
+    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_ORDERED)->ordered.status,
+                     WIRE_STATUS_MALFORMED);
+    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_MALFORMED);
 }
