@@ -1139,7 +1139,7 @@ class _Calls:
         stored = 0
         try:
             for check in _batches(pairs, ttl):
-                await self.check(check)
+                _require_done(await self.check(check))
                 stored += len(check.effects)
         except Error as error:
             if stored == 0:
@@ -1186,6 +1186,11 @@ class _Calls:
                             "will be", Outcome.FAILED, timed_out=True)
             pause_max = min(2 * pause_max, 0.1)
             await self.transport.pause(random.SystemRandom().uniform(0, pause_max))
+
+
+def _require_done(checked: Checked) -> None:
+    if not checked:
+        raise Error(f"the writes ended with {checked.end.name}: nothing was changed", Outcome.FAILED)
 
 
 def _batches(pairs: dict[bytes, bytes], ttl: _Seconds | None) -> Iterator[Check]:
@@ -1284,7 +1289,7 @@ class _Attempt:
             self._require_running()
             self.has_ended = True
             if self._writes or self._locks:
-                await self._check(self._add_writes)
+                _require_done(await self._check(self._add_writes))
 
 
 class _Writes:

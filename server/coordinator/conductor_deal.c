@@ -3,7 +3,7 @@
  *
  *     TRIES --all voted yes or no--> DECIDES --DECIDE applied or refused--> ENDS --> freed
  *       |                               +--outcome unknown--> freed; the next reign recovers it
- *       +--a vote BUSY, a timeout, or no client--> ENDS, to abort
+ *       +--a vote BUSY, a timeout, no client, or too large a DECIDE--> ENDS, to abort
  *
  * DECIDE is logged after a vote NO, too: it carries the client's answer into the session table. A
  * read skips DECIDE. It aborts to release its locks, and is answered after that.
@@ -97,7 +97,7 @@ void deal_begin(struct conductor *self, struct txn_request *request)
     struct wire_deal name = {
         .home = self->partition, .reign = self->reign, .number = ++self->number};
     bool patient = request->tries >= PATIENT_FROM;
-    /* The home's part travels in DECIDE. It needs a TRY only to wait for locks, or for a read. */
+    /* The home's part travels in DECIDE. A read or a patient attempt sends it in a TRY. */
     if (!patient && !request->reads)
         parts.bits[self->partition / 64] &= ~(UINT64_C(1) << self->partition % 64);
     struct deal *deal = deal_new(self, &name, DEAL_TRIES, &parts);
@@ -144,7 +144,9 @@ size_t deal_answers(const struct deal *deal, struct parts_answer answers[2 * WIR
     return deal->part_count;
 }
 
-static void decide(struct conductor *self, struct deal *deal)
+/* Returns false if DECIDE has no room for the home's part. The next attempt is then patient, so it
+ * sends that part in a TRY. */
+static bool decide(struct conductor *self, struct deal *deal)
 {
     struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX];
     struct wire_writer body = {0};
@@ -153,8 +155,11 @@ static void decide(struct conductor *self, struct deal *deal)
     for (size_t i = 0; i < deal->part_count; i++)
         if (deal->parts[i].may_be_prepared)
             wire_partitions_add(&decision.partitions, deal->parts[i].rpc.partition);
-    parts_decide(&deal->request->parts, own, answers, deal_answers(deal, answers), &self->room,
-                 &decision);
+    if (!parts_decide(&deal->request->parts, own, answers, deal_answers(deal, answers), &self->room,
+                      &decision)) {
+        deal->request->tries = PATIENT_FROM - 1;
+        return false;
+    }
     wire_decide_encode(&decision, &body);
     struct wire_kv_call call = {.op = WIRE_KV_DECIDE, .value = wire_writer_span(&body)};
     wire_writer_clear(&self->body);
@@ -162,6 +167,7 @@ static void decide(struct conductor *self, struct deal *deal)
     deal->phase = DEAL_DECIDES;
     conductor_order(self, deal->request, wire_writer_span(&self->body));
     wire_writer_free(&body);
+    return true;
 }
 
 /* Answers a read from the votes. The caller knows that all locks were held at one moment, or that a
@@ -193,15 +199,13 @@ static void conclude(struct conductor *self, struct deal *deal)
         /* A participant knows no transactions. Answer as an older version does. */
         conductor_answer(self, deal->request, WIRE_STATUS_WRONG_GROUP, span_of(NULL, 0));
         give_up(deal);
-    } else if (busy) {
-        conductor_try_again(self, deal->request);
-        deal->request = NULL;
-        give_up(deal);
-    } else if (!deal->request->reads) {
-        decide(self, deal);
-    } else {
+    } else if (!busy && deal->request->reads) {
         if (broken)
             answer_read(self, deal);
+        give_up(deal);
+    } else if (busy || !decide(self, deal)) {
+        conductor_try_again(self, deal->request);
+        deal->request = NULL;
         give_up(deal);
     }
 }

@@ -5,6 +5,12 @@
 
 /* Bytes of a DECIDE beside its items and part. */
 #define HEAD_BYTES 1024
+/* Bytes of an item beside its value. */
+#define ITEM_BYTES 32
+
+static_assert(HEAD_BYTES + 2 * WIRE_CHECK_KEYS_MAX * ITEM_BYTES + WIRE_VALUE_BYTES_MAX <=
+                  WIRE_COMMAND_BYTES_MAX,
+              "a DECIDE without a part holds all items and one value");
 
 /* index: as in wire_check_key. */
 static uint32_t owner_at(const struct parts *self, size_t index)
@@ -168,7 +174,7 @@ static bool has_items(enum wire_check_outcome outcome)
     return outcome == WIRE_CHECK_HELD || is_of_guard(outcome);
 }
 
-void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *answers,
+bool parts_decide(const struct parts *self, uint32_t own, struct parts_answer *answers,
                   size_t count, struct parts_room *room, struct wire_decide *decide)
 {
     const struct wire_check *check = &self->check;
@@ -187,6 +193,8 @@ void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *a
     judge(self, answers, count, &whole.outcome, &whole.which);
     if (has_items(whole.outcome))
         add_items(self, answers, count, &whole);
+    if (room->part.size > 0 && room->items.size > whole.room)
+        return false;
     if (!has_items(whole.outcome))
         wire_writer_clear(&room->items);
     decide->outcome = whole.outcome;
@@ -195,6 +203,7 @@ void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *a
     decide->effects = span_of(room->effects, check->effect_count);
     decide->items = wire_writer_span(&room->items);
     decide->part = wire_writer_span(&room->part);
+    return true;
 }
 
 static void answer(const struct parts *self, struct parts_answer *answers, size_t count,

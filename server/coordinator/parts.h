@@ -44,8 +44,9 @@ struct parts_room {
     struct wire_writer items, part;
 };
 /* Fills in all of `decide` but the id and the partitions. own: the home, whose part is not among
- * the answers; WIRE_GROUP_MANAGERS if the home has voted, too. */
-void parts_decide(const struct parts *self, uint32_t own, struct parts_answer *answers,
+ * the answers; WIRE_GROUP_MANAGERS if the home has voted, too. Returns false if the home's part and
+ * the others' items do not fit into one command: the home then has to vote. */
+bool parts_decide(const struct parts *self, uint32_t own, struct parts_answer *answers,
                   size_t count, struct parts_room *room, struct wire_decide *decide);
 
 /* Appends the client's answer, from the votes of all partitions. */

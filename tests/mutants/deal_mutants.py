@@ -70,6 +70,8 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
      "    deal->yes = true;\n"
      "    deal->phase = DEAL_ENDS;\n"
      "    deal_pump(self, deal);\n", "unit-conductor"),
+    ("deals: DECIDE is larger than a command may be", "server/coordinator/parts.c",
+     "room->part.size > 0 && room->items.size > whole.room", "false", "unit-conductor"),
     ("deals: repeated call taken for a yes", "server/coordinator/conductor_deal.c",
      "status == WIRE_STATUS_OK && !result->ordered.repeated;", "status == WIRE_STATUS_OK;", "unit-conductor"),
     ("deals: decision in doubt taken for a no", "server/coordinator/conductor_deal.c",

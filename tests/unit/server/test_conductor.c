@@ -156,17 +156,11 @@ static struct span key_of(uint32_t partition)
     }
 }
 
-/* A CHECK that adds to a key of each partition, or a LOOK at both. */
-static void conduct_as(struct wire_conduct_body how)
+static void conduct_check(struct wire_conduct_body how, const struct wire_check *check)
 {
-    bool reads = how.reads;
-    struct wire_check check = {.effect_count = PARTITIONS};
     struct wire_writer body = {0}, call = {0};
-    for (uint32_t i = 0; i < PARTITIONS; i++)
-        check.effects[i] = (struct wire_effect){
-            .kind = reads ? WIRE_EFFECT_GET : WIRE_EFFECT_ADD, .key = key_of(i), .amount = 1};
-    wire_check_encode(&check, &body);
-    wire_kv_call_encode(&(struct wire_kv_call){.op = reads ? WIRE_KV_LOOK : WIRE_KV_CHECK,
+    wire_check_encode(check, &body);
+    wire_kv_call_encode(&(struct wire_kv_call){.op = how.reads ? WIRE_KV_LOOK : WIRE_KV_CHECK,
                                                .value = wire_writer_span(&body)},
                         &call);
     struct wire_message m = {.type = WIRE_MESSAGE_CONDUCT, .sender.role = WIRE_ROLE_API};
@@ -175,6 +169,16 @@ static void conduct_as(struct wire_conduct_body how)
     receive(&m);
     wire_writer_free(&body);
     wire_writer_free(&call);
+}
+
+/* A CHECK that adds to a key of each partition, or a LOOK at both. */
+static void conduct_as(struct wire_conduct_body how)
+{
+    struct wire_check check = {.effect_count = PARTITIONS};
+    for (uint32_t i = 0; i < PARTITIONS; i++)
+        check.effects[i] = (struct wire_effect){
+            .kind = how.reads ? WIRE_EFFECT_GET : WIRE_EFFECT_ADD, .key = key_of(i), .amount = 1};
+    conduct_check(how, &check);
 }
 
 static void conduct(uint64_t tag, bool reads)
@@ -207,18 +211,26 @@ static void write_item(struct wire_writer *answer, uint64_t version)
                     .found = true, .version = version, .has_value = true, .value = span_text("1")});
 }
 
-static void say_tried(const struct wire_message *request, enum wire_tried tried)
+static void say_tried_with(const struct wire_message *request, enum wire_tried tried,
+                           struct span value)
 {
     struct wire_writer checked = {0}, answer = {0};
     if (tried != WIRE_TRIED_BUSY) {
         bool holds = tried == WIRE_TRIED_YES;
         wire_checked_begin(&checked, holds ? WIRE_CHECK_HELD : WIRE_CHECK_NOT_HELD, 0, 1);
-        write_item(&checked, 1);
+        wire_checked_add(
+            &checked,
+            &(struct wire_item){.found = true, .version = 1, .has_value = true, .value = value});
     }
     wire_tried_encode(tried, wire_writer_span(&checked), &answer);
     reply(request, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
     wire_writer_free(&checked);
     wire_writer_free(&answer);
+}
+
+static void say_tried(const struct wire_message *request, enum wire_tried tried)
+{
+    say_tried_with(request, tried, span_text("1"));
 }
 
 /* The client's answer, as the home's log has it. */
@@ -312,6 +324,34 @@ TEST(test_busy_deal_is_dropped_and_another_one_made)
     ck_assert_ptr_null(said()); /* nothing is kept */
     pass(5 * WIRE_MS);
     expect_call(1, WIRE_KV_TRY);
+}
+
+/* The home writes the largest value. The other partition tells one: of a read, or a failed guard. */
+TEST_LOOP(test_home_votes_if_its_part_leaves_no_room_for_the_value_of_another, 0, 2)
+{
+    static uint8_t bytes[WIRE_VALUE_BYTES_MAX];
+    const struct span large = span_of(bytes, sizeof bytes);
+    const enum wire_tried vote = _i == 0 ? WIRE_TRIED_YES : WIRE_TRIED_NO;
+    const struct wire_check check = {
+        .guard_count = _i,
+        .guards = {{WIRE_GUARD_ABSENT, .key = key_of(1)}},
+        .effect_count = 2 - _i,
+        .effects = {{WIRE_EFFECT_PUT, key_of(0), .value = large}, {.key = key_of(1)}}};
+    begin();
+    conduct_check((struct wire_conduct_body){.tag = CALL}, &check);
+    expect_api(0, true);
+    give_reign(REIGN);
+    struct wire_message try = expect_call(1, WIRE_KV_TRY);
+    say_tried_with(&try, vote, large);
+    if (vote == WIRE_TRIED_YES)
+        expect_end(false);
+    pass(25 * WIRE_MS);
+    try = expect_call(0, WIRE_KV_TRY);
+    say_tried(&try, WIRE_TRIED_YES);
+    try = expect_call(1, WIRE_KV_TRY);
+    say_tried_with(&try, vote, large);
+    struct wire_message decide = expect_api(CALL, true);
+    ck_assert(decide.payload->size > large.size && decide.payload->size <= WIRE_COMMAND_BYTES_MAX);
 }
 
 TEST(test_silent_partition_makes_a_call_busy_and_is_told_no_when_it_answers)

@@ -129,8 +129,8 @@ static void coordinate(const struct parts *parts, enum way way, struct wire_deal
     if (way >= READ_LOCKS) {
         (way == READ_LOCKS ? parts_answer_all : parts_answer_looks)(parts, votes, count, out);
     } else {
-        parts_decide(parts, way == HOME_VOTES ? WIRE_GROUP_MANAGERS : HOME, votes, count, &room,
-                     &decide);
+        uint32_t own = way == HOME_VOTES ? WIRE_GROUP_MANAGERS : HOME;
+        ck_assert(parts_decide(parts, own, votes, count, &room, &decide));
         wire_decide_encode(&decide, &value);
         ck_assert_int_eq(call(HOME, WIRE_KV_DECIDE), WIRE_STATUS_OK);
         wire_write_raw(out, wire_writer_span(&answers[HOME]));
