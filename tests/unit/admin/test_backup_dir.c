@@ -53,10 +53,13 @@ static void write_file(const char *name, const char *text)
 /* As far as a backup has come. */
 enum progress { BEGUN, WRITTEN, COMPLETE };
 
+static uint64_t cluster = 1; /* of the next backup */
+
 static void back_up(const char *name, enum progress progress, struct archive_place *place)
 {
-    static struct archive archive = {.cluster = 1, .id = 2, .partition_count = 1};
+    static struct archive archive = {.id = 2, .partition_count = 1};
     struct archive_file file;
+    archive.cluster = cluster;
     ck_assert_int_eq(archive_create(path_of(name), place), WIRE_EXIT_OK);
     if (progress == BEGUN)
         return;
@@ -228,6 +231,19 @@ TEST(test_newest_whole_backups_stay)
     ck_assert(!is_there("2026-01-01"));
     ck_assert(is_there("2026-01-02T02-30-00") && is_there("2026-01-03"));
     ck_assert(is_there("before-upgrade/manifest") && is_there("2026-01-05/manifest"));
+}
+
+TEST(test_backups_of_a_new_cluster_displace_none_of_another)
+{
+    static const uint64_t clusters[] = {1, 1, 2, 1, 2, 3, 3, 3};
+    char name[PATH_BYTES];
+    for (size_t day = 0; day < sizeof clusters / sizeof clusters[0]; day++) {
+        cluster = clusters[day];
+        snprintf(name, sizeof name, "2026-01-1%zu", day);
+        make_whole(name);
+    }
+    prune(2, 6, 2, 0);
+    ck_assert(!is_there("2026-01-10") && !is_there("2026-01-15"));
 }
 
 TEST(test_old_backup_stays_while_it_is_read_or_holds_other_files)

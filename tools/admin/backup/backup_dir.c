@@ -55,8 +55,8 @@ void backup_dir_tidy(const char *path)
     free(paths);
 }
 
-/* Returns KEPT if the directory holds a complete backup of all partitions. */
-static enum backup_dir_fate look_at(const char *path)
+/* Returns KEPT if the directory holds a complete backup of all partitions, and then sets *cluster. */
+static enum backup_dir_fate look_at(const char *path, uint64_t *cluster)
 {
     struct archive *archive = wire_calloc(1, sizeof *archive);
     struct archive_place place;
@@ -64,16 +64,25 @@ static enum backup_dir_fate look_at(const char *path)
     if (archive_open(path, &place, archive) == WIRE_EXIT_OK) {
         if (archive_has_files(&place, archive))
             fate = archive_is_partial(archive) ? BACKUP_DIR_PARTIAL : BACKUP_DIR_KEPT;
+        *cluster = archive->cluster;
         archive_close(&place);
     }
     free(archive);
     return fate;
 }
 
+static uint64_t count_equal(const uint64_t *clusters, size_t count, uint64_t cluster)
+{
+    uint64_t equal = 0;
+    for (size_t i = 0; i < count; i++)
+        equal += clusters[i] == cluster;
+    return equal;
+}
+
 int backup_dir_prune(const char *path, uint64_t kept, backup_dir_tell *tell)
 {
     char **paths;
-    uint64_t whole = 0;
+    size_t whole = 0;
     int count = list(path, is_dated, &paths);
     if (count < 0)
         wire_say("'%s' cannot be read: %s", path, strerror(errno));
@@ -81,14 +90,19 @@ int backup_dir_prune(const char *path, uint64_t kept, backup_dir_tell *tell)
         wire_say("'%s' holds nothing whose name begins with a date, such as 2026-12-24", path);
     if (count <= 0)
         return WIRE_EXIT_IDENTITY;
+    uint64_t *clusters = wire_calloc((size_t)count, sizeof *clusters); /* of the backups kept */
     for (int i = count - 1; i >= 0; i--) {
-        enum backup_dir_fate fate = look_at(paths[i]);
-        if (fate == BACKUP_DIR_KEPT && ++whole > kept)
+        uint64_t cluster = 0;
+        enum backup_dir_fate fate = look_at(paths[i], &cluster);
+        if (fate == BACKUP_DIR_KEPT && count_equal(clusters, whole, cluster) < kept)
+            clusters[whole++] = cluster;
+        else if (fate == BACKUP_DIR_KEPT)
             fate =
                 archive_remove(paths[i]) == WIRE_EXIT_OK ? BACKUP_DIR_REMOVED : BACKUP_DIR_BROKEN;
         tell(paths[i], fate);
         free(paths[i]);
     }
+    free(clusters);
     free(paths);
     return WIRE_EXIT_OK;
 }

@@ -44,7 +44,7 @@ static int run(const struct admin *admin, int count, char **arguments)
 static const struct wire_flag flags[] = {
     {.name = "keep",
      .argument = "N",
-     .help = "of prune: how many whole backups stay",
+     .help = "of prune: how many whole backups of each cluster stay",
      .number = &kept,
      .min = 1,
      .max = 1000000},
@@ -59,7 +59,9 @@ const struct admin_command admin_prune = {
     .more =
         "Only directories whose names begin with a date, such as 2026-12-24, are looked at. One "
         "that holds\n"
-        "no whole backup, or a partial one, does not count, and stays.",
+        "no whole backup, or a partial one, does not count, and stays. The backups of each "
+        "cluster\n"
+        "count apart, so those of a new cluster never displace those of the one before.",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],
     .offline = true,
