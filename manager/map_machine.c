@@ -391,6 +391,8 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.partitions", wire_map_partition_count(&map));
     wire_figure_number(out, "map.servers_registered", registered);
     wire_figure_number(out, "map.orders", all->orders);
+    if (machine->restore.backup != 0)
+        wire_figure_number(out, "map.restoring", 1);
     old_calls_figures(&machine->old_calls, out);
     lifecycle_figures(&machine->shape, out);
     if (machine->chains.count > 0)

@@ -13,7 +13,7 @@ from lab.processes import read
 LIMIT_S = 90.0   # health gives a leader 10 s to reach another one
 
 
-def wait_problems(cluster: local.Cluster, *expected: tuple[str, str]) -> Any:
+def wait_problems(cluster: local.Cluster, *expected: tuple[str, str | None]) -> Any:
     """Until the monitor names just these problems, each with its node; returns that status."""
     return cluster.wait_for(f"with the problems {expected}", lambda status: tuple(
         (problem["problem"], problem["node"]) for problem in status["problems"]) == expected and status, LIMIT_S)

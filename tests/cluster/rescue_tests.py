@@ -9,6 +9,7 @@ import pytest
 import releases
 from backup_tests import admin, dump, restored
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
+from health_tests import wait_problems
 from nodes import restart
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
@@ -134,6 +135,24 @@ def test_managers_refuse_a_resize_until_a_restore_ends_or_is_cancelled(place: Pl
         run("madkv-admin", against(cluster, "restore", place.path("other"))).refused(EXIT_FAILED, "holds other data")
         partitioning.change(cluster, 1)
         require(keys_in(dump(cluster.manager_addrs)) == set(KEYS), "pairs are missing")
+
+
+def test_cluster_is_not_healthy_and_gives_no_backup_until_its_restore_has_ended(place: Place) -> None:
+    with place.cluster(1, 1, 1) as cluster:
+        put(cluster, KEYS)
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+    with place.cluster(3, 2, 1) as cluster:
+        interrupt_restore(cluster, place.path("backup"))
+        kill(cluster, "m.0", "m.1", "m.2")
+        restart(cluster, "m.0", "m.1", "m.2")
+        wait_problems(cluster, ("restoring", None))
+        for command in ("backup", "dump"):
+            done = run("madkv-admin", against(cluster, command, place.path("half")))
+            require(done.status == EXIT_FAILED and "a restore has not ended" in done.stderr, done.stderr)
+            require(not os.path.exists(place.path("half")), f"the refused {command} left files")
+        admin(cluster.manager_addrs, "restore", place.path("backup"))
+        cluster.wait_healthy()
+        require(sum(spread(cluster, place.path("whole"))) == len(KEYS), "pairs are missing")
 
 
 def require_partial(*arguments: str, status: int = EXIT_OK, program: str = "madkv-admin", stdin: str = "") -> str:

@@ -140,6 +140,13 @@ static bool slots_lack_one_owner(const struct subject *of, char text[PICTURE_REA
                               surplus, WIRE_HASH_SLOT_COUNT);
 }
 
+/* It counts as the managers' problem, since they hold its lock. */
+static bool restore_is_unfinished(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(picture_best(of->group), "map.restoring").value != 0 &&
+           say(text, "a restore has not ended, so keys may be missing");
+}
+
 /* See smr/api/quest.h. With all replicas up it does not wait, or an older version is the reason. */
 static bool group_waits_for_features(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {

@@ -35,6 +35,8 @@
       "start the managers; if all run, read their logs")                                           \
     X(SLOTS_ASTRAY, "slots_astray", false, slots_lack_one_owner,                                   \
       "start each partition on its own directories; else restore a backup")                        \
+    X(RESTORING, "restoring", false, restore_is_unfinished,                                        \
+      "let it end; if it was interrupted, repeat it or order restore --cancel")                    \
     X(SILENT, "silent", true, replica_is_silent, "start it; if it runs, read its log")             \
     X(STRANGER, "stranger", true, replica_is_stranger,                                             \
       "correct the address, or stop the other node and start it")                                  \

@@ -154,6 +154,12 @@ static void lose_slots(void)
     own_slots(2048, 1024);
 }
 
+static void interrupt_restore(void)
+{
+    for (int node = M0; node <= M2; node++)
+        say(node, "map.restoring", 1);
+}
+
 /* As a program of commit 3015e02. */
 static void run_too_old(void)
 {
@@ -225,6 +231,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_UNHEARD] = cut_link,
     [TROUBLE_KEYS_WAIT] = keep_key,
     [TROUBLE_SLOTS_ASTRAY] = lose_slots,
+    [TROUBLE_RESTORING] = interrupt_restore,
     [TROUBLE_LEFT_OVER] = leave_running,
     [TROUBLE_TOO_OLD] = run_too_old,
     [TROUBLE_BAD_TOPOLOGY] = garble_topology,

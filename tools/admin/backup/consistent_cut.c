@@ -8,6 +8,7 @@
 #include "actors/os/random.h"
 #include "server/store/kv_founding.h"
 #include "tools/admin/backup/leaders.h"
+#include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/backup/stream.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
@@ -263,11 +264,14 @@ static int fetch(struct taking *self, bool *again)
     return state == STREAM_FAILED ? WIRE_EXIT_STORAGE : WIRE_EXIT_FAILED;
 }
 
-static int take(struct taking *self)
+/* Asks about restores before and after the point, so that none was under way at it. */
+static int take(struct taking *self, const struct admin *admin)
 {
     for (unsigned i = 0; i < TRIES; i++) {
         bool again;
-        if (!choose_givers(self, i) || !find_point(self))
+        uint64_t turn = RESTORE_ANY_TURN;
+        if (!restore_lock_stays_free(admin, &turn) || !choose_givers(self, i) ||
+            !find_point(self) || !restore_lock_stays_free(admin, &turn))
             return WIRE_EXIT_FAILED;
         int status = fetch(self, &again);
         if (!again || self->has_moved)
@@ -280,8 +284,9 @@ static int take(struct taking *self)
 
 /* Returns an exit status. If moving hash slots spoiled the cut, sets *has_moved and prints
  * nothing. */
-static int take_once(struct consistent_cut *cut, const struct wire_shape *shape,
-                     const struct archive_place *place, uint64_t rate_mb, bool *has_moved)
+static int take_once(struct consistent_cut *cut, const struct admin *admin,
+                     const struct wire_shape *shape, const struct archive_place *place,
+                     uint64_t rate_mb, bool *has_moved)
 {
     const struct wire_map *map = &shape->map;
     struct taking *self = wire_calloc(1, sizeof *self);
@@ -300,7 +305,7 @@ static int take_once(struct consistent_cut *cut, const struct wire_shape *shape,
     cut->archive.cluster = map->cluster;
     cut->archive.partition_count = self->count;
     cut->archive.time_s = (uint64_t)time(NULL);
-    int status = take(self);
+    int status = take(self, admin);
     if (status == WIRE_EXIT_OK) {
         settle_describe(cut->settle, &cut->archive);
         cut->archive.tags = shape->has_tags ? ARCHIVE_TAGS_ON : ARCHIVE_TAGS_OFF;
@@ -339,7 +344,7 @@ int consistent_cut_take(struct consistent_cut *cut, const struct admin *admin,
         return WIRE_EXIT_USAGE;
     for (;;) {
         bool has_moved;
-        int status = take_once(cut, shape, place, rate_mb, &has_moved);
+        int status = take_once(cut, admin, shape, place, rate_mb, &has_moved);
         if (!has_moved)
             return status;
         if (!retry_wait(&retry))

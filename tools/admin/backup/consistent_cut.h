@@ -18,7 +18,7 @@ struct consistent_cut {
 };
 
 /* Fetches the states into new files in `place`, at most rate_mb megabytes a second. Reads *shape
- * again if hash slots move meanwhile. Returns an exit status, and says why unless it is 0. The
+ * again if hash slots move meanwhile. Refuses a cluster whose restore has not ended. Returns an exit status, and says why unless it is 0. The
  * caller always calls consistent_cut_clear. */
 int consistent_cut_take(struct consistent_cut *cut, const struct admin *admin,
                         struct wire_shape *shape, const struct archive_place *place,

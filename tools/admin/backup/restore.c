@@ -367,9 +367,9 @@ const struct admin_command admin_restore = {
     .argument_max = 1,
     .purpose = "write a backup into a new, empty cluster of any number of partitions and replicas",
     .more = "Let clients in once it is done. If the command was interrupted, repeat it: it goes\n"
-            "on, unless a client has written meanwhile. Until it has ended, the managers refuse\n"
-            "another number of partitions and the restore of another backup. --cancel gives it\n"
-            "up, and leaves the keys that it wrote.\n"
+            "on, unless a client has written meanwhile. Until it has ended, the cluster is not\n"
+            "healthy, and refuses a backup, another number of partitions and the restore of\n"
+            "another backup. --cancel gives it up, and leaves the keys that it wrote.\n"
             "\n"
             "Keys keep their versions and remaining TTLs. New versions begin at this host's\n"
             "clock, in nanoseconds, so that none repeats; the clock has to be right. Such\n"
