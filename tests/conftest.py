@@ -91,6 +91,8 @@ def own_session(request):
     """pytest-forked gives each test a process. In a session of its own it does not wait behind the compilers and loads
     of other tests. Ctrl-C does not reach that session, so the test ends its processes when pytest ends."""
     os.setsid()
+    signal.signal(signal.SIGINT, signal.default_int_handler)  # a script's background job inherits both as ignored
+    signal.signal(signal.SIGQUIT, signal.SIG_DFL)
     signal.signal(signal.SIGHUP, lambda *_: os.killpg(0, signal.SIGKILL))
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, ctypes.c_ulong(signal.SIGHUP))
     with open(__file__, "rb") as machine:

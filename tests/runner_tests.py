@@ -5,6 +5,7 @@ import pathlib
 import re
 import runpy
 import shutil
+import signal
 
 import pytest
 
@@ -53,6 +54,15 @@ def test_each_result_reaches_the_summary(run, workers):
 
 def test_each_repetition_counts(run):
     run("-k sound --repeat=3", 0, "3 passed, 0 failed")
+
+
+def test_programs_of_tests_hear_ctrl_c_although_the_run_ignores_it(run, tmp_path):
+    (tmp_path / "tests" / "new_tests.py").write_text("""import os, pytest
+@pytest.mark.stage("style")
+def test_signalled(): assert os.system("kill -INT $$") != 0
+""")
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    run("-k signalled", 0, "1 passed, 0 failed")
 
 
 def test_only_expected_skips_pass(run):
