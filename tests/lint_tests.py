@@ -87,7 +87,7 @@ def new_c_files() -> list[str]:
 
 
 def new_python(is_wanted: Callable[[str], bool] = lambda _: True) -> tuple[list[str], list[str]]:
-    """Modules, and programs, whose names have no ending."""
+    """Returns two lists: the files that end in .py, and the Python programs that do not."""
     new = new_files(lambda path: is_python(path) and is_wanted(path))
     return [path for path in new if path.endswith(".py")], [path for path in new if not path.endswith(".py")]
 

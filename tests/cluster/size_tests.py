@@ -1,4 +1,4 @@
-"""Transactions whose keys, values and counts are at their limits, in combination."""
+"""Tests transactions that reach several limits at once: on the sizes of keys and values, and on their number."""
 
 import concurrent.futures
 

@@ -18,8 +18,8 @@ void pass(wire_time time);
 /* The answer of a partition, or of the managers, to what was sent to it. */
 void reply(const struct wire_message *request, enum wire_status status, uint64_t session,
            struct span body);
-/* The next message to the API, or call on a partition; the map, sessions and questions what is
- * known are seen to here. NULL: there is none. */
+/* Returns the conductor's next message to the API or to a partition, or NULL if there is none. It
+ * answers requests for the map and for sessions itself, and skips STATUS and DEALS. */
 const struct wire_message *said(void);
 /* The next one, which must be that call on that partition. */
 struct wire_message expect_call(uint32_t partition, enum wire_kv_op op);
@@ -41,9 +41,9 @@ void say_tried(const struct wire_message *request, enum wire_tried tried);
 void decided(enum wire_check_outcome outcome, bool repeated);
 /* The next message, which must be an END of that kind. */
 void expect_end(bool expected);
-/* A call whose other part is asked for. */
+/* Begins a transaction, and returns its TRY to partition 1. */
 struct wire_message begin_deal(void);
-/* ... and which was ordered then. */
+/* Begins a transaction and votes yes, so that the conductor sends DECIDE to the API. */
 void order_deal(void);
 /* Returns the fourth attempt's first TRY, which is patient and goes to the home. */
 struct wire_message begin_patient_deal(void);

@@ -17,8 +17,8 @@ enum backup_dir_fate {
 
 typedef void backup_dir_tell(const char *path, enum backup_dir_fate fate);
 
-/* Removes all complete backups but the newest `kept` of each cluster. Considers only names that begin with a date,
- * such as 2026-12-24, and orders them by name. Returns an exit status. */
+/* Removes all complete backups but the newest `kept` of each cluster. Considers only names that
+ * begin with a date, such as 2026-12-24, and orders them by name. Returns an exit status. */
 int backup_dir_prune(const char *path, uint64_t kept, backup_dir_tell *tell);
 
 #endif

@@ -18,8 +18,8 @@ struct consistent_cut {
 };
 
 /* Fetches the states into new files in `place`, at most rate_mb megabytes a second. Reads *shape
- * again if hash slots move meanwhile. Refuses a cluster whose restore has not ended. Returns an exit status, and says why unless it is 0. The
- * caller always calls consistent_cut_clear. */
+ * again if hash slots move meanwhile. Fails if a restore into the cluster has not ended. Returns an
+ * exit status, and says why unless it is 0. The caller always calls consistent_cut_clear. */
 int consistent_cut_take(struct consistent_cut *cut, const struct admin *admin,
                         struct wire_shape *shape, const struct archive_place *place,
                         uint64_t rate_mb);

@@ -1,5 +1,5 @@
-/* Reads, takes and frees the managers' lock for a restore (wire/cluster/restore.h). Each function blocks,
- * and says in one line why it fails. */
+/* Reads, takes and frees the managers' lock for a restore (wire/cluster/restore.h). Each function
+ * blocks, and says in one line why it fails. */
 #ifndef MADKV_TOOLS_ADMIN_RESTORE_LOCK_H
 #define MADKV_TOOLS_ADMIN_RESTORE_LOCK_H
 
