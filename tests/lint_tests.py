@@ -25,16 +25,17 @@ RELEASES = {"clang-format": "14.", "clang-tidy": "14.", "pylint": "2.16.", "mypy
 NODE_PATH = "/usr/share/nodejs"  # of eslint's modules: a Node.js that is not Debian's does not look there
 
 
-def run(*command: str, text: str = "", **environment: str) -> tuple[int, list[str]]:
-    """Runs a command at the top of the tree, with a text to read. Its exit status and the lines that it printed."""
-    done = subprocess.run(command, cwd=TOP, env={**os.environ, **environment}, input=text, stdout=subprocess.PIPE,
-                          stderr=subprocess.STDOUT, encoding="utf-8", errors="replace", check=False)
+def run(*command: str, **environment: str) -> tuple[int, list[str]]:
+    """Runs a command at the top of the tree. Returns its exit status and the lines that it printed."""
+    done = subprocess.run(command, cwd=TOP, env={**os.environ, **environment}, stdin=subprocess.DEVNULL,
+                          stdout=subprocess.PIPE, stderr=subprocess.STDOUT, encoding="utf-8", errors="replace",
+                          check=False)
     return done.returncode, done.stdout.splitlines()
 
 
-def findings(*command: str, text: str = "", **environment: str) -> list[str]:
+def findings(*command: str, **environment: str) -> list[str]:
     """What a linter printed, if it found something."""
-    status, said = run(*command, text=text, **environment)
+    status, said = run(*command, **environment)
     return said or [f"{command[0]} ended with status {status}"] if status else []
 
 
