@@ -19,14 +19,16 @@ from lab import cluster as local
 from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
-FORMAT_3, FORMAT_4, FORMAT_6 = "d6bf024", "c9a539e", "3015e02"   # the released commits, by their record format
+# The released commits, by their record format.
+FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8 = "d6bf024", "c9a539e", "3015e02", "f13f9c0"
 # Begins the names of their builds, which are not optimized: `tools/bench/measure regress c9a539e` must not find one.
 RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
 PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client", "tools/bench/madkv-bench",
             "tools/monitor/madkv-monitor")
 LATER_PROGRAMS = ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis", "tools/admin/madkv-admin")
-MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS}
+MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS,
+                 FORMAT_8: ("client/libmadkv.so.0.2.0", *LATER_PROGRAMS[1:])}
 
 
 # -- its programs
