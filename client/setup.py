@@ -1,4 +1,4 @@
-"""Builds the wheel that pyproject.toml describes: the package madkv, with libmadkv.so.0 beside its module.
+"""Builds the wheel that pyproject.toml describes: the package madkv, with libmadkv.so.0 beside its modules.
 
 meson builds the library from the tree around this folder, in a temporary directory.
 """
@@ -40,10 +40,8 @@ class BuildPackage(build_ext):  # type: ignore[misc]
         build, package = self.build_temp, os.path.join(self.build_lib, "madkv")
         meson("setup", "--buildtype=release", build, TOP)
         meson("compile", "-C", build, "client/madkv:shared_library")
-        os.makedirs(package, exist_ok=True)
+        shutil.copytree(os.path.join(HERE, "madkv"), package, ignore=shutil.ignore_patterns("__pycache__"))
         shutil.copyfile(os.path.join(build, "client", LIBRARY), os.path.join(package, LIBRARY))
-        shutil.copyfile(os.path.join(HERE, "madkv.py"), os.path.join(package, "__init__.py"))
-        shutil.copyfile(os.path.join(HERE, "py.typed"), os.path.join(package, "py.typed"))
         shutil.copyfile(os.path.join(TOP, "LICENSE"), os.path.join(package, "LICENSE"))
 
 

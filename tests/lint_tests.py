@@ -94,8 +94,9 @@ def new_python(is_wanted: Callable[[str], bool] = lambda _: True) -> tuple[list[
 
 
 def python_path() -> str:
-    """Every folder with modules, and that around the package lab: programs add those they need to sys.path."""
-    folders = {os.path.dirname(path) for path in files() if path.endswith(".py")} - {"tools/lab"} | {"tools"}
+    """Every folder with modules, and those around packages: programs add those they need to sys.path."""
+    folders = {os.path.dirname(path) for path in files() if path.endswith(".py")}
+    folders = folders - {"tools/lab", "client/madkv"} | {"tools", "client"}
     return ":".join(sorted(os.path.join(TOP, folder) for folder in folders))
 
 
