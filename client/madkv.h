@@ -1,4 +1,4 @@
-/* MadKV's client library: put, swap, get, delete, scan, check, watch and lock on a replicated, partitioned
+/* MadKV's client library: put, swap, get, delete, scan, check, watch, lock and lease on a replicated, partitioned
  * key-value store.
  *
  * Calls block until they have an answer, however many replicas die meanwhile, unless a time-out
@@ -14,7 +14,7 @@
  * A handle belongs to one thread at a time; a process may have many, and threads that call at the same time want one
  * each. The library starts no thread but for looking up hosts that are given by name, all of whose addresses it tries.
  * It touches neither signals nor stdio; writing to the network never raises SIGPIPE. A program may close it with dlclose
- * at any moment after madkv_close.
+ * at any moment after madkv_close. If memory runs out, the call ends with MADKV_HUNG_UP.
  *
  *     struct madkv_options options = {.manager_addrs = "127.0.0.1:3666,127.0.0.1:3667"};
  *     struct madkv *kv;
@@ -50,12 +50,12 @@ enum madkv_outcome {
     MADKV_FAILED,  /* not applied, and never will be */
     MADKV_UNKNOWN, /* may or may not have been applied, and may still be; never of get and scan */
     MADKV_INVALID, /* an argument is not legal; nothing was sent */
-    MADKV_HUNG_UP, /* the watched descriptor hung up; a write may or may not be applied. Only
-                    * madkv_close makes sense now */
+    MADKV_HUNG_UP, /* the watched descriptor hung up, or memory ran out; a write may or may not be
+                    * applied. Only madkv_close makes sense now */
     MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
-                    * MADKV_WATCHES_MAX are open */
+                    * MADKV_WATCHES_MAX are open. Of leases and locks: the handle has MADKV_LEASES_MAX */
     MADKV_LATE,    /* of madkv_wait: no call has ended in that time. Of madkv_lock_acquire: the lock stayed taken */
-    MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch is open */
+    MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch or lease is open */
 };
 
 /* Zero is the default of each. Without any addresses those of the managers are taken from MADKV_MANAGER_ADDRS in the
@@ -65,7 +65,8 @@ struct madkv_options {
     const char *server_addrs;  /* instead: the replicas of a service that has no managers */
     int64_t timeout_ms;        /* a call gives up after it; 0: never */
     void (*notice)(void *argument, const char *line); /* NULL, or told when the service cannot be
-                                                       * reached, why, and when it can be again */
+                                                       * reached, why, and when it can be again; and
+                                                       * whom a lock has waited for for a second */
     void *notice_argument;                            /* passed to notice */
     bool watch;  /* a call ends with MADKV_HUNG_UP when `watched` hangs up or fails */
     int watched; /* a descriptor, e.g. the output that answers are for */
@@ -80,7 +81,7 @@ struct madkv_bytes {
 
 /* A client; nothing is connected before the first call. MADKV_OK: *kv is the caller's, to be
  * closed. MADKV_INVALID: *kv is NULL and *problem (may be NULL) a static text that says what is
- * wrong.
+ * wrong. MADKV_FAILED: likewise, for lack of memory.
  *
  * After a fork both processes may go on with it, whatever the parent's threads were doing: the child then has
  * connections of its own. Calls that were in flight and watches stay the parent's, and so does the descriptor (madkv_descriptor). */
@@ -96,10 +97,14 @@ enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file);
 /* Another client of the model's cluster, with the model's key: it reads no file and no variable of the environment.
  * options: NULL for those of the model; their addresses are ignored. Any thread may call it while another one makes calls
  * on the model, and so may a child after a fork. MADKV_OK: *kv is the caller's, to be closed. MADKV_INVALID: *kv is NULL,
- * because the model is NULL or the time-out is out of range. */
+ * because the model is NULL or the time-out is out of range. MADKV_FAILED: likewise, for lack of memory. */
 enum madkv_outcome madkv_clone(const struct madkv *model, const struct madkv_options *options, struct madkv **kv);
 /* Never waits for the service. *kv becomes NULL; NULL is ignored. */
 void madkv_close(struct madkv **kv);
+/* Sets the time-out of the calls that begin from now on; 0: none. MADKV_INVALID: it is out of range. */
+enum madkv_outcome madkv_set_timeout(struct madkv *kv, int64_t timeout_ms);
+/* The partition of a key, by the handle's last map of the cluster; -1: no call has fetched one yet. */
+int madkv_partition(const struct madkv *kv, const void *key, size_t key_size);
 
 /* Sets the value of a key. *found (may be NULL): there was one before. */
 enum madkv_outcome madkv_put(struct madkv *kv, const void *key, size_t key_size, const void *value,
@@ -278,12 +283,13 @@ struct madkv_locking {
     size_t key_size; /* its bytes */
     uint64_t ttl_ms; /* the lock is free so long after its last renewal; 0: MADKV_LOCK_TTL_MS, as a lock always expires */
     bool has_limit;  /* false: wait for other holders for ever */
-    int64_t wait_ms; /* with has_limit: wait so long; 0: try once. A service that does not answer may add one TTL */
+    int64_t wait_ms; /* with has_limit: wait so long; 0: try once. The service gets at least a second to answer,
+                      * and for one try the handle's time-out, or 10 seconds */
 };
 
-/* Takes the lock; while another holder has it, waits by watching its key. Waiters get it in any order. MADKV_OK: *lock is the
- * caller's, to be released. Else *lock is NULL; MADKV_LATE: another holder kept it for wait_ms. After a failed call the key
- * may be there without a holder until its TTL ends. */
+/* Takes the lock, after all who waited for it before. MADKV_OK: *lock is the caller's, to be released. Else *lock is NULL;
+ * MADKV_LATE: others kept it for wait_ms. If a failed call may have written the key, the handle deletes it when the service
+ * answers again and the program is in the library. */
 enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what, struct madkv_lock **lock);
 /* Renews the lock if that is due, and else returns at once. True: it is held; call again within *next_ms. False: it is lost
  * for good, because its key was changed or was not renewed in time. Never waits past the moment when the lock is lost. */
@@ -295,6 +301,72 @@ struct madkv_guard madkv_lock_guard(const struct madkv_lock *lock);
 /* Frees the lock for the next holder; *lock becomes NULL. True: it was held until now. If the service does not answer within
  * the TTL or a second, the key is left to expire. */
 bool madkv_lock_release(struct madkv_lock **lock);
+
+/* --- leases -----------------------------------------------------------------------------------
+ *
+ * A lease is a key with a TTL that the handle writes, renews, and deletes in the end: it is there while the program lives. A
+ * lock is a lease that waits for its turn. The functions here return at once, so they also suit an event loop. The handle
+ * works for its leases whenever the program is in the library. After each renewal and each change of a state, madkv_wait hands
+ * out a result with the op MADKV_LEASE and the lease's number as `call`. After a fork leases stay the parent's.
+ *
+ *     struct madkv_leasing what = {.key = "workers/3", .key_size = 9, .value = "web-3:80", .value_size = 8};
+ *     struct madkv_lease_status status = {0};
+ *     uint64_t lease;
+ *     madkv_lease_start(kv, &what, &lease);
+ *     while (status.state <= MADKV_LEASE_HELD && madkv_wait(kv, -1, &result) == MADKV_OK)
+ *         madkv_lease_status(kv, lease, &status);
+ *     madkv_lease_forget(kv, lease);
+ */
+#define MADKV_LEASES_MAX 512       /* leases and locks of one handle */
+#define MADKV_HOLDER_BYTES_MAX 255 /* of a holder's name */
+
+/* Zero is the default of each but the key. */
+struct madkv_leasing {
+    const void *key;   /* the key, or the lock's name */
+    size_t key_size;   /* its bytes */
+    const void *value; /* the key's value. Of a lock: the holder's name, by default host:pid */
+    size_t value_size; /* its bytes */
+    uint64_t ttl_ms;   /* as of struct madkv_locking, and so are the last two */
+    bool is_lock;      /* wait until the key is absent; false: overwrite it, which ends an earlier lease of it */
+    bool has_limit;
+    int64_t wait_ms;
+};
+
+enum madkv_lease_state {
+    MADKV_LEASE_WAITING,  /* for the lock, or for the service */
+    MADKV_LEASE_HELD,     /* the key is this lease's */
+    MADKV_LEASE_LOST,     /* for good: the key was changed, or was not renewed in time */
+    MADKV_LEASE_ENDING,   /* it deletes what it wrote; one of the next two follows */
+    MADKV_LEASE_RELEASED, /* by madkv_lease_release */
+    MADKV_LEASE_FAILED,   /* it was never held */
+};
+
+struct madkv_lease_status {
+    enum madkv_lease_state state; /* which */
+    enum madkv_outcome outcome;   /* of FAILED: as of madkv_lock_acquire; madkv_problem says why */
+    int64_t valid_ms;             /* of HELD: it is lost unless it is renewed in that time */
+    uint64_t token;               /* from HELD on: the fencing token */
+    struct madkv_bytes value;     /* of the key, for a guard; good until madkv_lease_put or madkv_lease_forget */
+    bool is_written;              /* the service has that value */
+    bool was_held;                /* of RELEASED: it was held until madkv_lease_release */
+};
+
+/* Begins a lease; all arguments are copied. MADKV_OK: *lease is its number, which a call may have, too. */
+enum madkv_outcome madkv_lease_start(struct madkv *kv, const struct madkv_leasing *what, uint64_t *lease);
+/* False: there is no such lease; likewise below. */
+bool madkv_lease_status(struct madkv *kv, uint64_t lease, struct madkv_lease_status *status);
+/* Begins to give the key of a lease that is no lock another value. */
+enum madkv_outcome madkv_lease_put(struct madkv *kv, uint64_t lease, const void *value, size_t value_size);
+/* Begins to delete the key, or to leave the lock's queue. */
+bool madkv_lease_release(struct madkv *kv, uint64_t lease);
+/* Releases it, and gives up its number: no result of it comes any more. Each lease ends so. */
+bool madkv_lease_forget(struct madkv *kv, uint64_t lease);
+
+/* madkv_lock_acquire for a lease, or for a lock whose holder has a name. The functions of locks renew and release it. */
+enum madkv_outcome madkv_lock_acquire_with(struct madkv *kv, const struct madkv_leasing *what, struct madkv_lock **lock);
+/* The holder's name, as a part of the value that madkv_get or a watch found in a lock's key. For leader election, each
+ * candidate waits for one lock, and the others watch its key. */
+struct madkv_bytes madkv_lock_holder(struct madkv_bytes value);
 
 /* --- many calls in flight ---------------------------------------------------------------------
  *
@@ -329,6 +401,7 @@ enum madkv_op {
     MADKV_CHECK,  /* only for madkv_start_check; the items are taken with madkv_next_item */
     MADKV_ITEM,   /* takes no value: madkv_get_item, but for older servers; its item is taken likewise */
     MADKV_WATCH,  /* only for madkv_watch; the events are taken with madkv_next_event */
+    MADKV_LEASE,  /* only for madkv_lease_start; madkv_lease_status says what is new */
 };
 
 /* What became of a call in flight. */
@@ -424,6 +497,11 @@ void madkv_unwatch(struct madkv *kv, uint64_t watch);
 /* The next event of the watch that madkv_wait handed out last; false: there is none now. Its bytes are good until the next
  * madkv_next_event, madkv_wait or madkv_unwatch; other calls may be made meanwhile. Events that were not taken come again. */
 bool madkv_next_event(struct madkv *kv, struct madkv_event *event);
+/* For watches whose readers have paces of their own. The watch that madkv_wait handed out last keeps its events, and is not
+ * handed out again, until madkv_take_event has returned false for it. */
+void madkv_defer_events(struct madkv *kv);
+/* madkv_next_event for any watch. Its bytes are good until the next madkv_take_event or madkv_unwatch of that watch. */
+bool madkv_take_event(struct madkv *kv, uint64_t watch, struct madkv_event *event);
 /* Asks for one more MADKV_EVENT_CURRENT, and returns at once. MADKV_INVALID: there is no such watch. */
 enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch);
 /* The resume token just after the last event that was taken: a string of hex digits, good until the next madkv_place. A program

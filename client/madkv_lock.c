@@ -1,75 +1,119 @@
-/* Locks of the library (madkv.h).
- *
- * A lock is one key with a TTL. Its value is a random text that names the holder, and the version
- * that the key got when the holder created it is the fencing token. madkv.py does the same, so
- * programs in both languages exclude each other.
- *
- * The service starts the TTL when it applies a command, which is after the holder sent it. So the
- * holder counts from the moment of sending, and leaves a tenth of the TTL for clocks that run at
- * different speeds. */
+/* Locks of the library (madkv.h): functions that block, over the leases of madkv_lease.c. */
 #include "client/madkv_inside.h"
 
-#include <inttypes.h>
-#include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
-#include <sys/random.h>
 
 #include "wire/kv/check.h"
 
-enum {
-    HOLDER_BYTES = 32,     /* hex digits */
-    RENEWALS_PER_TTL = 4,  /* so a holder outlasts an outage of more than half of the TTL */
-    RETRY_MS = 50,         /* after a failed renewal; between tries where watching fails */
-    RELEASE_MS_MIN = 1000, /* a release may take so long, even if the lock has less time left */
-};
-
 struct madkv_lock {
-    struct madkv *kv;                /* makes the calls */
-    uint8_t key[WIRE_KEY_BYTES_MAX]; /* the lock's name */
-    size_t key_size;                 /* its bytes */
-    char holder[HOLDER_BYTES + 1];   /* the key's value while this holder has the lock */
-    uint64_t ttl_ms;                 /* of the key */
-    uint64_t token;                  /* the key's first version */
-    wire_time renewed;               /* when the last command that set the TTL was sent */
-    unsigned forks;                  /* of the handle in the process that holds the lock */
-    bool is_lost;                    /* never becomes false again */
+    struct madkv *kv;         /* has the lease */
+    uint64_t lease;           /* its number; after a fork the child's handle does not know it */
+    uint64_t token;           /* as the lease has it */
+    struct madkv_guard guard; /* points at `bytes` */
+    uint8_t bytes[];          /* the key, then the value */
 };
 
-/* The state of a program that waits for the lock. */
-struct waiter {
-    struct madkv *kv; /* a clone for the watch, so the caller's handle keeps its results; or NULL */
-    bool has_failed;  /* the watch has ended: older servers cannot watch */
-};
-
-static wire_time ttl_of(const struct madkv_lock *self)
+static bool is_undecided(const struct lease *lease)
 {
-    return (wire_time)self->ttl_ms * WIRE_MS;
+    return lease->state == LEASE_WAITING || lease->state == LEASE_ENDING;
 }
 
-static wire_time valid_until(const struct madkv_lock *self)
+static bool is_renewing(const struct lease *lease)
 {
-    return self->renewed + ttl_of(self) - ttl_of(self) / 10;
+    return lease->state == LEASE_HELD && lease->flight != LEASE_IDLE;
 }
 
-static wire_time renewal_due(const struct madkv_lock *self)
+/* Works while the condition holds, and keeps the results of other calls for madkv_wait. Returns
+ * false if the watched descriptor hung up. */
+static bool work_while(struct madkv *kv, uint64_t number, bool (*holds)(const struct lease *))
 {
-    return self->renewed + ttl_of(self) / RENEWALS_PER_TTL;
+    const struct lease *lease = leases_find(kv, number)->lease;
+    struct client_done done;
+    enum handle_event event = HANDLE_BUSY;
+    leases_advance(kv);
+    while (event != HANDLE_HUNG && holds(lease))
+        if ((event = handle_work(kv, WIRE_NEVER, &done)) == HANDLE_RESULT)
+            handle_keep(kv, &done);
+    handle_arm(kv);
+    return event != HANDLE_HUNG;
 }
 
-static wire_time earlier(wire_time one, wire_time other)
+static struct madkv_lock *lock_new(struct madkv *kv, const struct handle_lease *held)
 {
-    return one < other ? one : other;
+    const struct span key = queue_span(&held->lease->key);
+    const struct span value = wire_writer_span(&held->lease->value);
+    struct madkv_lock *self = wire_alloc(sizeof *self + key.size + value.size);
+    *self = (struct madkv_lock){.kv = kv,
+                                .lease = held->number,
+                                .token = held->lease->token,
+                                .guard = {.kind = MADKV_HAS_VALUE,
+                                          .key = self->bytes,
+                                          .key_size = key.size,
+                                          .value = self->bytes + key.size,
+                                          .value_size = value.size}};
+    memcpy(self->bytes, key.data, key.size);
+    if (value.size > 0)
+        memcpy(self->bytes + key.size, value.data, value.size);
+    return self;
 }
 
-static wire_time later(wire_time one, wire_time other)
+static enum madkv_outcome acquire(struct madkv *kv, const struct madkv_leasing *what,
+                                  struct madkv_lock **lock)
 {
-    return one > other ? one : other;
+    struct handle_lease *own;
+    enum madkv_outcome outcome = leases_start(kv, what, &own);
+    if (outcome != MADKV_OK)
+        return outcome;
+    const uint64_t number = own->number;
+    own->lease->is_paused = true;
+    outcome = work_while(kv, number, is_undecided) ? MADKV_OK : handle_hung_up(kv);
+    own = leases_find(kv, number);
+    if (outcome == MADKV_OK && own->lease->state == LEASE_FAILED)
+        outcome = leases_explain(kv, own->lease);
+    if (outcome == MADKV_OK)
+        *lock = lock_new(kv, own);
+    else
+        leases_forget(kv, own);
+    return outcome;
 }
 
-static int64_t ms_until(wire_time moment)
+enum madkv_outcome madkv_lock_acquire_with(struct madkv *kv, const struct madkv_leasing *what,
+                                           struct madkv_lock **lock)
 {
-    return (later(moment - client_clock(), 0) + WIRE_MS - 1) / WIRE_MS;
+    *lock = NULL;
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
+    return acquire(kv, what, lock);
+}
+
+enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what,
+                                      struct madkv_lock **lock)
+{
+    const struct madkv_leasing leasing = {.key = what->key,
+                                          .key_size = what->key_size,
+                                          .ttl_ms = what->ttl_ms,
+                                          .is_lock = true,
+                                          .has_limit = what->has_limit,
+                                          .wait_ms = what->wait_ms};
+    return madkv_lock_acquire_with(kv, &leasing, lock);
+}
+
+bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
+{
+    *next_ms = 0;
+    HANDLE_ENTER(lock->kv, false);
+    struct handle_lease *own = leases_find(lock->kv, lock->lease);
+    if (own == NULL)
+        return false;
+    struct lease *lease = own->lease;
+    lease->is_paused = false;
+    leases_touch(lock->kv, own);
+    leases_advance(lock->kv);
+    lease->is_paused = true;
+    work_while(lock->kv, lock->lease, is_renewing);
+    const wire_time left =
+        wire_time_min(lease_renewal_due(lease), lease_valid_until(lease)) - client_clock();
+    *next_ms = left <= 0 ? 0 : (left + WIRE_MS - 1) / WIRE_MS;
+    return lease->state == LEASE_HELD;
 }
 
 uint64_t madkv_lock_token(const struct madkv_lock *lock)
@@ -79,182 +123,27 @@ uint64_t madkv_lock_token(const struct madkv_lock *lock)
 
 struct madkv_guard madkv_lock_guard(const struct madkv_lock *lock)
 {
-    return (struct madkv_guard){.kind = MADKV_HAS_VALUE,
-                                .key = lock->key,
-                                .key_size = lock->key_size,
-                                .value = lock->holder,
-                                .value_size = HOLDER_BYTES};
+    return lock->guard;
 }
 
-/* Creates the key if it is absent (DO_PUT), or renews or deletes it if this holder has it. The call
- * gives up at `limit`, or at the handle's time-out if that comes first. *is_done: the guard held. */
-static enum madkv_outcome change(struct madkv_lock *self, enum madkv_effect_kind kind,
-                                 wire_time limit, bool *is_done)
+static bool release(struct madkv *kv, uint64_t number)
 {
-    struct madkv_guard guard = madkv_lock_guard(self);
-    struct madkv_effect effect = {.kind = kind, .key = self->key, .key_size = self->key_size};
-    struct madkv_checked checked;
-    const wire_time sent = client_clock(), timeout = self->kv->timeout;
-    if (kind == MADKV_DO_PUT) {
-        guard.kind = MADKV_ABSENT;
-        effect.value = self->holder;
-        effect.value_size = HOLDER_BYTES;
-    }
-    if (kind != MADKV_DO_DELETE)
-        effect.life_ms = self->ttl_ms;
-    if (limit != WIRE_NEVER && (timeout == 0 || limit - sent < timeout))
-        self->kv->timeout = later(limit - sent, 1);
-    enum madkv_outcome outcome = madkv_check(self->kv, &guard, 1, &effect, 1, &checked);
-    self->kv->timeout = timeout;
-    *is_done = outcome == MADKV_OK && checked.end == MADKV_HELD;
-    if (*is_done)
-        self->renewed = sent;
-    return outcome;
-}
-
-/* --- acquiring -------------------------------------------------------------------------------- */
-
-/* One try. *item: the key as the try found or made it. */
-static enum madkv_outcome try_to_take(struct madkv_lock *self, wire_time end, bool *is_taken,
-                                      struct madkv_item *item)
-{
-    const wire_time limit = later(end, client_clock() + ttl_of(self));
-    enum madkv_outcome outcome = change(self, MADKV_DO_PUT, limit, is_taken);
-    if (outcome != MADKV_OK)
-        return outcome;
-    madkv_next_item(self->kv, item);
-    self->token = item->version;
-    /* An answer that waited for an election has used up much of the TTL. */
-    while (*is_taken && client_clock() > self->renewed + ttl_of(self) / 2)
-        outcome = change(self, MADKV_DO_LIVE, limit, is_taken);
-    return outcome;
-}
-
-/* Takes the watch's events. True: one of them says that the key may be gone. CURRENT counts,
- * because the key may have gone before the watch began. */
-static bool may_be_free(struct madkv *kv)
-{
-    struct madkv_event event;
-    bool is_free = false;
-    while (madkv_next_event(kv, &event))
-        is_free = event.kind != MADKV_EVENT_PAIR && event.kind != MADKV_EVENT_PUT;
-    return is_free;
-}
-
-/* Returns when the lock may be free, at `until` at the latest. */
-static void wait_for_release(const struct madkv_lock *self, struct waiter *waiter, wire_time until)
-{
-    const struct madkv_watching what = {
-        .key = self->key, .key_size = self->key_size, .keys_only = true};
-    struct madkv_result result;
-    if (waiter->kv == NULL)
-        waiter->has_failed = madkv_clone(self->kv, NULL, &waiter->kv) != MADKV_OK ||
-                             madkv_watch(waiter->kv, &what, NULL) != MADKV_OK;
-    while (!waiter->has_failed) {
-        enum madkv_outcome outcome = madkv_wait(waiter->kv, ms_until(until), &result);
-        if (outcome == MADKV_LATE)
-            return;
-        waiter->has_failed = outcome != MADKV_OK || result.outcome != MADKV_OK;
-        if (!waiter->has_failed && may_be_free(waiter->kv))
-            return;
-    }
-    poll(NULL, 0, RETRY_MS);
-}
-
-static enum madkv_outcome take(struct madkv_lock *self, wire_time end)
-{
-    struct waiter waiter = {0};
-    struct madkv_item item;
-    enum madkv_outcome outcome;
-    bool is_taken;
-    while ((outcome = try_to_take(self, end, &is_taken, &item)) == MADKV_OK && !is_taken) {
-        if (client_clock() >= end) {
-            snprintf(self->kv->problem, sizeof self->kv->problem, "another holder has the lock");
-            outcome = MADKV_LATE;
-            break;
-        }
-        /* A key counts as absent up to a second before its watchers hear that it expired. */
-        uint64_t left_ms = item.life_ms == MADKV_EVER ? self->ttl_ms : item.life_ms;
-        wire_time pause = later((wire_time)left_ms, RETRY_MS) * WIRE_MS;
-        wait_for_release(self, &waiter, earlier(end, client_clock() + pause));
-    }
-    madkv_close(&waiter.kv);
-    return outcome;
-}
-
-static void name_holder(struct madkv_lock *self)
-{
-    uint64_t random[2];
-    ssize_t size = getrandom(random, sizeof random, 0);
-    assert(size == sizeof random);
-    snprintf(self->holder, sizeof self->holder, "%016" PRIx64 "%016" PRIx64, random[0], random[1]);
-}
-
-enum madkv_outcome madkv_lock_acquire(struct madkv *kv, const struct madkv_locking *what,
-                                      struct madkv_lock **lock)
-{
-    const uint64_t ttl_ms = what->ttl_ms == 0 ? MADKV_LOCK_TTL_MS : what->ttl_ms;
-    *lock = NULL;
-    handle_part_from_parent(kv);
-    if (!wire_kv_key_ok(span_of(what->key, what->key_size)))
-        return handle_invalid(kv, "a lock's name is 1 to 511 bytes");
-    if (ttl_ms < MADKV_LOCK_TTL_MS_MIN || ttl_ms > WIRE_LIFE_MS_MAX)
-        return handle_invalid(kv, "a lock's TTL is 0.1 seconds to 100 years");
-    if (what->has_limit && (what->wait_ms < 0 || what->wait_ms > (int64_t)WIRE_LIFE_MS_MAX))
-        return handle_invalid(kv, "the wait for a lock is 0 seconds to 100 years");
-    struct madkv_lock *self = wire_calloc(1, sizeof *self);
-    *self = (struct madkv_lock){
-        .kv = kv, .key_size = what->key_size, .ttl_ms = ttl_ms, .forks = kv->forks};
-    memcpy(self->key, what->key, what->key_size);
-    name_holder(self);
-    enum madkv_outcome outcome =
-        take(self, what->has_limit ? client_clock() + what->wait_ms * WIRE_MS : WIRE_NEVER);
-    if (outcome == MADKV_OK)
-        *lock = self;
-    else
-        free(self);
-    return outcome;
-}
-
-/* --- holding ---------------------------------------------------------------------------------- */
-
-static bool is_parents(const struct madkv_lock *self)
-{
-    handle_part_from_parent(self->kv);
-    return self->forks != self->kv->forks;
-}
-
-static bool is_held(struct madkv_lock *self)
-{
-    self->is_lost = self->is_lost || is_parents(self) || client_clock() >= valid_until(self);
-    return !self->is_lost;
-}
-
-bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
-{
-    wire_time pause = 0;
-    if (is_held(lock) && client_clock() >= renewal_due(lock)) {
-        bool is_renewed;
-        enum madkv_outcome outcome = change(lock, MADKV_DO_LIVE, valid_until(lock), &is_renewed);
-        lock->is_lost = outcome == MADKV_OK && !is_renewed;
-        if (outcome != MADKV_OK)
-            pause = RETRY_MS * WIRE_MS;
-    }
-    *next_ms =
-        ms_until(earlier(later(renewal_due(lock), client_clock() + pause), valid_until(lock)));
-    return is_held(lock);
+    HANDLE_ENTER(kv, false);
+    struct handle_lease *own = leases_find(kv, number);
+    if (own == NULL)
+        return false;
+    const struct lease *lease = own->lease;
+    leases_release(kv, own);
+    work_while(kv, number, is_undecided);
+    const bool was_held = lease->was_held;
+    leases_forget(kv, leases_find(kv, number));
+    return was_held;
 }
 
 bool madkv_lock_release(struct madkv_lock **lock)
 {
-    struct madkv_lock *self = *lock;
-    if (self == NULL)
-        return false;
-    bool was_held = is_held(self), is_deleted;
-    wire_time limit = later(valid_until(self), client_clock() + RELEASE_MS_MIN * WIRE_MS);
-    if (!is_parents(self) && change(self, MADKV_DO_DELETE, limit, &is_deleted) == MADKV_OK)
-        was_held = was_held && is_deleted;
-    free(self);
+    const bool was_held = *lock != NULL && release((*lock)->kv, (*lock)->lease);
+    free(*lock);
     *lock = NULL;
     return was_held;
 }

@@ -40,7 +40,8 @@ static void delete_page(struct sweep *self, struct madkv_range *range)
     while (self->outcome == MADKV_OK && madkv_next(self->kv, &key, &value)) {
         enum madkv_outcome outcome =
             madkv_start(self->deleter, MADKV_DELETE, key.data, key.size, NULL, 0, NULL);
-        assert(outcome == MADKV_OK);
+        if (outcome != MADKV_OK)
+            note_failure(self, outcome);
         wait_for(self, MADKV_CALLS_MAX - 1);
         range->after = key.data;
         range->after_size = key.size;
@@ -60,6 +61,8 @@ enum madkv_outcome madkv_delete_prefix(struct madkv *kv, const void *prefix, siz
         return handle_invalid(kv, "the prefix to delete is 1 to 511 bytes");
     memcpy(kept, prefix, prefix_size);
     self.outcome = madkv_clone(kv, NULL, &self.deleter);
+    if (self.outcome != MADKV_OK)
+        handle_invalid(kv, HANDLE_NO_MEMORY ": nothing was changed");
     for (bool more = true; more && self.outcome == MADKV_OK; more = madkv_more(kv)) {
         self.outcome = madkv_scan_with(kv, &range);
         delete_page(&self, &range);

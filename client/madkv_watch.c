@@ -25,7 +25,7 @@ static const char *fault_of(const struct madkv_watching *what,
 
 enum madkv_outcome madkv_watch(struct madkv *kv, const struct madkv_watching *what, uint64_t *watch)
 {
-    handle_part_from_parent(kv);
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
     struct client_watching watching = {.topic = {span_of(what->key, what->key_size), false},
                                        .keys_only = what->keys_only,
                                        .from_now = what->from_now,
@@ -66,7 +66,7 @@ static bool drop_results(struct madkv *kv, uint64_t watch)
 
 void madkv_unwatch(struct madkv *kv, uint64_t watch)
 {
-    handle_part_from_parent(kv);
+    HANDLE_ENTER(kv, );
     struct client_core *core = client_net_watches(kv->net);
     size_t before = client_core_watching(core);
     handle_gather(kv); /* its failure may be among them */
@@ -77,11 +77,10 @@ void madkv_unwatch(struct madkv *kv, uint64_t watch)
     handle_arm(kv);
 }
 
-bool madkv_next_event(struct madkv *kv, struct madkv_event *event)
+static bool next_event(struct madkv *kv, uint64_t watch, struct madkv_event *event)
 {
     struct client_event taken;
-    handle_part_from_parent(kv);
-    if (!client_core_next_event(client_net_watches(kv->net), kv->watch, &taken))
+    if (!client_core_next_event(client_net_watches(kv->net), watch, &taken))
         return false;
     *event = (struct madkv_event){.kind = (enum madkv_event_kind)taken.kind,
                                   .key = handle_bytes(taken.told.key),
@@ -92,9 +91,30 @@ bool madkv_next_event(struct madkv *kv, struct madkv_event *event)
     return true;
 }
 
+bool madkv_next_event(struct madkv *kv, struct madkv_event *event)
+{
+    HANDLE_ENTER(kv, false);
+    return next_event(kv, kv->watch, event);
+}
+
+void madkv_defer_events(struct madkv *kv)
+{
+    kv->watch = 0;
+}
+
+bool madkv_take_event(struct madkv *kv, uint64_t watch, struct madkv_event *event)
+{
+    HANDLE_ENTER(kv, false);
+    if (next_event(kv, watch, event))
+        return true;
+    client_net_resume(kv->net, watch);
+    handle_arm(kv);
+    return false;
+}
+
 enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch)
 {
-    handle_part_from_parent(kv);
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
     if (!client_core_has_watch(client_net_core(kv->net), watch))
         return handle_invalid(kv, "there is no such watch");
     client_net_sync(kv->net, watch);
@@ -104,7 +124,7 @@ enum madkv_outcome madkv_sync(struct madkv *kv, uint64_t watch)
 
 const char *madkv_place(struct madkv *kv, uint64_t watch)
 {
-    handle_part_from_parent(kv);
+    HANDLE_ENTER(kv, NULL);
     wire_writer_clear(&kv->place);
     bool is_there = client_core_place(client_net_core(kv->net), watch, &kv->place);
     return is_there ? (const char *)kv->place.data : NULL;

@@ -123,6 +123,31 @@ static void free_looks(struct dump *self)
     wire_writer_free(&self->keys);
 }
 
+/* A scan does not show TTLs, but the list of a watch does. */
+static void count_ttls(struct dump *self, struct span prefix)
+{
+    const struct madkv_watching what = {
+        .prefix = prefix.data, .prefix_size = prefix.size, .keys_only = true};
+    struct madkv_result result;
+    struct madkv_event event;
+    uint64_t watch = 0, count = 0;
+    bool is_listed = false;
+    madkv_watch(self->kv, &what, &watch);
+    while (!is_listed && madkv_wait(self->kv, -1, &result) == MADKV_OK &&
+           result.outcome == MADKV_OK) {
+        while (!is_listed && madkv_next_event(self->kv, &event)) {
+            count += event.kind == MADKV_EVENT_PAIR && event.life_ms != MADKV_EVER;
+            count = event.kind == MADKV_EVENT_RESET ? 0 : count;
+            is_listed = event.kind == MADKV_EVENT_CURRENT;
+        }
+    }
+    if (is_listed)
+        self->text.dropped_ttls = count;
+    else
+        wire_say("the dump drops all TTLs, and cannot count them: %s", madkv_problem(self->kv));
+    madkv_unwatch(self->kv, watch);
+}
+
 /* --- the whole -------------------------------------------------------------------------------- */
 
 /* Returns NULL, or why pairs are missing. */
@@ -145,6 +170,8 @@ int dump_run(struct madkv *kv, const struct madkv_options *options, const struct
         problem = add_all(&self, scan, lives);
     if (problem == NULL && options->server_addrs != NULL && share.missing_slots == 0)
         problem = dump_share_find(kv, options, &share); /* slots may have left meanwhile */
+    if (problem == NULL && !lives && self.text.error == 0 && self.text.pairs > 0)
+        count_ttls(&self, scan->prefix);
     self.text.missing_slots = share.missing_slots;
     int status = dump_text_close(&self.text, problem);
     return status == WIRE_EXIT_OK ? dump_share_judge(&share) : status;

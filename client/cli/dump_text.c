@@ -99,6 +99,10 @@ int dump_text_close(struct dump_text *self, const char *problem)
                  strerror(self->error));
     else if (problem != NULL)
         wire_say("no complete dump: %s", problem);
+    else if (self->dropped_ttls > 0)
+        wire_say("the dump drops %" PRIu64 " TTL%s: after a load those keys never expire; --lives "
+                 "keeps TTLs",
+                 self->dropped_ttls, self->dropped_ttls == 1 ? "" : "s");
     if (self->path != NULL) {
         close(self->file);
         if (is_complete)

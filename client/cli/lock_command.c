@@ -1,21 +1,118 @@
+/* Two processes do the work. The first only passes signals on to the second, the supervisor, which
+ * holds the key and runs the command. If either is killed, the other ends all processes of the
+ * command: none may work on when the next holder begins. */
 #include "client/cli/lock_command.h"
 
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/cli/descendants.h"
+#include "client/net/clock.h"
 #include "client/net/key.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 
 /* As shells have them. */
 enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127, EXIT_SIGNALLED = 128 };
+
+#define GRACE_MAX (5 * WIRE_SECOND) /* from SIGTERM to SIGKILL, or a tenth of the TTL */
+
+struct supervisor {
+    const struct madkv_leasing *what; /* it holds */
+    const char *noun;                 /* for that, in messages */
+    struct madkv *kv;                 /* has the lease */
+    uint64_t lease;                   /* its number */
+    struct madkv_lease_status status; /* after the last wait */
+    int signals;                      /* a signalfd */
+    pid_t first;                      /* the process that started this one */
+    pid_t command;                    /* 0: it does not run */
+    int command_status;               /* as waitpid gave it */
+    int owed;          /* the last signal that only the command got; 0: there is none */
+    wire_time kill_at; /* the command got SIGTERM, and gets SIGKILL then; else WIRE_NEVER */
+    wire_time say_at;  /* it says then that the command left processes behind; or WIRE_NEVER */
+};
+
+/* The terminal sends Ctrl-C and Ctrl-\ to all of these processes by itself. */
+static bool is_passed_on(int number, int code)
+{
+    return number != SIGCHLD && !(code == SI_KERNEL && (number == SIGINT || number == SIGQUIT));
+}
+
+static void die_of(int number)
+{
+    sigset_t only;
+    sigemptyset(&only);
+    sigaddset(&only, number);
+    signal(number, SIG_DFL);
+    sigprocmask(SIG_UNBLOCK, &only, NULL);
+    raise(number);
+}
+
+/* --- the key ---------------------------------------------------------------------------------- */
+
+/* Works for the lease until something happens, or until that moment. Returns the signal that came;
+ * its number is 0 if none did. */
+static struct signalfd_siginfo wait_until(struct supervisor *self, wire_time moment)
+{
+    struct pollfd ready[] = {{.fd = self->signals, .events = POLLIN},
+                             {.fd = madkv_descriptor(self->kv), .events = POLLIN}};
+    struct signalfd_siginfo came = {0};
+    struct madkv_result result;
+    const wire_time left = wire_time_min(moment, client_clock() + WIRE_SECOND) - client_clock();
+    poll(ready, 2, left < 0 ? 0 : (int)(left / WIRE_MS) + 1);
+    while (madkv_wait(self->kv, 0, &result) == MADKV_OK)
+        continue;
+    if (!madkv_lease_status(self->kv, self->lease, &self->status))
+        self->status = (struct madkv_lease_status){MADKV_LEASE_FAILED, .outcome = MADKV_HUNG_UP};
+    if (read(self->signals, &came, sizeof came) < 0)
+        came.ssi_signo = 0;
+    return came;
+}
+
+/* Returns true if the key was held until now. A signal ends the wait for the service. */
+static bool release(struct supervisor *self)
+{
+    madkv_lease_release(self->kv, self->lease);
+    uint32_t number = 0;
+    while (self->status.state < MADKV_LEASE_RELEASED && (number == 0 || number == SIGCHLD))
+        number = wait_until(self, WIRE_NEVER).ssi_signo;
+    return self->status.was_held;
+}
+
+static bool is_ignored(int number)
+{
+    struct sigaction action;
+    return sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_IGN;
+}
+
+/* A signal ends the wait and the program, after it has left the queue. */
+static enum madkv_outcome acquire(struct supervisor *self)
+{
+    const enum madkv_outcome outcome = madkv_lease_start(self->kv, self->what, &self->lease);
+    while (outcome == MADKV_OK && (self->status.state == MADKV_LEASE_WAITING ||
+                                   self->status.state == MADKV_LEASE_ENDING)) {
+        int number = (int)wait_until(self, WIRE_NEVER).ssi_signo;
+        if (getppid() != self->first)
+            number = SIGTERM;
+        else if (number == 0 || number == SIGCHLD || is_ignored(number))
+            continue;
+        release(self);
+        madkv_close(&self->kv);
+        die_of(number);
+    }
+    return outcome == MADKV_OK ? self->status.outcome : outcome;
+}
+
+/* --- the command ------------------------------------------------------------------------------ */
 
 /* The command gets the token, and can call the same cluster with the same key. */
 static void export_settings(const struct madkv_options *options, uint64_t token)
@@ -28,7 +125,7 @@ static void export_settings(const struct madkv_options *options, uint64_t token)
     client_key_export();
 }
 
-/* In the child. If the parent is killed, nothing renews the lock, so the command dies too. */
+/* In the child. If the parent is killed, nothing renews the key, so the command dies too. */
 static void become_command(char *const *command, pid_t parent, const sigset_t *mask)
 {
     if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || getppid() != parent)
@@ -40,125 +137,157 @@ static void become_command(char *const *command, pid_t parent, const sigset_t *m
                  command[0], strerror(errno));
 }
 
-/* Kills the children that /proc lists. False: it lists none. */
-static bool kill_children(void)
-{
-    int child;
-    bool has_killed = false;
-    FILE *list = fopen("/proc/thread-self/children", "re");
-    if (list == NULL)
-        return false;
-    while (fscanf(list, "%d", &child) == 1)
-        has_killed = kill(child, SIGKILL) == 0 || has_killed;
-    fclose(list);
-    return has_killed;
-}
-
-/* This process is a subreaper: the children of each process that dies become its own. */
-static void kill_descendants(pid_t command)
-{
-    kill(command, SIGKILL);
-    waitpid(command, NULL, 0);
-    while (kill_children())
-        wait(NULL);
-}
-
-/* Reaps the children that have ended. True: the command is among them. */
-static bool has_ended(pid_t command, int *status)
+/* Reaps the processes that have ended. Returns false if none is left. */
+static bool reap(struct supervisor *self)
 {
     pid_t ended;
-    while ((ended = waitpid(-1, status, WNOHANG)) > 0)
-        if (ended == command)
-            return true;
-    return false;
-}
-
-/* Renews the lock and passes signals on until the command ends. False: the lock was lost first. */
-static bool supervise(struct madkv_lock *lock, pid_t command, const sigset_t *signals, int *status)
-{
-    int64_t next_ms;
-    while (!has_ended(command, status)) {
-        siginfo_t came;
-        if (!madkv_lock_renew(lock, &next_ms))
-            return false;
-        struct timespec pause = {.tv_sec = next_ms / 1000, .tv_nsec = next_ms % 1000 * 1000000};
-        int number = sigtimedwait(signals, &came, &pause);
-        /* The terminal sends Ctrl-C to the command by itself. */
-        if (number > 0 && number != SIGCHLD && !(number == SIGINT && came.si_code == SI_KERNEL))
-            kill(command, number);
+    int status;
+    while ((ended = waitpid(-1, &status, WNOHANG)) > 0) {
+        if (ended == self->command) {
+            self->command = 0;
+            self->command_status = status;
+            self->say_at = client_clock() + WIRE_SECOND;
+            if (WIFEXITED(status) && self->owed != SIGINT && self->owed != SIGTERM)
+                self->owed = 0; /* the command has handled it, as a reload or the like */
+        }
     }
-    return true;
+    return ended == 0;
 }
 
-/* Releases the lock in the end. Returns the exit status. */
-static int run_under(struct madkv_lock *lock, const char *name, char *const *command)
+/* The command alone gets a signal, so that it can end its processes in order. Those that it leaves
+ * behind get the signal afterwards. */
+static void pass_on(struct supervisor *self, const struct signalfd_siginfo *came)
 {
-    static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+    const int number = (int)came->ssi_signo;
+    if (number != 0 && is_passed_on(number, came->ssi_code)) {
+        self->owed = number;
+        if (self->command != 0)
+            kill(self->command, number);
+    }
+    if (self->command == 0 && self->owed != 0) {
+        descendants_signal(self->owed);
+        self->owed = 0;
+    }
+}
+
+/* Sends SIGTERM so early that SIGKILL comes while the key is still held. Returns when it has to be
+ * called next. */
+static wire_time end_in_time(struct supervisor *self)
+{
+    const uint64_t ttl_ms = self->what->ttl_ms == 0 ? MADKV_LOCK_TTL_MS : self->what->ttl_ms;
+    const wire_time grace = wire_time_min((wire_time)ttl_ms * WIRE_MS / 10, GRACE_MAX);
+    const wire_time now = client_clock(), left = self->status.valid_ms * WIRE_MS;
+    if (self->kill_at == WIRE_NEVER && left > grace && getppid() == self->first)
+        return now + left - grace;
+    if (self->kill_at == WIRE_NEVER) {
+        descendants_signal(SIGTERM);
+        self->kill_at = now + (left > 0 ? wire_time_min(left, grace) : grace);
+    }
+    return self->kill_at;
+}
+
+static void supervise(struct supervisor *self)
+{
+    struct signalfd_siginfo came = {0};
+    while (reap(self) && client_clock() < self->kill_at) {
+        pass_on(self, &came);
+        if (client_clock() >= self->say_at) {
+            wire_say("waiting for processes that the command left behind, with the %s '%s'",
+                     self->noun, (const char *)self->what->key);
+            self->say_at = WIRE_NEVER;
+        }
+        came = wait_until(self, wire_time_min(end_in_time(self), self->say_at));
+    }
+    descendants_kill();
+}
+
+/* Releases the key in the end. Returns the exit status. */
+static int run_under(struct supervisor *self, char *const *command, const sigset_t *mask)
+{
     const pid_t parent = getpid();
+    self->command = fork();
+    if (self->command == 0)
+        become_command(command, parent, mask);
+    if (self->command < 0) {
+        wire_say("cannot start '%s': %s", command[0], strerror(errno));
+        release(self);
+        return WIRE_EXIT_FAILED;
+    }
+    supervise(self);
+    const int status = self->command_status;
+    if (release(self) && self->kill_at == WIRE_NEVER)
+        return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNALLED + WTERMSIG(status);
+    if (getppid() == self->first)
+        wire_say("lost the %s '%s'; %s", self->noun, (const char *)self->what->key,
+                 self->kill_at == WIRE_NEVER ? "the command may have run without it"
+                                             : "killed the command");
+    return WIRE_EXIT_UNKNOWN;
+}
+
+static int run_supervisor(struct supervisor *self, struct madkv_options options,
+                          char *const *command, const sigset_t *mask)
+{
+    const char *problem;
+    int status;
+    options.watch = false; /* stdout is the command's: the key stays when its reader leaves */
+    prctl(PR_SET_CHILD_SUBREAPER, 1);
+    prctl(PR_SET_PDEATHSIG, SIGCHLD);
+    if (madkv_open(&options, &self->kv, &problem) != MADKV_OK)
+        wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
+    const enum madkv_outcome outcome = acquire(self);
+    if (outcome == MADKV_OK) {
+        export_settings(&options, self->status.token);
+        status = run_under(self, command, mask);
+    } else {
+        wire_say("the command did not run: %s", madkv_problem(self->kv));
+        status = outcome == MADKV_LATE      ? WIRE_EXIT_ABSENT
+                 : outcome == MADKV_INVALID ? WIRE_EXIT_USAGE
+                                            : WIRE_EXIT_FAILED;
+    }
+    madkv_close(&self->kv);
+    return status;
+}
+
+/* --- the first process ------------------------------------------------------------------------ */
+
+/* Passes signals on, and ends as the supervisor does. */
+static int follow(pid_t supervisor, const sigset_t *signals)
+{
+    int status;
+    while (waitpid(supervisor, &status, WNOHANG) != supervisor) {
+        siginfo_t came;
+        const int number = sigwaitinfo(signals, &came);
+        if (number > 0 && is_passed_on(number, came.si_code))
+            kill(supervisor, number);
+    }
+    if (WIFEXITED(status))
+        return WEXITSTATUS(status);
+    if (!sigismember(signals, WTERMSIG(status)))
+        descendants_kill();
+    die_of(WTERMSIG(status));
+    return EXIT_SIGNALLED + WTERMSIG(status);
+}
+
+int lock_command_run(const struct madkv_options *options, const struct madkv_leasing *what,
+                     char *const *command)
+{
+    static const int numbers[] = {SIGCHLD, SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
     sigset_t signals, before;
-    int status = 0;
     sigemptyset(&signals);
     for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++)
         sigaddset(&signals, numbers[i]);
     signal(SIGCHLD, SIG_DFL); /* if it is ignored, the kernel drops the command's status */
     sigprocmask(SIG_BLOCK, &signals, &before);
     prctl(PR_SET_CHILD_SUBREAPER, 1);
-    pid_t child = fork();
-    if (child == 0)
-        become_command(command, parent, &before);
-    if (child < 0) {
-        wire_say("cannot start '%s': %s", command[0], strerror(errno));
-        madkv_lock_release(&lock);
-        return WIRE_EXIT_FAILED;
-    }
-    bool has_finished = supervise(lock, child, &signals, &status);
-    if (!has_finished)
-        kill_descendants(child);
-    if (madkv_lock_release(&lock))
-        return WIFEXITED(status) ? WEXITSTATUS(status) : EXIT_SIGNALLED + WTERMSIG(status);
-    wire_say("lost the lock '%s'; %s", name,
-             has_finished ? "the command may have run without it" : "killed the command");
-    return WIRE_EXIT_UNKNOWN;
-}
-
-/* Says on a terminal why nothing happens. */
-static enum madkv_outcome acquire(struct madkv *kv, const char *name, uint64_t ttl_ms,
-                                  int64_t timeout_ms, struct madkv_lock **lock)
-{
-    struct madkv_locking what = {.key = name,
-                                 .key_size = strlen(name),
-                                 .ttl_ms = ttl_ms,
-                                 .has_limit = timeout_ms > 0,
-                                 .wait_ms = timeout_ms};
-    bool is_taken = false;
-    struct madkv_bytes holder;
-    if (isatty(STDERR_FILENO) &&
-        madkv_get(kv, name, what.key_size, &is_taken, &holder) == MADKV_OK && is_taken)
-        wire_say("waiting for the lock '%s': another holder has it", name);
-    return madkv_lock_acquire(kv, &what, lock);
-}
-
-int lock_command_run(const struct madkv_options *options, const char *name, uint64_t ttl_ms,
-                     char *const *command)
-{
-    struct madkv_options own = *options;
-    struct madkv *kv;
-    struct madkv_lock *lock;
-    const char *problem;
-    int status;
-    own.watch = false; /* stdout is the command's: the lock stays when its reader leaves */
-    if (madkv_open(&own, &kv, &problem) != MADKV_OK)
-        wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
-    enum madkv_outcome outcome = acquire(kv, name, ttl_ms, options->timeout_ms, &lock);
-    if (outcome == MADKV_OK) {
-        export_settings(options, madkv_lock_token(lock));
-        status = run_under(lock, name, command);
-    } else {
-        wire_say("the command did not run: %s", madkv_problem(kv));
-        status = outcome == MADKV_LATE      ? WIRE_EXIT_ABSENT
-                 : outcome == MADKV_INVALID ? WIRE_EXIT_USAGE
-                                            : WIRE_EXIT_FAILED;
-    }
-    madkv_close(&kv);
-    return status;
+    struct supervisor self = {.what = what,
+                              .noun = what->is_lock ? "lock" : "lease of",
+                              .signals = signalfd(-1, &signals, SFD_CLOEXEC | SFD_NONBLOCK),
+                              .first = getpid(),
+                              .kill_at = WIRE_NEVER,
+                              .say_at = WIRE_NEVER};
+    const pid_t supervisor = self.signals < 0 ? -1 : fork();
+    if (supervisor < 0)
+        wire_say_die(WIRE_EXIT_FAILED, "cannot start '%s': %s", command[0], strerror(errno));
+    return supervisor == 0 ? run_supervisor(&self, *options, command, &before)
+                           : follow(supervisor, &signals);
 }

@@ -217,7 +217,7 @@ static const struct wire_flag FLAGS[] = {
      .text = &of_call.prefix},
     {.name = "limit",
      .argument = "N",
-     .help = "scan, watch: at most so many lines; 0: all",
+     .help = "scan, watch, holders: at most so many lines; 0: all",
      .number = &of_call.limit,
      .max = INT64_MAX},
     {.name = "keys", .help = "scan, watch: only the keys", .on = &of_call.keys_only},
@@ -229,9 +229,14 @@ static const struct wire_flag FLAGS[] = {
     {.name = "at_once", .help = "dump: all pairs as they are at one moment", .on = &of_call.at_once},
     {.name = "ttl",
      .argument = "SECONDS",
-     .help = "put, create, cas: the key expires after so long; 0: never. lock: its TTL, 10 unless given",
+     .help = "put, create, cas: the key expires after so long; 0: never. lock, lease: 10 unless given",
      .text = &ttl_seconds},
     {.name = "life", .argument = "SECONDS", .help = "the same as --ttl", .text = &life_seconds},
+    {.name = "holder",
+     .argument = "NAME",
+     .help = "lock: the name that waiters and holders show; host:pid unless given",
+     .text = &of_call.holder},
+    {.name = "try", .help = "lock: do not wait if it is taken", .on = &of_call.tries_once},
     {.name = "line",
      .argument = "N",
      .help = "load: begin with this line of the file",
@@ -261,9 +266,9 @@ static const struct wire_program PROGRAM = {
             "     reader of the answers is gone\n"
             "  2  a flag is wrong or missing, or the words after the flags are not a call\n"
             "  8  get: there is no such key; cas, create: k was left as it is; where: no replica leads;\n"
-            "     txn: a condition does not hold; lock: another holder kept it until --timeout\n"
-            "  9  the one call may or may not take effect; lock: the lock was lost while the command ran\n"
-            "  Otherwise lock ends with the status of its command.",
+            "     txn: a condition does not hold; lock: another holder kept it until --timeout, or at --try\n"
+            "  9  the one call may or may not take effect; lock, lease: k was lost while the command ran\n"
+            "  Otherwise lock and lease end as their command does.",
     .flags = FLAGS,
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
 };
@@ -273,15 +278,17 @@ static void check_call_flags(const char *word)
 {
     const struct {
         const char *flag;     /* its name */
-        const char *calls[5]; /* that it is of, up to a NULL */
+        const char *calls[6]; /* that it is of, up to a NULL */
         bool given;
     } flags[] = {{"prefix", {"scan", "dump", "watch", "delete"}, of_call.prefix != NULL},
-                 {"limit", {"scan", "watch"}, of_call.limit > 0},
+                 {"limit", {"scan", "watch", "holders"}, of_call.limit > 0},
                  {"keys", {"scan", "watch"}, of_call.keys_only},
                  {"place", {"watch"}, of_call.place != NULL},
                  {"lives", {"dump"}, of_call.lives},
                  {"at_once", {"dump"}, of_call.at_once},
-                 {ttl_seconds != NULL ? "ttl" : "life", {"put", "create", "cas", "lock"}, of_call.life_ms > 0},
+                 {ttl_seconds != NULL ? "ttl" : "life", {"put", "create", "cas", "lock", "lease"}, of_call.life_ms > 0},
+                 {"holder", {"lock"}, of_call.holder != NULL},
+                 {"try", {"lock"}, of_call.tries_once},
                  {"line", {"load"}, of_call.line > 1}};
     for (size_t i = 0; i < sizeof flags / sizeof flags[0]; i++) {
         bool fits = !flags[i].given;
@@ -302,8 +309,9 @@ static void take_ttl(const char *word)
         wire_flags_fail(&PROGRAM, "life", life_seconds, "only one of --ttl and --life");
     if (!line_parse_ttl(span_text(given), &of_call.life_ms))
         wire_flags_fail(&PROGRAM, flag, given, LINE_TTL_RANGE);
-    if (word != NULL && strcasecmp(word, "lock") == 0 && of_call.life_ms < MADKV_LOCK_TTL_MS_MIN)
-        wire_flags_fail(&PROGRAM, flag, given, "at least 0.1 seconds: a lock has to expire");
+    if (word != NULL && (strcasecmp(word, "lock") == 0 || strcasecmp(word, "lease") == 0) &&
+        of_call.life_ms < MADKV_LOCK_TTL_MS_MIN)
+        wire_flags_fail(&PROGRAM, flag, given, "at least 0.1 seconds: its key has to expire");
 }
 
 static void take_form(void)

@@ -8,6 +8,7 @@
 
 #include "client/cli/dump.h"
 #include "client/cli/dump_share.h"
+#include "client/cli/holders.h"
 #include "client/cli/line.h"
 #include "client/cli/list.h"
 #include "client/cli/lock_command.h"
@@ -145,11 +146,32 @@ static int transact(struct madkv *kv, int count, char **words, const struct once
     return txn_run(kv, flags->form);
 }
 
-static int lock(int count, char **words, const struct once_flags *flags)
+/* `lock` and `lease`. */
+static int hold(int count, char **words, const struct once_flags *flags, bool is_lock)
 {
-    if (count < 3)
-        wire_say_die(WIRE_EXIT_USAGE, "given no %s, expected lock NAME -- COMMAND", count == 1 ? "name" : "command");
-    return lock_command_run(flags->options, words[1], flags->life_ms, words + 2);
+    const int before_command = is_lock ? 2 : 3;
+    const char *key = is_lock ? "name" : "key";
+    if (count <= before_command)
+        wire_say_die(WIRE_EXIT_USAGE, "given no %s, expected %s -- COMMAND",
+                     count == before_command ? "command" : count == 1 ? key : "value",
+                     is_lock ? "lock NAME" : "lease KEY VALUE");
+    const char *value = !is_lock ? words[2] : flags->holder != NULL ? flags->holder : "";
+    const struct madkv_leasing what = {.key = words[1],
+                                       .key_size = strlen(words[1]),
+                                       .value = value,
+                                       .value_size = strlen(value),
+                                       .ttl_ms = flags->life_ms,
+                                       .is_lock = is_lock,
+                                       .has_limit = flags->tries_once || flags->options->timeout_ms > 0,
+                                       .wait_ms = flags->tries_once ? 0 : flags->options->timeout_ms};
+    return lock_command_run(flags->options, &what, words + before_command);
+}
+
+static int holders(struct madkv *kv, int count, char **words, const struct once_flags *flags)
+{
+    if (count != 2)
+        wire_say_die(WIRE_EXIT_USAGE, "given %d names, expected holders NAME", count - 1);
+    return holders_run(kv, words[1], flags->form, flags->limit);
 }
 
 /* Servers that were named without their managers may be one partition of several. */
@@ -178,15 +200,18 @@ int once_run(struct madkv *kv, int count, char **words, const struct once_flags 
         return delete_prefix(kv, count, words, flags);
     if (strcasecmp(words[0], "txn") == 0)
         return transact(kv, count, words, flags);
-    if (strcasecmp(words[0], "lock") == 0)
-        return lock(count, words, flags);
+    bool is_lock = strcasecmp(words[0], "lock") == 0;
+    if (is_lock || strcasecmp(words[0], "lease") == 0)
+        return hold(count, words, flags, is_lock);
+    if (strcasecmp(words[0], "holders") == 0)
+        return holders(kv, count, words, flags);
     struct line line = parse(count, words, &first);
     if (line.kind == LINE_ERROR && !line.unknown)
         wire_say_die(WIRE_EXIT_USAGE, "%s", line.problem);
     if (line.kind != LINE_CALL)
         wire_say_die(WIRE_EXIT_USAGE,
-                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, txn, lock, dump or load, "
-                     "as in get k",
+                     "given '%s', expected get, put, swap, delete, scan, cas, create, incr, where, watch, txn, lock, "
+                     "lease, holders, dump or load, as in get k",
                      words[0]);
     bool is_scan = line.call.verb == VERB_SCAN;
     if (!is_scan && span_equal(line.call.value, span_text("-")))

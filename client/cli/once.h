@@ -22,14 +22,16 @@
     "  madkv-client watch [k]         a line for each pair, CURRENT, then a line for each change; of k, or of all keys\n" \
     "  madkv-client txn               one transaction from stdin: committed and its answers, or not_committed\n"        \
     "  madkv-client lock k -- CMD...  runs the command while it holds the lock k; $MADKV_FENCE is the fencing token\n"  \
+    "  madkv-client lease k v -- CMD  keeps k at v while the command runs, and then removes it\n"                       \
+    "  madkv-client holders k         a line for each holder of the lock k; an empty one while it has none\n"           \
     "  madkv-client dump [FILE]       all pairs as text, complete if its last line is STOP\n"                            \
     "  madkv-client load [FILE]       puts what such a text says\n"                                                     \
     "  A dash for v or new: the value comes from stdin. After -- a word may begin with a dash.\n"
 
 #define DETAILS_HELP \
-    "lock: if the lock is lost, it kills the command and its descendants. If madkv-client\n" \
-    "  is killed, only the command itself dies. The command gets $MADKV_MANAGER_ADDRS and\n" \
-    "  $MADKV_KEY_FILE.\n" \
+    "lock, lease: hold k until all processes of the command have ended. If k is being lost,\n" \
+    "  or madkv-client is killed, those get SIGTERM, and SIGKILL a tenth of the TTL later.\n" \
+    "  The command gets $MADKV_MANAGER_ADDRS and $MADKV_KEY_FILE.\n" \
     "watch: the file of --place is written after each line, and serves one process. Only\n" \
     "  kill -9 or a power failure can repeat a line.\n" \
     "dump: each line is PUT k v with escapes, and with --lives a TTL in milliseconds; without\n" \
@@ -43,13 +45,15 @@ struct once_flags {
     const struct madkv_options *options; /* those of the service */
     enum show_form form; /* how its answer is printed */
     const char *prefix;  /* of scan, watch, dump and delete: only keys that begin so; NULL: all */
-    uint64_t limit;      /* of a scan and a watch: at most so many lines; 0: any number */
+    uint64_t limit;      /* of scan, watch and holders: at most so many lines; 0: any number */
     bool keys_only;      /* likewise: without the values */
     const char *place;   /* of a watch: the file that keeps its place; NULL: none */
     bool lives;          /* of dump: with what is left of the lives of keys */
     bool at_once;        /* of dump: all pairs as of one moment */
     uint64_t line;       /* of load: the first line that is loaded, from 1 */
-    uint64_t life_ms;    /* of put, create and cas: the TTL, 0: no expiry; of lock: its TTL, 0: the default */
+    uint64_t life_ms;    /* of put, create and cas: the TTL, 0: no expiry; of lock and lease: 0: the default */
+    const char *holder;  /* of lock: its holder's name; NULL: the default */
+    bool tries_once;     /* of lock: it does not wait for other holders */
 };
 
 /* Makes the call that the words are (upper or lower case, without STOP) and prints its answer to

@@ -244,6 +244,22 @@ void show_event(const struct madkv_event *event, bool with_value, enum show_form
     wire_write_text(out, "\n");
 }
 
+void show_holder(const struct madkv_bytes *holder, enum show_form form, struct wire_writer *out)
+{
+    struct json json = {.out = out};
+    if (form == SHOW_JSON) {
+        json_open(&json, '{');
+        if (holder == NULL)
+            json_text_member(&json, "holder", NULL);
+        else
+            add_bytes(&json, "holder", span_of_bytes(*holder));
+        json_close(&json, '}');
+    } else if (holder != NULL) {
+        show_listed(*holder, form, out);
+    }
+    wire_write_text(out, "\n");
+}
+
 /* --- terminals -------------------------------------------------------------------------------- */
 
 void show_safe(struct span bytes, struct wire_writer *out)

@@ -66,6 +66,8 @@ static inline bool show_event_has_value(const struct madkv_event *event)
 }
 /* The line of a watch's event: its kind, then key and value where there are any; or an object. */
 void show_event(const struct madkv_event *event, bool with_value, enum show_form form, struct wire_writer *out);
+/* The line of a lock's holder; NULL: it has none, and the line is empty. Or an object. */
+void show_holder(const struct madkv_bytes *holder, enum show_form form, struct wire_writer *out);
 /* What is wrong with a line that a person wrote. One from a web page or a word processor may look right, so a character
  * that does is named. */
 enum { SHOW_PROBLEM_BYTES = 256 };

@@ -137,7 +137,7 @@ void client_core_destroy(struct client_core **core_p)
     shape_free_groups(core);
     group_clear(core, &core->managers);
     wire_shape_free(&core->shape);
-    assert(core->free_count == core->request_room);
+    assert(core->free_count == core->request_room || core->out != NULL); /* an allocation failed amid an event */
     free(core->requests);
     free(core->free_places);
     free(core);
@@ -160,6 +160,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->one_page = from->one_page;
     call->after = from->after;
     call->keys_only = from->keys_only;
+    call->one_partition = from->one_partition;
     call->limit = from->limit;
     call->unordered = from->unordered;
     call->context = from->context;
@@ -338,7 +339,15 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
     return id;
 }
 
-/* Whether a message over that connection comes from whom it should. */
+void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, struct client_out *out)
+{
+    core_begin(core, now, out);
+    struct call *call = call_behind(core, id - 1);
+    if (call != NULL && call->id == id)
+        call_fail(core, call, late_because(core, call));
+    core_finish(core);
+}
+
 /* Returns true for a server of an earlier incarnation of that partition, which was left running. */
 static bool is_left_over(const struct client_core *core, const struct group *group,
                          const struct wire_sender *sender)
@@ -515,6 +524,11 @@ const struct wire_map *client_core_map(const struct client_core *core)
 const struct wire_shape *client_core_shape(const struct client_core *core)
 {
     return core->shape.map.server_count == 0 ? NULL : &core->shape;
+}
+
+int client_core_partition(const struct client_core *core, struct span key)
+{
+    return core->server_groups == 0 ? -1 : (int)route_group_of_key(core, key);
 }
 
 const struct client_managers *client_core_managers(const struct client_core *core)

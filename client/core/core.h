@@ -81,6 +81,7 @@ struct client_call {
     bool one_page;      /* of SCAN: end with the first page of a partition; the last key says how far that is */
     bool after;         /* of SCAN: leave `key` itself out */
     bool keys_only;     /* of SCAN: leave the values out, as if they were empty */
+    bool one_partition; /* of SCAN: ask only the owner of the key to end at */
     uint64_t limit;     /* of SCAN: end after so many pairs; 0: do not */
     bool peeks;         /* of LOOK: as of struct wire_kv_call */
     bool unordered;     /* it may pass other calls on its key: the caller keeps what order it needs */
@@ -191,6 +192,8 @@ uint64_t client_core_submit(struct client_core *core, wire_time now, const struc
 /* Starts such a call; as submit. A PLAIN one may be applied more than once. */
 uint64_t client_core_ask(struct client_core *core, wire_time now, const struct client_ask *ask,
                          struct client_out *out);
+/* Lets the call's timeout end now, if it is unfinished. */
+void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, struct client_out *out);
 /* A message came in over the connection to that endpoint. Anything but a fitting REPLY is counted
  * and dropped. The caller keeps the message. */
 void client_core_receive(struct client_core *core, wire_time now, struct client_endpoint from,
@@ -222,6 +225,8 @@ bool client_core_lacks_number(struct client_core *core, uint64_t id);
 const struct wire_map *client_core_map(const struct client_core *core);
 /* Likewise the whole shape, with the table by which calls are routed. */
 const struct wire_shape *client_core_shape(const struct client_core *core);
+/* The partition that calls for this key go to; -1: there is no map yet. */
+int client_core_partition(const struct client_core *core, struct span key);
 /* The managers' addresses. Good until the next event. */
 const struct client_managers *client_core_managers(const struct client_core *core);
 /* How new the shape is. */

@@ -156,6 +156,7 @@ struct call {
     bool one_page;           /* of SCAN: likewise, and so are the next ones */
     bool after;              /* without `key` */
     bool keys_only;          /* without values */
+    bool one_partition;      /* only the owner of `value` */
     uint64_t limit;          /* 0: there is none */
     uint64_t key_hash;       /* of key */
     struct span key;         /* points behind the struct */

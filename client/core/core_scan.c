@@ -82,9 +82,9 @@ void scan_start(struct client_core *core, struct call *call)
     struct scan *scan = call->scan;
     struct span last = last_merged(scan);
     assert(scan->part_count == 0);
+    scan->parts = wire_calloc(core->owner_reach, sizeof *scan->parts);
     scan->part_count = core->owner_reach;
-    scan->parts = wire_calloc(scan->part_count, sizeof *scan->parts);
-    bool asks_one = has_one_key(call);
+    bool asks_one = call->one_partition || has_one_key(call);
     uint32_t owner = route_group_of_key(core, call->value);
     for (uint32_t i = 0; i < scan->part_count; i++) {
         memcpy(scan->parts[i].last, last.data, last.size);

@@ -179,8 +179,9 @@ static void fit_groups(struct client_core *core)
             group_resize(core, core->servers[i], seats);
             continue;
         }
-        core->servers = wire_realloc(core->servers, ++core->server_groups * sizeof(struct group *));
+        core->servers = wire_realloc(core->servers, (i + 1) * sizeof(struct group *));
         core->servers[i] = wire_calloc(1, sizeof(struct group));
+        core->server_groups++;
         group_init(core, core->servers[i], i, seats);
         core->servers[i]->spreads = shape->map.protocol == WIRE_PROTOCOL_CHAIN;
     }

@@ -30,10 +30,11 @@ void watch_set_progress(struct watch_part *part, const struct wire_progress *pro
 /* Replaces all parts with new ones. No old part may have a request or a page. */
 void watch_make_parts(struct watch *watch, uint32_t count)
 {
+    struct watch_part *parts = count == 0 ? NULL : wire_calloc(count, sizeof *parts);
     for (uint32_t i = 0; i < watch->part_count; i++)
         wire_writer_free(&watch->parts[i].cursor);
     free(watch->parts);
-    watch->parts = count == 0 ? NULL : wire_calloc(count, sizeof *watch->parts);
+    watch->parts = parts;
     watch->part_count = count;
     watch->reading = 0;
     for (uint32_t i = 0; i < count; i++)
@@ -381,8 +382,8 @@ static uint32_t free_index(struct client_core *core)
     while (index < core->watch_room && core->watches[index] != NULL)
         index++;
     if (index == core->watch_room && index < WIRE_CLIENT_WATCHES_MAX) {
-        core->watches = wire_realloc(core->watches, ++core->watch_room * sizeof(struct watch *));
-        core->watches[index] = NULL;
+        core->watches = wire_realloc(core->watches, (index + 1) * sizeof(struct watch *));
+        core->watches[core->watch_room++] = NULL;
     }
     return index;
 }

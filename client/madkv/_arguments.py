@@ -1,6 +1,7 @@
 """Checks and converts the arguments of calls."""
 
 import datetime
+import enum
 import math
 import operator
 import os
@@ -13,10 +14,21 @@ CALLS_MAX = 64  # in flight at once
 CHECK_MAX = 64  # guards of one check, and effects; so also the keys that a transaction reads, and writes
 LOCK_TTL = 10.0  # seconds, by default
 _KEY_BYTES_MAX, VALUE_BYTES_MAX = 511, 1024 * 1024
-_SECONDS_MAX = 100 * 366 * 24 * 3600  # of a TTL
+SECONDS_MAX = 100 * 366 * 24 * 3600  # of a TTL
+EVER, KEEP = 0, 2**64 - 1  # TTLs, as the library takes them
+
+
+class KeepTtl(enum.Enum):
+    """The type of KEEP_TTL."""
+
+    KEEP_TTL = "KEEP_TTL"
+
+
+KEEP_TTL = KeepTtl.KEEP_TTL  # as a write's TTL: the key keeps the one that it has
 
 T = TypeVar("T")
 Seconds = float | datetime.timedelta
+Ttl = Seconds | KeepTtl | None
 Pairs = Mapping[str, bytes | str] | Mapping[bytes, bytes | str] | Iterable[tuple[bytes | str, bytes | str]]
 
 
@@ -35,10 +47,12 @@ def to_seconds(given: object, name: str) -> float:
     return seconds
 
 
-def ttl_ms(ttl: Seconds | None) -> int:
+def ttl_ms(ttl: Ttl) -> int:
     """Rounded up, so that only 0 means no expiry."""
+    if isinstance(ttl, KeepTtl):
+        return KEEP
     seconds = 0 if ttl is None else to_seconds(ttl, "TTL")
-    if seconds > _SECONDS_MAX:
+    if seconds > SECONDS_MAX:
         raise Invalid(f"given {seconds:g} seconds, expected a TTL of at most 100 years", Outcome.INVALID)
     return math.ceil(seconds * 1000)
 
@@ -117,7 +131,14 @@ def of_64_bits(given: int, signed: bool) -> int:
 def to_timeout(given: Seconds | None) -> float:
     """0: none."""
     seconds = 0 if given is None else to_seconds(given, "timeout")
-    return 0 if seconds > _SECONDS_MAX else seconds
+    return 0 if seconds > SECONDS_MAX else seconds
+
+
+def to_limit(given: int | None) -> float:
+    """Of a scan. None: there is none."""
+    if given is not None and of_64_bits(given, signed=True) < 0:
+        raise Invalid(f"given {given}, expected a limit of 0 or more pairs", Outcome.INVALID)
+    return math.inf if given is None else given
 
 
 def to_path(given: str | os.PathLike[str] | None) -> bytes | None:

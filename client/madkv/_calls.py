@@ -1,74 +1,49 @@
-"""The calls, written once for Client and AsyncClient.
+"""The calls that Client and AsyncClient share. Client describes them."""
 
-They are coroutines over a Transport. AsyncClient's transport suspends them on the event loop. Client's transport
-blocks and never suspends, so `finish` runs such a coroutine to its end in one step, without a loop.
-"""
-
-import abc
 import functools
 import math
-from collections.abc import Coroutine, Iterator, Sequence
-from typing import Any
+from collections.abc import Iterator
 
-from ._arguments import CALLS_MAX, CHECK_MAX, Seconds, T, VALUE_BYTES_MAX, ttl_ms
-from ._check import Check, EVER
-from ._results import Action, Checked, End, Error, Event, Invalid, Outcome, Result
-from ._service import Service
+from ._arguments import (CALLS_MAX, CHECK_MAX, EVER, VALUE_BYTES_MAX, Seconds, Ttl, to_key, to_limit, to_timeout,
+                         ttl_ms)
+from ._check import Check
+from ._clock import end_after
+from ._results import Action, Checked, End, Error, Invalid, Outcome, Result
 from ._session import Request
-from ._watch import Watch
-
-
-def finish(work: Coroutine[Any, Any, T]) -> T:
-    try:
-        work.send(None)
-    except StopIteration as stop:
-        result: T = next(iter(stop.args), None)  # type: ignore[arg-type]  # pylint misreads stop.value
-        return result
-    raise AssertionError("a blocking call was suspended")
-
-
-class Transport(abc.ABC):
-    """How a client waits."""
-
-    def __init__(self, service: Service) -> None:
-        self.service = service
-
-    @abc.abstractmethod
-    async def run(self, requests: Sequence[Request], end: float = math.inf) -> list[Result]:
-        """Makes up to CALLS_MAX calls side by side. Raises Error at `end`, by now."""
-
-    @abc.abstractmethod
-    async def next_event(self, watch: Watch, end: float) -> Event | None:
-        """None: none came before `end`, or the watch is closed."""
-
-    @abc.abstractmethod
-    async def pause(self, seconds: float) -> None:
-        """Lets that time pass."""
+from ._transport import Transport
 
 
 class Calls:
-    """The calls that both clients have. Client describes them."""
+    """Calls with one deadline."""
 
-    def __init__(self, transport: Transport) -> None:
+    def __init__(self, transport: Transport, timeout: Seconds | None) -> None:
+        """timeout: for all of them together; 0: none. None: each has the client's."""
         self.transport = transport
+        self.end = None if timeout is None else end_after(to_timeout(timeout) or None)
 
-    async def call(self, request: Request, end: float = math.inf) -> Result:
-        (result,) = await self.transport.run([request], end)
+    async def call(self, request: Request) -> Result:
+        (result,) = await self.transport.run([request], self.end)
         if result.error is not None:
             raise result.error
         return result
 
-    async def check(self, check: Check, end: float = math.inf) -> Checked:
-        checked = (await self.call(Request.of_check(check), end)).checked
+    async def check(self, check: Check) -> Checked:
+        checked = (await self.call(Request.of_check(check))).checked
         assert checked is not None
         return checked
 
-    async def put(self, key: bytes | str, value: bytes | str, ttl: Seconds | None) -> bool:
+    async def scan(self, first: bytes | str, last: bytes | str, limit: int | None) -> list[tuple[bytes, bytes]]:
+        if (count := to_limit(limit)) == math.inf:
+            return (await self.call(Request.of_action(Action.SCAN, first, last))).pairs
+        request = Request.of_range((to_key(first), to_key(last), b""), limit=count, one_page=False)
+        return (await self.call(request)).pairs if count else []
+
+    async def put(self, key: bytes | str, value: bytes | str, ttl: Ttl) -> bool:
         if ttl_ms(ttl) == EVER:
             return (await self.call(Request.of_action(Action.PUT, key, value))).found
         return (await self.check(Check().put(key, value, ttl))).items[0].found
 
-    async def cas(self, key: bytes | str, old: bytes | str | None, new: bytes | str, ttl: Seconds | None) -> bool:
+    async def cas(self, key: bytes | str, old: bytes | str | None, new: bytes | str, ttl: Ttl) -> bool:
         check = Check().absent(key) if old is None else Check().has_value(key, old)
         return bool(await self.check(check.put(key, new, ttl)))
 
@@ -89,7 +64,7 @@ class Calls:
             values += [item.value for item in checked.items]
         return values
 
-    async def put_many(self, pairs: dict[bytes, bytes], ttl: Seconds | None) -> None:
+    async def put_many(self, pairs: dict[bytes, bytes], ttl: Ttl) -> None:
         ttl_ms(ttl)  # a wrong one is refused without pairs, too
         stored = 0
         try:
@@ -106,10 +81,11 @@ class Calls:
         deleted, after, more = 0, b"", True
         try:
             while more:
-                page = await self.call(Request.of_page((b"", b"", prefix), after, keys_only=True))
+                page = await self.call(Request.of_range((b"", b"", prefix), after, keys_only=True))
                 for first in range(0, len(page.pairs), CALLS_MAX):
                     keys = [key for key, _ in page.pairs[first:first + CALLS_MAX]]
-                    results = await self.transport.run([Request.of_action(Action.DELETE, key) for key in keys])
+                    deletes = [Request.of_action(Action.DELETE, key) for key in keys]
+                    results = await self.transport.run(deletes, self.end)
                     deleted += sum(result.error is None and result.found for result in results)
                     if errors := [result.error for result in results if result.error is not None]:
                         raise max(errors, key=lambda error: error.outcome == Outcome.UNKNOWN)
@@ -127,7 +103,7 @@ def require_done(checked: Checked) -> None:
         raise Error(f"the writes ended with {checked.end.name}: nothing was changed", Outcome.FAILED)
 
 
-def _batches(pairs: dict[bytes, bytes], ttl: Seconds | None) -> Iterator[Check]:
+def _batches(pairs: dict[bytes, bytes], ttl: Ttl) -> Iterator[Check]:
     """Checks that put the pairs: each has up to CHECK_MAX of them, and up to 1 MiB of values."""
     check, size = Check(), 0
     for key, value in pairs.items():

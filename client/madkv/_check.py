@@ -3,7 +3,7 @@
 import abc
 import enum
 
-from ._arguments import Seconds, of_64_bits, to_bytes, ttl_ms, wrong_type
+from ._arguments import EVER, KEEP, Seconds, Ttl, of_64_bits, to_bytes, ttl_ms, wrong_type
 
 
 class _Guard(enum.IntEnum):
@@ -21,9 +21,6 @@ class Effect(enum.IntEnum):
     DELETE = 2
     ADD = 3
     LIVE = 4
-
-
-EVER, _KEEP = 0, 2**64 - 1  # lives
 
 
 class LockKey(abc.ABC):
@@ -88,9 +85,8 @@ class Check:
         """Answers the value that was there before."""
         return self._do(Effect.GET, key)
 
-    def put(self, key: bytes | str, value: bytes | str, life: Seconds | None = None, *,
-            ttl: Seconds | None = None) -> "Check":
-        """Sets the value. `ttl`, or `life`: seconds until the key expires; None or 0: never."""
+    def put(self, key: bytes | str, value: bytes | str, life: Ttl = None, *, ttl: Ttl = None) -> "Check":
+        """Sets the value. `ttl`, or `life`: seconds until the key expires; None or 0: never; KEEP_TTL: as before."""
         if life is not None and ttl is not None:
             raise TypeError("given ttl and life, expected one of the two")
         return self._do(Effect.PUT, key, value, (0, ttl_ms(life if ttl is None else ttl)))
@@ -101,7 +97,7 @@ class Check:
 
     def add(self, key: bytes | str, amount: int = 1) -> "Check":
         """Adds to the whole number that the value is; a key that is not there counts as 0."""
-        return self._do(Effect.ADD, key, b"", (of_64_bits(amount, signed=True), _KEEP))
+        return self._do(Effect.ADD, key, b"", (of_64_bits(amount, signed=True), KEEP))
 
     def live(self, key: bytes | str, life: Seconds | None) -> "Check":
         """Sets the key's TTL from now on; None or 0: no expiry."""

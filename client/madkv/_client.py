@@ -1,113 +1,35 @@
 """The blocking client."""
 
 import inspect
-import math
 import os
-import threading
-import time
 import types
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from ._arguments import (LOCK_TTL, Pairs, Seconds, T, require_function, to_addresses, to_bytes, to_key, to_keys,
-                         to_pairs, to_path, to_timeout, wrong_type)
-from ._calls import Calls, Transport, finish
+from ._arguments import (LOCK_TTL, Pairs, Seconds, T, Ttl, to_addresses, to_bytes, to_key, to_keys, to_limit, to_pairs,
+                         to_path, to_timeout, wrong_type)
+from ._blocking import Blocking, Own
+from ._calls import Calls
 from ._check import Check
-from ._clock import PATIENCE_MS, end_after, now, wait_for
+from ._clock import PATIENCE_MS, end_after, now
+from ._lease import Lease
 from ._lock import Lock
 from ._mirror import Mirror
-from ._results import Action, Checked, Event, Result
-from ._service import Service, clients
+from ._results import Action, Checked, Result
+from ._service import Service
 from ._session import Request, Session, Settings, tell
-from ._transaction import Attempt, Transaction, transact
-from ._watch import Watch
-
-
-class _Own:
-    """What a client has in one process."""
-
-    def __init__(self) -> None:
-        # Of what follows. No thread holds it while it waits for the service. A signal's handler may take it once more.
-        self.lock = threading.RLock()
-        self.idle: list[Session] = []
-        self.looped: Session | None = None  # has the calls that `start` began
-        self.ended: list[Result] = []  # of them, results for `wait`
-
-
-class _Blocking(Transport):
-    """Makes calls in the caller's thread, each time on a session that no other thread has."""
-
-    def __init__(self, service: Service) -> None:
-        super().__init__(service)
-        self.own = _Own()
-
-    async def run(self, requests: Sequence[Request], end: float = math.inf) -> list[Result]:
-        for request in requests:
-            self._let_pass(request.key)
-        session = self._take_idle()
-        try:
-            calls = [request.start(session) for request in requests]
-            results = {result.call: result for result in (self._take(session, requests[0], end) for _ in calls)}
-        finally:
-            self._give_back(session)
-        return [results[call] for call in calls]
-
-    async def next_event(self, watch: Watch, end: float) -> Event | None:
-        return watch.wait(end - now())
-
-    async def pause(self, seconds: float) -> None:
-        time.sleep(seconds)
-
-    def _take(self, session: Session, request: Request, end: float) -> Result:
-        while True:
-            result = session.take(math.ceil(max(0, min(PATIENCE_MS, (end - now()) * 1000))))
-            self.service.pass_on(session)
-            if result is not None:
-                return result
-            if self.service.is_closed or not session.in_flight():
-                raise request.given_up("the client was closed, or the process forked, during the call")
-            if now() >= end:
-                raise request.given_up("timeout", timed_out=True)
-
-    def _take_idle(self) -> Session:
-        with self.own.lock:
-            self.service.require_open()
-            if self.own.idle:
-                return self.own.idle.pop()
-        return self.service.new_session()
-
-    def _give_back(self, session: Session) -> None:
-        """A call that was interrupted is dropped, and its session with it."""
-        with self.own.lock:
-            if not self.service.is_closed and not session.in_flight():
-                self.own.idle.append(session)
-                return
-        session.close()
-
-    def _let_pass(self, key: bytes) -> None:
-        """Sends the calls that `start` began, and waits for those on that key: they come first."""
-        while (looped := self.own.looped) is not None and looped.keys:
-            with self.own.lock:
-                self.service.require_open()
-                while (result := looped.take(0)) is not None:
-                    self.own.ended.append(result)
-                if not key or key not in looped.keys.values():
-                    return
-            self.service.pass_on(looped)
-            self.wait_for_result(looped, PATIENCE_MS)
-
-    def wait_for_result(self, looped: Session, time_ms: float) -> None:
-        """Until there may be one. Other threads may begin calls meanwhile."""
-        with self.own.lock:
-            self.service.require_open()
-            descriptor = looped.fileno()
-        wait_for(descriptor, time_ms)
+from ._transaction import Attempt, Transaction, require_transaction, transact
+from ._transport import finish
+from ._watch import Holders, Watch
 
 
 class Client:  # pylint: disable=too-many-public-methods
     """A client of one cluster. Nothing is connected before the first call.
 
-    Each thread that waits for an answer has connections of its own meanwhile, which the client keeps for later calls.
-    What `start` begins goes over one more, and any thread may `wait` for it.
+    Up to 16 threads have connections of their own while they wait for an answer, which the client keeps for later
+    calls. Further threads and greenlets share connections, and so do all watches, and all locks and leases; a thread of
+    the client works for each of the three. What `start` begins has its own, and any thread may `wait` for it.
+
+    A call's `timeout` takes the place of the client's, and covers all of its batches or runs; 0: none.
     """
 
     def __init__(self, manager_addrs: str | Sequence[str] | None = None, *,
@@ -125,24 +47,21 @@ class Client:  # pylint: disable=too-many-public-methods
         """
         self._service = Service(Settings(to_addresses(manager_addrs), to_addresses(server_addrs),
                                            to_timeout(timeout), notice, watched, to_path(key_file)))
-        self._transport = _Blocking(self._service)
-        self._calls = Calls(self._transport)
-        clients.add(self)
+        self._transport = Blocking(self._service)
 
     @property
-    def _own(self) -> _Own:
+    def _own(self) -> Own:
         return self._transport.own
 
+    def _calls(self, timeout: Seconds | None) -> Calls:
+        return Calls(self._transport, timeout)
+
     def close(self) -> None:
-        """Never waits for the service. Calls of other threads end with an error; watches and mirrors are closed."""
-        self._service.close()
-        own = self._own
-        with own.lock:
-            sessions, own.idle = own.idle, []
-            if own.looped is not None:
-                own.looped.close()
-        for session in sessions:
-            session.close()
+        """Never waits for the service. Calls of other threads end with an error, and watches and mirrors are closed.
+
+        Locks and leases that are still held are lost, and their keys expire.
+        """
+        self._transport.close()
 
     def __enter__(self) -> "Client":
         return self
@@ -151,92 +70,90 @@ class Client:  # pylint: disable=too-many-public-methods
                  trace: types.TracebackType | None) -> None:
         self.close()
 
-    def begin_as_child(self) -> None:
-        """After a fork. What the parent has, its other threads may have locked, or may have been changing."""
-        self._service.begin_as_child()
-        self._transport.own = _Own()
-
     # -- calls that wait for their answer
 
-    def put(self, key: bytes | str, value: bytes | str, ttl: Seconds | None = None) -> bool:
-        """Sets the value of a key, and its TTL; None or 0: no expiry. True: there was a value before."""
-        return finish(self._calls.put(key, value, ttl))
+    def put(self, key: bytes | str, value: bytes | str, ttl: Ttl = None, *, timeout: Seconds | None = None) -> bool:
+        """Sets the value of a key, and its TTL; None or 0: no expiry; KEEP_TTL: as before. True: it had a value."""
+        return finish(self._calls(timeout).put(key, value, ttl))
 
-    def swap(self, key: bytes | str, value: bytes | str) -> bytes | None:
+    def swap(self, key: bytes | str, value: bytes | str, *, timeout: Seconds | None = None) -> bytes | None:
         """Sets the value of a key and returns the one before; None: there was none."""
-        return self._call(Request.of_action(Action.SWAP, key, value)).value
+        return finish(self._calls(timeout).call(Request.of_action(Action.SWAP, key, value))).value
 
-    def get(self, key: bytes | str) -> bytes | None:
+    def get(self, key: bytes | str, *, timeout: Seconds | None = None) -> bytes | None:
         """The value of a key; None: there is none."""
-        return self._call(Request.of_action(Action.GET, key)).value
+        return finish(self._calls(timeout).call(Request.of_action(Action.GET, key))).value
 
-    def delete(self, key: bytes | str) -> bool:
+    def delete(self, key: bytes | str, *, timeout: Seconds | None = None) -> bool:
         """Removes a key. True: there was a value."""
-        return self._call(Request.of_action(Action.DELETE, key)).found
+        return finish(self._calls(timeout).call(Request.of_action(Action.DELETE, key))).found
 
-    def create(self, key: bytes | str, value: bytes | str, ttl: Seconds | None = None) -> bool:
+    def create(self, key: bytes | str, value: bytes | str, ttl: Ttl = None, *, timeout: Seconds | None = None) -> bool:
         """Sets a key only if it is not there. True: it was set."""
-        return finish(self._calls.cas(key, None, value, ttl))
+        return finish(self._calls(timeout).cas(key, None, value, ttl))
 
-    def cas(self, key: bytes | str, old: bytes | str | None, new: bytes | str, ttl: Seconds | None = None) -> bool:
+    def cas(self, key: bytes | str, old: bytes | str | None, new: bytes | str, ttl: Ttl = None, *,
+            timeout: Seconds | None = None) -> bool:
         """Sets a key only if its value is `old`; None: only if it is not there. True: it was set."""
-        return finish(self._calls.cas(key, old, new, ttl))
+        return finish(self._calls(timeout).cas(key, old, new, ttl))
 
-    def incr(self, key: bytes | str, amount: int = 1) -> int:
+    def incr(self, key: bytes | str, amount: int = 1, *, timeout: Seconds | None = None) -> int:
         """Adds to the whole number that the value is, and returns the sum. No key counts as 0, and a TTL stays."""
-        return finish(self._calls.incr(key, amount))
+        return finish(self._calls(timeout).incr(key, amount))
 
-    def get_many(self, keys: Iterable[bytes | str]) -> list[bytes | None]:
+    def get_many(self, keys: Iterable[bytes | str], *, timeout: Seconds | None = None) -> list[bytes | None]:
         """Their values, in order; None where there is none.
 
         Up to 64 keys with up to 1 MiB of values are read at one moment, more in batches.
         """
-        return finish(self._calls.get_many(to_keys(keys)))
+        return finish(self._calls(timeout).get_many(to_keys(keys)))
 
-    def put_many(self, pairs: Pairs, ttl: Seconds | None = None) -> None:
+    def put_many(self, pairs: Pairs, ttl: Ttl = None, *, timeout: Seconds | None = None) -> None:
         """Sets the keys of a dictionary, or of a list of (key, value).
 
         Up to 64 pairs with up to 1 MiB of values are written at one moment, more in batches. If a later batch fails,
         the Error says how many pairs are stored.
         """
-        finish(self._calls.put_many(to_pairs(pairs), ttl))
+        finish(self._calls(timeout).put_many(to_pairs(pairs), ttl))
 
-    def delete_prefix(self, prefix: bytes | str) -> int:
+    def delete_prefix(self, prefix: bytes | str, *, timeout: Seconds | None = None) -> int:
         """Removes the keys that begin so, one by one, and returns how many. A key written meanwhile may stay."""
-        return finish(self._calls.delete_prefix(to_key(prefix, "a prefix")))
+        return finish(self._calls(timeout).delete_prefix(to_key(prefix, "a prefix")))
 
-    def scan(self, first: bytes | str, last: bytes | str) -> list[tuple[bytes, bytes]]:
-        """The pairs from key `first` to key `last`, both included, in byte order. For many there is `pairs`."""
-        return self._call(Request.of_action(Action.SCAN, first, last)).pairs
+    def scan(self, first: bytes | str, last: bytes | str, *,
+             limit: int | None = None, timeout: Seconds | None = None) -> list[tuple[bytes, bytes]]:
+        """The pairs from key `first` to key `last`, both included, in byte order; at most `limit` of them."""
+        return finish(self._calls(timeout).scan(first, last, limit))
 
     def pairs(self, first: bytes | str = b"", last: bytes | str = b"", *,
-              prefix: bytes | str = b"") -> Iterator[tuple[bytes, bytes]]:
+              prefix: bytes | str = b"", limit: int | None = None,
+              timeout: Seconds | None = None) -> Iterator[tuple[bytes, bytes]]:
         """The same one by one: they are fetched page by page, so that any number takes little memory.
 
         Where `first` or `last` is left out, there is no such end. `prefix`: only keys that begin so. Each pair is as of
-        some moment since its page was asked for. The iterator itself belongs to one thread at a time.
+        some moment since its page was asked for. `timeout` is for each page. The iterator belongs to one thread.
         """
         ends = to_bytes(first), to_bytes(last), to_bytes(prefix)
-        after = b""
-        while True:
-            page = self._call(Request.of_page(ends, after))
+        after, left = b"", to_limit(limit)
+        while left:
+            page = finish(self._calls(timeout).call(Request.of_range(ends, after, left)))
             yield from page.pairs
             if not page.found:
                 return
-            after = page.pairs[-1][0]
+            after, left = page.pairs[-1][0], left - len(page.pairs)
 
-    def check(self, check: Check) -> Checked:
+    def check(self, check: Check, *, timeout: Seconds | None = None) -> Checked:
         """Does all that the check says, or nothing."""
-        return finish(self._calls.check(check))
+        return finish(self._calls(timeout).check(check))
 
-    def transact(self, function: Callable[[Transaction], T]) -> T:
+    def transact(self, function: Callable[[Transaction], T], *, timeout: Seconds | None = None) -> T:
         """Runs `function(transaction)`, commits its writes at once, and returns its result. Strictly serializable.
 
         If another client changed a key that the function read, nothing is written and the function runs again, until
         the client's timeout. So it should change nothing outside the transaction. If it raises an exception, nothing
         is written. An Error is never followed by another run: its `outcome` says whether the writes may have happened.
         """
-        require_function(function, "the transaction")
+        require_transaction(function)
 
         async def attempt(state: Attempt) -> T:
             result = function(Transaction(state))
@@ -244,20 +161,31 @@ class Client:  # pylint: disable=too-many-public-methods
                 result.close()
                 raise TypeError("given an async function, expected a plain one; AsyncClient.transact takes those")
             return result
-        return finish(transact(self._calls, attempt))
+        return finish(transact(self._calls(timeout), attempt))
+
+    # -- locks and leases
 
     def lock(self, name: bytes | str, ttl: Seconds = LOCK_TTL, *, timeout: Seconds | None = None,
-             on_lost: Callable[[Lock], object] | None = None) -> Lock:
+             holder: str | None = None, on_lost: Callable[[Lock], object] | None = None) -> Lock:
         """A lock for `with`, or for `acquire` and `release`. Its name is a key.
 
-        `ttl`: the lock is free so long after its holder died. `timeout`: how long to wait for other holders; None: for
-        ever, 0: try once. A service that does not answer may add one TTL. If the lock is lost, `lost` becomes true, the
-        lock's thread calls `on_lost(lock)`, and the end of `with` raises LockLost.
+        `ttl`: the lock is free so long after its holder died. `timeout`: how long to wait; None: for ever, 0: try once.
+        The service gets at least a second to answer, and for one try the client's timeout, or 10 seconds. `holder`: the
+        name that waiters and `holders` show; by default host:pid. If the lock is lost, `lost` becomes true, a thread
+        calls `on_lost(lock)`, and the end of `with` raises LockLost.
         """
-        return Lock(self._calls, name, ttl=ttl, timeout=timeout, on_lost=on_lost)
+        return Lock(self._transport, name, ttl=ttl, timeout=timeout, holder=holder, on_lost=on_lost)
 
-    def _call(self, request: Request) -> Result:
-        return finish(self._calls.call(request))
+    def lease(self, ttl: Seconds = LOCK_TTL, *, on_lost: Callable[[Lease], object] | None = None) -> Lease:
+        """A lease for `with`: its keys stay until its end, or expire `ttl` after the process died. See `lock`."""
+        return Lease(self._transport, ttl, on_lost)
+
+    def holders(self, name: bytes | str) -> Iterator[str | None]:
+        """The name of the lock's holder, and then of each later one; None while it has none. It ends with `close`."""
+        with self.watch(name) as watch:
+            holders = Holders()
+            for event in watch:
+                yield from holders.take(event)
 
     # -- watching
 
@@ -272,10 +200,7 @@ class Client:  # pylint: disable=too-many-public-methods
         place the first event is CURRENT, and each change after this call is told. The client's time-out runs from
         this call until each partition has answered once; then the watch waits for the service for ever.
         """
-        watch = self._service.new_watch(key, prefix=prefix, place=place, keys_only=keys_only, from_now=from_now)
-        if from_now and place is None:
-            watch.skip_to_current()
-        return watch
+        return Watch(self._transport, key, prefix=prefix, place=place, keys_only=keys_only, from_now=from_now)
 
     def mirror(self, key: bytes | str | None = None, *, prefix: bytes | str = b"") -> Mirror:
         """A dictionary of these pairs that stays current. Returns once it has them all; the time-out is `watch`'s."""
@@ -329,10 +254,7 @@ class Client:  # pylint: disable=too-many-public-methods
         Call that until it returns None, each time.
         """
         with self._own.lock:
-            descriptor = self._loop().fileno()
-        if descriptor < 0:
-            raise OSError("out of descriptors")
-        return descriptor
+            return self._loop().fileno()
 
     def _loop(self) -> Session:
         """With the lock."""

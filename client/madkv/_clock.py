@@ -1,8 +1,10 @@
-"""Deadlines, and waiting for a descriptor."""
+"""Deadlines, and waiting for descriptors."""
 
 import math
 import select
 import time
+import types
+from collections.abc import Iterable
 from typing import SupportsFloat
 
 from ._arguments import wrong_type
@@ -16,15 +18,20 @@ def now() -> float:
 
 
 def end_after(timeout: float | None) -> float:
-    """By now. None: never."""
+    """By `now`. None: never."""
     if timeout is not None and not isinstance(timeout, SupportsFloat):
         raise wrong_type(timeout, "seconds or None as timeout")
     return math.inf if timeout is None else now() + float(timeout)
 
 
-def wait_for(descriptor: int, time_ms: float) -> None:
-    """Until it is readable, at most for so long. -1: there is none."""
+def wait_for(descriptors: Iterable[int], time_ms: float | None) -> list[int]:
+    """Returns those that are readable, as soon as one is, or after that time. None: for ever."""
     ready = select.poll()
-    if descriptor >= 0:
+    for descriptor in descriptors:
         ready.register(descriptor, select.POLLIN)
-    ready.poll(time_ms)
+    return [descriptor for descriptor, _ in ready.poll(time_ms)]
+
+
+def has_greenlets() -> bool:
+    """Whether gevent has replaced `poll`. A wait inside the library would then stop all greenlets."""
+    return not isinstance(select.poll, types.BuiltinFunctionType)

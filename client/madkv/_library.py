@@ -84,6 +84,22 @@ class RawEvent(ctypes.Structure):
                 ("life_ms", ctypes.c_uint64), ("continues", ctypes.c_bool)]
 
 
+class RawLeasing(ctypes.Structure):
+    """struct madkv_leasing"""
+
+    _fields_ = [("key", ctypes.c_char_p), ("key_size", ctypes.c_size_t), ("value", ctypes.c_char_p),
+                ("value_size", ctypes.c_size_t), ("ttl_ms", ctypes.c_uint64), ("is_lock", ctypes.c_bool),
+                ("has_limit", ctypes.c_bool), ("wait_ms", ctypes.c_int64)]
+
+
+class RawLeaseStatus(ctypes.Structure):
+    """struct madkv_lease_status"""
+
+    _fields_ = [("state", ctypes.c_int), ("outcome", ctypes.c_int), ("valid_ms", ctypes.c_int64),
+                ("token", ctypes.c_uint64), ("value", RawBytes), ("is_written", ctypes.c_bool),
+                ("was_held", ctypes.c_bool)]
+
+
 def _open_library() -> ctypes.CDLL:
     """A wheel has its own beside this file; else the system finds it."""
     name = "libmadkv.so.0"
@@ -99,7 +115,7 @@ def _open_library() -> ctypes.CDLL:
 
 def _load() -> ctypes.CDLL:
     library = _open_library()
-    handle, size = ctypes.c_void_p, ctypes.c_size_t
+    handle, size, number = ctypes.c_void_p, ctypes.c_size_t, ctypes.c_uint64
     pointer = ctypes.POINTER
     for name, result, arguments in (
             ("open", ctypes.c_int, [pointer(RawOptions), pointer(handle), pointer(ctypes.c_char_p)]),
@@ -117,19 +133,26 @@ def _load() -> ctypes.CDLL:
             ("descriptor", ctypes.c_int, [handle]),
             ("problem", ctypes.c_char_p, [handle]),
             ("timed_out", ctypes.c_bool, [handle]),
+            ("clone", ctypes.c_int, [handle, pointer(RawOptions), pointer(handle)]),
+            ("set_timeout", ctypes.c_int, [handle, ctypes.c_int64]),
+            ("partition", ctypes.c_int, [handle, ctypes.c_char_p, size]),
+            ("start_scan", ctypes.c_int, [handle, pointer(RawRange), pointer(number)]),
+            ("watch", ctypes.c_int, [handle, pointer(RawWatching), pointer(number)]),
+            ("unwatch", None, [handle, number]),
+            ("defer_events", None, [handle]),
+            ("take_event", ctypes.c_bool, [handle, number, pointer(RawEvent)]),
+            ("sync", ctypes.c_int, [handle, number]),
+            ("place", ctypes.c_char_p, [handle, number]),
+            ("lease_start", ctypes.c_int, [handle, pointer(RawLeasing), pointer(number)]),
+            ("lease_status", ctypes.c_bool, [handle, number, pointer(RawLeaseStatus)]),
+            ("lease_put", ctypes.c_int, [handle, number, ctypes.c_char_p, size]),
+            ("lease_release", ctypes.c_bool, [handle, number]),
+            ("lease_forget", ctypes.c_bool, [handle, number]),
+            ("lock_holder", RawBytes, [RawBytes]),
             ("version", ctypes.c_char_p, [])):
-        function = getattr(library, "madkv_" + name)
+        if (function := getattr(library, "madkv_" + name, None)) is None:
+            raise OSError(f"madkv found a libmadkv.so.0 without madkv_{name}, expected one as new as the package")
         function.restype, function.argtypes = result, arguments
-    if hasattr(library, "madkv_start_scan"):  # older libraries lack it
-        library.madkv_start_scan.argtypes = [handle, pointer(RawRange), pointer(ctypes.c_uint64)]
-    if hasattr(library, "madkv_watch"):  # likewise
-        library.madkv_watch.argtypes = [handle, pointer(RawWatching), pointer(ctypes.c_uint64)]
-        library.madkv_next_event.argtypes = [handle, pointer(RawEvent)]
-        library.madkv_next_event.restype = ctypes.c_bool
-        library.madkv_sync.argtypes = [handle, ctypes.c_uint64]
-        library.madkv_place.restype, library.madkv_place.argtypes = ctypes.c_char_p, [handle, ctypes.c_uint64]
-    if hasattr(library, "madkv_clone"):  # likewise
-        library.madkv_clone.argtypes = [handle, pointer(RawOptions), pointer(handle)]
     return library
 
 
@@ -139,3 +162,9 @@ LIBRARY = _load()
 def version() -> str:
     """The version of the library."""
     return str(LIBRARY.madkv_version().decode())
+
+
+def holder_in(value: bytes) -> str:
+    """The holder's name in the value of a lock."""
+    name = LIBRARY.madkv_lock_holder(RawBytes(ctypes.cast(ctypes.c_char_p(value), ctypes.c_void_p), len(value)))
+    return str(name.copy().decode(errors="replace"))

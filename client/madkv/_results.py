@@ -5,7 +5,6 @@ import enum
 from typing import Any
 
 
-
 class Action(enum.IntEnum):
     """What a call does."""
 
@@ -55,6 +54,10 @@ class Error(Exception):
 
 class LockLost(Error):
     """The lock was not renewed in time, or its key was changed. Another holder may have it."""
+
+
+class LeaseLost(Error):
+    """A key of the lease was not renewed in time, or was changed by others."""
 
 
 class Invalid(Error, ValueError):

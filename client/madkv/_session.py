@@ -8,9 +8,12 @@ from collections.abc import Callable, Iterator
 
 from ._arguments import require_function, to_bytes, wrong_type
 from ._check import Check, Effect
-from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawEvent, RawGuard, RawItem, RawNotice, RawOptions,
-                       RawRange, RawResult, RawWatching, version)
-from ._results import Action, Checked, End, Error, Event, Invalid, Item, KINDS, Kind, Outcome, Result
+from ._clock import now
+from ._library import (LIBRARY, RawBytes, RawChecked, RawEffect, RawGuard, RawItem, RawNotice, RawOptions, RawRange,
+                       RawResult)
+from ._results import Action, Checked, End, Error, Invalid, Item, Outcome, Result
+
+_NO_MEMORY = "out of memory"  # begins the library's problem then
 
 
 def tell(line: str) -> None:
@@ -42,150 +45,119 @@ class Session:
 
     def __init__(self, settings: Settings, model: "Session | None" = None) -> None:
         """With a model, it takes addresses and key from there, and reads neither files nor the environment."""
-        self._handle = ctypes.c_void_p()
+        self.handle = ctypes.c_void_p()
         self.keys: dict[int, bytes] = {}  # of calls in flight: the one that decides on their order
         self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
         self._notice = RawNotice(_keep_in(self.notices))  # lives as long as the handle
+        self._timeout_ms = math.ceil(settings.timeout * 1000)
         options = RawOptions(manager_addrs=settings.manager_addrs, server_addrs=settings.server_addrs,
-                           timeout_ms=math.ceil(settings.timeout * 1000), watch=settings.watched is not None,
-                           watched=settings.watched or 0)
+                             timeout_ms=self._timeout_ms, watch=settings.watched is not None,
+                             watched=settings.watched or 0)
         if settings.notice is not None:
             options.notice = self._notice
-        if model is not None and hasattr(LIBRARY, "madkv_clone"):
-            if LIBRARY.madkv_clone(model._handle, options, self._handle) != Outcome.OK:
-                raise ValueError("the client is closed")
-            return
         problem = ctypes.c_char_p()
-        if LIBRARY.madkv_open(options, self._handle, problem) != Outcome.OK:
-            raise Invalid(bytes(problem.value or b"").decode(errors="replace"), Outcome.INVALID)
-        if settings.key_file is not None and LIBRARY.madkv_use_key(self._handle, settings.key_file) != Outcome.OK:
-            raise self._error(Outcome.INVALID)
+        outcome = (LIBRARY.madkv_open(options, self.handle, problem) if model is None else
+                   LIBRARY.madkv_clone(model.handle, options, self.handle))
+        if outcome == Outcome.FAILED:
+            raise MemoryError(_NO_MEMORY)
+        if outcome != Outcome.OK:
+            raise Invalid(bytes(problem.value or b"the client is closed").decode(errors="replace"), Outcome.INVALID)
+        if model is None and settings.key_file is not None:
+            self.require(LIBRARY.madkv_use_key(self.handle, settings.key_file))
 
     def close(self) -> None:
         """Drops what is in flight."""
-        LIBRARY.madkv_close(self._handle)
+        LIBRARY.madkv_close(self.handle)
 
     def __del__(self) -> None:
-        if self._handle:
+        if self.handle:
             self.close()
 
-    def start(self, action: Action, key: bytes, value: bytes) -> int:
-        """Begins a call and returns its number."""
-        call = ctypes.c_uint64()
-        return self._started(call, key if action != Action.SCAN else b"", LIBRARY.madkv_start(
-            self._handle, action, key, len(key), value, len(value), call))
+    def limit(self, end: float | None) -> None:
+        """The calls that begin next give up at `end`, by `now`; None: after the client's timeout."""
+        if end is None:
+            LIBRARY.madkv_set_timeout(self.handle, self._timeout_ms)
+        else:
+            LIBRARY.madkv_set_timeout(self.handle, 0 if end == math.inf else max(1, math.ceil((end - now()) * 1000)))
 
-    def start_check(self, check: Check) -> int:
-        """The same with a check."""
+    def begin(self, function: Callable[..., int], key: bytes, *arguments: object) -> int:
+        """Begins a call with that function of the library, and returns its number."""
         call = ctypes.c_uint64()
-        guards = (RawGuard * len(check.guards))(
-            *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in check.guards])
-        effects = (RawEffect * len(check.effects))(
-            *[RawEffect(kind, key, len(key), value, len(value), amount, life)
-              for kind, key, value, amount, life in check.effects])
-        return self._started(call, check.first_key(), LIBRARY.madkv_start_check(
-            self._handle, guards, len(guards), effects, len(effects), call))
-
-    def start_page(self, scanned: RawRange) -> int:
-        """The same with the next page of a scan."""
-        call = ctypes.c_uint64()
-        if not hasattr(LIBRARY, "madkv_start_scan"):
-            raise Error(f"libmadkv.so.0 is too old for `pairs` (version {version()}): madkv_start_scan is missing",
-                        Outcome.INVALID)
-        return self._started(call, b"", LIBRARY.madkv_start_scan(self._handle, scanned, call))
-
-    def _started(self, call: ctypes.c_uint64, key: bytes, outcome: int) -> int:
-        if outcome != Outcome.OK:
-            raise self._error(Outcome(outcome))
+        self.require(function(self.handle, *arguments, call))
         self.keys[call.value] = key
         return call.value
 
-    def take(self, timeout_ms: int) -> Result | None:
-        """The result of a call that has ended. None: none has in that time, or none is in flight."""
+    def take_raw(self, timeout_ms: int) -> RawResult | None:
+        """The next result of a call, watch or lease. None: none came in that time, or there is nothing to wait for."""
         raw = RawResult()
-        outcome = Outcome(LIBRARY.madkv_wait(self._handle, timeout_ms, raw))
+        outcome = LIBRARY.madkv_wait(self.handle, timeout_ms, raw)
         if outcome == Outcome.HUNG_UP:
-            raise self._error(outcome)
-        if outcome != Outcome.OK:
+            raise self.error(Outcome.HUNG_UP)
+        return raw if outcome == Outcome.OK else None
+
+    def take(self, timeout_ms: int) -> Result | None:
+        """The same of a session that has only calls."""
+        if (raw := self.take_raw(timeout_ms)) is None:
             return None
         self.keys.pop(raw.call, None)
-        error = None if raw.outcome == Outcome.OK else self._error(Outcome(raw.outcome))
+        error = None if raw.outcome == Outcome.OK else self.error(Outcome(raw.outcome))
         value = raw.value.copy() if raw.found and raw.op in (Action.GET, Action.SWAP) else None
         pairs = list(self._pairs()) if raw.op == Action.SCAN else []
         checked = self._checked(raw.checked) if raw.op == Action.CHECK and error is None else None
-        found = bool(LIBRARY.madkv_more(self._handle)) if raw.op == Action.SCAN else raw.found
+        found = bool(LIBRARY.madkv_more(self.handle)) if raw.op == Action.SCAN else raw.found
         return Result(raw.call, Action(raw.op), found, value, pairs, checked, error)
 
     def in_flight(self) -> int:
         """Calls begun whose results `take` has not returned."""
-        return int(LIBRARY.madkv_in_flight(self._handle))
+        return int(LIBRARY.madkv_in_flight(self.handle))
+
+    def partition(self, key: bytes) -> int:
+        """-1: it has no map yet."""
+        return int(LIBRARY.madkv_partition(self.handle, key, len(key)))
 
     def fileno(self) -> int:
-        """A descriptor that is readable when `take` is due; -1: there is none left."""
-        return int(LIBRARY.madkv_descriptor(self._handle))
+        """A descriptor that is readable when `take` is due."""
+        if (descriptor := int(LIBRARY.madkv_descriptor(self.handle))) < 0:
+            self.require_memory()
+            raise OSError("out of descriptors")
+        return descriptor
 
-    def _error(self, outcome: Outcome) -> Error:
+    def require(self, outcome: int) -> None:
+        if outcome != Outcome.OK:
+            raise self.error(Outcome(outcome))
+
+    def require_memory(self) -> None:
+        """After a MemoryError the session can only be closed."""
+        if (problem := self._problem()).startswith(_NO_MEMORY):
+            raise MemoryError(problem)
+
+    def error(self, outcome: Outcome) -> Error:
+        """Why the last call did not end well."""
+        self.require_memory()
         kind = Invalid if outcome == Outcome.INVALID else Error
-        return kind(LIBRARY.madkv_problem(self._handle).decode(errors="replace"), outcome,
-                    LIBRARY.madkv_timed_out(self._handle))
+        return kind(self._problem(), outcome, LIBRARY.madkv_timed_out(self.handle))
+
+    def _problem(self) -> str:
+        return str(LIBRARY.madkv_problem(self.handle).decode(errors="replace"))
 
     def _pairs(self) -> Iterator[tuple[bytes, bytes]]:
         key, value = RawBytes(), RawBytes()
-        while LIBRARY.madkv_next(self._handle, key, value):
+        while LIBRARY.madkv_next(self.handle, key, value):
             yield key.copy(), value.copy()
 
     def _checked(self, raw: RawChecked) -> Checked:
         items, item = [], RawItem()
-        while LIBRARY.madkv_next_item(self._handle, item):
+        while LIBRARY.madkv_next_item(self.handle, item):
             items.append(Item(item.found, item.version, item.life_ms / 1000 if item.life_ms else None,
                               item.value.copy() if item.has_value else None))
         return Checked(End(raw.end), raw.which, items)
-
-
-class WatchSession(Session):
-    """A handle of the library with one watch."""
-
-    def __init__(self, settings: Settings, model: Session, what: RawWatching) -> None:
-        super().__init__(settings, model)
-        if not hasattr(LIBRARY, "madkv_watch"):
-            raise Error(f"libmadkv.so.0 is too old for watches (version {version()}): madkv_watch is missing",
-                        Outcome.INVALID)
-        self._watch = ctypes.c_uint64()
-        self._has_values = not what.keys_only
-        self._failure: Error | None = None
-        if (outcome := LIBRARY.madkv_watch(self._handle, what, self._watch)) != Outcome.OK:
-            raise self._error(Outcome(outcome))
-
-    def next_event(self) -> Event | None:
-        """Does not wait. None: there is none now."""
-        raw, result = RawEvent(), RawResult()
-        while not LIBRARY.madkv_next_event(self._handle, raw):
-            outcome = Outcome(LIBRARY.madkv_wait(self._handle, 0, result))
-            if outcome == Outcome.LATE:
-                return None
-            if self._failure is None and (outcome != Outcome.OK or result.outcome != Outcome.OK):
-                self._failure = self._error(Outcome(result.outcome) if outcome == Outcome.OK else outcome)
-            if self._failure is not None:
-                raise self._failure
-        kind = KINDS[raw.kind]
-        value = raw.value.copy() if self._has_values and kind in (Kind.PAIR, Kind.PUT) else None
-        return Event(kind, raw.key.copy() or None, value, raw.version, raw.life_ms / 1000 if raw.life_ms else None,
-                     raw.continues)
-
-    def sync(self) -> None:
-        """Asks for one more CURRENT."""
-        LIBRARY.madkv_sync(self._handle, self._watch)
-
-    def place(self) -> str:
-        """Behind the last event."""
-        return str(LIBRARY.madkv_place(self._handle, self._watch).decode())
 
 
 def _keep_in(notices: list[str | KeyboardInterrupt]) -> Callable[[int | None, bytes], None]:
     """What the library calls. Ctrl-C would be lost if it ended that, so it is kept, too."""
     def keep(_: int | None, line: bytes) -> None:
         try:
-            notices.append(line.decode())
+            notices.append(line.decode(errors="replace"))
         except KeyboardInterrupt as interrupt:
             notices.append(interrupt)
     return keep
@@ -196,29 +168,40 @@ class Request:
     """One call to the service, which any session can make."""
 
     start: Callable[[Session], int]
-    key: bytes     # as in Session.keys
-    is_read: bool  # it changes nothing
+    keys: list[bytes]  # the first one is that of Session.keys; a scan has none
+    is_read: bool      # it changes nothing
 
     @staticmethod
     def of_action(action: Action, key: bytes | str, value: bytes | str = b"") -> "Request":
         first, second = to_bytes(key), to_bytes(value)
-        return Request(lambda session: session.start(action, first, second), first if action != Action.SCAN else b"",
-                        action in (Action.GET, Action.SCAN))
+        keys = [] if action == Action.SCAN else [first]
+        return Request(lambda session: session.begin(LIBRARY.madkv_start, b"".join(keys), action, first, len(first),
+                                                     second, len(second)),
+                       keys, action in (Action.GET, Action.SCAN))
 
     @staticmethod
     def of_check(check: Check) -> "Request":
         if not isinstance(check, Check):
             raise wrong_type(check, "a madkv.Check")
-        return Request(lambda session: session.start_check(check), check.first_key(),
-                        all(effect[0] == Effect.GET for effect in check.effects))
+        guards = (RawGuard * len(check.guards))(
+            *[RawGuard(kind, key, len(key), version, value, len(value)) for kind, key, version, value in check.guards])
+        effects = (RawEffect * len(check.effects))(
+            *[RawEffect(kind, key, len(key), value, len(value), amount, life)
+              for kind, key, value, amount, life in check.effects])
+        first = check.first_key()
+        keys = dict.fromkeys([guard[1] for guard in check.guards] + [effect[1] for effect in check.effects])
+        return Request(lambda session: session.begin(LIBRARY.madkv_start_check, first, guards, len(guards), effects,
+                                                     len(effects)),
+                       list(keys), all(effect[0] == Effect.GET for effect in check.effects))
 
     @staticmethod
-    def of_page(ends: tuple[bytes, bytes, bytes], after: bytes, keys_only: bool = False) -> "Request":
+    def of_range(ends: tuple[bytes, bytes, bytes], after: bytes = b"", limit: float = math.inf, *,
+                 keys_only: bool = False, one_page: bool = True) -> "Request":
         """ends: the first key, the last one, and the prefix."""
         first, last, prefix = ends
         scanned = RawRange(first, len(first), last, len(last), prefix, len(prefix), after, len(after),
-                         keys_only=keys_only, one_page=True)
-        return Request(lambda session: session.start_page(scanned), b"", True)
+                           0 if limit == math.inf else int(limit), keys_only, one_page)
+        return Request(lambda session: session.begin(LIBRARY.madkv_start_scan, b"", scanned), [], True)
 
     def given_up(self, why: str, timed_out: bool = False) -> Error:
         """For a call that was sent, and whose answer this module no longer waits for."""

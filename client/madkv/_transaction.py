@@ -2,14 +2,18 @@
 
 import asyncio
 import functools
+import inspect
 import random
+import re
 from collections.abc import Awaitable, Callable, Iterable
 
-from ._arguments import CHECK_MAX, Seconds, T, to_key, to_keys, to_value, ttl_ms
-from ._calls import Calls, finish, require_done
+from ._arguments import (CHECK_MAX, KEEP_TTL, T, Ttl, of_64_bits, require_function, to_key, to_keys, to_value,
+                         ttl_ms)
+from ._calls import Calls, require_done
 from ._check import Check, LockKey
 from ._clock import end_after, now
 from ._results import Checked, End, Error, Invalid, Item, LockLost, Outcome
+from ._transport import finish
 
 
 class _Conflict(Exception):
@@ -21,15 +25,23 @@ class Attempt:
 
     Each read carries a guard for each earlier one. So the function sees only states that existed, and a run without
     writes needs no commit: it took place at its last read. The commit carries the same guards.
-    """
 
-    def __init__(self, calls: Calls) -> None:
+    Each read also fetches the keys that earlier runs asked for. So a function that asks for the same keys again gets
+    them all from one read, and no writer can come between.
+    """
+    # pylint: disable=too-many-instance-attributes
+
+    def __init__(self, calls: Calls, expected: list[bytes]) -> None:
+        self.asked: list[bytes] = []  # keys that the function wanted to read
         self.has_conflict = False  # a guard on a read did not hold
         self.has_ended = False
         self._calls = calls
         self._reading = asyncio.Lock()  # tasks that read side by side would not guard each other's reads
         self._reads: dict[bytes, Item] = {}
-        self._writes: dict[bytes, tuple[bytes | None, Seconds | None]] = {}  # value and TTL; None: delete
+        self._expected = expected
+        self._spare: dict[bytes, Item] = {}  # of those: as the last read found them; no guard, until they are used
+        self._writes: dict[bytes, tuple[bytes | None, Ttl]] = {}  # value and TTL; None: delete
+        self._adds: dict[bytes, int] = {}  # to keys that have no write
         self._locks: list[LockKey] = []
 
     def _require_running(self) -> None:
@@ -60,26 +72,55 @@ class Attempt:
         return checked
 
     async def _fetch(self, keys: list[bytes]) -> None:
-        checked = await self._check(lambda check: functools.reduce(Check.get, keys, check))
-        if checked.end == End.TOO_LARGE:  # one value always fits
+        more = [key for key in self._expected if key not in self._reads and key not in keys][:CHECK_MAX - len(keys)]
+        checked = await self._check(lambda check: functools.reduce(Check.get, keys + more, check))
+        if checked.end == End.TOO_LARGE and more:
+            self._expected = []
+            await self._fetch(keys)
+        elif checked.end == End.TOO_LARGE:  # one value always fits
             await self._fetch(keys[:len(keys) // 2])
             await self._fetch(keys[len(keys) // 2:])
-        self._reads.update(zip(keys, checked.items))
+        else:
+            self._reads.update(zip(keys, checked.items))
+            self._spare = dict(zip(more, checked.items[len(keys):]))
 
     async def read(self, keys: list[bytes]) -> list[bytes | None]:
         async with self._reading:
             self._require_running()
             if new := [key for key in dict.fromkeys(keys) if key not in self._reads and key not in self._writes]:
                 self._require_room(len(new))
-                await self._fetch(new)
-        return [self._writes[key][0] if key in self._writes else self._reads[key].value for key in keys]
+                self.asked += new
+                if all(key in self._spare for key in new):
+                    self._reads.update((key, self._spare[key]) for key in new)
+                else:
+                    await self._fetch(new)
+        return [self._value_of(key) for key in keys]
 
-    def write(self, key: bytes, value: bytes | None, ttl: Seconds | None) -> None:
+    def _value_of(self, key: bytes) -> bytes | None:
+        if key in self._writes:
+            return self._writes[key][0]
+        value = self._reads[key].value
+        return _sum(key, value, self._adds[key]) if key in self._adds else value
+
+    def _require_writable(self, key: bytes) -> None:
         self._require_running()
-        ttl_ms(ttl)  # a wrong one is refused in the line that gave it
-        if key not in self._writes and len(self._writes) == CHECK_MAX:
+        if key not in self._writes and key not in self._adds and len(self._writes) + len(self._adds) == CHECK_MAX:
             raise Invalid(f"a transaction writes at most {CHECK_MAX} keys", Outcome.INVALID)
+
+    def write(self, key: bytes, value: bytes | None, ttl: Ttl) -> None:
+        self._require_writable(key)
+        ttl_ms(ttl)  # a wrong one is refused in the line that gave it
+        if ttl is KEEP_TTL and key in self._writes:
+            ttl = self._writes[key][1]
+        self._adds.pop(key, None)
         self._writes[key] = value, ttl
+
+    def add(self, key: bytes, amount: int) -> None:
+        self._require_writable(key)
+        if key in self._writes:
+            self.write(key, _sum(key, self._writes[key][0], amount), KEEP_TTL)
+        else:
+            self._adds[key] = of_64_bits(self._adds.get(key, 0) + amount, signed=True)
 
     def require(self, lock: LockKey) -> None:
         self._require_running()
@@ -88,6 +129,8 @@ class Attempt:
         self._locks = [*self._locks, lock]
 
     def _add_writes(self, check: Check) -> None:
+        for key, amount in self._adds.items():
+            check.add(key, amount)
         for key, (value, ttl) in self._writes.items():
             if value is None:
                 check.delete(key)
@@ -98,16 +141,41 @@ class Attempt:
         async with self._reading:
             self._require_running()
             self.has_ended = True
-            if self._writes or self._locks:
-                require_done(await self._check(self._add_writes))
+            if self._writes or self._adds or self._locks:
+                checked = await self._check(self._add_writes)
+                if checked.end in (End.NO_NUMBER, End.OUT_OF_RANGE):
+                    raise _no_number(list(self._adds)[checked.which])
+                require_done(checked)
+
+
+def _no_number(key: bytes) -> Invalid:
+    return Invalid(f"the value of {key!r} or its sum is no whole number of 64 bits: nothing was changed",
+                   Outcome.FAILED)
+
+
+def _sum(key: bytes, value: bytes | None, amount: int) -> bytes:
+    """As the service would add."""
+    if value is not None and not re.fullmatch(rb"-?[0-9]{1,19}", value):
+        raise _no_number(key)
+    number = int(value or 0)
+    if not all(-2**63 <= one < 2**63 for one in (number, number + amount)):
+        raise _no_number(key)
+    return b"%d" % (number + amount)
+
+
+def require_transaction(function: Callable[..., object]) -> None:
+    require_function(function, "the transaction")
+    if inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function):
+        raise TypeError("given a generator function, expected one without yield: its body would not run")
 
 
 async def transact(calls: Calls, attempt: Callable[[Attempt], Awaitable[T]]) -> T:
     """Only a guard that did not hold leads to another attempt, and then nothing was written."""
-    end = end_after(calls.transport.service.settings.timeout or None)
+    end = end_after(calls.transport.service.settings.timeout or None) if calls.end is None else calls.end
     pause_max = 0.001
+    expected: list[bytes] = []
     while True:
-        state = Attempt(calls)
+        state = Attempt(calls, expected)
         try:
             result = await attempt(state)
             await state.commit()
@@ -120,7 +188,9 @@ async def transact(calls: Calls, attempt: Callable[[Attempt], Awaitable[T]]) -> 
         if now() >= end:
             raise Error("timeout: other clients kept changing what the transaction read: not applied, and never "
                         "will be", Outcome.FAILED, timed_out=True)
-        pause_max = min(2 * pause_max, 0.1)
+        if len(state.asked) <= len(expected):  # else this run got further than those before
+            pause_max = min(2 * pause_max, 0.1)
+        expected = list(dict.fromkeys(state.asked + expected))[:CHECK_MAX]
         await calls.transport.pause(random.SystemRandom().uniform(0, pause_max))
 
 
@@ -130,13 +200,17 @@ class _Writes:
     def __init__(self, attempt: Attempt) -> None:
         self._attempt = attempt
 
-    def put(self, key: bytes | str, value: bytes | str, ttl: Seconds | None = None) -> None:
+    def put(self, key: bytes | str, value: bytes | str, ttl: Ttl = None) -> None:
         """Sets the value of a key when the transaction commits."""
         self._attempt.write(to_key(key), to_value(value), ttl)
 
     def delete(self, key: bytes | str) -> None:
         """Removes a key when the transaction commits."""
         self._attempt.write(to_key(key), None, None)
+
+    def incr(self, key: bytes | str, amount: int = 1) -> None:
+        """Adds to a whole number when the transaction commits. It reads nothing, so it causes no conflict."""
+        self._attempt.add(to_key(key), of_64_bits(amount, signed=True))
 
     def holds(self, lock: LockKey) -> None:
         """Commits only if the service still has this holder of the lock; else `transact` raises LockLost."""

@@ -17,18 +17,20 @@ struct client_alarm {
 
 struct client_alarm *client_alarm_new(void)
 {
+    struct client_alarm *self = wire_calloc(1, sizeof *self);
+    struct epoll_event event = {.events = EPOLLIN};
     int set = epoll_create1(EPOLL_CLOEXEC);
     int clock = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
-    if (set < 0 || clock < 0) {
+    event.data.fd = clock;
+    if (set < 0 || clock < 0 || epoll_ctl(set, EPOLL_CTL_ADD, clock, &event) != 0) {
+        free(self);
         if (set >= 0)
             close(set);
         if (clock >= 0)
             close(clock);
         return NULL;
     }
-    struct client_alarm *self = wire_calloc(1, sizeof *self);
     *self = (struct client_alarm){.set = set, .clock = clock, .rings = WIRE_NEVER};
-    client_alarm_add(self, clock);
     return self;
 }
 

@@ -105,15 +105,26 @@ static void peer_close(struct peer *peer, int linger_ms)
 
 static void carry_out(struct client_net *self, wire_time now);
 
+void client_net_leave(struct client_net *self)
+{
+    wire_time now = client_clock();
+    client_core_close(self->core, now, &self->out);
+    carry_out(self, now);
+}
+
 void client_net_destroy(struct client_net **self_p)
+{
+    if (*self_p != NULL)
+        client_net_leave(*self_p);
+    client_net_drop(self_p);
+}
+
+void client_net_drop(struct client_net **self_p)
 {
     struct client_net *self = *self_p;
     *self_p = NULL;
     if (self == NULL)
         return;
-    wire_time now = client_clock();
-    client_core_close(self->core, now, &self->out);
-    carry_out(self, now);
     for (size_t i = 0; i < self->peer_count; i++) {
         peer_close(self->peers[i], GOODBYE_MS);
         free(self->peers[i]);
@@ -164,12 +175,12 @@ static void peer_open(struct client_net *self, struct peer *peer, const char *ad
 
 static struct peer *peer_add(struct client_net *self, struct client_endpoint endpoint)
 {
-    size_t count = ++self->peer_count;
+    size_t count = self->peer_count + 1;
     self->peers = wire_realloc(self->peers, count * sizeof(struct peer *));
     self->polls = wire_realloc(self->polls, (count + 1) * sizeof *self->polls);
     self->peers[count - 1] = wire_alloc(sizeof(struct peer));
     *self->peers[count - 1] = (struct peer){.source.owner = self->owner, .endpoint = endpoint};
-    return self->peers[count - 1];
+    return self->peers[self->peer_count++];
 }
 
 static void peer_refuse_held(struct client_net *self, struct peer *peer, wire_time now)
@@ -333,6 +344,12 @@ uint64_t client_net_submit(struct client_net *self, wire_time now, const struct 
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
 {
     return client_core_ask(self->core, client_clock(), ask, &self->out);
+}
+
+void client_net_cancel(struct client_net *self, uint64_t call)
+{
+    carry_out(self, client_clock()); /* a send that no link takes leaves no doubt */
+    client_core_cancel(self->core, client_clock(), call, &self->out);
 }
 
 uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching)
@@ -554,7 +571,7 @@ static bool sleep_for(struct client_net *self, int timeout_ms)
     }
     self->polls[count] = (struct pollfd){.fd = self->config.watched};
     int ready = poll(self->polls, count + self->config.watch, timeout_ms);
-    assert(ready >= 0 || errno == EINTR);
+    assert(ready >= 0 || errno == EINTR || errno == ENOMEM);
     count = 0;
     for (size_t i = 0; i < self->peer_count; i++) {
         struct peer *peer = self->peers[i];
@@ -601,10 +618,10 @@ int client_net_descriptor(struct client_net *self)
     return self->set;
 }
 
-void client_net_arm(struct client_net *self, bool at_once)
+void client_net_arm(struct client_net *self, wire_time own)
 {
     if (!self->is_looped)
         return;
-    bool due = at_once || self->more || self->out.count > 0 || self->done_count > 0;
-    client_alarm_set(self->alarm, due ? 0 : client_net_deadline(self));
+    bool due = self->more || self->out.count > 0 || self->done_count > 0;
+    client_alarm_set(self->alarm, due ? 0 : wire_time_min(own, client_net_deadline(self)));
 }

@@ -32,10 +32,15 @@ struct client_net;
 struct client_net *client_net_new(const struct client_net_config *config);
 /* Ends sessions, as far as that needs no waiting; drops unfinished calls. */
 void client_net_destroy(struct client_net **self);
+/* The two halves of that. The second allocates nothing, and is also right after a failed allocation. */
+void client_net_leave(struct client_net *self);
+void client_net_drop(struct client_net **self);
 
 /* See client_core_submit and client_core_ask; nothing leaves before client_net_wait. now: of client_clock. */
 uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call);
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask);
+/* See client_core_cancel. */
+void client_net_cancel(struct client_net *self, uint64_t call);
 
 /* Likewise for watches (core_watch.h). A DONE of one that was ended may still come. */
 uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching);
@@ -61,8 +66,8 @@ bool client_net_take(struct client_net *self, struct client_done *done);
 /* For a loop that sleeps elsewhere: a descriptor that is readable when client_net_wait has work, as far as
  * client_net_arm was called behind everything else that was done here. -1: the process is out of descriptors. */
 int client_net_descriptor(struct client_net *self);
-/* Sets that descriptor's clock, if there is one. at_once: the caller has work of its own. */
-void client_net_arm(struct client_net *self, bool at_once);
+/* Sets that descriptor's clock, if there is one. own: when the caller has work of its own, or WIRE_NEVER. */
+void client_net_arm(struct client_net *self, wire_time own);
 
 /* --- in the caller's epoll set: in place of client_net_wait and the descriptor ------------------- */
 

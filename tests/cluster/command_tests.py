@@ -44,6 +44,8 @@ def test_zero_ttl_is_no_expiry_and_load_says_what_expires(_place):
         left = ttls(flags)
         require(left.pop("zero") is None and left.pop("month") > 2590000 and sorted(left) == ["made", "swapped"]
                 and all(900 < seconds <= 1000 for seconds in left.values()), f"{left}")
+        require("drops 3 TTLs" in client(flags, "dump").stderr and not client(flags, "dump", "--prefix", "z").stderr,
+                "dump does not say how many TTLs it drops")
         done = client(flags, "load", stdin="PUT a 1\nPUT language Python 3\nPUT b 2 60000\nSTOP\n")
         require(done.succeeded() == "3 pairs\n" and re.search("2 keys will expire.* line 2$", done.stderr), f"{done}")
         require(client(flags, "load", stdin="PUT a 1\nSTOP\n").stderr == "", "it warns without a TTL")

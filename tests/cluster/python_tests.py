@@ -84,7 +84,9 @@ def test_both_clients_have_the_everyday_calls(place):
                 assert item("p/149").ttl and await do(kv.get_many([])) == []
                 with raises(ValueError, "given 0 bytes"):
                     await do(kv.put_many([*((key, "new") for key in small), ("", "v")]))
-                assert await do(kv.get("p/000")) == b"0"
+                assert await do(kv.get("p/000", timeout=60)) == b"0"
+                assert [await do(kv.scan("p/", "q", limit=limit)) for limit in (0, 70)] == [[], [*small.items()][:70]]
+                assert await do(kv.put("p/149", "new", madkv.KEEP_TTL)) and item("p/149").ttl
                 assert [await do(kv.delete_prefix("p/")) for _ in range(2)] == [154, 0]
                 assert await do(kv.scan("a", "z")) == [(b"s", b"x")] and await do(kv.delete("s"))
             async def at_once(result):
@@ -96,6 +98,12 @@ def test_both_clients_have_the_everyday_calls(place):
                     await steps(kv, lambda call: call)
                     await kv.put_many({"k1": "1", "k2": "2"})
                     assert [pair async for pair in kv.pairs(prefix="k")] == [(b"k1", b"1"), (b"k2", b"2")]
+                    assert [pair async for pair in kv.pairs(limit=1)] == [*madkv.Client(sys.argv[1]).pairs(limit=1)]
+                    watch = kv.watch(prefix="k", from_now=True)
+                    await kv.put("k3", "3")
+                    assert (await anext(watch)).kind == "current" and (await anext(watch)).key == b"k3"
+                    watch.sync()
+                    assert (await anext(watch)).kind == "current"
             asyncio.run(main())
             """, cluster.manager_addrs)
 
@@ -118,7 +126,9 @@ def test_wrong_arguments_say_what_was_expected(_place):
         for call in (lambda: kv.put("k", "v", ttl=-1), lambda: madkv.Check().put("k", "v", life=-0.001),
                      lambda: kv.put("k", "v", ttl=float("nan")), lambda: kv.put("k", "v", ttl=float("inf")),
                      lambda: madkv.Check().live("k", -1), lambda: kv.delete_prefix(""), lambda: kv.lock("k", ttl=0),
-                     lambda: kv.lock(""), lambda: kv.incr("k", 2 ** 63), lambda: madkv.Client("a:1", timeout=-1)):
+                     lambda: kv.lock(""), lambda: kv.incr("k", 2 ** 63), lambda: madkv.Client("a:1", timeout=-1),
+                     lambda: kv.get("k", timeout=-1), lambda: kv.scan("a", "b", limit=-1), lambda: kv.lease(0),
+                     lambda: kv.lock("k", holder="x" * 256)):
             with raises(ValueError, "given", "expected"):
                 call()
         with raises(ValueError, "1 to 511"):
@@ -178,6 +188,38 @@ def test_transaction_runs_again_only_when_nothing_was_written(_place):
         with raises(madkv.Error, "may or may not"):
             hasty.transact(lambda tx: (runs.append(tx.get("b")), tx.put("b", "3"), stop_server()))
         assert raises.last.outcome == madkv.Outcome.UNKNOWN and len(runs) == 1
+        """)
+
+
+def test_transaction_makes_progress_beside_a_busy_writer(_place):
+    """A run gets all keys of the earlier runs from one read. `incr` reads nothing."""
+    holds_alone("""
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        keys, runs = ["busy", *(f"k{number}" for number in range(40))], []
+        def audit(tx):
+            runs.append([])
+            for key in keys:
+                runs[-1].append(int(tx.get(key) or 0))
+                kv.check(madkv.Check().add("busy", 1).add("k39", -1))
+            return sum(runs[-1])
+        assert kv.transact(audit) == 0 and len(runs) <= len(keys), runs
+
+        def count(tx):
+            runs.append(tx.incr("n", 2))
+            kv.incr("n")
+            tx.put("s", "new", ttl=madkv.KEEP_TTL)
+        runs.clear()
+        kv.put_many({"n": "10", "s": "old"}, ttl=1000)
+        kv.transact(count)
+        assert len(runs) == 1 and kv.get_many(["n", "s"]) == [b"13", b"new"] and ttl_of("n") and ttl_of("s")
+        assert kv.transact(lambda tx: (tx.incr("n"), tx.get("n"), tx.put("m", "5"), tx.incr("m"), tx.get("m"))
+                           )[1::3] == (b"14", b"6") and kv.get_many(["n", "m"]) == [b"14", b"6"]
+        with raises(ValueError, "b's'", "no whole number"):
+            kv.transact(lambda tx: (tx.incr("n"), tx.incr("s")))
+        with raises(TypeError, "generator"):
+            kv.transact(lambda tx: (yield tx.put("never", "v")))
+        with raises(ValueError, "1 MiB and 32 KiB"):
+            kv.transact(lambda tx: [tx.put(key, bytes(600_000)) for key in "ab"])
         """)
 
 

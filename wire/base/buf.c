@@ -4,9 +4,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+static void (*_Atomic on_no_memory)(void);
+
+void wire_on_no_memory(void (*escape)(void))
+{
+    on_no_memory = escape;
+}
+
 void *wire_or_die(void *memory, size_t size)
 {
     if (memory == NULL) {
+        if (on_no_memory != NULL)
+            on_no_memory();
         fprintf(stderr, "madkv: out of memory (%zu bytes asked for)\n", size);
         abort();
     }

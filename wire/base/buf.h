@@ -41,5 +41,7 @@ void *wire_calloc(size_t count, size_t size);
 void *wire_realloc(void *old, size_t size);
 /* What some other way to get so much memory gave, or the end of the process if that is NULL. */
 void *wire_or_die(void *memory, size_t size);
+/* From now on a failed allocation first calls `escape`, which may leave by longjmp. */
+void wire_on_no_memory(void (*escape)(void));
 
 #endif

@@ -49,8 +49,10 @@ void wire_writer_drop(struct wire_writer *self, size_t *begin, size_t kept)
     *begin = 0;
     if (self->capacity <= kept || left > self->capacity / 4)
         return;
-    self->capacity = 2 * left > kept ? 2 * left : kept;
-    self->data = wire_realloc(self->data, self->capacity);
+    size_t capacity = 2 * left > kept ? 2 * left : kept;
+    uint8_t *smaller = realloc(self->data, capacity == 0 ? 1 : capacity);
+    if (smaller != NULL)
+        *self = (struct wire_writer){.data = smaller, .size = left, .capacity = capacity};
 }
 
 struct buf *wire_writer_take(struct wire_writer *self)

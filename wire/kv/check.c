@@ -58,7 +58,7 @@ const char *wire_check_fault(const struct wire_check *check)
     for (size_t i = 0; wire_check_key(check, i, &key); i++)
         bytes += key.size;
     if (fault == NULL && bytes > WIRE_CHECK_BYTES_MAX)
-        fault = "all keys and values of one command together are too large";
+        fault = "all keys and values of one transaction together are at most 1 MiB and 32 KiB";
     return fault;
 }
 

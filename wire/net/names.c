@@ -5,6 +5,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <time.h>
@@ -204,7 +205,10 @@ static struct name *find(const char *text, bool *fresh)
     if (self != NULL)
         return self;
     size_t size = strlen(text) + 1;
-    self = wire_calloc(1, sizeof *self + size);
+    self = calloc(1, sizeof *self + size);
+    if (self == NULL)
+        unlock(); /* the client library goes on without this call */
+    self = wire_or_die(self, sizeof *self + size);
     memcpy(self->text, text, size);
     self->next = names;
     names = self;

@@ -232,7 +232,7 @@ void lanes_arm(struct lanes *self)
 {
     for (int i = 0; i < LANES; i++) {
         if (self->all[i].is_unarmed)
-            client_net_arm(self->all[i].net, false);
+            client_net_arm(self->all[i].net, WIRE_NEVER);
         self->all[i].is_unarmed = false;
     }
 }

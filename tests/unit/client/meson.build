@@ -1,7 +1,7 @@
 unit_client_pure = only_threads ? [] : files(
   'core_calls_test.c', 'core_leader_test.c', 'core_random_test.c', 'core_retry_test.c', 'core_route_test.c',
   'core_scan_test.c', 'core_seats_test.c', 'core_shape_test.c', 'core_turns_test.c', 'core_watch_test.c', 'line_test.c',
-  'managers_test.c', 'show_test.c',
+  'lease_test.c', 'managers_test.c', 'show_test.c',
 )
 unit_client = executable('unit-client', unit_client_pure, files(
   'fake.c', 'fork_test.c', 'library_test.c', 'program_test.c', 'state_test.c', 'world.c',
@@ -9,3 +9,5 @@ unit_client = executable('unit-client', unit_client_pure, files(
 ), dependencies: [zmq_dep, client_dep, client_line_dep, support_dep, check_dep])
 test('unit-client', unit_client, depends: madkv_client_exe, timeout: 180, suite: 'threads',
      env: {'MADKV_CLIENT': madkv_client_exe.full_path()})
+executable('starved-client', 'starved.c', dependencies: client_dep,
+           link_args: '-Wl,--wrap=malloc,--wrap=calloc,--wrap=realloc')

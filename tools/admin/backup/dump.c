@@ -78,6 +78,7 @@ static bool add_pair(struct dump_text *text, const struct source *from)
     if (from->key.size < wanted.size || memcmp(from->key.data, wanted.data, wanted.size) != 0 ||
         (head.expiry != 0 && head.expiry <= now_ms))
         return true;
+    text->dropped_ttls += !lives && head.expiry != 0;
     return dump_text_add(text, from->key, value,
                          lives && head.expiry != 0 ? head.expiry - now_ms : 0);
 }

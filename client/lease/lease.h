@@ -1,0 +1,128 @@
+/* A lease: one key with a TTL, which its client writes, renews, and deletes in the end. A lock is a
+ * lease that waits until its key is absent. Pure: madkv_lease.c carries out the calls and watches.
+ *
+ *     WAITING --> HELD --> LOST
+ *        |          |       |
+ *        `----------+-------+--> ENDING --> FAILED or RELEASED
+ *
+ * Only the key excludes other holders: its value names the holder, and the version that it got
+ * from the holder is the fencing token. The queue (queue.h) only decides who tries next. A waiter
+ * reads which entry is just ahead of its own, and watches that one; the first waiter watches the
+ * lock. So a turn wakes one waiter, and costs three commands: join, take, release.
+ *
+ * The service starts a TTL when it applies a command, which is after the holder sent it. So the
+ * holder counts from the moment of sending, and leaves a tenth of the TTL for clocks that run at
+ * different speeds.
+ *
+ * A lease has one call in flight at most. It deletes each key that it may have written, also after
+ * an unknown outcome, and also after it has reported its end. */
+#ifndef MADKV_CLIENT_LEASE_H
+#define MADKV_CLIENT_LEASE_H
+
+#include "client/core/core.h"
+#include "client/lease/queue.h"
+
+enum {
+    LEASE_HOLDER_BYTES_MAX = 255, /* of a holder's name */
+};
+
+struct lease_config {
+    struct span key;   /* legal; copied */
+    struct span value; /* likewise. Of a lock: the holder's name, to which a random text is added */
+    bool is_lock;      /* it waits until the key is absent */
+    wire_time ttl;     /* of the key, and of a waiter's entry; whole milliseconds */
+    wire_time wait;    /* it fails unless it has the key after so long; WIRE_NEVER; 0: one try */
+    wire_time timeout; /* of each call until then; 0: none */
+    uint32_t arrival;  /* rises with each lease of a client */
+    uint64_t seed[2];  /* random */
+};
+
+enum lease_state {
+    LEASE_WAITING,  /* for the lock, or for the answer to the first write */
+    LEASE_HELD,     /* until valid_until */
+    LEASE_LOST,     /* the key was changed, or not renewed in time */
+    LEASE_ENDING,   /* it deletes its keys before it reports one of the next two */
+    LEASE_RELEASED, /* by lease_release */
+    LEASE_FAILED,   /* it was never held */
+};
+
+/* Which call a lease makes. */
+enum lease_step {
+    LEASE_IDLE,   /* none */
+    LEASE_SCAN,   /* find the waiter ahead */
+    LEASE_LOOK,   /* read the lock and that waiter's entry */
+    LEASE_JOIN,   /* write or renew the own entry */
+    LEASE_TAKE,   /* write the key, and delete the entry */
+    LEASE_RENEW,  /* set the key's TTL, and a new value if there is one */
+    LEASE_DELETE, /* delete the key */
+    LEASE_LEAVE,  /* delete the entry */
+};
+
+/* The owner may read the first group of fields, and set is_paused. */
+struct lease {
+    enum lease_state state;      /* see above */
+    bool is_paused;              /* it does not renew a held key */
+    struct queue_key key;        /* as it was given */
+    struct wire_writer value;    /* that the key has, or gets with the next renewal */
+    uint64_t token;              /* the key's first version */
+    bool was_held;               /* of ENDING and RELEASED: until the release */
+    bool is_late;                /* of FAILED: others kept the lock; else the next two say why */
+    enum client_outcome outcome; /* of the call that failed */
+    enum client_reason reason;   /* likewise */
+    struct queue_key watched;    /* a waiter wants lease_wake when this key is absent */
+    char blocker[LEASE_HOLDER_BYTES_MAX + 1]; /* printable: whom it waits for; empty: unknown */
+
+    struct lease_config config; /* without its spans */
+    struct wire_random random;  /* for the entry */
+    wire_time began;            /* when it was made */
+    enum lease_step next;       /* of WAITING: the next call; IDLE: it sleeps */
+    enum lease_step flight;     /* the call in flight */
+    wire_time sent;             /* when that call began */
+    wire_time not_before;       /* no call begins before; a sleeping waiter wakes then */
+    wire_time renewed;          /* when the last write that set the key's TTL was sent */
+    uint64_t version;           /* that the key got from that write */
+    bool is_in_doubt;           /* a later write may have given it another one */
+    bool may_have_key;          /* the key may be this lease's */
+    unsigned values;            /* counts the changes of `value` */
+    unsigned values_sent;       /* `values` when the last call began */
+    unsigned values_written;    /* `values` when the last successful write began */
+    enum lease_state ends_as;   /* of ENDING: the next state, ... */
+    wire_time ends_by;          /* ... which comes then, even if keys are left */
+
+    struct queue_key end;     /* of the queue */
+    struct queue_key entry;   /* the own one, if it may be there */
+    wire_time entry_renewed;  /* when its last write was sent */
+    struct queue_key ahead;   /* the entry just ahead, by the last scan */
+    struct queue_key skipped; /* the scan goes on behind this key, which is no waiter's */
+};
+
+struct lease *lease_new(const struct lease_config *config, wire_time now);
+void lease_destroy(struct lease **self);
+
+/* Lets time pass. Returns true if *call is to be made now; it points into the lease and `body`. */
+bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
+                   struct client_call *call);
+/* When lease_advance is due, unless an event comes first. */
+wire_time lease_deadline(const struct lease *self);
+/* The call in flight has ended. */
+void lease_answer(struct lease *self, wire_time now, const struct client_done *done);
+/* The watched key may be absent at that moment. */
+void lease_wake(struct lease *self, wire_time moment);
+
+/* Gives the key of a lease that is no lock another value, which is copied. */
+void lease_put(struct lease *self, struct span value);
+/* Ends it, unless it has ended. Returns true if the owner is to cancel the call in flight, so that
+ * a delete can follow at once. */
+bool lease_release(struct lease *self, wire_time now);
+
+/* Of HELD: when it is lost without another renewal, and when that renewal is due. */
+wire_time lease_valid_until(const struct lease *self);
+wire_time lease_renewal_due(const struct lease *self);
+/* Whether the service has the newest value. */
+bool lease_is_written(const struct lease *self);
+/* Whether it has ended, and has nothing left to delete. */
+bool lease_is_clean(const struct lease *self);
+/* The holder's name in the value of a lock; all of the value if it has no name. */
+struct span lease_holder(struct span value);
+
+#endif

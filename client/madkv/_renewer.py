@@ -1,0 +1,161 @@
+"""The sessions that a client's locks and leases share. The library queues, renews and deletes their keys."""
+
+import ctypes
+import dataclasses
+import enum
+import functools
+import math
+import weakref
+
+from ._clock import now
+from ._library import LIBRARY, RawLeaseStatus, RawLeasing
+from ._results import Error, Outcome
+from ._service import Service
+from ._session import Session
+from ._shared import Driver, Job, Shared, Waiters
+from ._transport import Transport
+
+_LEASES_MAX = 512  # of one session
+
+
+class State(enum.IntEnum):
+    """enum madkv_lease_state"""
+
+    WAITING = 0
+    HELD = 1
+    LOST = 2
+    ENDING = 3
+    RELEASED = 4
+    FAILED = 5
+
+
+@dataclasses.dataclass(eq=False)
+class LeasedKey:  # pylint: disable=too-many-instance-attributes
+    """One key of a lock or lease. Its holder sets the first three fields, and the driver the others."""
+
+    what: RawLeasing
+    value: bytes  # the newest one that the holder gave
+    is_wanted: bool = True
+    session: Session | None = None  # while the library has it, ...
+    number: int = 0  # ... by this number
+    given: bytes | None = None  # the newest value that the library has
+    written: bytes | None = None  # the value that the service has
+    state: State = State.WAITING
+    token: int = 0
+    valid_until: float = math.inf  # by `now`; from HELD on
+    was_held: bool = False
+    error: Exception | None = None  # of FAILED
+
+
+class Holding:  # pylint: disable=too-many-instance-attributes
+    """The keys of a lock from `acquire` to `release`, or of a lease."""
+
+    def __init__(self, transport: Transport, on_lost: Job | None) -> None:
+        self.transport = transport  # stays open for a lock that the program holds and has no reference to
+        self.renewer = transport.shared(Renewer)
+        self.on_lost = on_lost  # None once it was called
+        self.keys: dict[bytes, LeasedKey] = {}
+        self.waiters = Waiters()
+        self.is_wanted = True
+        self.block: weakref.ref[Job] | None = None  # lives until the end of `with`
+        self.has_lost = False
+
+    @property
+    def valid_until(self) -> float:
+        """By `now`."""
+        return min((key.valid_until for key in list(self.keys.values()) if key.is_wanted), default=math.inf)
+
+    @property
+    def is_lost(self) -> bool:
+        """Once true, it stays true. It asks only the clock, so it is right even if the driver does not run."""
+        if self.is_wanted and (self.renewer.is_closed or self.renewer.is_inherited or now() >= self.valid_until):
+            self.has_lost = True
+        return self.has_lost
+
+    def update(self, key: LeasedKey) -> None:
+        """Tells the driver that the holder has changed the key."""
+        self.renewer.soon(functools.partial(self.renewer.update, self, key))
+
+    def drop(self, _: object = None) -> None:
+        """Begins the release. If an exception interrupts that, the key's next renewal completes it."""
+        self.has_lost, self.is_wanted = self.is_lost, False
+        for key in list(self.keys.values()):
+            self.update(key)
+        self.block = None
+
+
+class Renewer(Shared):
+    """All of its methods belong to the driver."""
+
+    def __init__(self, service: Service, driver: type[Driver]) -> None:
+        super().__init__(service, driver)
+        self._keys: dict[Session, dict[int, tuple[Holding, LeasedKey]]] = {}
+
+    def update(self, holding: Holding, key: LeasedKey) -> None:
+        """Brings the library's lease in line with the holder's wishes, and the key with the lease."""
+        is_wanted = holding.is_wanted and key.is_wanted
+        if key.state == State.WAITING and key.session is None and is_wanted:
+            self._start(holding, key)
+        elif key.state == State.WAITING and key.session is None:
+            key.state = State.RELEASED
+        if (session := key.session) is not None:
+            if not is_wanted:
+                LIBRARY.madkv_lease_release(session.handle, key.number)
+            elif (value := key.value) is not key.given:
+                session.require(LIBRARY.madkv_lease_put(session.handle, key.number, value, len(value)))
+                key.given = value
+            self._read_status(session, key)
+        if is_wanted and (holding.has_lost or now() >= key.valid_until):
+            self._tell_loss(holding)
+        holding.waiters.wake()
+
+    def take_results(self, session: Session) -> None:
+        while (result := session.take_raw(0)) is not None:
+            self.update(*self._keys[session][result.call])
+
+    def end_users(self) -> None:
+        for holding, key in [held for keys in self._keys.values() for held in keys.values()]:
+            if holding.is_wanted and key.is_wanted and key.valid_until != math.inf:
+                self._tell_loss(holding)
+        self._keys.clear()
+        super().end_users()
+
+    def _tell_loss(self, holding: Holding) -> None:
+        holding.has_lost = True
+        on_lost, holding.on_lost = holding.on_lost, None
+        if on_lost is not None:
+            self.driver.call(on_lost)
+
+    def _start(self, holding: Holding, key: LeasedKey) -> None:
+        number = ctypes.c_uint64()
+        key.what.value = key.given = key.value
+        key.what.value_size = len(key.given)
+        try:
+            session = next((one for one, keys in self._keys.items() if len(keys) < _LEASES_MAX), None)
+            if session is None:
+                self.add(session := self.service.new_session())
+            keys = self._keys.setdefault(session, {})
+            session.require(LIBRARY.madkv_lease_start(session.handle, key.what, number))
+        except (Error, OSError) as error:
+            key.error, key.state = error, State.FAILED
+            return
+        key.session, key.number = session, number.value
+        keys[key.number] = holding, key
+
+    def _read_status(self, session: Session, key: LeasedKey) -> None:
+        status, asked = RawLeaseStatus(), now()
+        if not LIBRARY.madkv_lease_status(session.handle, key.number, status):
+            session.require_memory()
+        if status.state in (State.HELD, State.LOST):
+            key.token = status.token
+            key.valid_until = asked + status.valid_ms / 1000
+            if status.is_written:
+                key.written = status.value.copy() if key.what.is_lock else key.given
+        if status.state == State.FAILED:
+            key.error = session.error(Outcome(status.outcome))
+        key.was_held = status.was_held
+        key.state = State(status.state)
+        if key.state >= State.RELEASED:
+            LIBRARY.madkv_lease_forget(session.handle, key.number)
+            del self._keys[session][key.number]
+            key.session = None

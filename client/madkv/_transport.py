@@ -1,0 +1,138 @@
+"""How a client waits: Client in the caller's thread, AsyncClient on the event loop.
+
+Calls, transactions, watches and locks are written once, as coroutines over a Transport. AsyncClient's transport
+suspends them. Client's transport blocks and never suspends, so `finish` runs such a coroutine to its end in one step.
+"""
+
+import abc
+import functools
+import math
+import os
+import weakref
+from collections.abc import Awaitable, Callable, Coroutine, Sequence
+from typing import Any, TypeVar, cast
+
+from ._arguments import T
+from ._clock import now
+from ._dispatcher import Call, Dispatcher
+from ._results import Result
+from ._service import Service
+from ._session import Request
+from ._shared import Driver, Job, Shared, Waiters
+
+_S = TypeVar("_S", bound=Shared)
+Sleeper = tuple[Job, Callable[[float], Awaitable[None]]]  # wakes; sleeps for at most so many seconds
+
+
+def finish(work: Coroutine[Any, Any, T]) -> T:
+    try:
+        work.send(None)
+    except StopIteration as stop:
+        result: T = next(iter(stop.args), None)  # type: ignore[arg-type]  # pylint misreads stop.value
+        return result
+    raise AssertionError("a blocking call was suspended")
+
+
+def _close_all(shared: dict[type[Shared], Shared], waits: bool) -> None:
+    for one in list(shared.values()):
+        one.close(waits)
+
+
+class Transport(abc.ABC):
+    """The client, its watches and its held locks refer to it. When all are gone, its shared sessions are closed."""
+
+    DRIVER: type[Driver]
+
+    def __init__(self, service: Service) -> None:
+        self.service = service
+        self._shared: dict[type[Shared], Shared] = {}
+        weakref.finalize(self, _close_all, self._shared, False).atexit = False
+        _transports.add(self)
+
+    def begin_as_child(self) -> None:
+        """After a fork. What the parent has, its other threads may have locked, or may have been changing."""
+        self.service.begin_as_child()
+        self._shared.clear()
+
+    def close(self) -> None:
+        self.service.close()
+        _close_all(self._shared, True)
+
+    def shared(self, kind: type[_S]) -> _S:
+        """The sessions of that purpose."""
+        self.service.require_open()
+        found = self._shared.get(kind)
+        if found is not None and found.is_closed:
+            self._shared.pop(kind, None)
+        if found is None or found.is_closed:
+            new = kind(self.service, self.DRIVER)
+            if (found := self._shared.setdefault(kind, new)) is not new:  # another thread was faster
+                new.end()
+        if self.service.is_closed:  # by another thread, which may have missed the new one
+            found.close(True)
+        return cast(_S, found)
+
+    async def wait(self, shared: Shared, waiters: Waiters, poll: Callable[[], T], end: float = math.inf) -> T:
+        """Returns what `poll` returns, as soon as that is true, or `shared` is closed, or at `end`."""
+        self.start(shared)
+        if found := poll():
+            return found
+        wake, sleep = self.new_sleeper()
+        try:
+            waiters.wakers.add(wake)
+            shared.users.wakers.add(wake)
+            while not (found := poll()) and not shared.is_closed and not shared.is_inherited:
+                await sleep(max(0, end - now()))
+                if now() >= end:
+                    return poll()
+            return found
+        finally:
+            waiters.wakers.discard(wake)
+            shared.users.wakers.discard(wake)
+
+    async def dispatch(self, requests: Sequence[Request], end: float | None) -> list[Result]:
+        """As `run`, on shared sessions."""
+        dispatcher, waiters = self.shared(Dispatcher), Waiters()
+        calls = [Call(request, end, waiters) for request in requests]
+        self.start(dispatcher)
+
+        def has_results() -> bool:
+            return all(call.result for call in calls)
+        try:
+            dispatcher.soon(functools.partial(dispatcher.submit, calls))
+            if not await self.wait(dispatcher, waiters, has_results, math.inf if end is None else end):
+                dispatcher.soon(functools.partial(dispatcher.expire, calls))
+                await self.wait(dispatcher, waiters, has_results)
+        except BaseException:
+            dispatcher.soon(functools.partial(dispatcher.drop, calls))
+            raise
+        if unanswered := [call.request for call in calls if call.result is None]:
+            raise unanswered[0].given_up(f"{dispatcher.why_closed} during the call") from dispatcher.failure
+        return [call.result for call in calls if call.result]
+
+    @abc.abstractmethod
+    def start(self, shared: Shared) -> None:
+        """Makes sure that a driver works for it."""
+
+    @abc.abstractmethod
+    def new_sleeper(self) -> Sleeper:
+        """A sleep that begins after the waking ends at once."""
+
+    @abc.abstractmethod
+    async def run(self, requests: Sequence[Request], end: float | None) -> list[Result]:
+        """Makes up to CALLS_MAX calls side by side. end: as of Session.limit."""
+
+    @abc.abstractmethod
+    async def pause(self, seconds: float) -> None:
+        """Lets that time pass."""
+
+
+_transports: weakref.WeakSet[Transport] = weakref.WeakSet()
+
+
+def _begin_as_child() -> None:
+    for transport in _transports:
+        transport.begin_as_child()
+
+
+os.register_at_fork(after_in_child=_begin_as_child)

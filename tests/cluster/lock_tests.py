@@ -1,0 +1,282 @@
+"""Locks, leases and elections, in Python and in the shell."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+
+import pytest
+
+import releases
+from command_tests import UNKNOWN, client, holder
+from harness import (END_TIMEOUT_S, EXIT_OK, EXIT_USAGE, HERE, TOOL_TIMEOUT_S, nobody, say, service, service_flags,
+                     wait_gone)
+from library_tests import library_environment
+from nodes import come_back
+from python_tests import holds, holds_alone, judge_workers, steps, stop_a_holder
+from shell_tests import ABSENT
+from watch_tests import Lines
+from lab import cluster as local
+from lab.checks import figure, kill, require, wait_until
+from lab.processes import execute, read, running, stat, write
+
+
+def queued(flags):
+    """How many wait for locks."""
+    return len(client(flags, "scan", "--keys", "--prefix", "~queue/").succeeded().split())
+
+
+def test_exception_at_any_line_leaves_no_key_behind(_place):
+    """It is kept, as error reporters do, so that no frame dies. The TTL is too long to help."""
+    address = nobody()
+    with service(address):
+        execute([sys.executable, os.path.join(HERE, "lock_interrupter.py"), address], env=library_environment(),
+                timeout=TOOL_TIMEOUT_S).succeeded()
+
+
+@pytest.mark.cases("waiters", few=5, many=500)
+def test_waiters_get_the_lock_in_order_for_few_commands(place, waiters):
+    """They share a few connections. The lock's partition is enough for them."""
+    with place.cluster(1, 2, 1) as cluster:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        name = next(name for name in ("apple", "pear") if client(flags, "where", name).stdout.startswith("s0"))
+        cluster.kill("s1.0")
+        before = figure(cluster, "s0.0", "proposer.commands")
+        holds("""
+            async def main():
+                async def turn(number):
+                    async with kv.lock(sys.argv[4], ttl=600) as lock:
+                        turns.append((number, lock.token, len(os.listdir("/proc/self/fd"))))
+                        while len(turns) == 1 and await waiting() < int(sys.argv[2]) - 1:
+                            pass
+                async def waiting():
+                    return len([pair async for pair in alone.pairs(prefix="~queue/")])
+                alone = madkv.AsyncClient(server_addrs=sys.argv[3])
+                kv, turns = madkv.AsyncClient(sys.argv[1]), []
+                await asyncio.gather(*map(turn, range(int(sys.argv[2]))))
+                numbers, tokens, descriptors = zip(*turns)
+                assert list(numbers) == sorted(numbers) and list(tokens) == sorted(set(tokens)), turns
+                assert max(descriptors) < 30
+            asyncio.run(main())
+            """, cluster.manager_addrs, str(waiters), cluster.topology.address("s0.0"), name)
+        used = figure(cluster, "s0.0", "proposer.commands") - before
+        say(f"{waiters} turns took {used} commands")
+        require(2 * waiters <= used <= 5 * waiters, f"{waiters} turns took {used} commands")
+        come_back(cluster, "s1.0")
+        require(client(flags, "scan").succeeded() == "", "keys are left")
+
+
+def test_waiters_of_all_languages_queue_and_say_whom_they_wait_for(place):
+    """One is killed and one gives up. `holders` follows, and skips renewals."""
+    program = "import madkv, sys\nwith madkv.Client(server_addrs=sys.argv[1]).lock('door', holder='py'): pass"
+    said = place.path("said")
+    with service_flags() as flags, contextlib.ExitStack() as stack:
+        def wait(*command):
+            count = queued(flags)
+            process = stack.enter_context(running(command, library_environment(), stderr=errors))
+            wait_until("in the queue", lambda: queued(flags) > count)
+            return process
+
+        def lock(name, ttl_s):
+            return wait(local.program_path("madkv-client"), *flags, "lock", "door", "--holder", name, "--ttl", ttl_s,
+                        "--", "true")
+        errors = stack.enter_context(open(said, "ab"))
+        followed = stack.enter_context(Lines([local.program_path("madkv-client"), *flags, "holders", "door"]))
+        followed.expect("")
+        client(flags, "put", "door", "by-hand").succeeded()
+        client(flags, "lock", "door", "--try", "--", "true").refused(ABSENT, "a key without a TTL")
+        waiters = [lock("first", "1000"), lock("dead", "5"), wait(sys.executable, "-c", program, flags[1]),
+                   lock("gone", "1000"), lock("last", "1000")]
+        wait_until("told", lambda: read(said).count("waiting for the lock 'door', held by a key without a TTL") == 5)
+        waiters[3].terminate()
+        os.kill(int(read(f"/proc/{waiters[1].pid}/task/{waiters[1].pid}/children")), signal.SIGKILL)
+        require([waiters[3].wait(END_TIMEOUT_S), waiters[1].wait(END_TIMEOUT_S)] == [-signal.SIGTERM, -signal.SIGKILL],
+                "the waiters did not end by their signals")
+        client(flags, "delete", "door").succeeded()
+        followed.expect("by-hand", "", "first", "", "py", "", "last", "")
+        require(queued(flags) == 0, "entries are left")
+        told = client(flags, "-w", "json", "holders", "door", "--limit", "1").succeeded()
+        require(told == '{"holder":null}\n', told)
+        for words in ("holders", "get k --try", "lease k -- true", f"lock k --holder {'x' * 256} true"):
+            client(flags, *words.split()).refused(EXIT_USAGE)
+
+
+def test_timeouts_hold_in_an_outage_and_leave_no_key(_place):
+    """The server stands still, and applies what it was sent when it goes on."""
+    holds_alone("""
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        hasty = madkv.Client(server_addrs=sys.argv[1], timeout=3, notice=None)
+        with kv.lock("warm"), hasty.lease(ttl=1000) as lease:
+            lease.put("warm too", "1")
+        lease = hasty.lease(ttl=1000)
+        with kv.watch("ghost", from_now=True) as watch:
+            stop_server()
+            with raises(madkv.Error, "timeout"):
+                kv.lock("door", ttl=1000).acquire(timeout=0.1)
+            with raises(madkv.Error, "may or may not"):
+                lease.put("ghost", "v")
+            with raises(madkv.Error, "timeout"):
+                kv.get("k", timeout=0.1)
+            resume_server()
+            assert [next(watch).kind for _ in range(3)] == ["current", "put", "removed"]
+        assert kv.scan("a", "~~") == [] and not lease.lost
+        """)
+
+
+def test_lease_keeps_its_keys_until_it_ends_or_loses_them(_place):
+    """A later lease of a key takes it over, even with the same value."""
+    holds_alone("""
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        told = threading.Event()
+        with kv.watch("w/1", from_now=True) as watch, kv.lease(ttl=4) as lease:
+            for key, value in (("w/1", "old"), ("w/1", "a"), ("w/2", "b"), ("w/3", "c")):
+                lease.put(key, value)
+            assert lease.delete("w/3") and not lease.delete("w/3") and kv.get_many(["w/1", "w/3"]) == [b"a", None]
+            assert [next(watch).kind for _ in range(8)] == ["current"] + ["put"] * 7  # longer than the TTL
+            assert kv.get("w/2") == b"b" and not lease.wait_lost(0)
+        assert kv.scan("w", "x") == []
+        with raises(ValueError, "released"):
+            lease.put("w/1", "late")
+        with kv.lease() as later:
+            with raises(madkv.LeaseLost), kv.lease(ttl=2, on_lost=lambda _: told.set()) as earlier:
+                earlier.put("w/1", "same")
+                later.put("w/1", "same")
+                assert earlier.wait_lost() and told.wait()
+            assert kv.get("w/1") == b"same"
+        async def main():
+            async with madkv.AsyncClient(server_addrs=sys.argv[1]) as store:
+                holders = store.holders("boss")
+                assert await anext(holders) is None
+                async with store.lease() as lease, store.lock("boss", holder="Zoë 1"):
+                    await lease.put("w/1", "a")
+                    assert await anext(holders) == "Zoë 1" == next(kv.holders("boss")) and kv.get("w/1") == b"a"
+                assert await anext(holders) is None and kv.get("w/1") is None
+        asyncio.run(main())
+        """)
+
+
+def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
+    """The client is closed, its thread dies or hangs, or its event loop is blocked."""
+    holds_alone("""
+        def acquired(name, **options):
+            kv, told = madkv.Client(server_addrs=sys.argv[1], **options), threading.Event()
+            lock = kv.lock(name, ttl=2, on_lost=lambda _: told.set())
+            assert lock.acquire()
+            return kv, lock, told
+        kv, lock, told = acquired("closed")
+        kv.close()
+        assert lock.lost and told.wait()
+        with raises(madkv.LockLost, "the client was closed"):
+            lock.release()
+
+        kv, lock, told = acquired("dies", notice=lambda _: sys.exit())
+        with raises(madkv.Error, "SystemExit"):
+            kv.lock("dies").acquire()
+        assert told.wait() and lock.lost
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        with kv.lock("dies"):
+            pass
+
+        kv, lock, told = acquired("hangs", notice=lambda _: go_on.wait())
+        go_on = threading.Event()
+        threading.Thread(target=kv.lock("hangs").acquire, daemon=True).start()
+        assert lock.wait_lost()
+        go_on.set()
+        assert told.wait()
+
+        async def main():
+            told = asyncio.Event()
+            with raises(madkv.LockLost):
+                async with madkv.AsyncClient(server_addrs=sys.argv[1]).lock("a", 2, on_lost=lambda _: told.set()) as lock:
+                    with madkv.Client(server_addrs=sys.argv[1], notice=None).lock("a"):
+                        assert lock.lost
+                    await told.wait()
+        asyncio.run(main())
+        """)
+
+
+def test_lock_is_held_until_all_processes_of_the_command_have_ended(place):
+    """Those that the command leaves behind get its signal."""
+    fifo = place.path("fifo")
+    os.mkfifo(fifo)
+    with service_flags() as flags:
+        with holder(flags, 1000, f"cat {fifo} & echo $$; exit 3") as lock:
+            wait_gone([lock.take()])
+            client(flags, "lock", "door", "--try", "--", "true").refused(ABSENT, "another holder")
+            write(fifo, "")
+            require(lock.process.wait(END_TIMEOUT_S) == 3, "the command's status is lost")
+        with holder(flags, 1000, "sh -c 'setsid tail -f /dev/null & echo $!; wait'; true") as lock:
+            orphan = int(lock.take())
+            lock.process.terminate()
+            require(lock.process.wait(END_TIMEOUT_S) == 128 + signal.SIGTERM and not stat(orphan), "a process is left")
+        client(flags, "lease", "up", "web-3", "--", local.program_path("madkv-client"), *flags, "get", "up").succeeded()
+        require(client(flags, "scan").succeeded() == "", "keys are left")
+
+
+def test_command_gets_sigterm_and_then_sigkill_before_the_next_holder_begins(_place):
+    """Its key is removed, or either process of madkv-client is killed."""
+    script = "(trap '' TERM; exec tail -f /dev/null) & trap 'echo term' TERM; echo $PPID $$ $!; wait; wait"
+    with service_flags() as flags:
+        for victim in ("key", "first", "supervisor"):
+            with holder(flags, 10, script) as lock:
+                supervisor, *pids = lock.take().split()
+                if victim == "key":
+                    client(flags, "delete", "door").succeeded()
+                else:
+                    os.kill(lock.process.pid if victim == "first" else int(supervisor), signal.SIGKILL)
+                require(lock.until(None) == ["term"] * (victim != "supervisor"), f"{victim}: no SIGTERM came first")
+                require(lock.process.wait(END_TIMEOUT_S) == (UNKNOWN if victim == "key" else -signal.SIGKILL), victim)
+                wait_gone(pids)
+
+
+def test_example_of_service_discovery_survives_each_death(place):
+    """Of a worker, of the elected scheduler, and of both leaders."""
+    example = os.path.join(local.ROOT, "client", "examples", "service.py")
+    require(read(example).count("\n") < 40, "the example is long")
+    with place.cluster(1, 2, 3) as cluster, contextlib.ExitStack() as stack:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        workers = {name: stack.enter_context(running([sys.executable, example, cluster.manager_addrs, name],
+                                                     library_environment())) for name in "abcd"}
+
+        def planned():
+            wait_until("planned", lambda: client(flags, "get", "plan").stdout.split() == sorted(workers))
+            return client(flags, "holders", "scheduler", "--limit", "1").succeeded().strip()
+        scheduler = planned()
+        for group in ("s0", "s1"):
+            kill(cluster, leader := cluster.leader(group))
+            come_back(cluster, leader)
+        workers.pop(max(set(workers) - {scheduler})).kill()
+        workers.pop(planned()).kill()
+        planned()
+
+
+@pytest.mark.slow
+def test_released_and_new_clients_exclude_each_other(place):
+    """While leaders die and holders are stopped. Tokens rise with the count."""
+    builds = {"threads": releases.programs(releases.FORMAT_8), "tasks": "rel"}
+    paths = [place.path(mode) for mode in builds]
+    with place.cluster(1, 2, 3) as cluster, contextlib.ExitStack() as stack:
+        flags = ["--manager_addrs", cluster.manager_addrs]
+        client(flags, stdin="".join(f"PUT account{number} 100\n" for number in range(4)) + "PUT count 0\n").succeeded()
+        workers = {mode: stack.enter_context(running(
+            [sys.executable, os.path.join(HERE, "python_worker.py"), cluster.manager_addrs, mode],
+            releases.python(build), stdin=subprocess.PIPE, stdout=stack.enter_context(open(path, "wb")), stderr=None))
+            for (mode, build), path in zip(builds.items(), paths)}
+        for (mode, worker), group in zip(workers.items(), ("s0", "s1")):
+            wait_until("at work", lambda: all(steps([path], "counted") for path in paths))
+            kill(cluster, leader := cluster.leader(group))
+            stop_a_holder(cluster, worker, mode, paths)
+            come_back(cluster, leader)
+        for worker in workers.values():
+            worker.stdin.close()
+        require([worker.wait(END_TIMEOUT_S) for worker in workers.values()] == [EXIT_OK] * 2, "a worker failed")
+        judge_workers(paths, dict(line.split() for line in client(flags, "scan").succeeded().splitlines()))
+
+
+def test_each_failed_allocation_is_an_error(place):
+    """In calls, scans, watches and locks."""
+    with place.cluster(1, 2, 1) as cluster:
+        program = os.path.join(local.build_directory(), "tests", "unit", "client", "starved-client")
+        rounds = execute([program, cluster.manager_addrs], env={"ASAN_OPTIONS": "detect_leaks=0"}).succeeded()
+        require(int(rounds) > 100, f"only {rounds} allocations failed")

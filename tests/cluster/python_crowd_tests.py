@@ -1,0 +1,112 @@
+"""One client for Python under many watches, threads, greenlets and tasks, and without memory."""
+
+import pytest
+
+from command_tests import client
+from harness import nobody, service
+from library_tests import python
+from nodes import come_back
+from python_tests import holds, holds_alone
+from lab.checks import require
+
+
+def test_watches_waiters_and_threads_share_few_descriptors(place):
+    """More watches than one session has. A client that is not closed frees its descriptors, too."""
+    with place.cluster(1, 2, 1) as cluster:
+        holds("""
+            import concurrent.futures, resource
+            resource.setrlimit(resource.RLIMIT_NOFILE, (160, 160))
+            def turn(_):
+                start.wait()
+                kv.incr("calls")
+                with kv.lock("door", ttl=1000):
+                    return kv.incr("turns")
+            with madkv.Client(sys.argv[1], notice=None) as kv:
+                watches = [kv.watch(f"k{number}") for number in range(1100)]
+                assert all(next(watch).kind == "current" for watch in watches)
+                start = threading.Barrier(100)
+                with concurrent.futures.ThreadPoolExecutor(100) as threads:
+                    assert sorted(threads.map(turn, range(100))) == [*range(1, 101)]
+                kv.put_many({f"k{number}": str(number) for number in range(1100)})
+                assert [int(next(watch).value) for watch in watches] == [*range(1100)]
+            async def unclosed():
+                store = madkv.AsyncClient(sys.argv[1])
+                assert await store.get("calls") == b"100" and await store.watch("calls").wait()
+            async def main():
+                for _ in range(60):
+                    await unclosed()
+            asyncio.run(main())
+            for _ in range(60):
+                asyncio.run(unclosed())
+                with madkv.Client(sys.argv[1]).lock("door"):
+                    pass
+            """, cluster.manager_addrs)
+
+
+def test_dead_partition_delays_no_task_that_needs_another(place):
+    """Neither a read behind many calls, nor the renewal of a lock that a stuck transaction names."""
+    with place.cluster(1, 2, 1) as cluster:
+        owners = {client(["--manager_addrs", cluster.manager_addrs], "where", key).stdout[:2]: key
+                  for key in ("apple", "pear")}
+        cluster.kill("s1.0")
+        holds("""
+            async def main(live, dead):
+                async def fenced(tx):
+                    tx.holds(lock)
+                    await tx.get(dead)
+                kv = madkv.AsyncClient(sys.argv[1], notice=None)
+                stuck = [asyncio.create_task(kv.incr(dead)) for _ in range(2000)]
+                async with kv.watch(live, from_now=True) as watch, kv.lock(live, ttl=4) as lock:
+                    stuck += [asyncio.create_task(call) for _ in range(300) for call in (kv.transact(fenced),
+                                                                                         kv.scan("a", "z"))]
+                    assert [(await anext(watch)).kind for _ in range(3)] == ["current", "put", "put"]
+                    assert set(await asyncio.gather(*(kv.get(live) for _ in range(500)))) == {lock.holder}
+                    with raises(madkv.Error, "waited for its turn"):
+                        await kv.put(dead, "v", timeout=0.1)
+                assert not any(task.done() for task in stuck)
+            asyncio.run(main(*sys.argv[2:]))
+            """, cluster.manager_addrs, owners["s0"], owners["s1"])
+        come_back(cluster, "s1.0")
+
+
+@pytest.mark.slow
+def test_greenlets_run_while_others_wait(_place):
+    """So a holder that makes call after call keeps its lock."""
+    address = nobody()
+    with service(address):
+        said, _ = python("""
+            from gevent import monkey; monkey.patch_all()
+            import gevent, madkv, os, sys
+            kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+            def turn():
+                with kv.lock("door"):
+                    return kv.incr("turns")
+            with kv.watch("door", from_now=True) as watch, kv.lock("door", ttl=2):
+                waiters = [gevent.spawn(turn) for _ in range(50)]
+                renewals = gevent.spawn(lambda: [next(watch) for _ in range(7)])  # longer than the TTL
+                while not renewals.ready():
+                    kv.get("k")
+                gevent.joinall([gevent.spawn(kv.incr, "calls") for _ in range(1000)], raise_error=True)
+                print(len(os.listdir("/proc/self/fd")) < 60, len(os.listdir("/proc/self/task")), kv.get("calls"))
+            print([waiter.get() for waiter in waiters] == [*range(1, 51)], flush=True)
+            if (child := os.fork()) == 0:
+                os._exit(turn() - 51)
+            print(os.waitpid(child, 0)[1], turn())
+            """, address)
+    require(said == "True 1 b'1000'\nTrue\n0 52\n", f"it said {said!r}")
+
+
+def test_scan_without_memory_is_an_error_and_the_client_goes_on(_place):
+    """The library has no room for its result."""
+    holds_alone("""
+        import resource
+        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        for number in range(40):
+            kv.put(f"big/{number}", bytes(2**20))
+        size = int(open("/proc/self/statm").read().split()[0]) * resource.getpagesize()
+        resource.setrlimit(resource.RLIMIT_AS, (size + 30 * 2**20, -1))
+        for _ in range(3):
+            with raises(MemoryError, "out of memory"):
+                kv.scan("big/", "big0")
+            assert len(kv.scan("big/", "big0", limit=2)) == 2
+        """)
