@@ -11,7 +11,11 @@ import tempfile
 
 import setuptools  # type: ignore[import]
 from setuptools.command.build_ext import build_ext  # type: ignore[import]
-from wheel.bdist_wheel import bdist_wheel  # type: ignore[import]
+
+try:
+    from setuptools.command.bdist_wheel import bdist_wheel  # type: ignore[import]
+except ImportError:  # before setuptools 70.1
+    from wheel.bdist_wheel import bdist_wheel  # type: ignore[import]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 TOP = os.path.dirname(HERE)
@@ -55,6 +59,7 @@ class Wheel(bdist_wheel):  # type: ignore[misc]
 if not os.path.exists(os.path.join(TOP, "wire")):
     sys.exit("madkv: given the folder client alone, expected MadKV's whole source tree around it")
 with tempfile.TemporaryDirectory() as scratch:
-    setuptools.setup(version=version(), packages=[], py_modules=[], ext_modules=[setuptools.Extension("madkv", [])],
+    setuptools.setup(version=version(), license="MIT", packages=[], py_modules=[],
+                     ext_modules=[setuptools.Extension("madkv", [])],
                      cmdclass={"build_ext": BuildPackage, "bdist_wheel": Wheel},
                      options={"build": {"build_base": scratch}, "egg_info": {"egg_base": scratch}})
