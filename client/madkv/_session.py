@@ -50,6 +50,7 @@ class Session:
         self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
         self._notice = RawNotice(_keep_in(self.notices))  # lives as long as the handle
         self._timeout_ms = math.ceil(settings.timeout * 1000)
+        self._has_other_timeout = False
         options = RawOptions(manager_addrs=settings.manager_addrs, server_addrs=settings.server_addrs,
                              timeout_ms=self._timeout_ms, watch=settings.watched is not None,
                              watched=settings.watched or 0)
@@ -75,10 +76,11 @@ class Session:
 
     def limit(self, end: float | None) -> None:
         """The calls that begin next give up at `end`, by `now`; None: after the client's timeout."""
-        if end is None:
-            LIBRARY.madkv_set_timeout(self.handle, self._timeout_ms)
-        else:
+        if end is not None:
             LIBRARY.madkv_set_timeout(self.handle, 0 if end == math.inf else max(1, math.ceil((end - now()) * 1000)))
+        elif self._has_other_timeout:
+            LIBRARY.madkv_set_timeout(self.handle, self._timeout_ms)
+        self._has_other_timeout = end is not None
 
     def begin(self, function: Callable[..., int], key: bytes, *arguments: object) -> int:
         """Begins a call with that function of the library, and returns its number."""

@@ -8,6 +8,7 @@ import abc
 import asyncio
 import collections
 import contextlib
+import functools
 import os
 import threading
 import traceback
@@ -150,6 +151,10 @@ class Driver(abc.ABC):
     def remove(self, descriptor: int) -> None:
         self.descriptors.discard(descriptor)
 
+    def do(self, job: Job) -> None:
+        """As `Shared.soon`, but at once if the caller is in the driver's thread."""
+        self.shared.soon(job)
+
     @abc.abstractmethod
     def start(self) -> None:
         """Unless it runs already."""
@@ -233,11 +238,14 @@ class LoopDriver(Driver):
         if loop := self._open_loop():
             loop.call_soon(function)
 
-    def _work(self, descriptor: int) -> None:
+    def do(self, job: Job) -> None:
         try:
-            self.shared.work(descriptor)
+            job()
         except BaseException as error:
             self.shared.end(error)
             raise
+
+    def _work(self, descriptor: int) -> None:
+        self.do(functools.partial(self.shared.work, descriptor))
         if self.shared.is_closed:
             self.shared.end()

@@ -82,8 +82,8 @@ class Transport(abc.ABC):
             waiters.wakers.add(wake)
             shared.users.wakers.add(wake)
             while not (found := poll()) and not shared.is_closed and not shared.is_inherited:
-                await sleep(max(0, end - now()))
-                if now() >= end:
+                await sleep(end if end == math.inf else max(0, end - now()))
+                if end != math.inf and now() >= end:
                     return poll()
             return found
         finally:
@@ -99,7 +99,7 @@ class Transport(abc.ABC):
         def has_results() -> bool:
             return all(call.result for call in calls)
         try:
-            dispatcher.soon(functools.partial(dispatcher.submit, calls))
+            dispatcher.driver.do(functools.partial(dispatcher.submit, calls))
             if not await self.wait(dispatcher, waiters, has_results, math.inf if end is None else end):
                 dispatcher.soon(functools.partial(dispatcher.expire, calls))
                 await self.wait(dispatcher, waiters, has_results)
