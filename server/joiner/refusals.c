@@ -69,7 +69,8 @@ bool join_refuses_flags(struct joiner *self, uint64_t cluster)
         return join_refuse(self, WIRE_EXIT_IDENTITY,
                            "backer_path '%s' belongs to cluster %016" PRIx64
                            ", these managers founded "
-                           "%016" PRIx64 "; give it a directory of its own",
+                           "%016" PRIx64 "; name its own managers, or if they lost their "
+                           "disks, save its data with 'madkv-admin salvage'",
                            join_path(self), cluster, map->cluster);
     if (map->protocol != flags->protocol)
         return join_refuse(
