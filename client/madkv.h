@@ -53,7 +53,7 @@ enum madkv_outcome {
     MADKV_HUNG_UP, /* the watched descriptor hung up, or memory ran out; a write may or may not be
                     * applied. Only madkv_close makes sense now */
     MADKV_FULL,    /* of madkv_start: MADKV_CALLS_MAX calls are in flight; madkv_wait first. Of madkv_watch:
-                    * MADKV_WATCHES_MAX are open. Of leases and locks: the handle has MADKV_LEASES_MAX */
+                    * MADKV_WATCHES_MAX are open. Of madkv_lease_start: MADKV_LEASES_MAX are */
     MADKV_LATE,    /* of madkv_wait: no call has ended in that time. Of madkv_lock_acquire: the lock stayed taken */
     MADKV_IDLE,    /* of madkv_wait: no call is in flight, and no watch or lease is open */
 };
@@ -317,7 +317,7 @@ bool madkv_lock_release(struct madkv_lock **lock);
  *         madkv_lease_status(kv, lease, &status);
  *     madkv_lease_forget(kv, lease);
  */
-#define MADKV_LEASES_MAX 512       /* leases and locks of one handle */
+#define MADKV_LEASES_MAX 512       /* that madkv_lease_start began on one handle, and that are not forgotten */
 #define MADKV_HOLDER_BYTES_MAX 255 /* of a holder's name */
 
 /* Zero is the default of each but the key. */

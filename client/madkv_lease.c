@@ -14,7 +14,13 @@
 #define NOTICE_AFTER WIRE_SECOND /* a shorter wait for a lock is not worth a line */
 #define POLL_TIME (50 * WIRE_MS) /* between the tries of a waiter that cannot watch */
 
-static_assert(MADKV_LEASES_MAX + MADKV_CALLS_MAX < CLIENT_CALLS_MAX, "each lease may make a call");
+enum {
+    FORGOTTEN_MAX = 256, /* leases that still delete; more: the oldest leaves its keys to expire */
+    CALLS_MAX = CLIENT_CALLS_MAX - MADKV_CALLS_MAX - 1, /* of a handle; more: leases wait */
+};
+
+static_assert(MADKV_LEASES_MAX + FORGOTTEN_MAX + MADKV_CALLS_MAX < CALLS_MAX,
+              "only leases of blocking calls can make others wait");
 static_assert(MADKV_HOLDER_BYTES_MAX == LEASE_HOLDER_BYTES_MAX, "the header names the limit");
 static_assert((int)MADKV_LEASE_WAITING == LEASE_WAITING && (int)MADKV_LEASE_HELD == LEASE_HELD &&
                   (int)MADKV_LEASE_LOST == LEASE_LOST && (int)MADKV_LEASE_ENDING == LEASE_ENDING &&
@@ -82,6 +88,9 @@ static wire_time advance(struct madkv *kv, struct handle_lease *self, wire_time 
 {
     struct lease *lease = self->lease;
     struct client_call call;
+    if (client_core_unfinished(client_net_core(kv->net)) >= CALLS_MAX &&
+        lease->flight == LEASE_IDLE)
+        return now + POLL_TIME;
     if (lease_advance(lease, now, &kv->body, &call)) {
         call.context = &kv->leases;
         self->call = client_net_submit(kv->net, client_clock(), &call);
@@ -176,6 +185,16 @@ void leases_forget(struct madkv *kv, struct handle_lease *self)
     kv->leases.news -= self->has_news;
     self->is_reported = self->has_news = false;
     self->is_forgotten = true;
+    size_t forgotten = 0;
+    for (size_t i = kv->leases.count; i-- > 0;) {
+        struct handle_lease *one = &kv->leases.all[i];
+        if (one->is_forgotten && (lease_is_clean(one->lease) || ++forgotten > FORGOTTEN_MAX)) {
+            if (one->lease->flight != LEASE_IDLE)
+                client_net_cancel(kv->net, one->call);
+            stop_watching(kv, one);
+            remove_lease(kv, i);
+        }
+    }
 }
 
 void leases_leave(struct madkv *kv)
@@ -222,34 +241,17 @@ static const char *fault_of(const struct madkv_leasing *what, uint64_t ttl_ms)
     return NULL;
 }
 
-/* Returns false if the program has all leases that it may. Else the oldest that it has forgotten
- * makes room if need be, and leaves its keys to expire. */
-static bool make_room(struct madkv *kv)
-{
-    struct handle_leases *leases = &kv->leases;
-    for (size_t i = 0; leases->count == MADKV_LEASES_MAX && i < leases->count; i++) {
-        if (leases->all[i].is_forgotten) {
-            client_net_cancel(kv->net, leases->all[i].call);
-            stop_watching(kv, &leases->all[i]);
-            remove_lease(kv, i);
-        }
-    }
-    if (leases->count == MADKV_LEASES_MAX)
-        return false;
-    leases->all = wire_realloc(leases->all, (leases->count + 1) * sizeof *leases->all);
-    return true;
-}
-
 enum madkv_outcome leases_start(struct madkv *kv, const struct madkv_leasing *what,
                                 struct handle_lease **self)
 {
     char host[HOST_NAME_MAX + 1] = "", holder[sizeof host + 16];
     const uint64_t ttl_ms = what->ttl_ms == 0 ? MADKV_LOCK_TTL_MS : what->ttl_ms;
     const char *fault = fault_of(what, ttl_ms);
-    if (fault != NULL || !make_room(kv)) {
-        handle_invalid(kv, fault != NULL ? fault : "a handle has at most 512 leases and locks");
-        return fault != NULL ? MADKV_INVALID : MADKV_FULL;
+    if (fault != NULL) {
+        handle_invalid(kv, fault);
+        return MADKV_INVALID;
     }
+    kv->leases.all = wire_realloc(kv->leases.all, (kv->leases.count + 1) * sizeof *kv->leases.all);
     struct lease_config config = {.key = span_of(what->key, what->key_size),
                                   .value = span_of(what->value, what->value_size),
                                   .is_lock = what->is_lock,
@@ -291,6 +293,10 @@ enum madkv_outcome madkv_lease_start(struct madkv *kv, const struct madkv_leasin
 {
     HANDLE_ENTER(kv, MADKV_HUNG_UP);
     struct handle_lease *self;
+    if (kv->leases.reported == MADKV_LEASES_MAX) {
+        handle_invalid(kv, "512 leases are open");
+        return MADKV_FULL;
+    }
     const enum madkv_outcome outcome = leases_start(kv, what, &self);
     if (outcome != MADKV_OK)
         return outcome;

@@ -113,7 +113,7 @@ bool madkv_lock_renew(struct madkv_lock *lock, int64_t *next_ms)
     const wire_time left =
         wire_time_min(lease_renewal_due(lease), lease_valid_until(lease)) - client_clock();
     *next_ms = left <= 0 ? 0 : (left + WIRE_MS - 1) / WIRE_MS;
-    return lease->state == LEASE_HELD;
+    return lease->state == LEASE_HELD && client_clock() < lease_valid_until(lease);
 }
 
 uint64_t madkv_lock_token(const struct madkv_lock *lock)

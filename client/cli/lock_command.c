@@ -32,6 +32,7 @@ struct supervisor {
     struct madkv *kv;                 /* has the lease */
     uint64_t lease;                   /* its number */
     struct madkv_lease_status status; /* after the last wait */
+    wire_time valid_until;            /* by the last status in which it was held */
     int signals;                      /* a signalfd */
     pid_t first;                      /* the process that started this one */
     pid_t command;                    /* 0: it does not run */
@@ -71,8 +72,11 @@ static struct signalfd_siginfo wait_until(struct supervisor *self, wire_time mom
     poll(ready, 2, left < 0 ? 0 : (int)(left / WIRE_MS) + 1);
     while (madkv_wait(self->kv, 0, &result) == MADKV_OK)
         continue;
+    const wire_time asked = client_clock();
     if (!madkv_lease_status(self->kv, self->lease, &self->status))
         self->status = (struct madkv_lease_status){MADKV_LEASE_FAILED, .outcome = MADKV_HUNG_UP};
+    if (self->status.state == MADKV_LEASE_HELD)
+        self->valid_until = asked + self->status.valid_ms * WIRE_MS;
     if (read(self->signals, &came, sizeof came) < 0)
         came.ssi_signo = 0;
     return came;
@@ -147,7 +151,7 @@ static bool reap(struct supervisor *self)
             self->command = 0;
             self->command_status = status;
             self->say_at = client_clock() + WIRE_SECOND;
-            if (WIFEXITED(status) && self->owed != SIGINT && self->owed != SIGTERM)
+            if (WIFEXITED(status) && self->owed != SIGTERM)
                 self->owed = 0; /* the command has handled it, as a reload or the like */
         }
     }
@@ -155,33 +159,34 @@ static bool reap(struct supervisor *self)
 }
 
 /* The command alone gets a signal, so that it can end its processes in order. Those that it leaves
- * behind get the signal afterwards. */
+ * behind get the signal afterwards; in place of Ctrl-C, which a shell's background jobs ignore,
+ * they get SIGTERM. */
 static void pass_on(struct supervisor *self, const struct signalfd_siginfo *came)
 {
     const int number = (int)came->ssi_signo;
-    if (number != 0 && is_passed_on(number, came->ssi_code)) {
-        self->owed = number;
-        if (self->command != 0)
-            kill(self->command, number);
-    }
+    if (number != 0 && number != SIGCHLD)
+        self->owed = number == SIGINT || number == SIGQUIT ? SIGTERM : number;
+    if (number != 0 && self->command != 0 && is_passed_on(number, came->ssi_code))
+        kill(self->command, number);
     if (self->command == 0 && self->owed != 0) {
         descendants_signal(self->owed);
         self->owed = 0;
     }
 }
 
-/* Sends SIGTERM so early that SIGKILL comes while the key is still held. Returns when it has to be
+/* Sends SIGTERM so early that SIGKILL comes before the key can expire. Returns when it has to be
  * called next. */
 static wire_time end_in_time(struct supervisor *self)
 {
     const uint64_t ttl_ms = self->what->ttl_ms == 0 ? MADKV_LOCK_TTL_MS : self->what->ttl_ms;
     const wire_time grace = wire_time_min((wire_time)ttl_ms * WIRE_MS / 10, GRACE_MAX);
-    const wire_time now = client_clock(), left = self->status.valid_ms * WIRE_MS;
-    if (self->kill_at == WIRE_NEVER && left > grace && getppid() == self->first)
-        return now + left - grace;
+    const wire_time now = client_clock();
+    if (self->kill_at == WIRE_NEVER && self->status.state == MADKV_LEASE_HELD &&
+        now < self->valid_until - grace && getppid() == self->first)
+        return self->valid_until - grace;
     if (self->kill_at == WIRE_NEVER) {
         descendants_signal(SIGTERM);
-        self->kill_at = now + (left > 0 ? wire_time_min(left, grace) : grace);
+        self->kill_at = wire_time_min(now + grace, self->valid_until);
     }
     return self->kill_at;
 }
@@ -235,11 +240,12 @@ static int run_supervisor(struct supervisor *self, struct madkv_options options,
     if (madkv_open(&options, &self->kv, &problem) != MADKV_OK)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
     const enum madkv_outcome outcome = acquire(self);
-    if (outcome == MADKV_OK) {
+    if (outcome == MADKV_OK && self->status.state == MADKV_LEASE_HELD) {
         export_settings(&options, self->status.token);
         status = run_under(self, command, mask);
     } else {
-        wire_say("the command did not run: %s", madkv_problem(self->kv));
+        wire_say("the command did not run: %s",
+                 outcome == MADKV_OK ? "its key was lost at once" : madkv_problem(self->kv));
         status = outcome == MADKV_LATE      ? WIRE_EXIT_ABSENT
                  : outcome == MADKV_INVALID ? WIRE_EXIT_USAGE
                                             : WIRE_EXIT_FAILED;

@@ -149,7 +149,7 @@ bool lease_release(struct lease *self, wire_time now)
                   now + (self->state == LEASE_WAITING
                              ? LEAVE_TIME
                              : wire_time_min(patience, timeout_or_never(self))));
-    return self->flight != LEASE_IDLE;
+    return self->flight != LEASE_IDLE && (self->config.is_lock || self->flight != LEASE_RENEW);
 }
 
 void lease_wake(struct lease *self, wire_time moment)
@@ -268,13 +268,14 @@ static enum lease_step step_of(struct lease *self, wire_time now)
     return step;
 }
 
-/* A delete has none: the TTL of its key pauses during an outage, so it is needed after that. */
+/* A delete has none: the TTL of its key pauses during an outage, so it is needed after that. Nor
+ * has the renewal of a lease that is no lock: only its answer tells the key's version. */
 static wire_time timeout_of(const struct lease *self, wire_time now)
 {
     if (self->state >= LEASE_ENDING)
         return 0;
     if (self->state == LEASE_HELD)
-        return lease_valid_until(self) - now;
+        return self->config.is_lock ? lease_valid_until(self) - now : 0;
     if (answer_end(self) == WIRE_NEVER)
         return self->config.timeout;
     return wire_time_min(later(answer_end(self) - now, 1), timeout_or_never(self));
@@ -421,10 +422,11 @@ static void on_take(struct lease *self, wire_time now, bool is_done, const struc
     }
 }
 
-/* The guard of a renewal or a delete did not hold. */
-static void on_changed(struct lease *self, const struct wire_item *item)
+/* The guard of a renewal or a delete did not hold. After a TTL, an equal value may well be that of
+ * a successor. */
+static void on_changed(struct lease *self, wire_time now, const struct wire_item *item)
 {
-    if (self->is_in_doubt && item->found &&
+    if (self->is_in_doubt && now < self->doubted + self->config.ttl && item->found &&
         span_equal(item->value, wire_writer_span(&self->value))) {
         self->version = item->version; /* the write in doubt was applied */
         self->is_in_doubt = false;
@@ -443,8 +445,10 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
 {
     const bool is_unknown = done->outcome == CLIENT_UNKNOWN;
     const bool is_delete = step == LEASE_DELETE || step == LEASE_LEAVE;
-    if (is_unknown && (step == LEASE_TAKE || step == LEASE_RENEW))
+    if (is_unknown && (step == LEASE_TAKE || step == LEASE_RENEW)) {
         self->may_have_key = self->is_in_doubt = true;
+        self->doubted = self->sent;
+    }
     if (step == LEASE_DELETE && !is_unknown)
         self->may_have_key = false; /* the service refuses the delete: the key has to expire */
     if (step == LEASE_LEAVE && !is_unknown)
@@ -479,7 +483,7 @@ static void on_check(struct lease *self, wire_time now, enum lease_step step, st
     else if (step == LEASE_TAKE)
         on_take(self, now, is_done, &first);
     else if ((step == LEASE_RENEW || step == LEASE_DELETE) && !is_done)
-        on_changed(self, &first);
+        on_changed(self, now, &first);
     else if (step == LEASE_RENEW)
         on_written(self, now, &first);
     else if (step == LEASE_DELETE)

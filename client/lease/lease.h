@@ -82,6 +82,7 @@ struct lease {
     wire_time renewed;          /* when the last write that set the key's TTL was sent */
     uint64_t version;           /* that the key got from that write */
     bool is_in_doubt;           /* a later write may have given it another one */
+    wire_time doubted;          /* when that write was sent */
     bool may_have_key;          /* the key may be this lease's */
     unsigned values;            /* counts the changes of `value` */
     unsigned values_sent;       /* `values` when the last call began */

@@ -2,12 +2,14 @@
 
 import contextlib
 import math
+import sys
 import threading
 import time
 import weakref
 from collections.abc import Sequence
+from typing import Any
 
-from ._clock import PATIENCE_MS, has_greenlets, now, wait_for
+from ._clock import PATIENCE_MS, now, wait_for
 from ._results import Error, Outcome, Result
 from ._service import Service
 from ._session import Request, Session
@@ -15,6 +17,12 @@ from ._shared import Shared, ThreadDriver
 from ._transport import Sleeper, Transport
 
 _PRIVATE_MAX = 16  # sessions that threads have to themselves
+
+
+def _gevent() -> Any:
+    """The module, if it has made threads greenlets. A wait inside the library would then stop them all."""
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey and monkey.is_module_patched("threading") and sys.modules["gevent"]
 
 
 class Own:
@@ -50,6 +58,15 @@ class Blocking(Transport):
                 self.own.looped.close()
         for session in sessions:
             session.close()
+
+    def key_of(self, kind: type[Shared]) -> object:
+        """A greenlet runs only while its own system thread waits."""
+        return (kind, threading.get_native_id()) if _gevent() else kind
+
+    def can_wait(self) -> bool:
+        if sys.is_finalizing() or threading.get_ident() in ThreadDriver.threads:
+            return False
+        return not (gevent := _gevent()) or gevent.getcurrent() is not gevent.get_hub()
 
     def start(self, shared: Shared) -> None:
         shared.driver.start()
@@ -102,13 +119,14 @@ class Blocking(Transport):
         """None: the call has to share one. Only a private one notices that the watched descriptor hangs up."""
         with self.own.lock:
             self.service.require_open()
-            may_share = self.service.settings.watched is None
-            if may_share and has_greenlets():
+            has_greenlets = bool(_gevent())
+            if self.own.idle and not has_greenlets:
+                return self.own.idle.pop()
+            is_crowded = has_greenlets or len(self.own.private) >= _PRIVATE_MAX
+            if is_crowded and self.service.settings.watched is None and self.can_wait():
                 return None
             if self.own.idle:
                 return self.own.idle.pop()
-            if may_share and len(self.own.private) >= _PRIVATE_MAX:
-                return None
             self.own.private.add(session := self.service.new_session())
             return session
 

@@ -3,7 +3,6 @@
 import math
 import select
 import time
-import types
 from collections.abc import Iterable
 from typing import SupportsFloat
 
@@ -26,12 +25,9 @@ def end_after(timeout: float | None) -> float:
 
 def wait_for(descriptors: Iterable[int], time_ms: float | None) -> list[int]:
     """Returns those that are readable, as soon as one is, or after that time. None: for ever."""
+    if not hasattr(select, "poll"):  # eventlet removes it
+        return select.select(list(descriptors), [], [], time_ms and time_ms / 1000)[0]
     ready = select.poll()
     for descriptor in descriptors:
         ready.register(descriptor, select.POLLIN)
     return [descriptor for descriptor, _ in ready.poll(time_ms)]
-
-
-def has_greenlets() -> bool:
-    """Whether gevent has replaced `poll`. A wait inside the library would then stop all greenlets."""
-    return not isinstance(select.poll, types.BuiltinFunctionType)

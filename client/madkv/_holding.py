@@ -1,5 +1,6 @@
 """What locks and leases share: their loss, and their release at the end of `with`."""
 
+import contextlib
 import functools
 import math
 import threading
@@ -8,6 +9,8 @@ from collections.abc import Callable
 from typing import Any, TypeVar, cast
 
 from ._arguments import Seconds, require_function, to_seconds, ttl_ms
+from ._calls import Calls
+from ._check import Check
 from ._clock import end_after, now
 from ._renewer import Holding, LeasedKey, State
 from ._results import Error, Invalid, Outcome
@@ -15,6 +18,7 @@ from ._transport import Transport
 
 _F = TypeVar("_F", bound=Callable[..., Any])
 _TTL_MS_MIN = 100
+_DELETE_SECONDS = 1
 _fetched = threading.local()  # exit: a weak reference to the last object that _Exit made in this thread
 
 
@@ -84,13 +88,25 @@ class Holder:
         holding.drop()
         if holding.renewer.is_inherited:
             return True
-        await self._wait(holding, lambda: all(key.state >= State.RELEASED for key in keys), end)
+        if self._transport.can_wait():
+            await self._wait(holding, lambda: all(key.state >= State.RELEASED for key in keys), end)
+        if (holding.renewer.is_closed or not self._transport.can_wait()) and not self._transport.service.is_closed:
+            await self._delete_alone(holding)
+            return not holding.has_lost
         if any(key.state == State.RELEASED and key.written is not None and not key.was_held for key in keys):
             holding.has_lost = True
         return not holding.has_lost
 
+    async def _delete_alone(self, holding: Holding) -> None:
+        """Without the renewer, which has failed or cannot run."""
+        calls = Calls(self._transport, _DELETE_SECONDS)
+        for name, key in list(holding.keys.items()):
+            if key.is_wanted and key.state == State.HELD and key.written is not None and now() < key.valid_until:
+                with contextlib.suppress(Error):
+                    await calls.check(Check().has_value(name, key.written).delete(name))
+
     @staticmethod
     def _why_lost(holding: Holding) -> str:
         if holding.renewer.is_closed:
-            return f"{holding.renewer.why_closed}, so the TTL has to end it"
+            return holding.renewer.why_closed
         return "it was changed, or not renewed in time"

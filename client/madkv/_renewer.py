@@ -81,6 +81,7 @@ class Holding:  # pylint: disable=too-many-instance-attributes
         self.has_lost, self.is_wanted = self.is_lost, False
         for key in list(self.keys.values()):
             self.update(key)
+        self.renewer.soon(self.waiters.wake)
         self.block = None
 
 
@@ -114,9 +115,13 @@ class Renewer(Shared):
             self.update(*self._keys[session][result.call])
 
     def end_users(self) -> None:
-        for holding, key in [held for keys in self._keys.values() for held in keys.values()]:
-            if holding.is_wanted and key.is_wanted and key.valid_until != math.inf:
-                self._tell_loss(holding)
+        """Closing a session sends the deletes of the keys that are released."""
+        for session, keys in self._keys.items():
+            for holding, key in keys.values():
+                if not holding.is_wanted or not key.is_wanted:
+                    LIBRARY.madkv_lease_release(session.handle, key.number)
+                elif key.valid_until != math.inf:
+                    self._tell_loss(holding)
         self._keys.clear()
         super().end_users()
 

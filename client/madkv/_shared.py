@@ -4,14 +4,15 @@ A signal's handler may raise an exception at any line of the main thread. So a c
 until it is woken; a driver makes the library's calls.
 """
 
+import _thread
 import abc
 import asyncio
 import collections
 import contextlib
 import functools
 import os
+import sys
 import threading
-import traceback
 from collections.abc import Callable
 
 from ._clock import wait_for
@@ -118,10 +119,8 @@ class Shared(abc.ABC):  # pylint: disable=too-many-instance-attributes
 
     def _work_for(self, session: Session) -> None:
         self.take_results(session)
-        try:
-            self.service.pass_on(session)
-        except Exception:  # pylint: disable=broad-except  # of the program's function; no caller is there to get it
-            traceback.print_exc()
+        if session.notices:  # a full stderr must not stop the renewals
+            self.driver.call(functools.partial(self.service.pass_on, session))
 
     def end(self, failure: BaseException | None = None) -> None:
         if (counter := self._counter) is None or self.is_inherited:
@@ -151,7 +150,7 @@ class Driver(abc.ABC):
     def remove(self, descriptor: int) -> None:
         self.descriptors.discard(descriptor)
 
-    def do(self, job: Job) -> None:
+    def carry_out(self, job: Job) -> None:
         """As `Shared.soon`, but at once if the caller is in the driver's thread."""
         self.shared.soon(job)
 
@@ -171,28 +170,29 @@ class Driver(abc.ABC):
 class ThreadDriver(Driver):
     """A thread; under gevent a greenlet."""
 
+    threads: set[int] = set()  # of all drivers. A finalizer or a signal's handler may run in one
+
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
         self._running = threading.Lock()  # an interrupted `start` may or may not have started a thread
-        self._thread = 0
 
     def start(self) -> None:
         if not self._running.locked() and not self.shared.is_closed and not self.shared.is_inherited:
-            threading.Thread(target=self._run, args=(0,), name="madkv", daemon=True).start()
+            _thread.start_new_thread(self._run, (0,))  # under gevent, a Thread that ends in a forked child raises
 
     def stop(self, waits: bool) -> None:
-        if waits and self._thread != threading.get_ident():
+        if waits and not sys.is_finalizing() and threading.get_ident() not in self.threads:
             self._run(1)  # a signal's handler may have interrupted a call that the thread waits for
 
     def call(self, function: Job) -> None:
-        threading.Thread(target=function, name="madkv on_lost", daemon=True).start()
+        threading.Thread(target=function, name="madkv callback", daemon=True).start()
 
     def _run(self, patience: float) -> None:
         if not self._running.acquire(timeout=patience):  # pylint: disable=consider-using-with
             return
         shared, failure = self.shared, None
         try:
-            self._thread = threading.get_ident()
+            self.threads.add(threading.get_ident())
             while not shared.is_closed and not shared.is_inherited:  # a greenlet outlives a fork
                 for descriptor in wait_for(self.descriptors, None):
                     if not shared.is_inherited:
@@ -200,7 +200,13 @@ class ThreadDriver(Driver):
         except BaseException as error:  # pylint: disable=broad-except  # its users get it
             failure = error
         shared.end(failure)
+        self.threads.discard(threading.get_ident())
         self._running.release()
+        if failure is not None and not isinstance(failure, Exception):
+            raise failure  # gevent passes Ctrl-C on to the main greenlet
+
+
+os.register_at_fork(after_in_child=ThreadDriver.threads.clear)
 
 
 class LoopDriver(Driver):
@@ -238,7 +244,7 @@ class LoopDriver(Driver):
         if loop := self._open_loop():
             loop.call_soon(function)
 
-    def do(self, job: Job) -> None:
+    def carry_out(self, job: Job) -> None:
         try:
             job()
         except BaseException as error:
@@ -246,6 +252,6 @@ class LoopDriver(Driver):
             raise
 
     def _work(self, descriptor: int) -> None:
-        self.do(functools.partial(self.shared.work, descriptor))
+        self.carry_out(functools.partial(self.shared.work, descriptor))
         if self.shared.is_closed:
             self.shared.end()

@@ -15,7 +15,7 @@ from typing import Any, TypeVar, cast
 from ._arguments import T
 from ._clock import now
 from ._dispatcher import Call, Dispatcher
-from ._results import Result
+from ._results import Error, Outcome, Result
 from ._service import Service
 from ._session import Request
 from ._shared import Driver, Job, Shared, Waiters
@@ -33,7 +33,7 @@ def finish(work: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a blocking call was suspended")
 
 
-def _close_all(shared: dict[type[Shared], Shared], waits: bool) -> None:
+def _close_all(shared: dict[object, Shared], waits: bool) -> None:
     for one in list(shared.values()):
         one.close(waits)
 
@@ -45,7 +45,7 @@ class Transport(abc.ABC):
 
     def __init__(self, service: Service) -> None:
         self.service = service
-        self._shared: dict[type[Shared], Shared] = {}
+        self._shared: dict[object, Shared] = {}
         weakref.finalize(self, _close_all, self._shared, False).atexit = False
         _transports.add(self)
 
@@ -58,15 +58,24 @@ class Transport(abc.ABC):
         self.service.close()
         _close_all(self._shared, True)
 
+    def key_of(self, kind: type[Shared]) -> object:
+        """Callers with the same key share their sessions."""
+        return kind
+
+    def can_wait(self) -> bool:
+        """Whether the drivers run while the caller waits."""
+        return True
+
     def shared(self, kind: type[_S]) -> _S:
         """The sessions of that purpose."""
         self.service.require_open()
-        found = self._shared.get(kind)
+        key = self.key_of(kind)
+        found = self._shared.get(key)
         if found is not None and found.is_closed:
-            self._shared.pop(kind, None)
+            self._shared.pop(key, None)
         if found is None or found.is_closed:
             new = kind(self.service, self.DRIVER)
-            if (found := self._shared.setdefault(kind, new)) is not new:  # another thread was faster
+            if (found := self._shared.setdefault(key, new)) is not new:  # another thread was faster
                 new.end()
         if self.service.is_closed:  # by another thread, which may have missed the new one
             found.close(True)
@@ -74,6 +83,10 @@ class Transport(abc.ABC):
 
     async def wait(self, shared: Shared, waiters: Waiters, poll: Callable[[], T], end: float = math.inf) -> T:
         """Returns what `poll` returns, as soon as that is true, or `shared` is closed, or at `end`."""
+        if not self.can_wait():
+            if found := poll():
+                return found
+            raise Error("cannot wait for a lock or watch in a finalizer, or in gevent's hub", Outcome.UNKNOWN)
         self.start(shared)
         if found := poll():
             return found
@@ -99,7 +112,7 @@ class Transport(abc.ABC):
         def has_results() -> bool:
             return all(call.result for call in calls)
         try:
-            dispatcher.driver.do(functools.partial(dispatcher.submit, calls))
+            dispatcher.driver.carry_out(functools.partial(dispatcher.submit, calls))
             if not await self.wait(dispatcher, waiters, has_results, math.inf if end is None else end):
                 dispatcher.soon(functools.partial(dispatcher.expire, calls))
                 await self.wait(dispatcher, waiters, has_results)

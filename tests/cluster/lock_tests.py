@@ -159,8 +159,8 @@ def test_lease_keeps_its_keys_until_it_ends_or_loses_them(_place):
 def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
     """The client is closed, its thread dies or hangs, or its event loop is blocked."""
     holds_alone("""
-        def acquired(name, **options):
-            kv, told = madkv.Client(server_addrs=sys.argv[1], **options), threading.Event()
+        def acquired(name):
+            kv, told = madkv.Client(server_addrs=sys.argv[1]), threading.Event()
             lock = kv.lock(name, ttl=2, on_lost=lambda _: told.set())
             assert lock.acquire()
             return kv, lock, told
@@ -170,17 +170,19 @@ def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
         with raises(madkv.LockLost, "the client was closed"):
             lock.release()
 
-        kv, lock, told = acquired("dies", notice=lambda _: sys.exit())
-        with raises(madkv.Error, "SystemExit"):
-            kv.lock("dies").acquire()
+        take_raw = madkv._session.Session.take_raw
+        kv, lock, told = acquired("dies")
+        madkv._session.Session.take_raw = lambda *_: sys.exit()
         assert told.wait() and lock.lost
-        kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
+        madkv._session.Session.take_raw = take_raw
+        with raises(madkv.LockLost, "SystemExit"):
+            lock.release()
         with kv.lock("dies"):
             pass
 
-        kv, lock, told = acquired("hangs", notice=lambda _: go_on.wait())
+        kv, lock, told = acquired("hangs")
         go_on = threading.Event()
-        threading.Thread(target=kv.lock("hangs").acquire, daemon=True).start()
+        madkv._session.Session.take_raw = lambda *arguments: go_on.wait() and take_raw(*arguments)
         assert lock.wait_lost()
         go_on.set()
         assert told.wait()
@@ -194,6 +196,31 @@ def test_holder_learns_of_the_loss_whatever_stops_the_renewer(_place):
                     await told.wait()
         asyncio.run(main())
         """)
+
+
+def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
+    """By a finalizer, when the client's thread no longer runs; or by `close`, after a cancelled release."""
+    with service_flags() as flags:
+        holds("""
+            told = threading.Event()
+            kv = madkv.Client(server_addrs=sys.argv[1], notice=lambda _: told.set() or threading.Event().wait())
+            with kv.lock("taken", ttl=1000), kv.lock("door", ttl=4):
+                assert not kv.lock("taken").acquire(timeout=2) or told.wait()
+                with kv.watch("door", from_now=True) as watch:
+                    assert [next(watch).kind for _ in range(3)] == ["current", "put", "put"]
+            async def main():
+                async with madkv.AsyncClient(server_addrs=sys.argv[1]) as store:
+                    await (lock := store.lock("cancelled", ttl=1000)).acquire()
+                    release = lock.release()
+                    release.send(None)
+                    release.close()
+            asyncio.run(main())
+            def holding():
+                with kv.lock("exit", ttl=1000), kv.lease(ttl=1000) as lease:
+                    yield lease.put("worker", "v")
+            next(unfinished := holding())
+            """, flags[1])
+        wait_until("rid of the keys", lambda: client(flags, "scan").succeeded() == "")
 
 
 def test_lock_is_held_until_all_processes_of_the_command_have_ended(place):
@@ -210,6 +237,11 @@ def test_lock_is_held_until_all_processes_of_the_command_have_ended(place):
             orphan = int(lock.take())
             lock.process.terminate()
             require(lock.process.wait(END_TIMEOUT_S) == 128 + signal.SIGTERM and not stat(orphan), "a process is left")
+        with holder(flags, 1000, "tail -f /dev/null & echo $!") as lock:
+            orphan = int(lock.take())
+            lock.process.send_signal(signal.SIGINT)  # which the shell's job ignores
+            lock.process.wait(END_TIMEOUT_S)
+            require(not stat(orphan), "a process is left")
         client(flags, "lease", "up", "web-3", "--", local.program_path("madkv-client"), *flags, "get", "up").succeeded()
         require(client(flags, "scan").succeeded() == "", "keys are left")
 

@@ -76,7 +76,7 @@ def test_greenlets_run_while_others_wait(_place):
     with service(address):
         said, _ = python("""
             from gevent import monkey; monkey.patch_all()
-            import gevent, madkv, os, sys
+            import gevent.event, madkv, os, sys
             kv = madkv.Client(server_addrs=sys.argv[1], notice=None)
             def turn():
                 with kv.lock("door"):
@@ -89,6 +89,11 @@ def test_greenlets_run_while_others_wait(_place):
                 gevent.joinall([gevent.spawn(kv.incr, "calls") for _ in range(1000)], raise_error=True)
                 print(len(os.listdir("/proc/self/fd")) < 60, len(os.listdir("/proc/self/task")), kv.get("calls"))
             print([waiter.get() for waiter in waiters] == [*range(1, 51)], flush=True)
+            hub = gevent.get_hub()
+            in_hub = gevent.event.AsyncResult()  # as a signal's handler is
+            hub.loop.run_callback(lambda: in_hub.set(kv.get("calls")))
+            fresh = madkv.Client(server_addrs=sys.argv[1])
+            assert hub.threadpool.apply(fresh.get, ("calls",)) == fresh.get("calls") == in_hub.get() == b"1000"
             if (child := os.fork()) == 0:
                 os._exit(turn() - 51)
             print(os.waitpid(child, 0)[1], turn())

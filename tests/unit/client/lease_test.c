@@ -373,6 +373,24 @@ TEST(test_keys_in_the_queue_that_never_expire_delay_nobody)
     model_end(model);
 }
 
+/* Its write is in doubt; it is cut off for longer than the TTL; a successor has the same value. */
+TEST(test_lease_does_not_delete_the_key_of_its_successor)
+{
+    struct model *model = model_new(0, 1, 1);
+    struct client *client = model->clients;
+    model->is_lock = false;
+    step(model, client);
+    fail_call(client, model->now);
+    step(model, client);
+    ck_assert_int_eq(client->lease->flight, LEASE_DELETE);
+    model->now += 2 * TTL;
+    model->commands++;
+    put(model, model->name, span_text("same for all"), WIRE_NEVER);
+    run(model);
+    ck_assert(is_there(model, find(model, model->name)));
+    model_end(model);
+}
+
 TEST(test_longest_names_have_queues_of_their_own)
 {
     uint8_t bytes[WIRE_KEY_BYTES_MAX];
