@@ -15,6 +15,7 @@
 #include "client/net/key.h"
 #include "client/redis/engine/engine.h"
 #include "client/redis/engine/child/keeper.h"
+#include "client/redis/engine/transfer/transfer.h"
 #include "client/redis/loop/loop.h"
 #include "client/redis/script/script_serve.h"
 #include "client/net/service.h"
@@ -92,7 +93,7 @@ static const struct wire_program PROGRAM = {
             "  1  anything not named below\n"
             "  2  a flag is wrong or missing\n"
             "  4  the address to listen on is in use or not of this machine\n"
-            "  6  the engine's log is damaged, or cannot be loaded here",
+            "  6  the engine's log or the file to import is damaged, or cannot be loaded here",
     .testing = ENGINE_TESTING,
     .flags = FLAGS,
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],
@@ -290,6 +291,8 @@ int main(int argc, char **argv)
         wire_flags_fail(&PROGRAM, "log_format", settings.log_format, "text, time or json");
     wire_say_in(layout);
     wire_say_as("madkv-redis", NULL);
+    if (engine_settings.import_path != NULL || engine_settings.export_path != NULL)
+        return transfer_run(&engine_settings, &config.net, config.timeout);
     process_begin();
     config.host.keeps_all = keeps_all;
     config.host.port = listens[0].port;

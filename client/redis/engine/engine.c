@@ -10,8 +10,10 @@
 #include "actors/os/random.h"
 #include "client/redis/engine/links/front.h"
 #include "wire/cli/say.h"
+#include "wire/cluster/restore.h"
 
 #define HEARD_TIME (1 * WIRE_SECOND)   /* an owner that is silent for longer may be dead */
+#define FULL_TIME (5 * WIRE_SECOND)    /* the disks count as full so long after a refusal */
 #define CLIENTS_TIME (2 * WIRE_SECOND) /* at the end, for the commands under way */
 #define RESIGN_TIME (1 * WIRE_SECOND)  /* and for giving the lease back */
 
@@ -30,8 +32,12 @@ struct engine {
     struct wire_keys *keys;                 /* of this process, for links */
     struct client_net *store;               /* its connections are in waits[STORE] */
     bool has_calls;                         /* some were submitted, and not sent yet */
-    bool is_full;                           /* a line has said that the store's disks are full */
-    struct calls calls;                     /* to it */
+    bool has_managers;                      /* else there can be no restore */
+    bool asks_restore;                      /* the role waits for the answer */
+    uint64_t restore_call;                  /* asks the managers for that; 0: none */
+    uint64_t full_refusals; /* of calls, because the store's disks were full, so far */
+    wire_time full_until;   /* the disks count as full until then */
+    struct calls calls;     /* to it */
     struct role *role;
     struct child *child;
     struct relay *relay;
@@ -112,6 +118,17 @@ static bool close_lost(void *engine)
     return relay_close_lost(((struct engine *)engine)->relay);
 }
 
+static void ask_restore(void *engine)
+{
+    struct engine *self = engine;
+    struct wire_writer body = {0};
+    wire_restore_call_encode(&(struct wire_restore_call){.op = WIRE_RESTORE_ASK}, &body);
+    const struct client_ask ask = {.kind = WIRE_CALL_READ, .body = wire_writer_span(&body)};
+    self->asks_restore = self->has_calls = true;
+    self->restore_call = self->has_managers ? client_net_ask(self->store, &ask) : 0;
+    wire_writer_free(&body);
+}
+
 /* --- lifetime --------------------------------------------------------------------------------- */
 
 static struct role *make_role(struct engine *self)
@@ -120,13 +137,16 @@ static struct role *make_role(struct engine *self)
     struct role_config config = {
         .self = {.pid = (uint64_t)getpid(), .key = self->keys->ways[0].own.public},
         .version = settings->program.version,
+        .only_forwards = settings->only_forwards,
         .lease = settings->lease,
         .snapshot_bytes = settings->snapshot_bytes,
+        .folder_bytes = settings->folder_bytes,
         .keep_time = settings->keep_time,
+        .keep_bytes = ROLE_KEEP_BYTES,
         .seed = random_u64(),
         .calls = &self->calls,
         .host = {self, say, prepare, append, start, stop, log_size, read_file, ping, drain,
-                 close_lost}};
+                 close_lost, ask_restore}};
     memcpy(config.self.address, settings->address, sizeof config.self.address);
     return role_new(&config);
 }
@@ -185,6 +205,7 @@ struct engine *engine_new(const struct loop_config *config, const struct engine_
     }
     struct client_net_config net = config->net;
     net.waits_for_key = true;
+    self->has_managers = net.core.manager_count > 0;
     self->store = client_net_new_in(&net, files[STORE], self);
     return self;
 }
@@ -227,14 +248,39 @@ static void wake_by(struct engine *self, wire_time deadline)
 }
 
 /* Calls wait while the disks are full, so no answer tells of that. */
-static void say_if_full(struct engine *self)
+static void note_if_full(struct engine *self)
 {
-    bool is_full = client_core_health(client_net_core(self->store)).trouble == CLIENT_TROUBLE_FULL;
-    if (is_full && !self->is_full)
+    const uint64_t refusals = client_core_counters(client_net_core(self->store))->full;
+    if (refusals == self->full_refusals)
+        return;
+    if (self->now >= self->full_until)
         wire_warn("engine %s: the cluster's disks are full, so all commands wait; free space on "
                   "the replicas",
                   self->settings->name);
-    self->is_full |= is_full;
+    self->full_refusals = refusals;
+    self->full_until = self->now + FULL_TIME;
+}
+
+/* Managers that refuse the question are of a version without that lock. */
+static void take_restore(struct engine *self, const struct client_done *done)
+{
+    struct wire_restore_answer answer = {0};
+    if (done->outcome == CLIENT_OK)
+        wire_restore_answer_decode(buf_span(done->result), &answer);
+    self->asks_restore = false;
+    self->restore_call = 0;
+    role_take_restore(self->role, answer.lock.backup == 0);
+}
+
+static void take_answer(struct engine *self, const struct client_done *done)
+{
+    if (done->reason == CLIENT_REASON_DENIED)
+        wire_say_die(WIRE_EXIT_USAGE,
+                     "engine %s: the key in --key_file may only read; expected one that may write",
+                     self->settings->name);
+    role_take_answer(self->role, self->now, done);
+    relay_take_answer(self->relay, self->now, done);
+    uplink_take_answer(self->uplink, self->now, done);
 }
 
 static void take_answers(struct engine *self)
@@ -247,19 +293,10 @@ static void take_answers(struct engine *self)
         client_net_rouse(events[i].data.ptr);
     if (count > 0 || self->now >= client_net_deadline(self->store)) {
         client_net_work(self->store, self->now);
-        say_if_full(self);
+        note_if_full(self);
     }
     while (client_net_take(self->store, &done)) {
-        if (done.reason == CLIENT_REASON_DENIED)
-            wire_say_die(WIRE_EXIT_USAGE,
-                         "engine %s: the key in --key_file may only read; expected one that may "
-                         "write",
-                         self->settings->name);
-        if (done.op == WIRE_KV_CHECK && done.outcome == CLIENT_OK)
-            self->is_full = false;
-        role_take_answer(self->role, self->now, &done);
-        relay_take_answer(self->relay, self->now, &done);
-        uplink_take_answer(self->uplink, self->now, &done);
+        (done.call == self->restore_call ? take_restore : take_answer)(self, &done);
         buf_unref(&done.result);
     }
 }
@@ -281,11 +318,19 @@ static void take_events(struct engine *self)
 /* Commands are relayed before the role works, so that they get into the cut that it may begin. */
 static void work(struct engine *self)
 {
-    bool hears_owner =
-        uplink_is_open(self->uplink) && self->now - uplink_heard_at(self->uplink) < HEARD_TIME;
+    const struct role_news news = {.hears_owner =
+                                       uplink_is_open(self->uplink) &&
+                                       self->now - uplink_heard_at(self->uplink) < HEARD_TIME,
+                                   .has_clients = front_has_commands(self->front),
+                                   .is_full = self->now < self->full_until};
+    const bool was_late = role_view(self->role)->is_late;
+    if (self->asks_restore && self->restore_call == 0)
+        take_restore(self, &(struct client_done){.outcome = CLIENT_FAILED});
     self->deadline = WIRE_NEVER;
     relay_send(self->relay, self->now);
-    wake_by(self, role_work(self->role, self->now, hears_owner));
+    wake_by(self, role_work(self->role, self->now, news));
+    if (role_view(self->role)->is_late != was_late)
+        wake_by(self, self->now);
     wake_by(self, child_deadline(self->child));
     wake_by(self, front_work(self->front, self->now));
     wake_by(self, uplink_work(self->uplink, self->now));

@@ -10,23 +10,21 @@
 
 #include "actors/net/socket.h"
 #include "client/redis/engine/child/keeper.h"
+#include "client/redis/engine/memory.h"
 #include "client/redis/engine/rules/role.h"
 #include "wire/cli/say.h"
 #include "wire/net/port.h"
 
 #define EVENT_LETTERS "KEg$lshzxetmdnA"
 
-enum {
-    OLDEST_MAJOR = 7,   /* the first Redis that begins a new append-only file with a snapshot */
-    LOGS_IN_FOLDER = 8, /* a log takes at most this part of a small folder before a snapshot */
-    MEMORY_IN_HOST = 3, /* the engine's part: its files and a snapshot's fork need the rest */
-};
+enum { OLDEST_MAJOR = 7 }; /* the first Redis that begins a new append-only file with a snapshot */
 
 static void refuse_without_engine(const struct engine_flags *flags,
                                   const struct wire_program *program)
 {
     if (flags->listen != NULL || flags->program != NULL || flags->folder != NULL ||
-        flags->lease != NULL || flags->memory_mb != 0)
+        flags->lease != NULL || flags->memory_mb != 0 || flags->only_forwards ||
+        flags->import_path != NULL || flags->export_path != NULL)
         wire_flags_fail(program, "engine", NULL, "a NAME, since another --engine flag is given");
 }
 
@@ -62,10 +60,32 @@ static void take_folder(struct engine_settings *self, const char *given,
     if (given[0] == '\0' || access(inside, W_OK | X_OK) != 0 ||
         realpath(given, self->folder) == NULL || statvfs(self->folder, &system) != 0)
         wire_flags_fail(program, "engine_dir", given, "a folder that this user can write");
-    uint64_t share = (uint64_t)system.f_blocks * system.f_frsize / LOGS_IN_FOLDER;
-    self->snapshot_bytes =
-        number_for_tests("MADKV_ENGINE_SNAPSHOT_BYTES",
-                         share > 0 && share < ROLE_SNAPSHOT_BYTES ? share : ROLE_SNAPSHOT_BYTES);
+    self->folder_bytes =
+        system.f_blocks == 0 ? UINT64_MAX : (uint64_t)system.f_blocks * system.f_frsize;
+}
+
+/* The data get a third of the host's memory, and the folder a half: it holds a snapshot, which is
+ * no larger than the data, and in a takeover also the log. Writing a snapshot may copy the data
+ * once. The folder counts for a cgroup, of which a quarter stays for this process. */
+static void fit_limits(struct engine_settings *self, uint64_t memory_mb)
+{
+    const uint64_t physical = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    const uint64_t cgroup = memory_of_cgroup() / 4 * 3;
+    const uint64_t half = (cgroup < physical ? cgroup : physical) / 2;
+    self->folder_bytes = self->folder_bytes < half ? self->folder_bytes : half;
+    self->memory_bytes = memory_mb != 0 ? memory_mb << 20 : self->folder_bytes / 3 * 2;
+}
+
+static void take_task(struct engine_settings *self, const struct engine_flags *flags,
+                      const struct wire_program *program)
+{
+    self->import_path = flags->import_path;
+    self->export_path = flags->export_path;
+    self->only_forwards = flags->only_forwards;
+    if ((self->import_path != NULL) + (self->export_path != NULL) + self->only_forwards > 1)
+        wire_flags_fail(program, self->only_forwards ? "engine_forward_only" : "engine_import",
+                        self->export_path != NULL ? "--engine_export, too" : "--engine_import, too",
+                        "only one of them");
 }
 
 void engine_settings_take(struct engine_settings *self, const struct engine_flags *flags,
@@ -92,11 +112,12 @@ void engine_settings_take(struct engine_settings *self, const struct engine_flag
         wire_flags_seconds(program, "engine_lease", flags->lease == NULL ? "2" : flags->lease, 0.5);
     self->keep_time =
         (wire_time)number_for_tests("MADKV_ENGINE_KEEP_MS", ROLE_KEEP_TIME / WIRE_MS) * WIRE_MS;
-    self->memory_bytes =
-        flags->memory_mb != 0
-            ? flags->memory_mb << 20
-            : (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE) / MEMORY_IN_HOST;
+    self->snapshot_bytes = number_for_tests("MADKV_ENGINE_SNAPSHOT_BYTES", ROLE_SNAPSHOT_BYTES);
+    take_task(self, flags, program);
+    if (self->only_forwards || self->export_path != NULL)
+        return;
     take_folder(self, flags->folder == NULL ? "/dev/shm" : flags->folder, program);
+    fit_limits(self, flags->memory_mb);
     take_program(&self->program, flags->program, program);
 }
 
@@ -162,6 +183,13 @@ void engine_settings_listen(struct engine_settings *self, const struct engine_fl
         memcpy(self->address, bound, sizeof bound);
     else
         snprintf(self->address, sizeof self->address, "%.200s%.8s", host, strrchr(bound, ':'));
+    if (self->only_forwards)
+        return;
+    if (self->memory_bytes > self->folder_bytes)
+        wire_warn(
+            "engine %s: a snapshot of --engine_memory_mb may not fit; %s and this host's memory "
+            "have room for %" PRIu64 " MiB of files",
+            self->name, self->folder, self->folder_bytes >> 20);
     if (!keeper_hides_files() && wire_keys_default() != NULL)
         wire_warn("engine %s: this kernel has no Landlock, so the engine could open the key file; "
                   "use Linux 5.19 or later",

@@ -7,7 +7,8 @@
 
 /* As the command line has them; NULL or 0: not given. */
 struct engine_flags {
-    const char *name, *listen, *program, *folder, *lease;
+    const char *name, *listen, *program, *folder, *lease, *import_path, *export_path;
+    bool only_forwards;
     uint64_t memory_mb;
     const char *events; /* --notify_keyspace_events */
     bool keeps_all;     /* --no_flush */
@@ -35,9 +36,21 @@ struct engine_flags {
          .text = &(flags).folder},                                                                 \
         {.name = "engine_memory_mb",                                                               \
          .argument = "MIB",                                                                        \
-         .help = "the engine refuses writes beyond it; 0: a third of this host's memory",          \
+         .help = "the engine refuses writes beyond it; 0: what fits this host, its cgroup and "    \
+                 "--engine_dir",                                                                   \
          .number = &(flags).memory_mb,                                                             \
          .max = 1 << 30},                                                                          \
+        {.name = "engine_forward_only",                                                            \
+         .help = "never become the owner; this host then needs no Redis",                          \
+         .on = &(flags).only_forwards},                                                            \
+        {.name = "engine_import",                                                                  \
+         .argument = "FILE",                                                                       \
+         .help = "fill a new engine from this RDB file, and end",                                  \
+         .text = &(flags).import_path},                                                            \
+        {.name = "engine_export",                                                                  \
+         .argument = "FOLDER",                                                                     \
+         .help = "write the engine's data there, as files that Redis loads, and end",              \
+         .text = &(flags).export_path},                                                            \
     {                                                                                              \
         .name = "engine_lease", .argument = "SECONDS",                                             \
         .help = "another madkv-redis takes over so long after the owner died; without it 2",       \
@@ -45,20 +58,23 @@ struct engine_flags {
     }
 
 #define ENGINE_TESTING                                                                             \
-    "MADKV_ENGINE_SNAPSHOT_BYTES: a longer log gets a snapshot (64 MiB)\n"                         \
+    "MADKV_ENGINE_SNAPSHOT_BYTES: a longer log gets a snapshot (32 MiB)\n"                         \
     "MADKV_ENGINE_KEEP_MS: records stay so long after a snapshot has replaced them (60000)"
 
 struct engine_settings {
-    const char *name;                    /* of the engine; NULL: the plain mode */
-    struct program program;              /* that an owner starts */
-    char folder[PATH_MAX];               /* absolute */
-    uint64_t memory_bytes;               /* limit of the engine */
-    const char *events;                  /* notify-keyspace-events */
-    wire_time lease;                     /* see struct role_config */
-    uint64_t snapshot_bytes;             /* likewise */
-    wire_time keep_time;                 /* likewise */
-    int listener;                        /* for links */
-    char address[WIRE_ADDRESS_TEXT_MAX]; /* where others reach it */
+    const char *name;                      /* of the engine; NULL: the plain mode */
+    const char *import_path, *export_path; /* with one of them the process does not serve */
+    bool only_forwards;                    /* it needs no program and no folder */
+    struct program program;                /* that an owner starts */
+    char folder[PATH_MAX];                 /* absolute */
+    uint64_t memory_bytes;                 /* limit of the engine */
+    const char *events;                    /* notify-keyspace-events */
+    wire_time lease;                       /* see struct role_config */
+    uint64_t snapshot_bytes;               /* likewise */
+    uint64_t folder_bytes;                 /* likewise */
+    wire_time keep_time;                   /* likewise */
+    int listener;                          /* for links */
+    char address[WIRE_ADDRESS_TEXT_MAX];   /* where others reach it */
 };
 
 /* Checks the flags, and finds the program. Ends the process with one line if anything is wrong. */

@@ -28,15 +28,20 @@ def need_redis():
         raise Skip("there is no Redis: run tools/deps test")
 
 
+def redis_program():
+    """The path of the Redis or Valkey that the tests use."""
+    return os.path.realpath(os.environ.get("MADKV_ENGINE_PROGRAM") or shutil.which("redis-check-rdb"))
+
+
 class Member:
     """One madkv-redis. It keeps its port over all its starts."""
 
-    def __init__(self, engine, flags, environment, node):
+    def __init__(self, engine, flags, environment, node, build):
         network, name = node or (None, None)
         self.host = network.hosts[name] if network else local.HOST
         self.port = local.free_ports(1)[0]
-        command = [local.program_path("madkv-redis", os.environ.get("MADKV_REDIS_BUILD")), *engine.flags, "--listen",
-                   f"{self.host}:{self.port}", *flags]
+        command = [local.program_path("madkv-redis", build or os.environ.get("MADKV_REDIS_BUILD")), *engine.flags,
+                   "--listen", f"{self.host}:{self.port}", *flags]
         self.command = network.inside(name, command) if network else command
         self.environment = environment
         self.path = engine.place.path(f"madkv-redis.{self.port}")
@@ -71,14 +76,13 @@ class Member:
         return self.process.poll() is None and log.rfind(IS_OWNER) > log.rfind(WAS_OWNER)
 
     def engine_pids(self):
-        """Of its keeper and its Redis, as far as they run."""
-        keepers = children(self.process.pid)
-        return keepers + [pid for keeper in keepers for pid in children(keeper)]
+        """Of its keeper and its Redis, if they run. A trial of a snapshot has no child."""
+        return next(([keeper, *pids] for keeper in children(self.process.pid) if (pids := children(keeper))), [])
 
     def kill_engine(self):
         """SIGKILL to its Redis. Returns once it has given up, or at once if it is not the owner."""
         pids = self.engine_pids()
-        if len(pids) > 1:
+        if pids:
             with contextlib.suppress(ProcessLookupError):
                 os.kill(pids[1], signal.SIGKILL)
             wait_gone(pids[:1])  # it reaps the keeper after its line
@@ -139,6 +143,8 @@ class Engine:
         self.place = place
         self.store = list(store)
         self.flags = [*store, "--engine", NAME, *flags]
+        if "MADKV_ENGINE_PROGRAM" in os.environ:
+            self.flags += ["--engine_program", redis_program()]
         self.environment = environment
         self.members = []
 
@@ -155,13 +161,15 @@ class Engine:
             for member in self.members:
                 member.kill()
 
-    def add(self, *flags, node=None):
-        """Starts one more. `node`: a network.Network and the name of the node that it runs on."""
-        self.members.append(Member(self, flags, self.environment, node))
+    def add(self, *flags, node=None, build=None):
+        """Starts one more. `node`: a network.Network and the name of the node that it runs on. `build`: of a release."""
+        self.members.append(Member(self, flags, self.environment, node, build))
         return self.members[-1].start()
 
     def owner(self, other_than=None):
-        """Waits until a member says that it is the owner."""
+        """Waits until a member says that it is the owner. Only a command founds an engine."""
+        if not any(IS_OWNER in read(member.path) for member in self.members):
+            self.members[0].call("PING")
         return wait_until("owned", lambda: [member for member in self.members
                                             if member is not other_than and member.is_owner()])[0]
 

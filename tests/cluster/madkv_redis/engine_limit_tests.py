@@ -2,15 +2,17 @@
 
 import contextlib
 import os
+import shutil
 
 from disk_tests import on_small_disks
-from harness import EXIT_ADDRESS, EXIT_STORAGE, EXIT_USAGE, nobody, run, service_flags
-from madkv_redis.engine import NAME, STEADY, WAS_OWNER, Engine, need_redis, store_of
+from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, nobody, run, service_flags
+from madkv_redis.engine import NAME, OFTEN, STEADY, WAS_OWNER, Engine, need_redis, store_of
+from madkv_redis.engine_tests import shown
 from madkv_redis.resp import Said, encode
 from refusal_tests import mounted
 from space_tests import take_all_space
 from lab.checks import require, wait_until
-from lab.processes import resident_bytes, write
+from lab.processes import execute, resident_bytes, write
 
 MB = 2**20
 
@@ -36,6 +38,8 @@ def test_engine_refuses_bad_flags_in_one_line(place):
             (["--engine", NAME, "--engine_program", program_that_says(place, "hello")], "prints its version"),
             (["--engine", NAME, "--engine_program", program_that_says(place, "Redis server v=6.0.16")], "version 6.0"),
             (["--engine", NAME, "--notify_keyspace_events", 'K"'], "--notify_keyspace_events"),
+            (["--engine_forward_only"], "another --engine flag"),
+            (["--engine", NAME, "--engine_import", "a", "--engine_export", "b"], "only one of them"),
             (["--engine", NAME, "--no_flush"], "only its own keys")]:
         run("madkv-redis", [*store, *flags]).refused(EXIT_USAGE, words)
     path = place.path("path")
@@ -104,11 +108,12 @@ def test_engine_refuses_writes_when_its_memory_is_full(place):
 
 
 def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
-    """The write that does not fit gets no reply, and is undone."""
+    """The limit of memory is too high for it. The write that does not fit gets no reply, and is undone."""
     folder = place.path("memory")
     with service_flags() as store, mounted(folder, "size=2m"), \
-            Engine(place, store, *STEADY, "--engine_dir", folder) as engine:
+            Engine(place, store, *STEADY, "--engine_dir", folder, "--engine_memory_mb", "100") as engine:
         member = engine.add()
+        member.wait_says("a snapshot of --engine_memory_mb may not fit")
         with member.speaker() as speaker:
             speaker.call("SET", "k", "small")
             speaker.link.sendall(encode(["SET", "k", bytes(3 * MB)]))
@@ -121,16 +126,82 @@ def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
                 member.log())
 
 
+def test_engine_with_default_limits_fits_a_small_folder(place):
+    """Data that do not compress fill the memory, and are overwritten. Then a takeover loads them."""
+    folder = place.path("memory")
+    with service_flags() as store, mounted(folder, "size=24m"), Engine(place, store, "--engine_dir", folder) as engine:
+        member = engine.add()
+        with member.speaker() as speaker:
+            answers = [speaker.call("RPUSH", "queue", os.urandom(100_000)) for _ in range(200)]
+            require("OOM" in str(answers[-1]) and answers[99] == 100, f"the pushes were answered {answers}")
+            speaker.call("LTRIM", "queue", 0, 99)
+            for number in range(40):
+                require(speaker.pipeline([["LSET", "queue", number, os.urandom(100_000)]] * 10) == ["OK"] * 10, "OOM")
+        member.end()
+        require(WAS_OWNER not in member.log() and "cannot" not in member.log(), member.log())
+        require(member.start().call("LLEN", "queue") == 100, "the data are lost")
+
+
+def test_engine_takes_its_default_limit_from_its_cgroup(place):
+    """The limit is that of the root, as in a container. The files are made up, in a mount of the test's own."""
+    need_redis()
+    script = ('mount -t tmpfs tmpfs /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && '
+              f'echo {400 * MB} | tee memory.max > memory/memory.limit_in_bytes && exec "$@"')
+    with service_flags() as store, Engine(place, store) as engine:
+        member = engine.add("--engine_dir", place.directory)
+        member.end()
+        member.command = ["unshare", "-rm", "sh", "-c", script, "sh", *member.command]
+        if execute([*member.command[:6], "true"]).status != EXIT_OK:
+            raise Skip("this user may not have mounts of its own")
+        limit = int(member.start().call("CONFIG", "GET", "maxmemory")[1])
+        require(limit == 100 * MB, f"the limit is {limit}")
+
+
+def test_engine_only_forwards_on_demand(place):
+    """Such a process needs no Redis, and leaves an engine without an owner."""
+    with service_flags() as store, Engine(place, store) as engine:
+        forwarder = engine.add("--engine_forward_only", "--engine_program", place.path("absent"), "--timeout", "1")
+        owner = engine.add()
+        require(forwarder.call("SET", "k", "v") == "OK" and owner.call("GET", "k") == b"v", "it does not forward")
+        owner.end()
+        with forwarder.speaker() as speaker:
+            speaker.send("GET", "k")
+            require(speaker.answers.read() == b"" and not engine.keys("o"), "it took over")
+
+
+def test_engine_keeps_its_lease_and_deletes_garbage_while_the_disks_of_the_cluster_are_full(place):
+    """The reply to a write comes once there is room."""
+    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]), \
+            Engine(place, store_of(cluster), **OFTEN) as engine:
+        member = engine.add()
+        with member.speaker() as speaker:
+            speaker.call("RPUSH", "queue", 1)
+            first = engine.keys("r")[0]
+            speaker.call("SET", "padding", bytes(200_000))
+            shown(cluster, lambda engine: engine["snapshot_bytes"] > 0)
+            require(first in engine.keys("r"), "there is no garbage")
+            filler = os.path.join(cluster.data_path("s0.0"), "filler")
+            with open(filler, "wb") as file:
+                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - 12 * MB)
+            wait_until("full", lambda: "ERROR" in run("madkv-client", [*engine.store, "--timeout", "0.3"],
+                                                      stdin="PUT k v\n").stdout)
+            speaker.send("RPUSH", "queue", 2)
+            require("free space" in member.wait_says("the cluster's disks are full"), member.log())
+            wait_until("rid of the garbage", lambda: first not in engine.keys("r"))
+            os.remove(filler)
+            require(speaker.read() == 2 and WAS_OWNER not in member.log(), member.log())
+
+
 def test_engine_waits_while_the_disks_of_the_cluster_are_full(place):
-    """The reply comes once there is room."""
+    """To the last byte. The reply comes once there is room."""
     with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]), \
             Engine(place, store_of(cluster), *STEADY) as engine:
         member = engine.add()
         with member.speaker() as speaker:
             speaker.call("RPUSH", "queue", 1)
             take_all_space(cluster, "s0.0")
-            require("free space" in member.wait_says("the cluster's disks are full"), member.log())
             speaker.send("RPUSH", "queue", 2)
+            require("free space" in member.wait_says("the cluster's disks are full"), member.log())
             os.remove(os.path.join(cluster.data_path("s0.0"), "filler"))
             try:
                 speaker.read()

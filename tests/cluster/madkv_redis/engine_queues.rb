@@ -1,4 +1,4 @@
-# Sidekiq; the command line is that of engine_queues.js.
+# Sidekiq with its default settings; the command line is that of engine_queues.js. The jobs of the program "slow" take time.
 require "sidekiq"
 
 Redis.silence_deprecations = true
@@ -6,16 +6,15 @@ Redis.silence_deprecations = true
 class Job
   include Sidekiq::Worker
 
-  def perform(number)
+  def perform(number, seconds)
+    sleep seconds
     $stdout.syswrite("#{number}\n")
   end
 end
 
 unless Sidekiq.server?
-  _, task, port, first, last = ARGV
+  program, task, port, first, last = ARGV
   ENV["REDIS_URL"] = "redis://127.0.0.1:#{port}/0"
-  exec("sidekiq", "--require", __FILE__, "--concurrency", "3") if task == "work"
-  Sidekiq.redis = {network_timeout: 60}
-  (first.to_i...last.to_i).each { |number| Job.perform_async(number) }
+  exec("sidekiq", "--require", __FILE__) if task == "work"
+  (first.to_i...last.to_i).each { |number| Job.perform_async(number, program == "slow" ? 0.1 : 0) }
 end
-Sidekiq.configure_server { |config| config.redis = {network_timeout: 60} }

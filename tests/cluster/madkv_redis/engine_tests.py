@@ -16,7 +16,7 @@ from monitor_tests import scrape
 from service_tests import unit
 from lab import cluster as local, partitioning
 from lab.checks import require, wait_until
-from lab.processes import execute, read, running, stat, write
+from lab.processes import execute, read, running, stat, wait_listening, write
 
 # Each of {k}, {v} and {n} stands for a random key, value or number.
 COMMANDS = """SET s{k} {v}|APPEND s{k} {v}|INCRBYFLOAT n{k} {n}.5|DEL s{k} l{k}|EXPIRE s{k} 10000
@@ -117,6 +117,35 @@ def test_engine_password_is_that_of_each_process(place):
             require("at most 10 words" in str(speaker.call(*"a" * 11)), "a stranger may send much")
 
 
+def test_engine_answers_auth_hello_and_reset_as_redis_does(place):
+    """In one pipeline, byte by byte, and as plain lines. Only the first word of an error counts."""
+    calls = [text.split() for text in (
+        "RESET|HELLO|HELLO 4 AUTH default sesame|AUTH|AUTH a b c|GET k|AUTH sesame|AUTH sesame|AUTH default open"
+        "|AUTH open|SET k v|HELLO 3 AUTH default open|MULTI|AUTH open|INCR n|EXEC|DEL n|SELECT 1|RESET now|PING"
+        "|RESET|GET k|HELLO 3|RESET|AUTH open|MULTI|AUTH default sesame|GET k|MSET a 1 b 2 c 3 d 4 AUTH 5 RESET 6"
+        "|MULTI|RESET|EXEC|QUIT").split("|")]
+
+    def brief(answer):
+        return list(map(brief, answer)) if isinstance(answer, list) else str(answer).split(maxsplit=1)[0]
+
+    def talk(speaker, data, step):
+        for at in range(0, len(data), step):
+            speaker.link.sendall(data[at:at + step])
+        return [brief(speaker.read()) for _ in calls], speaker.answers.read()
+    whole, lines = b"".join(map(encode, calls)), "".join(" ".join(words) + "\r\n" for words in calls).encode()
+    with service_flags() as store, real_redis(place, "--requirepass", "sesame") as port, Speaker(port) as redis, \
+            Engine(place, store, MADKV_REDIS_PASSWORD="sesame") as engine:
+        expected, member = talk(redis, whole, len(whole)), engine.add()
+        for data, step in ((whole, len(whole)), (whole, 1), (lines, len(lines))):
+            with member.speaker() as speaker:
+                speaker.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+                ours = talk(speaker, data, step)
+                require(ours == expected, f"the answers are {ours}, not {expected}")
+        with member.speaker() as speaker:
+            value = encode(["RESET"]) * 100_000
+            require(speaker.pipeline([["AUTH", "sesame"], ["SET", "k", value], ["GET", "k"]])[2] == value, "no value")
+
+
 def test_engine_runs_confined_and_dies_with_its_owner(place):
     """In the sandbox of the systemd unit. SIGKILL leaves no process, and no file beyond the next start."""
     folder = place.path("memory")
@@ -128,7 +157,9 @@ def test_engine_runs_confined_and_dies_with_its_owner(place):
     with service_flags() as store, Engine(place, store, *STEADY, "--engine_dir", folder) as engine, \
             running([*sandbox, local.program_path("madkv-redis"), *engine.flags, "--listen", f"{local.HOST}:{port}"],
                     env={"MADKV_SECRET": "sesame"}) as owner:
-        wait_until("owned", lambda: engine.keys("o"))
+        wait_listening(owner, f"{local.HOST}:{port}", "madkv-redis does not serve")
+        with Speaker(port) as speaker:
+            speaker.call("PING")
         member = engine.add()
         require(member.call("SET", "k", "v") == "OK", "the engine does not serve")
         redis = int(member.call("INFO", "server").split(b"process_id:")[1].split()[0])

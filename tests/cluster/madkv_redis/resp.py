@@ -116,12 +116,12 @@ def madkv_redis(place, *flags, node=None, build=None, **environment):
 
 
 @contextlib.contextmanager
-def real_redis(place):
+def real_redis(place, *flags):
     """A Redis of the distribution; yields its port. Its package of tools has the server too, under another name."""
     if shutil.which("redis-check-rdb") is None:
         raise Skip("there is no Redis to compare with: run tools/deps test")
     port = local.free_ports(1)[0]
-    command = ["bash", "-c", 'exec -a redis-server redis-check-rdb "$@"', "redis", "--port", str(port), "--bind",
-               local.HOST, "--dir", place.directory, "--save", ""]
+    command = ["bash", "-c", 'exec -a redis-server "${MADKV_ENGINE_PROGRAM:-redis-check-rdb}" "$@"', "redis", "--port",
+               str(port), "--bind", local.HOST, "--dir", place.directory, "--save", "", *flags]
     with started(command, port, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         yield port

@@ -12,7 +12,7 @@ TEST(test_keys_of_an_engine_share_a_slot_with_and_without_tags)
     char found[ENGINE_NAME_BYTES];
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         struct engine_keys *keys = engine_keys_new(names[i]);
-        for (const char *kind = "fhmoprt"; *kind != '\0'; kind++) {
+        for (const char *kind = "fhimoprt"; *kind != '\0'; kind++) {
             const struct engine_key key =
                 engine_key(keys, (enum engine_pair)(*kind), UINT64_MAX - i);
             const struct span bytes = span_of(key.bytes, key.size);

@@ -24,6 +24,7 @@ TEST(test_role_keeps_its_promises_under_random_faults)
     ck_assert_uint_gt(world_counts.snapshots, SEEDS);
     ck_assert_uint_gt(world_counts.recalled, SEEDS);
     ck_assert_uint_gt(world_counts.groups, 0);
+    ck_assert_uint_gt(world_counts.undone, 0);
 }
 
 TEST_CASE("engine", "restores", .timeout_s = 240);
@@ -106,7 +107,7 @@ TEST_EACH(test_role_never_starts_on_a_log_that_lacks_a_pair, LOSSES)
 {
     struct world *world = world_with_data();
     const struct engine_manifest manifest = world_manifest(world);
-    world->may_fail = true;
+    world->may_fail = world->has_work = true;
     restart_all(world);
     for (const char *kind = LOSSES[_i].kinds; *kind != '\0'; kind++) {
         uint64_t number = *kind == ENGINE_RECORD  ? manifest.first_record
@@ -192,5 +193,159 @@ TEST_LOOP(test_role_claims_only_the_log_that_it_has_read, 0, 2)
     world_run(world, STEPS / 4);
     ck_assert_ptr_eq(world_await_owner(world), late);
     ck_assert_uint_eq(late->warnings, 0);
+    world_free(&world);
+}
+
+TEST_CASE("engine", "outages and space", .timeout_s = 60);
+
+/* Full disks hold the round back, and take the renewals. Its outcome is known, or unknown. */
+TEST_LOOP(test_role_undoes_a_late_round_that_is_abandoned, 0, 2)
+{
+    struct world *world = world_with_data();
+    struct process *owner = world_await_owner(world);
+    const uint64_t undone = world_counts.undone;
+    world->is_full = world->has_work = true;
+    while (!role_view(owner->role)->is_late)
+        world_run(world, 10);
+    world_run(world, 100);
+    const size_t stored = world->truth.size, executed = owner->redis.history.size;
+    ck_assert(!role_admits_commands(owner->role) && executed > stored);
+    world->has_work = false;
+    world_run(world, STEPS / 2);
+    ck_assert_ptr_eq(world_await_owner(world), owner);
+    role_abandon(owner->role);
+    for (size_t i = 0; i < world->call_count; i++)
+        world->calls[i].fault = _i == 0 ? FAULT_NONE : FAULT_UNKNOWN;
+    world->is_full = false;
+    world_run(world, STEPS / 4);
+    ck_assert_uint_eq(world_counts.undone, undone + 1);
+    ck_assert_uint_eq(world_await_owner(world)->redis.history.size, stored);
+    world_free(&world);
+}
+
+static size_t count_garbage(struct world *world)
+{
+    const struct engine_manifest manifest = world_manifest(world);
+    size_t count = 0;
+    for (uint64_t i = 0; i < manifest.first_record; i++)
+        count += store_get(&world->store, engine_key(world->keys, ENGINE_RECORD, i)).size > 0;
+    return count;
+}
+
+/* With an owner, and without one. */
+TEST_LOOP(test_role_deletes_garbage_on_full_disks, 0, 2)
+{
+    struct world *world = world_with_data();
+    for (world->has_work = true; count_garbage(world) < 10;)
+        world_run(world, 10);
+    world->is_full = true;
+    if (_i == 1)
+        restart_all(world);
+    world_run(world, 500);
+    ck_assert_uint_eq(count_garbage(world), 0);
+    world->is_full = false;
+    world_heal(world);
+    world_free(&world);
+}
+
+TEST(test_role_bounds_garbage_by_its_bytes)
+{
+    size_t most[2] = {0};
+    for (size_t is_bounded = 0; is_bounded < 2; is_bounded++) {
+        struct world *world = world_new(7);
+        world->keep_bytes = is_bounded ? 300 : ROLE_KEEP_BYTES;
+        restart_all(world);
+        for (int i = 0; i < 60; i++) {
+            world_run(world, 100);
+            const size_t count = count_garbage(world);
+            most[is_bounded] = count > most[is_bounded] ? count : most[is_bounded];
+        }
+        world_free(&world);
+    }
+    ck_assert_uint_lt(2 * most[1], most[0]);
+}
+
+static const struct {
+    uint64_t memory_bytes;
+    wire_time work;
+    bool takes_snapshot;
+} FIGURES[] = {{1 << 20, WIRE_SECOND, false}, {1 << 20, 3 * WIRE_SECOND, true}, {1, 0, true}};
+
+TEST_EACH(test_role_takes_one_snapshot_after_costly_or_shrinking_work, FIGURES)
+{
+    struct world *world = world_with_data();
+    const uint64_t snapshots = world_counts.snapshots;
+    role_take_figures(world_await_owner(world)->role,
+                      &(struct engine_figures){.memory_bytes = FIGURES[_i].memory_bytes},
+                      FIGURES[_i].work);
+    world_run(world, STEPS / 4);
+    ck_assert_uint_eq(world_counts.snapshots - snapshots, FIGURES[_i].takes_snapshot);
+    world_free(&world);
+}
+
+/* Without clients, during a restore, with the flag that only forwards, and during an import. Only
+ * the third writes anything: a manifest and a head. */
+TEST_LOOP(test_role_that_waits_does_not_claim, 0, 4)
+{
+    struct world *world = world_new(7);
+    const struct engine_value import = engine_import_encode(&(struct engine_import){.token = 1});
+    world->has_work = _i != 0;
+    world->is_restoring = _i == 1;
+    for (size_t i = 0; i < WORLD_PROCESSES; i++)
+        world->processes[i].only_forwards = _i == 2;
+    restart_all(world);
+    if (_i == 3) {
+        calls_put(&world->client_calls, ENGINE_IMPORT, 0, engine_value_span(&import));
+        calls_send(&world->client_calls, 0);
+    }
+    world->may_fail = true; /* the store has no history to check */
+    world_run(world, STEPS / 4);
+    ck_assert_uint_eq(world->store.count, _i == 2 ? 2 : _i == 3);
+    store_delete(&world->store, engine_key(world->keys, ENGINE_IMPORT, 0));
+    world->has_work = true;
+    world->is_restoring = world->may_fail = world->processes[0].only_forwards = false;
+    world_restart(&world->processes[0]);
+    world_heal(world);
+    world_free(&world);
+}
+
+/* Puts a record with those replies for link 1 into the store. */
+static void put_replies(struct world *world, uint64_t number, uint64_t offset, const char *text)
+{
+    struct wire_writer record = {0};
+    engine_record_begin(&record, span_text("change"));
+    engine_record_add(&record, &(struct engine_replies){1, offset, span_text(text)});
+    calls_put(&world->client_calls, ENGINE_RECORD, number, wire_writer_span(&record));
+    calls_send(&world->client_calls, 0);
+    wire_writer_free(&record);
+}
+
+/* Each letter stands for a frame. The link broke amid B, which a record has, or amid X. */
+TEST_LOOP(test_recall_sorts_replies_and_passes_gaps_only_in_a_whole_log, 0, 3)
+{
+    static const char *const expected[] = {"AABBCCDD", "AACCDD", "AABB"};
+    struct world *world = world_new(7);
+    struct client *client = &world->clients[world->client_count++];
+    const struct engine_value head =
+        engine_head_encode(&(struct engine_head){.end = _i == 2 ? 4 : 3});
+    const struct engine_value manifest =
+        engine_manifest_encode(&(struct engine_manifest){.format = ENGINE_FORMAT});
+    world->may_fail = true;
+    for (size_t i = 0; i < WORLD_PROCESSES; i++)
+        world->processes[i].stopped_until = WIRE_NEVER;
+    calls_put(&world->client_calls, ENGINE_HEAD, 0, engine_value_span(&head));
+    calls_put(&world->client_calls, ENGINE_MANIFEST, 0, engine_value_span(&manifest));
+    put_replies(world, 0, 20, "DD");
+    put_replies(world, 1, 10, "CC");
+    put_replies(world, 2, 0, _i == 1 ? "AA" : "AABB");
+    world_run(world, 100);
+    client->inbox = (struct inbox){.link = 1, .received = 3};
+    wire_write_raw(&client->inbox.bytes, span_text(_i == 1 ? "AAX" : "AAB"));
+    client->recall = (struct recall){.calls = &world->client_calls, .inbox = &client->inbox};
+    for (; !recall_is_done(&client->recall); world_run(world, 10))
+        recall_work(&client->recall, world->now);
+    while (recall_pass_on(&client->recall, client->inbox.bytes.size / 2 * 2))
+        continue;
+    ck_assert(span_equal(wire_writer_span(&client->inbox.bytes), span_text(expected[_i])));
     world_free(&world);
 }

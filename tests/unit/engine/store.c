@@ -2,6 +2,8 @@
 
 #include <assert.h>
 
+#include "server/machine/kv_frees.h"
+
 static struct span span_of_key(const struct engine_key *key)
 {
     return span_of(key->bytes, key->size);
@@ -119,6 +121,13 @@ static void check(struct store *self, wire_time now, struct span body, struct wi
             return;
         }
     }
+}
+
+bool store_needs_room(const struct client_call *call)
+{
+    static struct wire_check decoded;
+    return call->op == WIRE_KV_CHECK && wire_check_decode(call->value, &decoded) == WIRE_OK &&
+           !kv_frees_room(&(struct wire_kv_call){.op = call->op}, &decoded);
 }
 
 struct buf *store_apply(struct store *self, wire_time now, const struct client_call *call)

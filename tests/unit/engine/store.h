@@ -21,6 +21,8 @@ struct store {
 void store_free(struct store *self);
 /* Makes `self` a copy of `other`. */
 void store_copy(struct store *self, const struct store *other);
+/* Returns true if full disks refuse the call, by the rule of server/machine/kv_frees.h. */
+bool store_needs_room(const struct client_call *call);
 void store_expire(struct store *self, wire_time now);
 /* Returns the value; it is empty if the pair is absent. */
 struct span store_get(struct store *self, struct engine_key key);

@@ -8,6 +8,7 @@
 
 enum {
     SNAPSHOT_BYTES = 24 * 1024, /* some six records */
+    FOLDER_BYTES = 1024 * 1024, /* in some worlds, whose commands then wait for snapshots */
     STEPS_MAX = 200000,         /* for anything that a world has to reach */
     LARGE_BYTES = 300 * 1024,
     HISTORY_BYTES_MAX = 1500 * 1024, /* then changes are small */
@@ -122,6 +123,8 @@ static uint64_t add_call(struct world *self, struct process *process,
     if (added->fault == FAULT_LATE || added->fault == FAULT_DELAYED)
         added->apply_at =
             self->now + WORLD_LEASE + (wire_time)wire_random_below(&self->random, 3 * WORLD_LEASE);
+    if (added->fault == FAULT_SLOW)
+        added->apply_at = self->now + ROLE_LATE_TIME * 3 / 2;
     if (added->fault == FAULT_DELAYED && one_in(self, 2))
         added->apply_at = self->now + 50 * WIRE_MS;
     return self->last_call;
@@ -137,6 +140,24 @@ static uint64_t submit_of_client(void *world, const struct client_call *call)
     return add_call(world, NULL, call);
 }
 
+static struct engine_head stored_head(struct world *self)
+{
+    struct engine_head head = {0};
+    engine_head_decode(pair_of(self, ENGINE_HEAD, 0), &head);
+    return head;
+}
+
+/* Each reply that a client has got must still name a part of the shorter history. */
+static void take_undo(struct world *self)
+{
+    const size_t before = self->truth.size;
+    self->truth.size = 0;
+    update_truth(self);
+    REQUIRE(self->truth.size < before &&
+            (self->truth.size >= self->told_bytes || self->has_restores));
+    world_counts.undone++;
+}
+
 static void apply(struct world *self, struct world_call *call)
 {
     const struct client_call asked = {
@@ -145,6 +166,9 @@ static void apply(struct world *self, struct world_call *call)
     const bool had_owner = pair_of(self, ENGINE_OWNER, 0).size > 0;
     const uint64_t first_piece = world_manifest(self).first_piece;
     const uint64_t writes = world_manifest(self).writes;
+    const uint64_t end = stored_head(self).end;
+    if (self->is_full && store_needs_room(&asked))
+        return;
     call->is_applied = true;
     if (call->fault == FAULT_REFUSED)
         return;
@@ -157,6 +181,8 @@ static void apply(struct world *self, struct world_call *call)
     if (call->token != 0 && world_manifest(self).writes != writes)
         REQUIRE(now.size > 0 && wire_get_u64(now.data) == call->token);
     world_counts.snapshots += world_manifest(self).first_piece != first_piece;
+    if (stored_head(self).end < end)
+        take_undo(self);
     update_truth(self);
 }
 
@@ -254,6 +280,7 @@ static void stop(void *process)
     if (self->client != NULL) {
         role_remove_outbox(self->role, &self->client->outbox);
         outbox_free(&self->client->outbox);
+        wire_writer_free(&self->client->spared.list);
         self->client->is_lost = true;
     }
     wire_writer_free(&self->redis.history);
@@ -293,9 +320,19 @@ static void drain(void *process)
 {
     struct process *self = process;
     struct wire_writer *replies = &self->redis.replies;
+    struct reply reply;
     if (self->redis.written == 0)
         return;
-    wire_write_raw(&self->client->outbox.bytes, span_of(replies->data, self->redis.written));
+    for (size_t at = 0; at < self->redis.written; at += reply.size) {
+        struct outbox *outbox = &self->client->outbox;
+        const uint64_t begin = outbox_end(outbox);
+        memcpy(&reply, replies->data + at, sizeof reply);
+        wire_write_raw(&outbox->bytes, span_of(replies->data + at, reply.size));
+        if (reply.writes)
+            outbox_need(outbox, begin, &self->client->spared);
+        else
+            outbox_spare(outbox, begin, &self->client->spared);
+    }
     replies->size -= self->redis.written;
     memmove(replies->data, replies->data + self->redis.written, replies->size);
     self->redis.written = 0;
@@ -306,19 +343,28 @@ static bool close_lost(void *process)
     return one_in(((struct process *)process)->world, 50);
 }
 
+static void ask_restore(void *process)
+{
+    ((struct process *)process)->asks_restore = true;
+}
+
 /* --- processes -------------------------------------------------------------------------------- */
 
 static void begin_process(struct process *self)
 {
     const struct role_config config = {.self = {.address = "host:1"},
                                        .version = self->version,
+                                       .only_forwards = self->only_forwards,
                                        .lease = WORLD_LEASE,
                                        .snapshot_bytes = SNAPSHOT_BYTES,
+                                       .folder_bytes = self->world->folder_bytes,
                                        .keep_time = WORLD_KEEP_TIME,
+                                       .keep_bytes = self->world->keep_bytes,
                                        .seed = wire_random_next(&self->world->random),
                                        .calls = &self->calls,
                                        .host = {self, say, prepare, append, start, stop, log_size,
-                                                read_file, ping, drain, close_lost}};
+                                                read_file, ping, drain, close_lost, ask_restore}};
+    self->asks_restore = false;
     self->role = role_new(&config);
 }
 
@@ -341,9 +387,12 @@ static void relay(struct process *self)
     struct world *world = self->world;
     const struct role_view *view = role_view(self->role);
     bool may_be_large = world->has_large && self->redis.history.size < HISTORY_BYTES_MAX;
-    if (!world->has_work || !view->is_serving || view->is_cutting ||
+    if (view->is_late && world->has_faults && one_in(world, 20))
+        role_abandon(self->role);
+    if (!world->has_work || !role_admits_commands(self->role) ||
         self->redis.asked_count == WORLD_ASKED_MAX)
         return;
+    REQUIRE(!view->is_late);
     self->redis.asked[self->redis.asked_count++] = (struct command){
         .writes = one_in(world, 2),
         .change_bytes = may_be_large && one_in(world, 15) ? LARGE_BYTES : sizeof(struct change),
@@ -409,7 +458,7 @@ static void hear_redis(struct process *self)
     struct world *world = self->world;
     if (redis->is_starting) {
         redis->is_starting = false;
-        role_take_started(self->role, world->now);
+        role_take_started(self->role, world->now, &self->version);
     } else if (redis->has_pong) {
         if (redis->has_new_file)
             role_take_new_file(self->role, redis->snapshot_bytes - redis->loaded);
@@ -439,6 +488,8 @@ static void check_replies(struct world *self, struct client *client)
         if (client->is_excused && (client->is_lost || client->taken < client->excused_bytes))
             continue;
         REQUIRE(reply.history_bytes <= self->truth.size);
+        if (reply.history_bytes > self->told_bytes)
+            self->told_bytes = reply.history_bytes;
         REQUIRE(reply.last_change == name_history(&self->truth, reply.history_bytes));
         REQUIRE(reply.history_bytes >= reply.floor || client->is_excused);
     }
@@ -469,8 +520,9 @@ static void step_recall(struct world *self, struct client *client)
         span_equal(owner, engine_value_span(&client->token)))
         return;
     recall_work(&client->recall, self->now);
-    check_replies(self, client);
     client->is_done = recall_is_done(&client->recall);
+    while (client->is_done && recall_pass_on(&client->recall, client->taken))
+        check_replies(self, client);
     if (client->is_done && !client->recall.has_missed && !client->is_excused)
         REQUIRE(client->write_replies == count_writes(self, client->inbox.link));
 }
@@ -526,7 +578,13 @@ static void step_process(struct world *self, struct process *process)
         drain(process);
     else if (step == 4)
         step_link(process);
-    role_work(process->role, self->now, true);
+    if (process->asks_restore) {
+        process->asks_restore = false;
+        role_take_restore(process->role, !self->is_restoring);
+    }
+    role_work(process->role, self->now,
+              (struct role_news){
+                  .hears_owner = true, .has_clients = self->has_work, .is_full = self->is_full});
     REQUIRE(role_view(process->role)->status == 0 || self->may_fail);
 }
 
@@ -601,6 +659,8 @@ struct world *world_new(uint64_t seed)
     self->random.state = seed;
     self->keys = keys;
     self->has_work = true;
+    self->folder_bytes = seed % 8 == 4 ? FOLDER_BYTES : UINT64_MAX;
+    self->keep_bytes = ROLE_KEEP_BYTES;
     self->client_calls = (struct calls){.keys = keys, .submit = submit_of_client, .store = self};
     for (size_t i = 0; i < WORLD_PROCESSES; i++) {
         struct process *process = &self->processes[i];
@@ -622,8 +682,10 @@ void world_free(struct world **self_p)
         role_free(&self->processes[i].role);
         calls_free(&self->processes[i].calls);
     }
-    for (size_t i = 0; i < self->client_count; i++)
+    for (size_t i = 0; i < self->client_count; i++) {
         wire_writer_free(&self->clients[i].inbox.bytes);
+        recall_free(&self->clients[i].recall);
+    }
     while (self->call_count > 0)
         remove_call(self, self->calls);
     calls_free(&self->client_calls);

@@ -4,7 +4,8 @@
  * The engine's state is its history: the bytes of all changes so far. A snapshot holds the whole
  * history, and each reply names the history that its command saw. Each term has one link with one
  * client, which survives its owner. After every step these must hold:
- *   - The store can be loaded, and its history only grows.
+ *   - The store can be loaded, and its history only grows, unless the owner undoes a late round.
+ *   - No command enters the engine during a late round.
  *   - Only the owner changes the manifest.
  *   - An owner starts its engine on exactly that history.
  *   - A reply names a part of that history, and no shorter one than it was when the command left.
@@ -29,6 +30,7 @@ enum world_fault {
     FAULT_UNKNOWN, /* it is applied, but its answer does not say so */
     FAULT_DELAYED, /* its answer says "unknown" at once, and it is applied later */
     FAULT_LATE,    /* it is applied only after more than a lease */
+    FAULT_SLOW,    /* it is applied late, but within a lease */
     FAULT_CRASH,   /* its process is killed while it is on its way */
     FAULTS
 };
@@ -45,15 +47,16 @@ struct world_call {
 
 /* The client of one term. */
 struct client {
-    struct outbox outbox;      /* at the owner */
-    struct inbox inbox;        /* at its own madkv-redis */
-    struct recall recall;      /* runs once the link is lost and the owner is fenced */
-    struct engine_value token; /* of that owner */
-    size_t taken;              /* bytes of the inbox that were checked */
-    uint64_t write_replies;    /* that it has got */
-    bool is_lost, is_done;     /* its owner stopped; its recall ended */
-    bool is_excused;           /* a restore has undone what it knew */
-    uint64_t excused_bytes;    /* that were released before it */
+    struct outbox outbox;        /* at the owner */
+    struct inbox inbox;          /* at its own madkv-redis */
+    struct recall recall;        /* runs once the link is lost and the owner is fenced */
+    struct engine_value token;   /* of that owner */
+    size_t taken;                /* bytes of the inbox that were checked */
+    struct outbox_ranges spared; /* its replies to reads */
+    uint64_t write_replies;      /* that it has got */
+    bool is_lost, is_done;       /* its owner stopped; its recall ended */
+    bool is_excused;             /* a restore has undone what it knew */
+    uint64_t excused_bytes;      /* that were released before it */
 };
 
 struct command {
@@ -82,6 +85,8 @@ struct process {
     struct engine_version version;
     struct redis redis;
     struct client *client;      /* of its current term; NULL: none */
+    bool only_forwards;         /* counts from its next start */
+    bool asks_restore;          /* its role waits for the answer */
     wire_time stopped_until;    /* as by SIGSTOP */
     unsigned warnings;          /* lines so far */
     char line[ROLE_LINE_BYTES]; /* the last one */
@@ -89,7 +94,7 @@ struct process {
 
 /* How often things happened, over all worlds. */
 struct world_counts {
-    uint64_t terms, replies, recalled, groups, snapshots, restores;
+    uint64_t terms, replies, recalled, groups, snapshots, restores, undone;
 };
 
 struct world {
@@ -98,6 +103,7 @@ struct world {
     struct engine_keys *keys;
     struct store store, backup;
     struct wire_writer truth; /* the stored history */
+    size_t told_bytes;        /* of it, that replies have named */
     struct process processes[WORLD_PROCESSES];
     struct world_call calls[WORLD_CALLS_MAX];
     size_t call_count;
@@ -106,13 +112,16 @@ struct world {
     struct client clients[WORLD_CLIENTS_MAX];
     size_t client_count;
 
-    bool has_work;          /* clients send commands */
-    bool has_large;         /* some changes and replies take several records */
-    bool has_faults;        /* calls, engines and processes fail at random */
-    bool has_restores;      /* the store goes back to a backup now and then */
-    bool may_fail;          /* a role may end its process; the store may have a gap */
-    uint64_t faulty_call;   /* this one meets ... */
-    enum world_fault fault; /* ... that fault */
+    bool has_work;                     /* clients send commands */
+    bool has_large;                    /* some changes and replies take several records */
+    bool has_faults;                   /* calls, engines and processes fail at random */
+    bool has_restores;                 /* the store goes back to a backup now and then */
+    bool is_full;                      /* the store holds back calls that need room */
+    bool is_restoring;                 /* the managers say so */
+    uint64_t folder_bytes, keep_bytes; /* of the roles, from their next start */
+    bool may_fail;                     /* a role may end its process; the store may have a gap */
+    uint64_t faulty_call;              /* this one meets ... */
+    enum world_fault fault;            /* ... that fault */
 };
 
 extern struct world_counts world_counts;

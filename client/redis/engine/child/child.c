@@ -4,12 +4,14 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "client/redis/engine/child/folder.h"
+#include "client/net/clock.h"
 #include "client/redis/engine/child/keeper.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
@@ -18,15 +20,13 @@
 #define INFO_LATER (500 * WIRE_MS) /* otherwise */
 #define COMPLAINT_PAUSE (60 * WIRE_SECOND) /* between two lines about full memory */
 
-enum {
-    SILENT_SECONDS = 60, /* an engine that answers nothing for so long is killed */
-    INFO_BYTES = 16 * 1024,
-};
+enum { SILENT_SECONDS = 60 }; /* an engine that answers nothing for so long is killed */
 
 static const struct child_run NO_RUN = {.folder = -1,
                                         .snapshot = -1,
                                         .log.file = -1,
                                         .last_log.file = -1,
+                                        .list = -1,
                                         .lifeline = -1,
                                         .control.descriptor = -1};
 
@@ -37,7 +37,9 @@ struct child *child_new(const struct child_config *config)
     self->set = epoll_create1(EPOLL_CLOEXEC);
     assert(self->set >= 0);
     self->run = NO_RUN;
-    folder_sweep(config->parent);
+    signal(SIGCHLD, SIG_DFL); /* if it is ignored, a trial's exit status is lost */
+    if (config->parent[0] != '\0')
+        folder_sweep(config->parent);
     return self;
 }
 
@@ -99,6 +101,8 @@ const char *child_start(struct child *self)
 void child_stop(struct child *self)
 {
     struct child_run *run = &self->run;
+    if (run->trial != 0)
+        program_kill(run->trial);
     if (run->keeper != 0)
         program_kill(run->keeper);
     if (run->lifeline >= 0) {
@@ -154,6 +158,14 @@ static bool read_output(struct child_run *run)
     return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
+/* self->problem says why. `role` is NULL in child_load. */
+static void give_up(struct child *self, struct role *role, wire_time now, bool is_lasting)
+{
+    self->run.has_failed = true;
+    if (role != NULL)
+        role_take_death(role, now, self->problem, is_lasting);
+}
+
 static void tell_death(struct child *self, struct role *role, wire_time now)
 {
     const struct child_run *run = &self->run;
@@ -166,28 +178,33 @@ static void tell_death(struct child *self, struct role *role, wire_time now)
     else if (run->lacks_room)
         child_fail(self, "the engine ended, because %s is full; " CHILD_ROOM_REMEDY,
                    self->config->parent);
-    else if (run->is_loaded)
+    else if (run->is_loaded || role == NULL)
         child_fail(self, "the engine ended; its last line was: %s", run->said);
     else
         child_fail(self,
                    "%.200s does not start: %s; give --engine_program a Redis 7 or Valkey "
                    "that can load the data",
                    self->config->program.path, run->said);
-    role_take_death(role, now, self->problem, !was_killed && !run->is_loaded);
+    give_up(self, role, now, !was_killed && !run->is_loaded);
 }
 
 /* --- the control connection ------------------------------------------------------------------- */
 
-/* If the engine is gone, its output tells. */
+/* The command is in the output of the control connection. If the engine is gone, its output tells. */
+static void send_question(struct child_run *run, enum child_question question)
+{
+    assert(run->asked_count < CHILD_ASKED_MAX);
+    run->asked[run->asked_count++] = question;
+    wire_stream_flush(&run->control);
+}
+
 static void ask(struct child *self, enum child_question question, const char *command)
 {
     struct child_run *run = &self->run;
     if (!wire_stream_is_open(&run->control))
         return;
-    assert(run->asked_count < CHILD_ASKED_MAX);
-    run->asked[run->asked_count++] = question;
     wire_write_format(&run->control.out, "%s\r\n", command);
-    wire_stream_flush(&run->control);
+    send_question(run, question);
 }
 
 /* MONITOR would show PING itself, and then the engine would never be quiet. */
@@ -196,6 +213,7 @@ void child_ping(struct child *self, bool rewrites)
     ask(self, rewrites ? CHILD_REWRITE : CHILD_PING, rewrites ? "BGREWRITEAOF" : "SLOWLOG LEN");
 }
 
+/* The settings could not name commands that only some versions have. */
 static void connect_control(struct child *self)
 {
     struct child_run *run = &self->run;
@@ -207,69 +225,116 @@ static void connect_control(struct child *self)
     run->asked_count = 0;
     run->awaits_info = false;
     ask(self, CHILD_AUTH, command);
+    ask(self, CHILD_GRANT, "ACL SETUSER default +commandlog|get +commandlog|len +commandlog|reset");
+    ask(self, CHILD_GRANT,
+        "ACL SETUSER default +hotkeys|get +hotkeys|reset +hotkeys|start +hotkeys|stop");
 }
 
-/* Returns the sum of the numbers that follow `name` in an answer to INFO. */
-static uint64_t sum_of(const char *info, const char *name)
-{
-    uint64_t sum = 0;
-    for (const char *at = strstr(info, name); at != NULL; at = strstr(at + 1, name))
-        sum += strtoull(at + strlen(name), NULL, 10);
-    return sum;
-}
+/* --- snapshots -------------------------------------------------------------------------------- */
 
 static void end_rewrite(struct child *self, struct role *role, wire_time now, bool is_written)
 {
     struct child_run *run = &self->run;
-    uint64_t size = is_written ? child_open_snapshot(self) : 0;
+    char path[CHILD_PATH_BYTES];
+    run->snapshot_bytes = is_written ? child_open_snapshot(self, path) : 0;
     run->is_rewriting = false;
-    if (size == 0)
-        wire_warn("engine %s: cannot write a snapshot, so its log grows; free memory on this host, "
-                  "and in %s for a second copy of the data",
-                  self->config->name, self->config->parent);
-    role_take_snapshot(role, now, size);
+    if (run->snapshot_bytes > 0 && child_begin_trial(self, path))
+        return;
+    wire_warn("engine %s: cannot write a snapshot, so its log grows; free memory on this host, "
+              "and in %s for a second copy of the data",
+              self->config->name, self->config->parent);
+    child_free_snapshot(self);
+    role_take_snapshot(role, now, 0);
 }
+
+static void look_at_trial(struct child *self, struct role *role, wire_time now)
+{
+    const enum child_trial trial = child_look_at_trial(self);
+    if (trial == CHILD_TRIAL_FAILED) {
+        wire_warn("engine %s: Redis cannot load its own snapshot, so the log stays and grows; "
+                  "upgrade Redis, or delete the key that it names: %s",
+                  self->config->name, self->problem);
+        child_free_snapshot(self);
+    }
+    if (trial != CHILD_TRIAL_RUNS)
+        role_take_snapshot(role, now, trial == CHILD_TRIAL_PASSED ? self->run.snapshot_bytes : 0);
+}
+
+/* --- answers ---------------------------------------------------------------------------------- */
 
 static void say_if_full(struct child *self, wire_time now, uint64_t refusals)
 {
     struct child_run *run = &self->run;
-    if (refusals > run->refusals && now >= run->complain_at) {
+    if (refusals > run->info.refusals && now >= run->complain_at) {
         wire_warn("engine %s: refuses writes, because it has used its %" PRIu64
                   " MiB of memory; delete keys, or raise --engine_memory_mb",
                   self->config->name, self->config->memory_bytes >> 20);
         run->complain_at = now + COMPLAINT_PAUSE;
     }
-    run->refusals = refusals;
 }
 
+static wire_time info_period(const struct child_run *run)
+{
+    return run->is_rewriting || run->trial != 0 || !run->is_loaded ? INFO_SOON : INFO_LATER;
+}
+
+/* CONFIG RESETSTAT sets the engine's counts back. */
 static void take_info(struct child *self, struct role *role, wire_time now, struct span answer)
 {
     struct child_run *run = &self->run;
-    char info[INFO_BYTES];
-    snprintf(info, sizeof info, "%.*s", (int)answer.size, (const char *)answer.data);
-    const struct engine_figures figures = {.memory_bytes = sum_of(info, "\nused_memory:"),
-                                           .keys = sum_of(info, ":keys=")};
-    say_if_full(self, now, sum_of(info, "\nerrorstat_OOM:count="));
+    const struct info info = info_read(answer);
+    const bool has_started = !run->is_loaded && info.is_loaded;
+    const uint64_t work_us =
+        info.work_us - (info.work_us < run->info.work_us ? 0 : run->info.work_us);
+    say_if_full(self, now, info.refusals);
+    run->info = info;
     run->awaits_info = false;
     run->silent_periods = 0;
-    role_take_figures(role, &figures);
-    if (run->is_rewriting && strstr(info, "\naof_rewrite_in_progress:0") != NULL)
-        end_rewrite(self, role, now, strstr(info, "\naof_last_bgrewrite_status:ok") != NULL);
-    if (!run->is_loaded && strstr(info, "\nloading:0") != NULL) {
-        run->is_loaded = true;
-        role_take_started(role, now);
+    run->is_loaded |= info.is_loaded;
+    run->amends.has_field_ttls |= info.has_field_ttls;
+    if (role == NULL)
+        return;
+    if (run->is_loaded)
+        role_take_figures(role, &info.figures, (wire_time)work_us * (WIRE_MS / 1000));
+    if (run->is_rewriting && !info.is_rewriting)
+        end_rewrite(self, role, now, info.has_rewritten);
+    if (run->trial != 0)
+        look_at_trial(self, role, now);
+    run->info_at = now + info_period(run);
+    if (has_started) {
+        child_free_loaded(self);
+        role_take_started(role, now, &info.version);
+    } else if (run->is_loaded && !info.is_logging) {
+        child_fail(self, CHILD_OTHER_FILE);
+        give_up(self, role, now, false);
     }
-    run->info_at = now + (run->is_rewriting || !run->is_loaded ? INFO_SOON : INFO_LATER);
 }
 
-/* The engine may have begun a new file even if it then failed to fork. */
+/* The role learns of the pong only behind the amends. If they change the file, it pings again. */
+static void take_pong(struct child *self, struct role *role, wire_time now)
+{
+    struct child_run *run = &self->run;
+    if (child_check_log(self) != NULL || child_scan_log(self) != NULL)
+        give_up(self, role, now, false);
+    else if (amends_write(&run->amends, &run->control.out))
+        send_question(run, CHILD_AMEND);
+    else
+        role_take_pong(role, now);
+}
+
+/* The engine may have begun a new file even if it then failed to fork. If it has begun two, the
+ * changes in the first would be lost. */
 static void take_rewrite(struct child *self, struct role *role, wire_time now, struct span answer)
 {
     struct child_run *run = &self->run;
     const uint64_t before = run->log.number;
-    const char *problem = child_follow_log(self);
-    if (problem != NULL) {
-        role_take_death(role, now, problem, false);
+    if (child_scan_log(self) != NULL || child_follow_log(self) != NULL) {
+        give_up(self, role, now, false);
+        return;
+    }
+    if (run->log.number > before + 1) {
+        child_fail(self, CHILD_OTHER_FILE);
+        give_up(self, role, now, false);
         return;
     }
     role_take_new_file(role, run->log.offset);
@@ -278,7 +343,14 @@ static void take_rewrite(struct child *self, struct role *role, wire_time now, s
         run->info_at = now + INFO_SOON;
     if (answer.data[0] != '+' || run->log.number == before)
         end_rewrite(self, role, now, false);
-    role_take_pong(role, now);
+    take_pong(self, role, now);
+}
+
+static void take_refusal(struct child *self, struct role *role, wire_time now, struct span answer)
+{
+    child_fail(self, "the engine refuses its owner's commands: %.*s", (int)answer.size - 2,
+               (const char *)answer.data);
+    give_up(self, role, now, !self->run.is_loaded);
 }
 
 /* Takes a whole answer off the connection: a line, or a string with its head. */
@@ -312,14 +384,13 @@ static void read_control(struct child *self, struct role *role, wire_time now)
         memmove(run->asked, run->asked + 1, --run->asked_count * sizeof run->asked[0]);
         if (question == CHILD_REWRITE)
             take_rewrite(self, role, now, answer);
-        else if (answer.data[0] == '-')
-            role_take_death(role, now,
-                            child_fail(self, "the engine refuses its owner's commands: %.*s",
-                                       (int)answer.size - 2, (const char *)answer.data),
-                            !run->is_loaded);
+        else if (answer.data[0] == '-' && question != CHILD_GRANT)
+            take_refusal(self, role, now, answer);
         else if (question == CHILD_INFO)
             take_info(self, role, now, answer);
         else if (question == CHILD_PING)
+            take_pong(self, role, now);
+        else if (question == CHILD_AMEND)
             role_take_pong(role, now);
     }
 }
@@ -333,15 +404,14 @@ static void look_after(struct child *self, struct role *role, wire_time now)
     run->info_at = now + (run->is_loaded ? INFO_LATER : INFO_SOON);
     if (!run->awaits_info) {
         run->awaits_info = true;
-        ask(self, CHILD_INFO, "INFO persistence memory keyspace errorstats");
+        ask(self, CHILD_INFO, INFO_COMMAND);
     } else if (run->is_loaded &&
                ++run->silent_periods * INFO_LATER > SILENT_SECONDS * WIRE_SECOND) {
-        role_take_death(role, now,
-                        child_fail(self,
-                                   "the engine answered nothing for %d seconds and was "
-                                   "killed; look for a script that does not end",
-                                   SILENT_SECONDS),
-                        false);
+        child_fail(self,
+                   "the engine answered nothing for %d seconds and was killed; look for a script "
+                   "that does not end",
+                   SILENT_SECONDS);
+        give_up(self, role, now, false);
     }
 }
 
@@ -358,6 +428,22 @@ void child_work(struct child *self, struct role *role, wire_time now, bool is_re
     }
     if (run->is_started && now >= run->info_at)
         look_after(self, role, now);
+}
+
+const char *child_load(struct child *self, struct info *info)
+{
+    struct child_run *run = &self->run;
+    struct pollfd wait = {.fd = self->set, .events = POLLIN};
+    const char *problem = child_start(self);
+    if (problem != NULL)
+        return problem;
+    while (!run->is_loaded && !run->has_failed) {
+        const bool is_readable = poll(&wait, 1, INFO_SOON / WIRE_MS) > 0;
+        child_work(self, NULL, client_clock(), is_readable);
+    }
+    *info = run->info;
+    shutdown(run->lifeline, SHUT_WR);
+    return run->has_failed ? self->problem : NULL;
 }
 
 wire_time child_deadline(const struct child *self)

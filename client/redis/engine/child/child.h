@@ -6,14 +6,15 @@
 #ifndef MADKV_CLIENT_REDIS_ENGINE_CHILD_H
 #define MADKV_CLIENT_REDIS_ENGINE_CHILD_H
 
+#include "client/redis/engine/child/info.h"
 #include "client/redis/engine/child/program.h"
 #include "client/redis/engine/rules/role.h"
 
 struct child_config {
     const char *name;       /* of the engine, for lines */
     struct program program; /* that is started */
-    const char *parent;     /* of its folder: an absolute path */
-    uint64_t memory_bytes;  /* beyond these it refuses writes */
+    const char *parent;     /* of its folder: an absolute path; "" if it never runs */
+    uint64_t memory_bytes;  /* beyond these it refuses writes; 0: no limit */
     size_t reply_bytes;     /* that it keeps for one connection */
     const char *events;     /* notify-keyspace-events */
 };
@@ -39,6 +40,10 @@ uint64_t child_log_size(const struct child *self);
 const char *child_read(struct child *self, enum role_file file, uint64_t offset, uint8_t *to,
                        size_t size);
 void child_ping(struct child *self, bool rewrites);
+
+/* In place of child_start and child_work, without a role: waits until the engine has loaded its
+ * files, and ends it. child_read can still read the snapshot. */
+const char *child_load(struct child *self, struct info *info);
 
 /* Opens a connection to the engine. Returns a descriptor that never blocks, or -1 with errno. */
 int child_connect(const struct child *self);

@@ -14,16 +14,15 @@
 #include <unistd.h>
 
 #include "actors/os/random.h"
-#include "client/redis/engine/child/folder.h"
 #include "wire/cli/words.h"
 
-#define LIST FOLDER_FILES "/appendonly.aof.manifest"
-#define FIRST_SNAPSHOT "appendonly.aof.1.base.rdb"
-#define FIRST_LOG "appendonly.aof.1.incr.aof"
+#define LIST FOLDER_FILES "/" FOLDER_LIST
+#define FREED_BYTES ((uint64_t)256 * 1024) /* of the log, at a time */
 
 /* Each change is in the file before its reply leaves, and a torn file is an error. Only the owner
  * asks for snapshots. A slow script is never interrupted to serve others: its messages could leave
- * before its changes are in the file. Clients may not administer the engine. */
+ * before its changes are in the file. Clients may not administer the engine, whatever commands a
+ * later version has for that; the exceptions only look, or concern single connections. */
 static const char SETTINGS[] =
     "port 0\n"
     "unixsocket " FOLDER_SOCKET "\n"
@@ -38,9 +37,10 @@ static const char SETTINGS[] =
     "auto-aof-rewrite-percentage 0\n"
     "maxmemory-policy noeviction\n"
     "busy-reply-threshold 2000000000\n"
-    "user default on nopass ~* &* +@all -acl +acl|whoami -bgrewriteaof -bgsave -client|kill "
-    "-client|pause -config|set -config|rewrite -debug -failover -migrate -module -psync -replconf "
-    "-replicaof -save -script|debug -shutdown -slaveof -sync\n";
+    "user default on nopass ~* &* +@all -@admin -acl +acl|whoami -migrate -script|debug "
+    "+client|list +client|no-evict +client|unblock +client|unpause +config|get +config|resetstat "
+    "+lastsave +latency|doctor +latency|graph +latency|histogram +latency|history +latency|latest "
+    "+latency|reset +monitor +pfdebug +pfselftest +role +slowlog|get +slowlog|len +slowlog|reset\n";
 
 const char *child_fail(struct child *self, const char *format, ...)
 {
@@ -81,7 +81,7 @@ const char *child_make_files(struct child *self)
     run->folder = folder_make(self->config->parent, self->path);
     if (run->folder >= 0)
         run->log = (struct child_log){
-            .file = folder_create(run->folder, FOLDER_FILES "/" FIRST_LOG), .number = 1};
+            .file = folder_create(run->folder, FOLDER_FILES "/" FOLDER_FIRST_LOG), .number = 1};
     return run->log.file < 0 ? fail_to_write(self) : NULL;
 }
 
@@ -89,7 +89,7 @@ const char *child_append(struct child *self, enum role_file file, struct span by
 {
     struct child_run *run = &self->run;
     if (file == ROLE_SNAPSHOT && run->snapshot < 0)
-        run->snapshot = folder_create(run->folder, FOLDER_FILES "/" FIRST_SNAPSHOT);
+        run->snapshot = folder_create(run->folder, FOLDER_FILES "/" FOLDER_FIRST_SNAPSHOT);
     int target = file == ROLE_SNAPSHOT ? run->snapshot : run->log.file;
     return target >= 0 && folder_append(target, bytes) ? NULL : fail_to_write(self);
 }
@@ -99,15 +99,13 @@ const char *child_finish_files(struct child *self)
     struct child_run *run = &self->run;
     const struct child_config *config = self->config;
     struct wire_writer settings = {0};
-    const char *list = run->snapshot < 0 ? "file " FIRST_LOG " seq 1 type i\n"
-                                         : "file " FIRST_SNAPSHOT " seq 1 type b\n"
-                                           "file " FIRST_LOG " seq 1 type i\n";
-    close_file(&run->snapshot);
+    const char *list = folder_first_list(run->snapshot >= 0);
+    run->log.scanned = size_of(run->log.file);
     snprintf(run->password, sizeof run->password, "%016" PRIx64 "%016" PRIx64, random_u64(),
              random_u64());
     wire_write_text(&settings, SETTINGS);
     wire_write_format(&settings,
-                      "user " CHILD_USER " on >%s +info +slowlog +bgrewriteaof\n"
+                      "user " CHILD_USER " on >%s ~* +@all\n"
                       "maxmemory %" PRIu64 "\n"
                       "client-output-buffer-limit normal %zu 0 0\n"
                       "notify-keyspace-events \"%s\"\n",
@@ -125,6 +123,8 @@ void child_remove_files(struct child *self)
     close_file(&run->snapshot);
     close_file(&run->log.file);
     close_file(&run->last_log.file);
+    close_file(&run->list);
+    amends_free(&run->amends);
     if (run->folder >= 0)
         folder_remove(self->path);
     close_file(&run->folder);
@@ -134,9 +134,9 @@ void child_remove_files(struct child *self)
 
 /* The files of one type in the engine's list. */
 struct listed {
-    size_t count;                                  /* 0: none, or the list cannot be read */
-    uint64_t number;                               /* of the last one */
-    char path[sizeof FOLDER_FILES + NAME_MAX + 1]; /* likewise, within the folder */
+    size_t count;                /* 0: none, or the list cannot be read */
+    uint64_t number;             /* of the last one */
+    char path[CHILD_PATH_BYTES]; /* likewise, within the folder */
 };
 
 static struct listed read_list(const struct child *self, char type)
@@ -164,7 +164,7 @@ static struct listed read_list(const struct child *self, char type)
 
 static int open_listed(const struct child *self, const struct listed *listed)
 {
-    return openat(self->run.folder, listed->path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    return openat(self->run.folder, listed->path, O_RDWR | O_NOFOLLOW | O_CLOEXEC);
 }
 
 /* The engine flushes the old file before it begins the new one, so its size is final. */
@@ -186,14 +186,45 @@ const char *child_follow_log(struct child *self)
     return NULL;
 }
 
+/* Redis replaces its list before it goes on in another file. */
+const char *child_check_log(struct child *self)
+{
+    struct child_run *run = &self->run;
+    struct stat status;
+    if (run->list >= 0 && fstat(run->list, &status) == 0 && status.st_nlink > 0)
+        return NULL;
+    close_file(&run->list);
+    run->list = openat(run->folder, LIST, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+    const struct listed logs = read_list(self, 'i');
+    if (logs.count == 0)
+        return child_fail(self, "cannot read the list of the engine's files in %s",
+                          self->config->parent);
+    return logs.number == run->log.number ? NULL : child_fail(self, CHILD_OTHER_FILE);
+}
+
+const char *child_scan_log(struct child *self)
+{
+    struct child_run *run = &self->run;
+    uint8_t bytes[32 * 1024];
+    for (ssize_t size = sizeof bytes; size == sizeof bytes; run->log.scanned += (uint64_t)size) {
+        size = pread(run->log.file, bytes, sizeof bytes, (off_t)run->log.scanned);
+        if (size < 0)
+            return child_fail(self, "cannot read the engine's files in %s: %s",
+                              self->config->parent, strerror(errno));
+        amends_take(&run->amends, span_of(bytes, (size_t)size));
+    }
+    return NULL;
+}
+
 /* The snapshot is new only if the engine needs no append-only file but the current one. INFO alone
  * does not tell that: it also says "ok" of a rewrite that was cancelled. */
-uint64_t child_open_snapshot(struct child *self)
+uint64_t child_open_snapshot(struct child *self, char path[CHILD_PATH_BYTES])
 {
     const struct listed logs = read_list(self, 'i'), snapshots = read_list(self, 'b');
     close_file(&self->run.snapshot);
     if (logs.count == 1 && logs.number == self->run.log.number)
         self->run.snapshot = open_listed(self, &snapshots);
+    memcpy(path, snapshots.path, CHILD_PATH_BYTES);
     return self->run.snapshot < 0 ? 0 : size_of(self->run.snapshot);
 }
 
@@ -202,13 +233,33 @@ uint64_t child_log_size(const struct child *self)
     return self->run.log.offset + size_of(self->run.log.file);
 }
 
-/* A file that the engine has replaced takes memory until it is closed here. So each is closed with
- * its last use. */
+/* Redis reads its files only when it starts, and the store has these bytes. The file keeps its
+ * size. A file system that cannot do this only needs more room. */
+static void free_bytes(int file, uint64_t end)
+{
+    if (file >= 0 && end > 0)
+        fallocate(file, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE, 0, (off_t)end);
+}
+
+void child_free_snapshot(struct child *self)
+{
+    struct child_run *run = &self->run;
+    free_bytes(run->snapshot, run->snapshot < 0 ? 0 : size_of(run->snapshot));
+    close_file(&run->snapshot);
+}
+
+void child_free_loaded(struct child *self)
+{
+    child_free_snapshot(self);
+    free_bytes(self->run.log.file, self->run.log.scanned);
+}
+
+/* Each byte is read once, and takes no memory afterwards. */
 const char *child_read(struct child *self, enum role_file file, uint64_t offset, uint8_t *to,
                        size_t size)
 {
     struct child_run *run = &self->run;
-    const struct child_log *log = offset < run->log.offset ? &run->last_log : &run->log;
+    struct child_log *log = offset < run->log.offset ? &run->last_log : &run->log;
     ssize_t count = file == ROLE_SNAPSHOT
                         ? pread(run->snapshot, to, size, (off_t)offset)
                         : pread(log->file, to, size, (off_t)(offset - log->offset));
@@ -216,7 +267,11 @@ const char *child_read(struct child *self, enum role_file file, uint64_t offset,
         return child_fail(self, "cannot read the engine's files in %s: %s", self->config->parent,
                           count < 0 ? strerror(errno) : "one is cut short");
     if (file == ROLE_SNAPSHOT && offset + size == size_of(run->snapshot))
-        close_file(&run->snapshot);
+        child_free_snapshot(self);
+    if (file == ROLE_LOG && offset + size - log->offset >= log->freed + FREED_BYTES) {
+        log->freed = offset + size - log->offset;
+        free_bytes(log->file, log->freed);
+    }
     if (file == ROLE_LOG && offset + size >= run->log.offset)
         close_file(&run->last_log.file);
     return NULL;

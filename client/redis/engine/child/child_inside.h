@@ -1,25 +1,35 @@
-/* The state of a child, which child.c and child_files.c share. */
+/* The state of a child, which the files child*.c share. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_CHILD_INSIDE_H
 #define MADKV_CLIENT_REDIS_ENGINE_CHILD_INSIDE_H
 
 #include "client/redis/engine/child/child.h"
+#include "client/redis/engine/child/folder.h"
+#include "client/redis/engine/rules/amends.h"
 #include "wire/net/stream.h"
 
 #define CHILD_USER "madkv" /* of the control connection */
 #define CHILD_ROOM_REMEDY "make room there, or give --engine_dir another folder in memory"
+#define CHILD_OTHER_FILE                                                                           \
+    "the engine stopped writing its changes to the file that its owner reads; look for a client "  \
+    "that administers it"
 
 enum {
     CHILD_SAID_BYTES = 200,
-    CHILD_ASKED_MAX = 4, /* AUTH, INFO and a ping at most */
+    CHILD_ASKED_MAX = 8, /* more than AUTH, the grants, INFO and a ping */
+    CHILD_PATH_BYTES = sizeof FOLDER_FILES + NAME_MAX + 1, /* of a file, within the folder */
 };
 
-enum child_question { CHILD_AUTH, CHILD_INFO, CHILD_PING, CHILD_REWRITE };
+enum child_question { CHILD_AUTH, CHILD_GRANT, CHILD_INFO, CHILD_PING, CHILD_REWRITE, CHILD_AMEND };
+
+enum child_trial { CHILD_TRIAL_RUNS, CHILD_TRIAL_PASSED, CHILD_TRIAL_FAILED };
 
 /* One append-only file. */
 struct child_log {
-    int file;        /* -1: none */
-    uint64_t offset; /* of its first byte, among those of all */
-    uint64_t number; /* in the engine's list of its files */
+    int file;         /* -1: none */
+    uint64_t offset;  /* of its first byte, among those of all */
+    uint64_t number;  /* in the engine's list of its files */
+    uint64_t scanned; /* bytes of it that the amends have taken, or that were loaded */
+    uint64_t freed;   /* bytes of it that take no memory any more */
 };
 
 /* All that belongs to one engine process, from child_prepare to child_stop. */
@@ -28,6 +38,8 @@ struct child_run {
     int snapshot;              /* the base file that is loaded or uploaded; -1: none */
     struct child_log log;      /* that the engine appends to */
     struct child_log last_log; /* the one before, which the round in flight may still read */
+    int list;                  /* the engine's list of its files, as it was last read; -1: none */
+    struct amends amends;      /* for the commands in the log */
     char password[40];         /* of CHILD_USER */
 
     pid_t keeper;                  /* 0: none */
@@ -38,7 +50,10 @@ struct child_run {
     bool is_started;               /* the engine was told to start */
     bool is_loaded;                /* and has loaded its files */
     bool is_rewriting;             /* it writes a snapshot */
-    uint64_t refusals;             /* of writes for lack of memory, at the last INFO */
+    bool has_failed;               /* of child_load: `problem` says how */
+    pid_t trial;                   /* loads the new snapshot; 0: none */
+    uint64_t snapshot_bytes;       /* of that one */
+    struct info info;              /* the last one */
     wire_time complain_at;         /* no line tells of further ones earlier */
     struct wire_stream control;    /* descriptor -1: not connected */
     enum child_question asked[CHILD_ASKED_MAX]; /* unanswered commands, the oldest first */
@@ -66,7 +81,19 @@ const char *child_finish_files(struct child *self);
 void child_remove_files(struct child *self);
 /* Goes on with the newest append-only file in the engine's list. */
 const char *child_follow_log(struct child *self);
+/* Returns NULL if that is still the file that the owner reads. */
+const char *child_check_log(struct child *self);
+/* Gives the amends the new bytes of that file. */
+const char *child_scan_log(struct child *self);
 /* Opens the snapshot in that list. Returns its size, or 0 if there is no new one. */
-uint64_t child_open_snapshot(struct child *self);
+uint64_t child_open_snapshot(struct child *self, char path[CHILD_PATH_BYTES]);
+/* Each frees the memory of files that the engine has loaded or written, and reads no more. */
+void child_free_snapshot(struct child *self);
+void child_free_loaded(struct child *self);
+
+/* `file` is a snapshot within the folder. Returns false if no process starts. */
+bool child_begin_trial(struct child *self, char *file);
+/* After FAILED self->problem has the checker's words. */
+enum child_trial child_look_at_trial(struct child *self);
 
 #endif

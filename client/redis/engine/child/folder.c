@@ -17,6 +17,13 @@ enum {
     REMOVE_TRIES = 3, /* a process that was just killed may still create a file */
 };
 
+const char *folder_first_list(bool has_snapshot)
+{
+    return has_snapshot ? "file " FOLDER_FIRST_SNAPSHOT " seq 1 type b\n"
+                          "file " FOLDER_FIRST_LOG " seq 1 type i\n"
+                        : "file " FOLDER_FIRST_LOG " seq 1 type i\n";
+}
+
 int folder_make(const char *parent, char path[PATH_MAX])
 {
     snprintf(path, PATH_MAX, "%s/" NAME "XXXXXX", parent);

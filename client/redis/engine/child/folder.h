@@ -12,6 +12,14 @@
 #define FOLDER_FILES "files"        /* holds the snapshot and the append-only files */
 #define FOLDER_SOCKET "socket"      /* where the engine listens */
 
+/* Among FOLDER_FILES, before the engine starts. The names are those that Redis would choose. */
+#define FOLDER_LIST "appendonly.aof.manifest"
+#define FOLDER_FIRST_SNAPSHOT "appendonly.aof.1.base.rdb"
+#define FOLDER_FIRST_LOG "appendonly.aof.1.incr.aof"
+
+/* Returns the text of FOLDER_LIST for those files. */
+const char *folder_first_list(bool has_snapshot);
+
 /* Makes a folder below `parent`, and returns its descriptor, or -1 with errno. */
 int folder_make(const char *parent, char path[PATH_MAX]);
 void folder_remove(const char *path);

@@ -27,7 +27,8 @@ enum { SOCKET_TYPE_MASK = 0xf };
 
 bool keeper_is_this(int count, char *const *arguments)
 {
-    return count == 3 && strcmp(arguments[0], KEEPER_NAME) == 0;
+    return (count == 3 && strcmp(arguments[0], KEEPER_NAME) == 0) ||
+           (count == 4 && strcmp(arguments[0], KEEPER_TRIAL_NAME) == 0);
 }
 
 /* --- confinement ------------------------------------------------------------------------------ */
@@ -96,14 +97,12 @@ static bool deny_network(void)
 
 /* It inherits the keeper's blocked signals: a SIGTERM to all processes of a service must leave it
  * running until madkv-redis has ended its last round. */
-static void become_engine(const char *program, const char *folder, pid_t keeper)
+static void become(const char *program, char *const *arguments, const char *folder, pid_t parent)
 {
-    char name[] = PROGRAM_NAME, config[] = "./" FOLDER_CONFIG;
-    char *const arguments[] = {name, config, NULL};
     const struct rlimit none = {0};
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     setrlimit(RLIMIT_CORE, &none);
-    if (getppid() != keeper || chdir(folder) != 0 || dup2(STDOUT_FILENO, STDIN_FILENO) < 0)
+    if (getppid() != parent || chdir(folder) != 0 || dup2(STDOUT_FILENO, STDIN_FILENO) < 0)
         dprintf(STDOUT_FILENO, "cannot enter its folder: %s\n", strerror(errno));
     else if (prctl(PR_SET_NO_NEW_PRIVS, 1, 0, 0, 0) != 0 ||
              (keeper_hides_files() && !hide_files(program)) || !deny_network())
@@ -120,10 +119,12 @@ static void run_engine(const char *program, const char *folder, int deaths)
 {
     struct pollfd waits[] = {{.fd = STDIN_FILENO, .events = POLLIN},
                              {.fd = deaths, .events = POLLIN}};
+    char name[] = PROGRAM_NAME, config[] = "./" FOLDER_CONFIG;
+    char *const arguments[] = {name, config, NULL};
     pid_t keeper = getpid(), engine = fork();
     int status = 0;
     if (engine == 0)
-        become_engine(program, folder, keeper);
+        become(program, arguments, folder, keeper);
     if (engine < 0) {
         dprintf(STDOUT_FILENO, "cannot start a process: %s\n", strerror(errno));
         return;
@@ -139,7 +140,9 @@ void keeper_run(char *const *arguments)
 {
     const struct sigaction only_deaths = {.sa_handler = SIG_DFL, .sa_flags = SA_NOCLDSTOP};
     sigset_t blocked;
-    char go;
+    char go, checker[] = PROGRAM_CHECKER_NAME;
+    if (strcmp(arguments[0], KEEPER_TRIAL_NAME) == 0)
+        become(arguments[1], (char *const[]){checker, arguments[3], NULL}, arguments[2], getppid());
     prctl(PR_SET_NAME, KEEPER_NAME);
     sigaction(SIGCHLD, &only_deaths, NULL);
     sigemptyset(&blocked);

@@ -13,10 +13,13 @@
 
 #include <stdbool.h>
 
-#define KEEPER_NAME "madkv-engine"        /* argv[0]; the program and the folder follow */
+#define KEEPER_NAME "madkv-engine" /* argv[0]; the program and the folder follow */
+/* argv[0] of a process that confines itself likewise, and then becomes Redis' checker of snapshots.
+ * The program, the folder and the snapshot's path within it follow. */
+#define KEEPER_TRIAL_NAME "madkv-engine-trial"
 #define KEEPER_KILLED "killed by signal " /* begins its last line if a signal ended the engine */
 
-/* Returns true if this process was started as a keeper. */
+/* Returns true if this process was started under one of those names. */
 bool keeper_is_this(int count, char *const *arguments);
 void keeper_run(char *const *arguments) __attribute__((noreturn));
 /* Returns true if the kernel can keep the engine from other files. */

@@ -36,7 +36,7 @@ static bool search_path(struct program *self, const char *name)
 
 bool program_find(struct program *self, const char *given)
 {
-    static const char *const names[] = {PROGRAM_NAME, "valkey-server", "redis-check-rdb",
+    static const char *const names[] = {PROGRAM_NAME, "valkey-server", PROGRAM_CHECKER_NAME,
                                         "valkey-check-rdb"};
     if (given != NULL)
         return search_path(self, given);

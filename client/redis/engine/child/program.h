@@ -9,6 +9,7 @@
 
 /* Debian's redis-tools has the server under the name of a checker. It serves if it is called so. */
 #define PROGRAM_NAME "redis-server"
+#define PROGRAM_CHECKER_NAME "redis-check-rdb"
 
 struct program {
     char path[PATH_MAX];           /* absolute, without symbolic links */

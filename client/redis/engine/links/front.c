@@ -21,8 +21,7 @@ enum {
 struct client {
     uint64_t id;                    /* on the link; 0: not forwarded. First, for link_compare_ids */
     struct wire_port_client tcp;    /* its connection */
-    struct resp_reader reader;      /* of its commands before the password */
-    bool is_stranger;               /* it has yet to say the password */
+    struct password password;       /* checks its input, if this process has one */
     bool has_ended;                 /* it sends no more */
     bool is_parting;                /* it gets no further reply, and its input is dropped */
     bool is_shut;                   /* it has all replies, and was sent the end */
@@ -109,7 +108,7 @@ static void drop(struct front *self, struct client *client)
     part(self, client);
     TAILQ_REMOVE(&self->touched, client, in_touched);
     wire_port_remove(&self->port, &client->tcp);
-    resp_reader_free(&client->reader);
+    password_free(&client->password);
     free(client);
 }
 
@@ -156,44 +155,46 @@ static void admit(void *front, int file, wire_time now)
         return;
     }
     struct client *client = wire_calloc(1, sizeof *client);
-    client->is_stranger = self->config.host.password != NULL;
+    client->password.password = self->config.host.password;
     if (!wire_port_add(&self->port, &client->tcp, client, file, now))
         free(client);
 }
 
-/* Replaces the input with the part that the engine has to answer. */
 static void check_password(struct front *self, struct client *client)
 {
     struct wire_stream *stream = &client->tcp.stream;
     struct span rest = wire_stream_rest(stream);
-    struct wire_writer commands = {0};
-    enum password_verdict verdict =
-        password_check(self->config.host.password, &client->reader, &rest, &stream->out, &commands);
+    const bool goes_on = password_check(&client->password, &rest, &stream->out);
     stream->in_read = stream->in.size - rest.size;
-    if (verdict == PASSWORD_QUIT || wire_stream_unsent(stream) > LINK_FRAME_BYTES)
+    if (!goes_on ||
+        (!client->password.is_forwarded && wire_stream_unsent(stream) > LINK_FRAME_BYTES))
         part(self, client);
-    if (verdict != PASSWORD_RIGHT)
-        return;
-    wire_write_raw(&commands, rest);
-    wire_writer_free(&stream->in);
-    stream->in = commands;
-    stream->in_read = 0;
-    client->is_stranger = false;
+}
+
+/* Returns the input that is for the engine. */
+static struct span commands_of(const struct client *client)
+{
+    return client->password.password != NULL ? wire_writer_span(&client->password.commands)
+                                             : wire_stream_rest(&client->tcp.stream);
 }
 
 static void forward(struct front *self, struct client *client)
 {
     struct wire_stream *stream = &client->tcp.stream;
+    const struct span commands = commands_of(client);
     if (client->id == 0) {
         client->id = ++self->last_id;
         wire_or_die(tsearch(client, &self->by_id, link_compare_ids), sizeof *client);
     }
-    while (wire_stream_untaken(stream) > 0) {
-        struct span bytes = wire_stream_rest(stream);
-        bytes.size = bytes.size < LINK_FRAME_BYTES ? bytes.size : LINK_FRAME_BYTES;
-        uplink_send(self->uplink, client->id, bytes);
-        stream->in_read += bytes.size;
+    for (size_t at = 0; at < commands.size; at += LINK_FRAME_BYTES) {
+        const size_t left = commands.size - at;
+        uplink_send(self->uplink, client->id,
+                    span_of(commands.data + at, left < LINK_FRAME_BYTES ? left : LINK_FRAME_BYTES));
     }
+    if (client->password.password != NULL)
+        wire_writer_free(&client->password.commands);
+    else
+        stream->in_read = stream->in.size;
     set_waiting(self, client, false);
 }
 
@@ -209,11 +210,11 @@ static bool receive(struct front *self, struct client *client)
         if (client->id == 0)
             part(self, client);
     }
-    if (client->is_stranger && !client->is_parting)
+    if (client->password.password != NULL && !client->is_parting)
         check_password(self, client);
     if (client->is_parting)
         stream->in_read = stream->in.size;
-    if (!client->is_stranger && wire_stream_untaken(stream) > 0) {
+    else if (commands_of(client).size > 0) {
         client->since = self->now;
         set_waiting(self, client, true);
     }
@@ -327,9 +328,14 @@ static void sweep(struct front *self)
     }
 }
 
+bool front_has_commands(const struct front *self)
+{
+    return !TAILQ_EMPTY(&self->waiting);
+}
+
 bool front_can_forward(const struct front *self)
 {
-    return !TAILQ_EMPTY(&self->waiting) && uplink_has_room(self->uplink);
+    return front_has_commands(self) && uplink_has_room(self->uplink);
 }
 
 wire_time front_work(struct front *self, wire_time now)

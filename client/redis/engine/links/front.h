@@ -1,5 +1,5 @@
-/* The Redis clients of this madkv-redis. It checks their password, and from then on passes their
- * bytes to the owner (uplink.h) and back, without looking at them. One thread.
+/* The Redis clients of this madkv-redis. It checks their password (password.h), and passes their
+ * bytes to the owner (uplink.h) and back. One thread.
  *
  * It never answers for the engine. A client's connection is closed if
  *   - its link to the owner was lost, after all replies that are in the log;
@@ -22,6 +22,8 @@ void front_receive(struct front *self, wire_time now);
 /* Passes on the uplink's replies, and the commands that waited. Returns when it wants to be called
  * again. */
 wire_time front_work(struct front *self, wire_time now);
+/* Returns true if commands wait for the uplink. */
+bool front_has_commands(const struct front *self);
 /* Returns true if commands wait although the uplink has room again. */
 bool front_can_forward(const struct front *self);
 /* Accepts no more clients, and forwards no more commands. */

@@ -10,7 +10,8 @@ enum {
     SIZE_BYTES = 4,
     NUMBER_BYTES = 8,
     FRAME_HEAD_BYTES = NUMBER_BYTES + SIZE_BYTES,
-    GREETING_BYTES = 3 * NUMBER_BYTES,
+    FORMAT_AT = 3 * NUMBER_BYTES, /* in a greeting */
+    GREETING_BYTES = FORMAT_AT + NUMBER_BYTES,
     IDLE_S = 2, /* then the kernel probes the other end ... */
     PROBES = 4,
     UNACKED_MS = 10000, /* ... and gives it up after so long */
@@ -79,18 +80,20 @@ static bool take_welcome(struct link *self, struct span in, struct curve_command
     wire_put_u64(greeting, self->greeting.token);
     wire_put_u64(greeting + NUMBER_BYTES, self->greeting.id);
     wire_put_u64(greeting + NUMBER_BYTES + NUMBER_BYTES, self->greeting.previous);
+    wire_put_u64(greeting + FORMAT_AT, self->greeting.format);
     return curve_take_welcome(&self->curve, in, span_of(greeting, sizeof greeting), initiate);
 }
 
 static bool take_initiate(struct link *self, struct span in)
 {
     struct curve_command greeting = {0};
-    if (!curve_take_initiate(&self->curve, in, &greeting) || greeting.size < GREETING_BYTES)
+    if (!curve_take_initiate(&self->curve, in, &greeting) || greeting.size < FORMAT_AT)
         return false;
     self->greeting = (struct link_greeting){
         .token = wire_get_u64(greeting.bytes),
         .id = wire_get_u64(greeting.bytes + NUMBER_BYTES),
-        .previous = wire_get_u64(greeting.bytes + NUMBER_BYTES + NUMBER_BYTES)};
+        .previous = wire_get_u64(greeting.bytes + NUMBER_BYTES + NUMBER_BYTES),
+        .format = greeting.size < GREETING_BYTES ? 1 : wire_get_u64(greeting.bytes + FORMAT_AT)};
     return true;
 }
 

@@ -18,6 +18,10 @@
 #include "wire/net/curve.h"
 #include "wire/net/stream.h"
 
+/* A greeting of format 1 lacks this number. Its sender cannot pass a gap in the recorded replies
+ * (recall.h), so the owner records all of them. */
+#define LINK_FORMAT 2
+
 #define LINK_FRAME_BYTES ((size_t)64 * 1024)  /* of a client in one frame, at most */
 #define LINK_BATCH_BYTES ((size_t)128 * 1024) /* of frames; then a message is sent */
 #define LINK_GREETING_TIME (10 * WIRE_SECOND) /* for the handshake */
@@ -35,7 +39,8 @@ struct link_greeting {
     uint64_t token; /* of the owner that it wants */
     uint64_t id;    /* of this link; random */
     uint64_t
-        previous; /* its last link that had clients; the owner sends no MARK before that ends */
+        previous;    /* its last link that had clients; the owner sends no MARK before that ends */
+    uint64_t format; /* LINK_FORMAT of the sender */
 };
 
 enum link_step { LINK_HELLO, LINK_WELCOME, LINK_INITIATE, LINK_READY, LINK_OPEN };

@@ -1,20 +1,29 @@
-/* The password of a madkv-redis that serves an engine. Each process checks its own, before it
- * forwards any byte of a client; the engine has none. Pure. */
+/* The password of a madkv-redis that serves an engine. Each process checks its own; the engine has
+ * none. Pure.
+ *
+ * Until a client has said the password, it gets its answers from here. From then on the engine
+ * gives all answers, so they keep their order. A later AUTH or HELLO reaches the engine with a user
+ * that it accepts, or one that it refuses. After RESET, a script that returns NOAUTH replaces each
+ * other command. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_PASSWORD_H
 #define MADKV_CLIENT_REDIS_ENGINE_PASSWORD_H
 
 #include "client/redis/base/resp.h"
+#include "client/redis/engine/rules/scanner.h"
 
-enum password_verdict {
-    PASSWORD_MISSING, /* the client has not said it yet */
-    PASSWORD_RIGHT,   /* the client may go on */
-    PASSWORD_QUIT,    /* close the connection, after the answer */
+/* Of one client. Set `password`; the rest is zero. */
+struct password {
+    const char *password;        /* the right one; not owned */
+    struct resp_reader reader;   /* of the next command */
+    struct scanner scanner;      /* passes on one that is too large for the reader */
+    bool is_known;               /* the client has said the password since its last RESET */
+    bool is_forwarded;           /* the engine answers */
+    struct wire_writer commands; /* for the engine; the caller takes them */
 };
 
-/* Takes commands off *in until one of them says the password. Appends the answers to `answers`,
- * and to `commands` a command that the engine has to answer: HELLO, without the password. */
-enum password_verdict password_check(const char *password, struct resp_reader *reader,
-                                     struct span *in, struct wire_writer *answers,
-                                     struct wire_writer *commands);
+void password_free(struct password *self);
+/* Takes commands off *in, and appends to `answers` or to self->commands. Returns false if the
+ * connection has to close after those answers. */
+bool password_check(struct password *self, struct span *in, struct wire_writer *answers);
 
 #endif

@@ -275,7 +275,9 @@ static bool send_replies(struct relay *self, struct peer *peer)
         if (!wire_stream_send(stream, 2 * LINK_BATCH_BYTES))
             return false;
     } while (wire_stream_unsent(stream) == 0 && outbox->sent < outbox->released);
-    bool reads = !peer->is_lost && peer->waiting_bytes < RELAY_PAUSE_BYTES;
+    bool reads =
+        !peer->is_lost && (peer->waiting_bytes < RELAY_PAUSE_BYTES ||
+                           (self->view->is_late && peer->waiting_bytes < self->config.reply_bytes));
     wire_stream_await(stream,
                       (reads ? EPOLLIN : 0u) | (wire_stream_unsent(stream) > 0 ? EPOLLOUT : 0u));
     return true;
@@ -294,6 +296,9 @@ static void look_after(struct relay *self, struct peer *peer)
         outbox_send(&peer->outbox, SIZE_MAX);
     else
         outbox_trim(&peer->outbox);
+    if (self->view->is_late &&
+        (peer->is_lost ? peer->change_end : peer->left_end) > peer->outbox.released)
+        role_abandon(self->config.role);
     if (peer->is_lost && !TAILQ_EMPTY(&peer->connections))
         role_want_round(self->config.role);
 }

@@ -2,8 +2,13 @@
  * the engine, relays commands while the role allows it, and puts all replies into outboxes. Only
  * the role releases them from there. One thread.
  *
+ * While the role is late, no command enters the engine. A client that ends its input has left then:
+ * its commands that wait are dropped. If the role holds a reply to one of its changes, the relay
+ * asks the role to abandon all that it holds.
+ *
  * What a link may cost, and what happens then:
- *   - RELAY_PAUSE_BYTES of its commands wait: the link is not read meanwhile.
+ *   - RELAY_PAUSE_BYTES of its commands wait: the link is not read meanwhile. While the role is
+ *     late the limit is `reply_bytes`, so that the relay learns which clients leave.
  *   - As many were relayed since the last cut, or as many replies wait: its commands wait.
  *   - Its replies take `reply_bytes`: connections that go on producing many are closed. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_RELAY_H

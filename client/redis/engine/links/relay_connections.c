@@ -9,9 +9,44 @@
 
 #define SURPLUS_BYTES ((size_t)1024 * 1024) /* that a connection may add to a full outbox */
 
+/* `connection` is NULL if the client gets no further frame. */
+static void write_frame(struct peer *peer, struct relayed *connection, uint64_t id,
+                        struct span bytes, bool is_needed)
+{
+    struct outbox *outbox = &peer->outbox;
+    struct outbox_ranges none = {0};
+    const uint64_t begin = outbox_end(outbox);
+    link_write_frame(&outbox->bytes, id, bytes);
+    if (is_needed || peer->link.greeting.format == 1)
+        outbox_need(outbox, begin, connection == NULL ? &none : &connection->spared);
+    else if (connection != NULL)
+        outbox_spare(outbox, begin, &connection->spared);
+    wire_writer_free(&none.list);
+}
+
 static void write_end(struct peer *peer, uint64_t id)
 {
-    link_write_frame(&peer->outbox.bytes, id, span_text(""));
+    write_frame(peer, NULL, id, span_text(""), false);
+}
+
+static void note_if_left(const struct relayed *connection)
+{
+    if (connection->ends && connection->change_end > connection->peer->left_end)
+        connection->peer->left_end = connection->change_end;
+}
+
+static void write_replies(struct relayed *connection, struct span bytes)
+{
+    struct peer *peer = connection->peer;
+    const size_t needed = tally_take_replies(&connection->tally, bytes);
+    if (needed > 0) {
+        write_frame(peer, connection, connection->id, span_of(bytes.data, needed), true);
+        peer->change_end = connection->change_end = outbox_end(&peer->outbox);
+        note_if_left(connection);
+    }
+    if (needed < bytes.size)
+        write_frame(peer, connection, connection->id,
+                    span_of(bytes.data + needed, bytes.size - needed), false);
 }
 
 static void enqueue(struct relayed *connection)
@@ -40,6 +75,7 @@ static void close_connection(struct relay *self, struct peer *peer, struct relay
     write_end(peer, connection->id);
     drop_commands(connection);
     wire_stream_release(&connection->stream);
+    wire_writer_free(&connection->spared.list);
     tdelete(connection, &peer->by_id, link_compare_ids);
     TAILQ_REMOVE(&peer->connections, connection, of_peer);
     self->connection_count--;
@@ -59,8 +95,7 @@ static struct relayed *open_connection(struct relay *self, struct peer *peer, ui
         if (errno != ECONNREFUSED && errno != ENOENT) /* else the child tells of its death */
             wire_say_gated(&self->gate, self->now, "engine %s: refused a client: %s",
                            self->config.name, strerror(errno));
-        link_write_frame(&peer->outbox.bytes, id,
-                         span_text("-ERR max number of clients reached\r\n"));
+        write_frame(peer, NULL, id, span_text("-ERR max number of clients reached\r\n"), false);
         write_end(peer, id);
         free(connection);
         return NULL;
@@ -96,7 +131,9 @@ void relay_take_frame(struct relay *self, struct peer *peer, uint64_t id, struct
         return;
     wire_write_raw(&connection->stream.out, bytes);
     peer->waiting_bytes += bytes.size;
+    tally_take_commands(&connection->tally, bytes);
     connection->ends = bytes.size == 0;
+    note_if_left(connection);
     enqueue(connection);
 }
 
@@ -118,9 +155,24 @@ static void relay_one(struct relayed *connection)
     dequeue(connection);
 }
 
+/* The engine gets their ends at once, so that none of them is still blocked when pushes go on. */
+static void drop_clients_that_left(struct peer *peer)
+{
+    struct relayed *connection, *next;
+    for (connection = TAILQ_FIRST(&peer->queue); connection != NULL; connection = next) {
+        next = TAILQ_NEXT(connection, in_queue);
+        if (connection->ends) {
+            drop_commands(connection);
+            relay_one(connection);
+        }
+    }
+}
+
 void relay_commands(struct relay *self, struct peer *peer)
 {
-    if (!self->view->is_serving || self->view->is_cutting ||
+    if (self->view->is_late)
+        drop_clients_that_left(peer);
+    if (!role_admits_commands(self->config.role) ||
         outbox_end(&peer->outbox) - peer->outbox.sent > RELAY_PAUSE_BYTES)
         return;
     while (!TAILQ_EMPTY(&peer->queue) && peer->relayed_bytes < RELAY_PAUSE_BYTES)
@@ -154,7 +206,7 @@ static void read_replies(struct relay *self, struct relayed *connection)
     if (size < 0 && errno == EAGAIN)
         return;
     if (size > 0 && !is_surplus(self, connection, (size_t)size)) {
-        link_write_frame(&peer->outbox.bytes, connection->id, span_of(self->bytes, (size_t)size));
+        write_replies(connection, span_of(self->bytes, (size_t)size));
         return;
     }
     if (size > 0)

@@ -4,6 +4,7 @@
 
 #include "client/redis/engine/links/link.h"
 #include "client/redis/engine/links/relay.h"
+#include "client/redis/engine/rules/tally.h"
 #include "wire/cli/say.h"
 #include "wire/net/port.h"
 
@@ -20,6 +21,9 @@ struct relayed {
     bool ends;                     /* the client sends no more */
     bool is_drained;               /* the engine had read all its commands before the last ping */
     size_t surplus;                /* bytes of its replies since the outbox passed its limit */
+    struct tally tally;            /* tells which of its replies the log needs */
+    struct outbox_ranges spared;   /* its other replies */
+    uint64_t change_end;           /* in the outbox, behind its last reply that the log needs */
 };
 
 /* A madkv-redis at the other end of a link. */
@@ -40,6 +44,8 @@ struct peer {
     TAILQ_HEAD(, relayed) queue;       /* those with commands or an end to relay */
     size_t waiting_bytes;              /* of its commands that are not relayed yet */
     size_t relayed_bytes;              /* of those relayed since the last ping */
+    uint64_t change_end;               /* the highest of its connections */
+    uint64_t left_end;                 /* likewise of those that end */
 };
 
 struct relay {
@@ -57,7 +63,7 @@ struct relay {
 
 /* Takes a frame of a client's. */
 void relay_take_frame(struct relay *self, struct peer *peer, uint64_t id, struct span bytes);
-/* Relays the commands that wait, as far as the limits allow. */
+/* Relays the commands that wait, as far as the role and the limits allow. */
 void relay_commands(struct relay *self, struct peer *peer);
 /* Drops the commands that wait: the engine never sees them. */
 void relay_drop_commands(struct peer *peer);

@@ -60,6 +60,7 @@ void uplink_free(struct uplink **self_p)
     struct uplink *self = *self_p;
     *self_p = NULL;
     link_close(&self->link);
+    recall_free(&self->recall);
     wire_writer_free(&self->out);
     wire_writer_free(&self->inbox.bytes);
     close(self->set);
@@ -97,6 +98,7 @@ void uplink_leave(struct uplink *self)
 static void begin_inbox(struct uplink *self)
 {
     wire_writer_free(&self->inbox.bytes);
+    recall_free(&self->recall);
     self->inbox = (struct inbox){.link = self->link.greeting.id, .mark = self->mark};
     self->taken = 0;
     self->acknowledged = 0;
@@ -178,25 +180,36 @@ void uplink_take_answer(struct uplink *self, wire_time now, const struct client_
     if (done->call != self->ticket_call)
         return;
     self->ticket_call = 0;
-    if (calls_open(done).outcome == CALLS_HELD)
-        self->ticket_ends = self->ticket_at - LINK_TICKET_PERIOD + LINK_TICKET_TTL;
-    else
+    if (calls_open(done).outcome != CALLS_HELD) {
         self->ticket_at = now + WIRE_SECOND;
+        return;
+    }
+    self->ticket_ends = self->ticket_at - LINK_TICKET_PERIOD + LINK_TICKET_TTL;
+    if (!wire_stream_is_open(&self->link.stream))
+        self->dial_at = now;
+}
+
+static bool next_frame(struct uplink *self, uint64_t *id, struct span *bytes)
+{
+    const struct wire_writer *received = &self->inbox.bytes;
+    if (self->taken == received->size)
+        return false;
+    struct span rest = span_of(received->data + self->taken, received->size - self->taken);
+    bool is_whole = link_read_frame(&rest, id, bytes);
+    self->taken = received->size - rest.size;
+    return is_whole;
 }
 
 enum uplink_event uplink_next(struct uplink *self, uint64_t *id, struct span *bytes)
 {
-    struct wire_writer *received = &self->inbox.bytes;
-    if (self->taken < received->size) {
-        struct span rest = span_of(received->data + self->taken, received->size - self->taken);
-        if (link_read_frame(&rest, id, bytes)) {
-            self->taken = received->size - rest.size;
+    const bool has_recalled = self->is_recalling && recall_is_done(&self->recall);
+    do {
+        if (next_frame(self, id, bytes))
             return UPLINK_FRAME;
-        }
-    }
+    } while (has_recalled && recall_pass_on(&self->recall, self->taken));
     if (self->taken > 0)
-        wire_writer_drop(received, &self->taken, ROOM_BYTES);
-    if (!self->is_recalling || !recall_is_done(&self->recall))
+        wire_writer_drop(&self->inbox.bytes, &self->taken, ROOM_BYTES);
+    if (!has_recalled)
         return UPLINK_NOTHING;
     if (self->recall.has_missed)
         wire_warn("engine %s: was cut off for so long that the last replies for its clients may be "
@@ -243,8 +256,11 @@ static void flush(struct uplink *self, wire_time now)
 
 /* --- connecting ------------------------------------------------------------------------------- */
 
+/* None is written before there is an owner: a restore needs a cluster without pairs. */
 static wire_time keep_ticket(struct uplink *self, wire_time now)
 {
+    if (self->token == 0)
+        return WIRE_NEVER;
     const struct span key =
         span_of(self->config.keys->ways[0].own.public.bytes, WIRE_KEYS_KEY_BYTES);
     if (self->ticket_call == 0 && now >= self->ticket_at) {
@@ -289,8 +305,10 @@ static int connect_to_owner(struct uplink *self, wire_time now)
 
 static void dial(struct uplink *self, wire_time now)
 {
-    const struct link_greeting greeting = {
-        .token = self->token, .id = random_u64(), .previous = self->is_lost ? self->inbox.link : 0};
+    const struct link_greeting greeting = {.format = LINK_FORMAT,
+                                           .token = self->token,
+                                           .id = random_u64(),
+                                           .previous = self->is_lost ? self->inbox.link : 0};
     if (now >= self->warn_at && now < self->ticket_ends) {
         wire_warn("engine %s: cannot reach the owner at %s; give each madkv-redis an "
                   "--engine_listen address that the others can reach",
@@ -308,8 +326,8 @@ static void dial(struct uplink *self, wire_time now)
 wire_time uplink_work(struct uplink *self, wire_time now)
 {
     const struct wire_stream *stream = &self->link.stream;
-    wire_time deadline = keep_ticket(self, now);
     follow_owner(self, now);
+    wire_time deadline = keep_ticket(self, now);
     if (wire_stream_is_open(stream) && self->link.step != LINK_OPEN && now >= self->dial_at)
         break_link(self, now);
     bool has_owner = self->config.view->owner.token != 0;

@@ -4,10 +4,10 @@
  *      | in case    | may be    | the round     | the next round    |
  *      | of a loss  | sent      | in flight     |                   |
  *
- * A round that changes data records the link's bytes up to `cut`, so that they reach the other
- * madkv-redis even if the owner dies (recall.h). Bytes of earlier rounds that only read may still
- * be on their way then. So it records all bytes that are neither acknowledged nor recorded yet, and
- * the receiver finds no gap. All positions count from the link's first byte. */
+ * A round that changes data records the *needed* bytes up to `cut`, so that they reach the other
+ * madkv-redis even if the owner dies (recall.h). A client needs the reply to a change, and all of
+ * its earlier replies that are not acknowledged yet. All positions count from the link's first
+ * byte. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_OUTBOX_H
 #define MADKV_CLIENT_REDIS_ENGINE_OUTBOX_H
 
@@ -15,18 +15,25 @@
 
 #include "client/redis/engine/rules/pairs.h"
 
+/* Parts of the stream. Zero is none; free `list` in the end. */
+struct outbox_ranges {
+    struct wire_writer list; /* the beginning and the end of each */
+    size_t done;             /* bytes of the list that no longer count */
+};
+
 /* Set `link`; the rest is zero. */
 struct outbox {
     TAILQ_ENTRY(outbox) of_role; /* among those of the role */
     uint64_t link;               /* its id */
     struct wire_writer bytes;    /* from `base` on; the owner's relay appends to it */
-    uint64_t base;               /* at most `sent` and `safe` */
+    uint64_t base;               /* at most `acknowledged` */
+    uint64_t acknowledged;       /* the receiver has the bytes before it; at most `sent` */
     uint64_t sent;               /* bytes before it were handed to the link */
-    uint64_t safe;               /* bytes before it are acknowledged, or in records */
     uint64_t released;           /* the store has all changes that bytes before it tell of */
     uint64_t cut;                /* the round in flight releases up to it */
     uint64_t noted;              /* the end when the engine was last sent a ping */
-    bool is_recorded;            /* the round in flight records its bytes */
+    struct outbox_ranges needed; /* that no round has recorded */
+    struct outbox_ranges due;    /* that the round in flight has yet to record */
 };
 
 void outbox_free(struct outbox *self);
@@ -36,11 +43,16 @@ static inline uint64_t outbox_end(const struct outbox *self)
     return self->base + self->bytes.size;
 }
 
+/* Each tells of the bytes that were just appended, from `begin` on. `spared`: the earlier replies of
+ * the same client that were not needed so far. */
+void outbox_need(struct outbox *self, uint64_t begin, struct outbox_ranges *spared);
+void outbox_spare(const struct outbox *self, uint64_t begin, struct outbox_ranges *spared);
+
 /* Takes up to `size_max` released bytes that were not sent. They are good until the next change. */
 struct span outbox_send(struct outbox *self, size_t size_max);
 /* The receiver has that many bytes. Returns false if fewer were sent. */
 bool outbox_acknowledge(struct outbox *self, uint64_t count);
-/* Frees the bytes that neither the link nor a record needs any more. */
+/* Frees the bytes that are acknowledged. */
 void outbox_trim(struct outbox *self);
 
 /* Ends a cut. has_changes: the round writes records. */

@@ -190,6 +190,21 @@ bool engine_figures_decode(struct span bytes, struct engine_figures *figures)
     return decode_numbers(bytes, figures, sizeof *figures);
 }
 
+struct engine_value engine_import_encode(const struct engine_import *import)
+{
+    return encode_numbers(import, sizeof *import);
+}
+
+bool engine_import_decode(struct span bytes, struct engine_import *import)
+{
+    return decode_numbers(bytes, import, sizeof *import);
+}
+
+const char *engine_version_name(const struct engine_version *version)
+{
+    return version->is_valkey != 0 ? "Valkey" : "Redis";
+}
+
 /* Valkey began as Redis 7.2, and their files have differed since. */
 bool engine_version_reads(const struct engine_version *own, const struct engine_version *written)
 {

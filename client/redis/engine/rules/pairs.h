@@ -14,7 +14,7 @@
 #include "wire/auth/keys.h"
 #include "wire/base/limits.h"
 
-#define ENGINE_FORMAT 1 /* of the pairs, and of the links between two madkv-redis */
+#define ENGINE_FORMAT 1 /* of the pairs; a link, and its replies in records, have LINK_FORMAT */
 #define ENGINE_MARK "\377\377db16:"
 #define ENGINE_CHUNK_BYTES ((size_t)256 * 1024) /* of a piece, and of the contents of a record */
 
@@ -27,6 +27,7 @@ enum {
 enum engine_pair {
     ENGINE_FIGURES = 'f',  /* struct engine_figures */
     ENGINE_HEAD = 'h',     /* struct engine_head */
+    ENGINE_IMPORT = 'i',   /* struct engine_import; only while there is no manifest */
     ENGINE_MANIFEST = 'm', /* struct engine_manifest */
     ENGINE_OWNER = 'o',    /* struct engine_owner; its TTL is the lease */
     ENGINE_PIECE = 'p',    /* a part of a snapshot; numbered across all snapshots */
@@ -95,13 +96,19 @@ struct engine_manifest {
 
 /* The end of the log. The records of one round are a group, which counts only as a whole. */
 struct engine_head {
-    uint64_t end;   /* records before it are of whole groups, and never change */
+    uint64_t end;   /* records before it are of whole groups; only an undo lowers it (role.h) */
     uint64_t bytes; /* of all records ever written; grows with each, so no value comes twice */
 };
 
 struct engine_figures {
     uint64_t memory_bytes; /* that the engine uses */
     uint64_t keys;         /* in all its databases */
+};
+
+/* An import that is under way, or was interrupted. */
+struct engine_import {
+    uint64_t token;     /* random, new with each attempt */
+    uint64_t piece_end; /* no attempt has written this piece or a later one */
 };
 
 /* Each decoder returns false if the bytes are no such value. */
@@ -113,7 +120,11 @@ struct engine_value engine_head_encode(const struct engine_head *head);
 bool engine_head_decode(struct span bytes, struct engine_head *head);
 struct engine_value engine_figures_encode(const struct engine_figures *figures);
 bool engine_figures_decode(struct span bytes, struct engine_figures *figures);
+struct engine_value engine_import_encode(const struct engine_import *import);
+bool engine_import_decode(struct span bytes, struct engine_import *import);
 
+/* Returns "Redis" or "Valkey". */
+const char *engine_version_name(const struct engine_version *version);
 /* Returns true if a program of version `own` reads the files that one of `written` wrote. */
 bool engine_version_reads(const struct engine_version *own, const struct engine_version *written);
 

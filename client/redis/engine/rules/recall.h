@@ -2,7 +2,10 @@
  *
  * Begin only when no further record can hold bytes of that link: another owner has taken over, or
  * the same owner has said that it is done with the link. Only whole groups of records are read, so
- * each reply tells of a change that every later owner has. */
+ * each reply tells of a change that every later owner has.
+ *
+ * The log has only the replies that clients need (outbox.h), in any order. Each gap between them
+ * ends where a frame begins. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_RECALL_H
 #define MADKV_CLIENT_REDIS_ENGINE_RECALL_H
 
@@ -25,13 +28,19 @@ struct recall {
     bool knows_end;           /* `fetch` is set */
     struct calls_fetch fetch; /* the records that are left */
     bool has_missed;          /* some of the records were deleted already */
+    struct wire_writer parts; /* those of the inbox's link; sorted by offset once all are read */
+    size_t passed;            /* parts so far */
 };
 
+void recall_free(struct recall *self);
 /* Makes the next call, if one is due. Returns when it wants to be called again. */
 wire_time recall_work(struct recall *self, wire_time now);
 /* Takes the end of a call; those of others are ignored. */
 void recall_take(struct recall *self, wire_time now, const struct client_done *done);
-/* Returns true once the inbox has all bytes that were recorded for it. */
+/* Returns true once all records are read. */
 bool recall_is_done(const struct recall *self);
+/* Then appends the next part to the inbox; returns false if none is left. whole_bytes: of the
+ * inbox, in whole frames. A gap removes the rest. */
+bool recall_pass_on(struct recall *self, size_t whole_bytes);
 
 #endif

@@ -42,7 +42,7 @@ void role_become(struct role *self, enum role_state state)
     self->state = state;
     self->view.is_owner = state >= ROLE_LOADING;
     self->view.is_serving = state == ROLE_SERVING;
-    self->view.is_cutting = false;
+    self->view.is_late = false;
 }
 
 bool role_is_due(struct role *self, wire_time at)
@@ -71,7 +71,7 @@ void role_require_token(struct role *self)
 }
 
 /* Calls of the term may still be in flight. Each takes effect before the next claim, or never. */
-static void resign(struct role *self)
+void role_resign(struct role *self)
 {
     if (self->state == ROLE_FOLLOWING)
         return;
@@ -91,7 +91,7 @@ void role_give_up(struct role *self, const char *why)
 {
     role_say(self, true, "no longer the owner: %s", why);
     self->claim_at = self->now + YIELD_TIME;
-    resign(self);
+    role_resign(self);
 }
 
 bool role_has_held(struct role *self, const struct calls_answer *answer)
@@ -102,7 +102,7 @@ bool role_has_held(struct role *self, const struct calls_answer *answer)
              answer->outcome != CALLS_NOT_HELD ? "the store left the outcome of a call unknown"
              : answer->which == 0              ? "the lease has expired"
                                                : "another program changed the engine's pairs");
-    resign(self);
+    role_resign(self);
     return false;
 }
 
@@ -110,7 +110,7 @@ void role_end(struct role *self)
 {
     self->is_ending = true;
     self->look_call = self->search_call = 0;
-    resign(self);
+    role_resign(self);
     self->view.has_ended = self->resign_call == 0;
 }
 
@@ -157,15 +157,27 @@ static void claim(struct role *self, struct span manifest, struct span head)
     self->term.claim_call = calls_send(self->config.calls, 0);
 }
 
+/* A process that only forwards founds the engine for the others, in a version that they all read. */
 static void found(struct role *self)
 {
     struct role_term *term = &self->term;
-    term->manifest =
-        (struct engine_manifest){.format = ENGINE_FORMAT, .version = self->config.version};
-    const struct engine_value manifest = engine_manifest_encode(&term->manifest);
+    struct calls *calls = self->config.calls;
+    const struct engine_manifest first = {.format = ENGINE_FORMAT,
+                                          .version = self->config.only_forwards
+                                                         ? (struct engine_version){.major = 7}
+                                                         : self->config.version};
+    const struct engine_value manifest = engine_manifest_encode(&first);
     const struct engine_value head = engine_head_encode(&term->head);
-    calls_put(self->config.calls, ENGINE_MANIFEST, 0, engine_value_span(&manifest));
-    calls_put(self->config.calls, ENGINE_HEAD, 0, engine_value_span(&head));
+    calls_put(calls, ENGINE_MANIFEST, 0, engine_value_span(&manifest));
+    calls_put(calls, ENGINE_HEAD, 0, engine_value_span(&head));
+    calls_require(calls, ENGINE_IMPORT, 0, span_of(NULL, 0));
+    if (self->config.only_forwards) {
+        calls_require(calls, ENGINE_MANIFEST, 0, span_of(NULL, 0));
+        calls_require(calls, ENGINE_HEAD, 0, span_of(NULL, 0));
+        self->found_call = calls_send(calls, 0);
+        return;
+    }
+    term->manifest = first;
     claim(self, span_of(NULL, 0), span_of(NULL, 0));
 }
 
@@ -175,7 +187,7 @@ static void take_claim(struct role *self, const struct calls_answer *answer)
         self->term = (struct role_term){0};
         role_become(self, ROLE_FOLLOWING);
     } else if (answer->outcome != CALLS_HELD) {
-        resign(self);
+        role_resign(self);
     } else {
         engine_owner_decode(engine_value_span(&self->term.token), &self->view.owner);
         self->has_existed = true;
@@ -190,6 +202,7 @@ static void look(struct role *self)
     calls_get(self->config.calls, ENGINE_OWNER, 0);
     calls_get(self->config.calls, ENGINE_MANIFEST, 0);
     calls_get(self->config.calls, ENGINE_HEAD, 0);
+    calls_get(self->config.calls, ENGINE_IMPORT, 0);
     self->look_call = calls_send(self->config.calls, 0);
 }
 
@@ -204,14 +217,11 @@ static void take_search(struct role *self, const struct client_done *done)
         found(self);
 }
 
-static const char *program_of(const struct engine_version *version)
-{
-    return version->is_valkey != 0 ? "Valkey" : "Redis";
-}
-
 static bool can_own(struct role *self, const struct engine_version *written)
 {
     const struct engine_version *own = &self->config.version;
+    if (self->config.only_forwards)
+        return false;
     if (engine_version_reads(own, written))
         return true;
     if (!self->has_warned)
@@ -219,10 +229,45 @@ static bool can_own(struct role *self, const struct engine_version *written)
                  "%s %" PRIu64 ".%" PRIu64 " wrote the data, and this host has %s %" PRIu64
                  ".%" PRIu64 ", so it only forwards; install that version or a later one here, "
                  "and restart madkv-redis",
-                 program_of(written), written->major, written->minor, program_of(own), own->major,
-                 own->minor);
+                 engine_version_name(written), written->major, written->minor,
+                 engine_version_name(own), own->major, own->minor);
     self->has_warned = true;
     return false;
+}
+
+static void say_once(struct role *self, const char *line)
+{
+    if (!self->has_said_wait)
+        role_say(self, true, "%s", line);
+    self->has_said_wait = true;
+}
+
+/* A restore writes the pairs one by one. If it has written those of the last look, it is over now. */
+void role_take_restore(struct role *self, bool is_over)
+{
+    self->asks_restore = false;
+    self->is_restored = is_over;
+    if (is_over)
+        self->looked_at = -LOOK_LATER;
+    else
+        say_once(self, "waits for the end of a restore; if that was interrupted, repeat or cancel "
+                       "it with madkv-admin restore");
+}
+
+/* Returns true if the process leaves the store as it is for now. A restore needs it empty. */
+static bool keeps_off(struct role *self, bool is_absent, bool is_imported)
+{
+    if (is_absent && (is_imported || !self->has_existed)) {
+        if (is_imported)
+            say_once(self, "waits for the end of an import; if that was interrupted, repeat it");
+        if (is_imported || !self->news.has_clients)
+            return true;
+    }
+    if (!self->is_restored) {
+        self->asks_restore = true;
+        self->config.host.ask_restore(self->config.host.self);
+    }
+    return !self->is_restored;
 }
 
 static void take_look(struct role *self, struct calls_answer *answer)
@@ -233,7 +278,10 @@ static void take_look(struct role *self, struct calls_answer *answer)
     const struct span stored_owner = calls_next(answer);
     const struct span stored_manifest = calls_next(answer);
     const struct span stored_head = calls_next(answer);
-    if (stored_owner.size + stored_manifest.size + stored_head.size == 0 && !self->has_existed) {
+    const bool is_absent = stored_owner.size + stored_manifest.size + stored_head.size == 0;
+    if (keeps_off(self, is_absent, calls_next(answer).size > 0))
+        return;
+    if (is_absent && !self->has_existed) {
         self->search_call = calls_search(self->config.calls, ENGINE_PIECE, ENGINE_RECORD);
         return;
     }
@@ -260,23 +308,37 @@ static void take_look(struct role *self, struct calls_answer *answer)
 
 /* --- the lease -------------------------------------------------------------------------------- */
 
-void role_take_figures(struct role *self, const struct engine_figures *figures)
+void role_take_figures(struct role *self, const struct engine_figures *figures, wire_time work)
 {
     self->term.figures = *figures;
+    self->term.work += work;
 }
 
 /* The figures have the longest TTL that there is: monitors search only partitions that have pairs
  * with a TTL. */
-static void renew(struct role *self)
+static void publish_figures(struct role *self)
 {
     struct role_term *term = &self->term;
     const struct engine_value figures = engine_figures_encode(&term->figures);
+    if (term->figures_call != 0 ||
+        memcmp(&term->figures, &term->published, sizeof term->figures) == 0)
+        return;
     role_require_token(self);
-    calls_renew(self->config.calls, ENGINE_OWNER, (uint64_t)(self->config.lease / WIRE_MS));
     calls_put(self->config.calls, ENGINE_FIGURES, 0, engine_value_span(&figures))->life =
         WIRE_LIFE_MS_MAX;
+    term->figures_call = calls_send(self->config.calls, 0);
+    term->published = term->figures;
+}
+
+/* The call only sets a TTL, so full disks take it, too. */
+static void renew(struct role *self)
+{
+    struct role_term *term = &self->term;
+    role_require_token(self);
+    calls_renew(self->config.calls, ENGINE_OWNER, (uint64_t)(self->config.lease / WIRE_MS));
     term->lease_call = calls_send(self->config.calls, 0);
     term->renew_at = self->now + wire_time_min(self->config.lease / 4, RENEW_MAX);
+    publish_figures(self);
 }
 
 /* Keys that expire change the file without any reply, so it is looked at here, too. */
@@ -293,8 +355,9 @@ static void take_renewal(struct role *self, const struct calls_answer *answer)
 
 /* --- events ----------------------------------------------------------------------------------- */
 
-wire_time role_work(struct role *self, wire_time now, bool hears_owner)
+wire_time role_work(struct role *self, wire_time now, struct role_news news)
 {
+    self->news = news;
     self->now = now;
     self->deadline = WIRE_NEVER;
     if (self->state == ROLE_SERVING)
@@ -305,9 +368,10 @@ wire_time role_work(struct role *self, wire_time now, bool hears_owner)
         role_work_on_load(self);
     if (self->view.is_owner && self->term.lease_call == 0 && role_is_due(self, self->term.renew_at))
         renew(self);
-    if (self->state == ROLE_FOLLOWING && !self->is_ending &&
-        (self->look_call | self->search_call | self->resign_call) == 0 &&
-        role_is_due(self, self->looked_at + (hears_owner ? LOOK_LATER : LOOK_SOON)))
+    role_work_on_relief(self);
+    if (self->state == ROLE_FOLLOWING && !self->is_ending && !self->asks_restore &&
+        (self->look_call | self->search_call | self->found_call | self->resign_call) == 0 &&
+        role_is_due(self, self->looked_at + (news.hears_owner ? LOOK_LATER : LOOK_SOON)))
         look(self);
     return self->deadline;
 }
@@ -335,8 +399,15 @@ void role_take_answer(struct role *self, wire_time now, const struct client_done
         self->looked_at = now;
         if (answer.outcome == CALLS_HELD)
             take_look(self, &answer);
+    } else if (ends(&self->found_call, done)) {
+        self->has_existed |= answer.outcome == CALLS_HELD;
     } else if (ends(&self->resign_call, done)) {
         self->view.has_ended = self->is_ending;
+    } else if (ends(&self->relief.call, done)) {
+        role_take_relief(self, &answer);
+    } else if (ends(&term->figures_call, done)) {
+        if (answer.outcome != CALLS_HELD)
+            term->published = (struct engine_figures){0};
     } else if (ends(&term->claim_call, done)) {
         take_claim(self, &answer);
     } else if (ends(&term->lease_call, done)) {

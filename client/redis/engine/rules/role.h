@@ -17,6 +17,12 @@
  *   3. Release the replies.
  * If a guard fails or an outcome is unknown, the owner ends its engine and drops the held replies.
  *
+ * A late round. If the store leaves a commit unanswered for ROLE_LATE_TIME, clients begin to give
+ * up, and a job that was popped for one of them would be lost. So no more commands enter the engine.
+ * If a client has left whose change is not released, the owner *undoes* the round once the store
+ * answers: it sets the head back, and ends its engine. That is safe while its token holds, because
+ * no reply has left, and no later owner has read the round.
+ *
  * Each write also requires the head or the manifest as the owner left it. That stops an owner who
  * finds its token again in a store that was restored to an earlier moment. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_ROLE_H
@@ -25,8 +31,10 @@
 #include "client/redis/engine/rules/calls.h"
 #include "client/redis/engine/rules/outbox.h"
 
-#define ROLE_SNAPSHOT_BYTES ((uint64_t)64 * 1024 * 1024) /* the usual role_config.snapshot_bytes */
+#define ROLE_SNAPSHOT_BYTES ((uint64_t)32 * 1024 * 1024) /* the usual role_config.snapshot_bytes */
+#define ROLE_KEEP_BYTES ((uint64_t)16 * 1024 * 1024)     /* the usual role_config.keep_bytes */
 #define ROLE_KEEP_TIME (60 * WIRE_SECOND)                /* the usual role_config.keep_time */
+#define ROLE_LATE_TIME (1 * WIRE_SECOND)
 #define ROLE_LINE_BYTES 768
 
 enum role_file {
@@ -56,14 +64,19 @@ struct role_host {
     void (*drain)(void *self);
     /* The engine is quiet: closes the connections of lost links. Returns true if there were any. */
     bool (*close_lost)(void *self);
+    /* Asks whether a restore is under way; role_take_restore follows. */
+    void (*ask_restore)(void *self);
 };
 
 struct role_config {
     struct engine_owner self;      /* this process; the role chooses the token */
     struct engine_version version; /* of the program that it would start */
+    bool only_forwards;            /* it never claims */
     wire_time lease;               /* TTL of the owner pair */
-    uint64_t snapshot_bytes;       /* a shorter log gets no snapshot */
-    wire_time keep_time;           /* records stay so long behind a snapshot, for recall.h */
+    uint64_t snapshot_bytes;       /* a longer log gets a snapshot, unless the last one is larger */
+    uint64_t folder_bytes;         /* snapshot and log together have to fit into these */
+    wire_time keep_time;           /* records stay so long behind a snapshot, for recall.h ... */
+    uint64_t keep_bytes;           /* ... unless this many bytes of the log follow them */
     uint64_t seed;                 /* of the tokens */
     struct calls *calls;           /* to the store; outlives the role */
     struct role_host host;         /* see above */
@@ -74,12 +87,19 @@ struct role_view {
     struct engine_owner owner; /* as it was last seen; never an earlier one than before */
     bool is_owner;             /* that is this process */
     bool is_serving;           /* and its engine has loaded */
-    bool is_cutting;           /* no command may be relayed now */
+    bool is_late;              /* commands have waited for the store for ROLE_LATE_TIME */
     uint64_t log_end;  /* of a serving owner: all replies in records before it are released */
     uint64_t renewals; /* of the lease, so far */
     bool has_ended;    /* after role_end or a failure: the lease is given back */
     int status;        /* not 0: the process cannot go on, and exits with this status ... */
     char problem[ROLE_LINE_BYTES]; /* ... and this line */
+};
+
+/* What the process knows beside the role. */
+struct role_news {
+    bool hears_owner; /* a link to the owner works, so the owner pair needs no close watch */
+    bool has_clients; /* commands wait for an owner; only they cause a new engine */
+    bool is_full;     /* the store refuses writes for lack of room */
 };
 
 struct role;
@@ -89,9 +109,10 @@ void role_free(struct role **self);
 /* The view belongs to the role, which keeps it current. */
 const struct role_view *role_view(const struct role *self);
 
-/* Does what is due; call it after any events. Returns when it wants to be called again.
- * hears_owner: a link to the owner works, so the owner pair needs no close watch. */
-wire_time role_work(struct role *self, wire_time now, bool hears_owner);
+/* Does what is due; call it after any events. Returns when it wants to be called again. */
+wire_time role_work(struct role *self, wire_time now, struct role_news news);
+/* is_over: no restore is under way. */
+void role_take_restore(struct role *self, bool is_over);
 /* Takes the end of a call; those of others are ignored. */
 void role_take_answer(struct role *self, wire_time now, const struct client_done *done);
 /* Gives the lease back, and takes it no more. */
@@ -99,14 +120,16 @@ void role_end(struct role *self);
 
 /* --- events of the engine, between host.prepare and host.stop --------------------------------- */
 
-void role_take_started(struct role *self, wire_time now);
+/* version: as the running engine says. */
+void role_take_started(struct role *self, wire_time now, const struct engine_version *version);
 void role_take_pong(struct role *self, wire_time now);
 /* The engine answered the request for a snapshot. Its current append-only file begins at `offset`,
  * and the snapshot holds the state at that offset. */
 void role_take_new_file(struct role *self, uint64_t offset);
-/* The snapshot is written. size 0: the engine could not write it. */
+/* The snapshot is written, and was loaded on trial. size 0: one of the two failed. */
 void role_take_snapshot(struct role *self, wire_time now, uint64_t size);
-void role_take_figures(struct role *self, const struct engine_figures *figures);
+/* work: the time that the engine has spent on changes since the last call. */
+void role_take_figures(struct role *self, const struct engine_figures *figures, wire_time work);
 /* The engine has ended or hangs; the line says why, and how to mend it. is_lasting: another start
  * would fail in the same way, so the process ends. */
 void role_take_death(struct role *self, wire_time now, const char *line, bool is_lasting);
@@ -117,5 +140,9 @@ void role_add_outbox(struct role *self, struct outbox *outbox);
 void role_remove_outbox(struct role *self, struct outbox *outbox);
 /* Asks for a round although no reply may be held. */
 void role_want_round(struct role *self);
+/* Returns true if commands may enter the engine now. */
+bool role_admits_commands(const struct role *self);
+/* While the role is late: discards all changes that are not released, if it can, by a takeover. */
+void role_abandon(struct role *self);
 
 #endif

@@ -7,7 +7,7 @@
 
 enum role_state { ROLE_FOLLOWING, ROLE_CLAIMING, ROLE_LOADING, ROLE_STARTING, ROLE_SERVING };
 
-enum role_round { ROUND_IDLE, ROUND_CUTTING, ROUND_COMMITTING };
+enum role_round { ROUND_IDLE, ROUND_CUTTING, ROUND_COMMITTING, ROUND_UNDOING };
 
 enum role_snapshot_step {
     SNAPSHOT_NONE,
@@ -23,8 +23,18 @@ struct role_snapshot {
     bool is_placed;               /* the records up to `offset` are written; then: */
     uint64_t first_record;        /* the first one behind it */
     uint64_t skipped_bytes;       /* of all before that one */
+    wire_time work;               /* term.work at its moment */
     uint64_t size;                /* of UPLOADING: bytes of the snapshot */
     uint64_t uploaded;            /* likewise: pieces so far */
+};
+
+/* The deletion of garbage on full disks. */
+struct role_relief {
+    uint64_t call;               /* reads the manifest, or deletes; 0: none */
+    bool deletes;                /* which of the two */
+    wire_time at;                /* the next reading is due */
+    struct engine_value guard;   /* the manifest as it was read; empty: it has to be read */
+    struct engine_manifest left; /* its kept_piece and kept_record count up */
 };
 
 /* All that belongs to one time as the owner, from the claim on. */
@@ -35,14 +45,17 @@ struct role_term {
     wire_time claimed_at;            /* when the claim was sent */
     uint64_t claim_call;             /* each such member is a call in flight; 0: none */
 
-    uint64_t lease_call;           /* renews the lease */
-    wire_time renew_at;            /* the next one is due */
-    struct engine_figures figures; /* that it publishes */
+    uint64_t lease_call;             /* renews the lease */
+    wire_time renew_at;              /* the next one is due */
+    struct engine_figures figures;   /* as the engine last told them */
+    struct engine_figures published; /* as they were last sent to the store */
+    uint64_t figures_call;           /* does that */
 
     uint64_t load_call;       /* reads pieces or records */
     wire_time load_at;        /* the next one is due */
     struct calls_fetch fetch; /* those that are left */
     uint64_t loaded_bytes;    /* of the snapshot */
+    wire_time started_at;     /* when the engine was told to start */
 
     enum role_round round; /* how far it is */
     bool wants_round;      /* although no reply may be held */
@@ -50,6 +63,9 @@ struct role_term {
     uint64_t next_record;  /* above head.end only within a group */
     uint64_t position;     /* bytes of the log file before it are in records */
     uint64_t cut;          /* size of the log file at the last ping */
+    wire_time waits_since; /* for the store, or for a snapshot */
+    bool is_abandoned;     /* see role_abandon */
+    wire_time work;        /* about so long a replay of the log takes */
 
     struct role_snapshot snapshot; /* the one under way */
     uint64_t upkeep_call;          /* writes the manifest, and pieces or deletions with it */
@@ -57,6 +73,8 @@ struct role_term {
     uint64_t old_record;           /* records before it may be deleted */
     uint64_t aging_record;         /* becomes `old_record` ... */
     wire_time aged_at;             /* ... at this time */
+    struct engine_head recent; /* an earlier head, less than keep_bytes before the current one */
+    uint64_t surplus_record;   /* more than keep_bytes follow the records before it */
 };
 
 struct role {
@@ -68,11 +86,17 @@ struct role {
     wire_time deadline;            /* during role_work: the earliest time that is not due yet */
     uint64_t look_call;            /* of a follower: reads owner, manifest and head */
     uint64_t search_call;          /* looks for records before an engine is founded */
+    uint64_t found_call;           /* founds it without a claim */
     uint64_t resign_call;          /* removes the owner pair */
     wire_time looked_at;           /* when the last look ended */
     wire_time claim_at;            /* no claim is made earlier */
+    struct role_news news;         /* as last told */
+    bool asks_restore;             /* role_take_restore is to come */
+    bool is_restored;              /* no restore can be under way any more */
+    struct role_relief relief;     /* of any state */
     bool has_existed;              /* pairs of the engine were seen, so it is never founded anew */
     bool has_warned;               /* that this process cannot become the owner */
+    bool has_said_wait;            /* a line has told that it waits for a restore or an import */
     bool is_ending;                /* it claims no more */
     struct role_term term;         /* zero while following */
     TAILQ_HEAD(, outbox) outboxes; /* of an owner's links */
@@ -91,6 +115,8 @@ void role_require_token(struct role *self);
 bool role_has_held(struct role *self, const struct calls_answer *answer);
 void role_say(struct role *self, bool is_warning, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Stops being the owner, if it is one. */
+void role_resign(struct role *self);
 /* Stops being the owner, and lets the other processes claim first. */
 void role_give_up(struct role *self, const char *why);
 /* Stops being the owner, and ends the process. */
@@ -115,11 +141,18 @@ void role_take_round(struct role *self, const struct calls_answer *answer);
 bool role_needs_snapshot(struct role *self);
 /* Returns true if the manifest is about to switch to a snapshot. No round begins meanwhile. */
 bool role_is_switching(const struct role *self);
+/* Returns true if commands have to wait for the snapshot under way, which shortens the log. */
+bool role_is_crowded(const struct role *self);
 /* Call it whenever all bytes before term.position are in stored records. */
 void role_place_snapshot(struct role *self);
 /* Sends the effects that were added to the call, together with the next manifest. */
 void role_write_manifest(struct role *self, struct engine_manifest next);
 void role_work_on_upkeep(struct role *self);
 void role_take_upkeep(struct role *self, const struct calls_answer *answer);
+
+/* --- role_relief.c ---------------------------------------------------------------------------- */
+
+void role_work_on_relief(struct role *self);
+void role_take_relief(struct role *self, struct calls_answer *answer);
 
 #endif

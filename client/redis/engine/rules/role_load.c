@@ -34,6 +34,7 @@ void role_work_on_load(struct role *self)
         return;
     }
     role_become(self, ROLE_STARTING);
+    term->started_at = self->now;
     const char *problem = self->config.host.start(self->config.host.self);
     if (problem != NULL)
         role_fail(self, "%s", problem);
@@ -85,20 +86,26 @@ void role_begin_serving(struct role *self)
     struct role_term *term = &self->term;
     role_become(self, ROLE_SERVING);
     self->view.log_end = term->head.end;
+    term->recent = term->head;
     role_say(self, false, "this madkv-redis is the owner; it loaded %" PRIu64 " bytes in %.2f s",
              term->loaded_bytes + term->position,
              (double)(self->now - term->claimed_at) / WIRE_SECOND);
 }
 
 /* A newer program may write commands that an older one cannot load. So the manifest names it before
- * it writes any, but not before it has shown that it can load the data. */
-void role_take_started(struct role *self, wire_time now)
+ * it writes any, but not before it has shown that it can load the data. A package may have
+ * replaced the program since this process began. */
+void role_take_started(struct role *self, wire_time now, const struct engine_version *version)
 {
     struct engine_manifest next = self->term.manifest;
     assert(self->state == ROLE_STARTING);
     self->now = now;
-    next.version = self->config.version;
-    if (memcmp(&next, &self->term.manifest, sizeof next) == 0)
+    self->term.work = now - self->term.started_at;
+    next.version = self->config.version = *version;
+    if (self->term.head.end + next.snapshot_bytes > 0 &&
+        !engine_version_reads(version, &self->term.manifest.version))
+        role_give_up(self, "an older program has replaced its Redis");
+    else if (memcmp(&next, &self->term.manifest, sizeof next) == 0)
         role_begin_serving(self);
     else
         role_write_manifest(self, next);

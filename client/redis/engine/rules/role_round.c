@@ -19,6 +19,55 @@ void role_want_round(struct role *self)
     self->term.wants_round = true;
 }
 
+/* --- late rounds ------------------------------------------------------------------------------ */
+
+bool role_admits_commands(const struct role *self)
+{
+    return self->state == ROLE_SERVING && self->term.round != ROUND_CUTTING &&
+           !self->view.is_late && !self->term.is_abandoned && !role_is_crowded(self);
+}
+
+void role_abandon(struct role *self)
+{
+    assert(self->view.is_late);
+    self->term.is_abandoned = true;
+}
+
+static void note_if_late(struct role *self)
+{
+    struct role_term *term = &self->term;
+    const bool waits = term->round_call != 0 || role_is_switching(self) || role_is_crowded(self);
+    if (!waits)
+        term->waits_since = self->now;
+    self->view.is_late = waits && role_is_due(self, term->waits_since + ROLE_LATE_TIME);
+}
+
+static void end_abandoned(struct role *self, bool is_undone)
+{
+    role_say(self, true, "no longer the owner: clients left while the cluster did not answer; %s",
+             is_undone ? "their unanswered commands are undone"
+                       : "their last unanswered commands may have run");
+    role_resign(self);
+}
+
+/* The call of the round has ended. If its outcome is unknown, the guard finds out. */
+static void undo(struct role *self)
+{
+    struct role_term *term = &self->term;
+    const struct engine_value stored = engine_head_encode(&term->head);
+    if (term->head.end == self->view.log_end) {
+        end_abandoned(self, true);
+        return;
+    }
+    term->head.end = self->view.log_end;
+    const struct engine_value earlier = engine_head_encode(&term->head);
+    role_require_token(self);
+    calls_require(self->config.calls, ENGINE_HEAD, 0, engine_value_span(&stored));
+    calls_put(self->config.calls, ENGINE_HEAD, 0, engine_value_span(&earlier));
+    term->round = ROUND_UNDOING;
+    term->round_call = calls_send(self->config.calls, 0);
+}
+
 /* --- the cut ---------------------------------------------------------------------------------- */
 
 /* The engine writes a change to its file before it writes the reply, and both before it reads the
@@ -58,16 +107,20 @@ static bool holds_replies(const struct role *self)
 void role_work_on_round(struct role *self)
 {
     struct role_term *term = &self->term;
+    note_if_late(self);
+    if (term->round == ROUND_IDLE && term->is_abandoned) {
+        undo(self);
+        return;
+    }
     if (term->round != ROUND_IDLE || role_is_switching(self))
         return;
     bool rewrites = role_needs_snapshot(self);
     if (!rewrites && !term->wants_round && !holds_replies(self))
         return;
     if (rewrites)
-        term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING};
+        term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING, .work = term->work};
     term->wants_round = false;
     term->round = ROUND_CUTTING;
-    self->view.is_cutting = true;
     ping(self, rewrites);
 }
 
@@ -97,11 +150,11 @@ static const char *make_record(struct role *self)
     engine_record_begin(&self->record, span_of(self->chunk, size));
     TAILQ_FOREACH(outbox, &self->outboxes, of_role)
     {
-        if (!outbox_must_record(outbox) || self->record.size >= ENGINE_CHUNK_BYTES)
-            continue;
-        const struct engine_replies replies =
-            outbox_record(outbox, ENGINE_CHUNK_BYTES - self->record.size);
-        engine_record_add(&self->record, &replies);
+        while (outbox_must_record(outbox) && self->record.size < ENGINE_CHUNK_BYTES) {
+            const struct engine_replies replies =
+                outbox_record(outbox, ENGINE_CHUNK_BYTES - self->record.size);
+            engine_record_add(&self->record, &replies);
+        }
     }
     return problem;
 }
@@ -131,6 +184,8 @@ static void commit(struct role *self)
         calls_put(calls, ENGINE_HEAD, 0, engine_value_span(&next));
     }
     term->round_call = calls_send(calls, 0);
+    if (!role_is_crowded(self))
+        term->waits_since = self->now;
 }
 
 /* A lost link's connections close only while the engine is quiet, and another ping follows. Else
@@ -149,7 +204,6 @@ void role_take_pong(struct role *self, wire_time now)
     TAILQ_FOREACH(outbox, &self->outboxes, of_role)
     outbox_cut(outbox, term->cut > term->position);
     term->round = ROUND_COMMITTING;
-    self->view.is_cutting = false;
     role_place_snapshot(self);
     commit(self);
 }
@@ -162,11 +216,20 @@ static void release(struct role *self)
     TAILQ_FOREACH(outbox, &self->outboxes, of_role)
     outbox->released = outbox->cut;
     self->view.log_end = self->term.head.end;
+    self->view.is_late &= role_is_crowded(self);
     self->term.round = ROUND_IDLE;
 }
 
 void role_take_round(struct role *self, const struct calls_answer *answer)
 {
+    if (self->term.round == ROUND_UNDOING) {
+        end_abandoned(self, answer->outcome == CALLS_HELD);
+        return;
+    }
+    if (self->term.is_abandoned && answer->outcome != CALLS_NOT_HELD) {
+        undo(self);
+        return;
+    }
     if (!role_has_held(self, answer))
         return;
     role_place_snapshot(self);

@@ -9,9 +9,12 @@
 #include <assert.h>
 
 #define RETRY_TIME (10 * WIRE_SECOND) /* after a snapshot that the engine could not write */
+#define WORK_TIME                                                                                  \
+    (2 * WIRE_SECOND) /* a replay may take so long, beside twice the snapshot's time */
 
 enum {
-    RECORD_WEIGHT = 4096, /* fetching a record takes about as long as loading so many bytes */
+    RECORD_WEIGHT = 4096,       /* fetching a record takes about as long as loading so many bytes */
+    LOADED_BYTES_IN_MS = 80000, /* of a snapshot, in a takeover */
     DELETIONS_MAX = WIRE_CHECK_KEYS_MAX - 1, /* in one call, beside the manifest */
 };
 
@@ -20,13 +23,38 @@ static uint64_t end_of_snapshot(const struct engine_manifest *manifest)
     return manifest->first_piece + engine_piece_count(manifest->snapshot_bytes);
 }
 
+static uint64_t log_bytes(const struct role_term *term)
+{
+    return term->head.bytes - term->manifest.skipped_bytes;
+}
+
+/* What the next owner's folder has beside the snapshot; a tenth is left for the last rounds. */
+static uint64_t room_for_log(const struct role *self)
+{
+    const uint64_t room = self->config.folder_bytes - self->config.folder_bytes / 10;
+    const uint64_t least = self->config.folder_bytes / 8, used = self->term.manifest.snapshot_bytes;
+    return room > used + least ? room - used : least;
+}
+
+bool role_is_crowded(const struct role *self)
+{
+    return self->term.snapshot.step != SNAPSHOT_NONE && log_bytes(&self->term) > room_for_log(self);
+}
+
+/* The stored data and the time of a takeover follow the engine's data, whatever led to them. */
 bool role_needs_snapshot(struct role *self)
 {
     const struct role_term *term = &self->term;
-    uint64_t weight = term->head.bytes - term->manifest.skipped_bytes +
-                      (term->head.end - term->manifest.first_record) * RECORD_WEIGHT;
-    return term->snapshot.step == SNAPSHOT_NONE && weight > self->config.snapshot_bytes &&
-           weight > term->manifest.snapshot_bytes && role_is_due(self, term->snapshot.retry_at);
+    const uint64_t size = term->manifest.snapshot_bytes, memory = term->figures.memory_bytes;
+    const uint64_t records = term->head.end - term->manifest.first_record;
+    const uint64_t weight = log_bytes(term) + records * RECORD_WEIGHT;
+    const bool is_long = (weight > self->config.snapshot_bytes && weight > size) ||
+                         log_bytes(term) > room_for_log(self) / 2;
+    const bool is_slow =
+        term->work > WORK_TIME + 2 * (wire_time)(size / LOADED_BYTES_IN_MS) * WIRE_MS;
+    const bool has_shrunk = memory > 0 && size / 2 > memory;
+    return term->snapshot.step == SNAPSHOT_NONE && records > 0 &&
+           (is_long || is_slow || has_shrunk) && role_is_due(self, term->snapshot.retry_at);
 }
 
 void role_take_new_file(struct role *self, uint64_t offset)
@@ -74,12 +102,15 @@ void role_write_manifest(struct role *self, struct engine_manifest next)
     term->upkeep_at = self->now;
 }
 
-/* The pause leaves at least half of the time to the rounds. */
+/* The pause leaves at least half of the time to the rounds, unless they wait for the snapshot.
+ * An owner that is about to undo a round keeps its token, whatever became of this call. */
 void role_take_upkeep(struct role *self, const struct calls_answer *answer)
 {
-    if (!role_has_held(self, answer))
+    if (self->term.is_abandoned || !role_has_held(self, answer))
         return;
-    self->term.upkeep_at = self->now + wire_time_min(self->now - self->term.upkeep_at, WIRE_SECOND);
+    if (!role_is_crowded(self))
+        self->term.upkeep_at =
+            self->now + wire_time_min(self->now - self->term.upkeep_at, WIRE_SECOND);
     if (self->term.snapshot.step == SNAPSHOT_SWITCHING)
         self->term.snapshot.step = SNAPSHOT_NONE;
     if (self->state == ROLE_STARTING)
@@ -129,17 +160,30 @@ static void switch_to_snapshot(struct role *self, struct engine_manifest next)
     next.snapshot_bytes = snapshot->size;
     next.first_record = snapshot->first_record;
     next.skipped_bytes = snapshot->skipped_bytes;
+    self->term.work -= snapshot->work;
     *snapshot = (struct role_snapshot){.step = SNAPSHOT_SWITCHING};
     role_write_manifest(self, next);
 }
 
-/* A record becomes old once the stored manifest has not needed it for keep_time. */
+static void make_old(struct role_term *term, uint64_t record)
+{
+    record = record < term->manifest.first_record ? record : term->manifest.first_record;
+    term->old_record = record > term->old_record ? record : term->old_record;
+}
+
+/* A record that the stored manifest no longer needs becomes old after keep_time. It does so earlier
+ * if keep_bytes of the log follow it, so at most twice as many stay. */
 static void age_records(struct role *self)
 {
     struct role_term *term = &self->term;
+    if (term->head.bytes - term->recent.bytes > self->config.keep_bytes) {
+        term->surplus_record = term->recent.end;
+        term->recent = term->head;
+    }
+    make_old(term, term->surplus_record);
     if (term->aging_record > term->old_record && !role_is_due(self, term->aged_at))
         return;
-    term->old_record = term->aging_record;
+    make_old(term, term->aging_record);
     term->aging_record = term->manifest.first_record;
     term->aged_at = self->now + self->config.keep_time;
 }
@@ -156,7 +200,7 @@ void role_work_on_upkeep(struct role *self)
 {
     struct role_term *term = &self->term;
     struct engine_manifest next = term->manifest;
-    if (term->upkeep_call != 0)
+    if (term->upkeep_call != 0 || term->is_abandoned)
         return;
     age_records(self);
     if (role_is_switching(self)) {

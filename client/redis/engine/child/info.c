@@ -1,0 +1,65 @@
+#include "client/redis/engine/child/info.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "client/redis/engine/rules/scanner.h"
+
+#define COMMAND_LINE "\ncmdstat_"
+
+/* Returns the sum of the numbers that follow `name`. */
+static uint64_t sum_of(const char *text, const char *name)
+{
+    uint64_t sum = 0;
+    for (const char *at = strstr(text, name); at != NULL; at = strstr(at + 1, name))
+        sum += strtoull(at + strlen(name), NULL, 10);
+    return sum;
+}
+
+/* A script or a transaction does not count: each command in it has a line of its own. */
+static uint64_t sum_work(const char *text)
+{
+    uint64_t sum = 0, time;
+    char name[SCANNER_TEXT_BYTES];
+    for (const char *at = strstr(text, COMMAND_LINE); at != NULL;
+         at = strstr(at + 1, COMMAND_LINE)) {
+        const char *number = strstr(at, ",usec=");
+        time = number == NULL ? 0 : strtoull(number + strlen(",usec="), NULL, 10);
+        at += strlen(COMMAND_LINE);
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(at, "|:"), at);
+        if (!scanner_only_reads(name) &&
+            !scanner_is_among(name, " eval evalsha fcall exec bgrewriteaof publish client "))
+            sum += time;
+    }
+    return sum;
+}
+
+/* Valkey also has a line redis_version, which stays at 7.2. */
+static struct engine_version read_version(const char *text)
+{
+    const char *valkey = strstr(text, "\nvalkey_version:");
+    const char *line = valkey != NULL ? valkey : strstr(text, "\nredis_version:");
+    struct engine_version version = {.is_valkey = valkey != NULL};
+    if (line != NULL)
+        sscanf(line, "%*[^:]:%" SCNu64 ".%" SCNu64, &version.major, &version.minor);
+    return version;
+}
+
+struct info info_read(struct span answer)
+{
+    char *text = wire_calloc(answer.size + 1, 1);
+    memcpy(text, answer.data, answer.size);
+    const struct info info = {
+        .version = read_version(text),
+        .figures = {.memory_bytes = sum_of(text, "\nused_memory:"), .keys = sum_of(text, ":keys=")},
+        .refusals = sum_of(text, "\nerrorstat_OOM:count="),
+        .work_us = sum_work(text),
+        .has_field_ttls = sum_of(text, ",subexpiry=") + sum_of(text, "_volatile_items=") > 0,
+        .is_loaded = strstr(text, "\nloading:0") != NULL,
+        .is_logging = strstr(text, "\naof_enabled:0") == NULL,
+        .is_rewriting = strstr(text, "\naof_rewrite_in_progress:0") == NULL,
+        .has_rewritten = strstr(text, "\naof_last_bgrewrite_status:ok") != NULL};
+    free(text);
+    return info;
+}

@@ -1,0 +1,10 @@
+/* How much memory this process and its children may use. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_MEMORY_H
+#define MADKV_CLIENT_REDIS_ENGINE_MEMORY_H
+
+#include <stdint.h>
+
+/* Returns the lowest limit of its cgroups and their parents, or UINT64_MAX. */
+uint64_t memory_of_cgroup(void);
+
+#endif

@@ -1,0 +1,32 @@
+/* Makes up for commands whose replay may not give the state that they gave at first. Pure.
+ *
+ *   - SORT ... BY ... ALPHA ... STORE orders equal members of a set by a random hash.
+ *   - In a replay, Redis 8 takes a field of a hash for absent if its TTL of that time is over by
+ *     now. So HPERSIST, HINCRBY and HSETEX FXX fail, although the field lives on.
+ *
+ * This reads the append-only file, so it sees the commands of scripts, too. For such commands it
+ * builds one script, which writes their keys and fields again with the values that they have. The
+ * owner runs it before the cut ends. The file then has those values in a form that replays well. */
+#ifndef MADKV_CLIENT_REDIS_ENGINE_AMENDS_H
+#define MADKV_CLIENT_REDIS_ENGINE_AMENDS_H
+
+#include "client/redis/engine/rules/scanner.h"
+#include "wire/base/pack.h"
+
+/* Zero is the beginning of a file. */
+struct amends {
+    struct scanner scanner;       /* of the file */
+    struct wire_writer command;   /* the current one so far, if it matters */
+    unsigned long database;       /* that the file has selected */
+    bool has_field_ttls;          /* a field may have a TTL; the caller sets it for loaded data */
+    struct wire_writer arguments; /* of the script, in Redis' protocol */
+    size_t count;                 /* of those */
+};
+
+void amends_free(struct amends *self);
+/* Takes the next bytes of the file. */
+void amends_take(struct amends *self, struct span bytes);
+/* Appends the EVAL for the commands since the last call. Returns false if none needs it. */
+bool amends_write(struct amends *self, struct wire_writer *out);
+
+#endif
