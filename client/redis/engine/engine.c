@@ -322,6 +322,7 @@ static void work(struct engine *self)
                                        uplink_is_open(self->uplink) &&
                                        self->now - uplink_heard_at(self->uplink) < HEARD_TIME,
                                    .has_clients = front_has_commands(self->front),
+                                   .awaits_writers = relay_awaits_writers(self->relay),
                                    .is_full = self->now < self->full_until};
     const bool was_late = role_view(self->role)->is_late;
     if (self->asks_restore && self->restore_call == 0)
@@ -336,8 +337,11 @@ static void work(struct engine *self)
     wake_by(self, uplink_work(self->uplink, self->now));
     if (front_can_forward(self->front))
         wake_by(self, self->now);
-    if (self->has_calls)
+    if (self->has_calls) {
         client_net_send(self->store, self->now);
+        /* Finds the salt of the next round's record while the store works. */
+        engine_key(self->calls.keys, ENGINE_RECORD, role_view(self->role)->log_end + 1);
+    }
     self->has_calls = false;
     wake_by(self, client_net_deadline(self->store));
 }
@@ -347,7 +351,10 @@ static void run_once(struct engine *self, wire_time until)
 {
     work(self);
     wire_time left = wire_time_min(self->deadline, until) - client_clock();
-    if (poll(self->waits, SOURCES, left <= 0 ? 0 : (int)((left + WIRE_MS - 1) / WIRE_MS)) < 0)
+    left = left < 0 ? 0 : left;
+    const struct timespec time = {.tv_sec = left / WIRE_SECOND,
+                                  .tv_nsec = left % WIRE_SECOND * (1000000000 / WIRE_SECOND)};
+    if (ppoll(self->waits, SOURCES, &time, NULL) < 0)
         for (size_t i = 0; i < SOURCES; i++)
             self->waits[i].revents = 0;
     self->now = client_clock();

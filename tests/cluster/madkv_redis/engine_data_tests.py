@@ -11,9 +11,11 @@ import socket
 
 import releases
 from backup_tests import admin
+from disk_tests import on_small_disks
 from harness import EXIT_OK, EXIT_STORAGE, EXIT_USAGE, run, service_flags
 from madkv_redis.engine import OFTEN, Engine, contents, need_redis, redis_program, store_of
 from madkv_redis.engine_failover_tests import JOBS_BETWEEN_KILLS, Queue
+from madkv_redis.engine_limit_tests import leave_room
 from madkv_redis.engine_tests import random_commands, shown
 from madkv_redis.resp import Said, Speaker, real_redis
 from lab.checks import require, wait_until
@@ -194,6 +196,27 @@ def test_engine_is_filled_from_a_file_and_exported_for_redis(place):
         require(not os.path.exists(place.path("gap")), "a failed export left files")
 
 
+def test_engine_import_that_was_interrupted_is_repeated(place):
+    """A full disk ends it. Meanwhile no empty engine starts. The second file is smaller than the first."""
+    with real_redis(place) as port, Speaker(port) as redis:
+        for name, size in (("large.rdb", 16 * MB), ("small.rdb", 1)):
+            redis.pipeline([["SET", "k", os.urandom(size)], ["SAVE"]])
+            os.rename(place.path("dump.rdb"), place.path(name))
+    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]), \
+            Engine(place, store_of(cluster)) as engine:
+        filler = leave_room(cluster, "s0.0", 24 * MB)
+        ended = transfer(engine, "--engine_import", place.path("large.rdb"), "--timeout", "2")
+        require("repeat the command" in ended.stderr and len(engine.keys("p")) > 1, ended.stderr)
+        os.remove(filler)
+        member = engine.add("--timeout", "0")
+        with member.speaker() as speaker:
+            speaker.send("STRLEN", "k")
+            member.wait_says("waits for the end of an import")
+            require(transfer(engine, "--engine_import", place.path("small.rdb")).status == EXIT_OK, "it failed again")
+            require(speaker.read() == 1, "the engine has other data")
+        wait_until("rid of the remains", lambda: len(engine.keys("p")) == 1 and not engine.keys("i"))
+
+
 def test_engine_that_waits_lets_a_restore_in(place):
     """Both processes run from before the restore, and serve after it."""
     with place.cluster(1, 1, 1) as cluster, Engine(place, store_of(cluster), **OFTEN) as engine:
@@ -212,7 +235,7 @@ def test_engine_that_waits_lets_a_restore_in(place):
 # -- space
 
 def test_engine_stores_no_replies_to_reads_and_follows_its_data(place):
-    """Reads share each round with a write. Then most data go, and a snapshot follows."""
+    """Reads come beside and behind writes. Then most data go, and a snapshot follows."""
     with place.cluster(1, 1, 1) as cluster, Engine(place, store_of(cluster)) as engine:
         member = engine.add()
         with member.speaker() as reader, member.speaker() as writer:

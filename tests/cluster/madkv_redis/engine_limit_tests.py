@@ -24,6 +24,13 @@ def program_that_says(place, version):
     return path
 
 
+def leave_room(cluster, name, size):
+    """Fills the small disk of a node, but for so many bytes. Returns the path of the file that does."""
+    with open(os.path.join(cluster.data_path(name), "filler"), "wb") as file:
+        os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(file.name).free - size)
+    return file.name
+
+
 def test_engine_refuses_bad_flags_in_one_line(place):
     """Each line names the flag and what is expected."""
     need_redis()
@@ -180,9 +187,7 @@ def test_engine_keeps_its_lease_and_deletes_garbage_while_the_disks_of_the_clust
             speaker.call("SET", "padding", bytes(200_000))
             shown(cluster, lambda engine: engine["snapshot_bytes"] > 0)
             require(first in engine.keys("r"), "there is no garbage")
-            filler = os.path.join(cluster.data_path("s0.0"), "filler")
-            with open(filler, "wb") as file:
-                os.posix_fallocate(file.fileno(), 0, shutil.disk_usage(filler).free - 12 * MB)
+            filler = leave_room(cluster, "s0.0", 12 * MB)
             wait_until("full", lambda: "ERROR" in run("madkv-client", [*engine.store, "--timeout", "0.3"],
                                                       stdin="PUT k v\n").stdout)
             speaker.send("RPUSH", "queue", 2)

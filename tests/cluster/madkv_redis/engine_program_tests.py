@@ -52,14 +52,14 @@ def worker(place, command, member):
 
 
 def require_jobs_survive(place, command):
-    """Jobs that were added before a takeover are done after it, and so are later ones, each once."""
-    with service_flags() as store, Engine(place, store, *STEADY, **OFTEN) as engine:
+    """Jobs that were added before a takeover are done after it, and so are later ones, each once. The lease
+    and the timeouts are the default ones."""
+    with service_flags() as store, Engine(place, store, **OFTEN) as engine:
         owner = engine.add()
         engine.owner()
         other = engine.add()
         put(command, other, 0, JOBS)
         owner.kill()
-        engine.expire_lease()
         engine.owner()
         with worker(place, command, owner.start()) as done:
             put(command, other, JOBS, 2 * JOBS)

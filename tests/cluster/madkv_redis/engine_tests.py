@@ -156,10 +156,11 @@ def test_engine_runs_confined_and_dies_with_its_owner(place):
         sandbox = []  # sanitizers ask the kernel for more
     with service_flags() as store, Engine(place, store, *STEADY, "--engine_dir", folder) as engine, \
             running([*sandbox, local.program_path("madkv-redis"), *engine.flags, "--listen", f"{local.HOST}:{port}"],
-                    env={"MADKV_SECRET": "sesame"}) as owner:
+                    env={"MADKV_SECRET": "sesame", **OFTEN}) as owner:
         wait_listening(owner, f"{local.HOST}:{port}", "madkv-redis does not serve")
         with Speaker(port) as speaker:
-            speaker.call("PING")
+            speaker.call("SET", "large", LARGE[:2**19])
+        wait_until("given a snapshot", lambda: engine.keys("p"))
         member = engine.add()
         require(member.call("SET", "k", "v") == "OK", "the engine does not serve")
         redis = int(member.call("INFO", "server").split(b"process_id:")[1].split()[0])

@@ -141,8 +141,6 @@ void keeper_run(char *const *arguments)
     const struct sigaction only_deaths = {.sa_handler = SIG_DFL, .sa_flags = SA_NOCLDSTOP};
     sigset_t blocked;
     char go, checker[] = PROGRAM_CHECKER_NAME;
-    if (strcmp(arguments[0], KEEPER_TRIAL_NAME) == 0)
-        become(arguments[1], (char *const[]){checker, arguments[3], NULL}, arguments[2], getppid());
     prctl(PR_SET_NAME, KEEPER_NAME);
     sigaction(SIGCHLD, &only_deaths, NULL);
     sigemptyset(&blocked);
@@ -153,6 +151,8 @@ void keeper_run(char *const *arguments)
     sigaddset(&blocked, SIGHUP);
     sigaddset(&blocked, SIGPIPE);
     sigprocmask(SIG_BLOCK, &blocked, NULL);
+    if (strcmp(arguments[0], KEEPER_TRIAL_NAME) == 0)
+        become(arguments[1], (char *const[]){checker, arguments[3], NULL}, arguments[2], getppid());
     if (deaths >= 0 && read(STDIN_FILENO, &go, 1) == 1)
         run_engine(arguments[1], arguments[2], deaths);
     folder_remove(arguments[2]);

@@ -43,6 +43,8 @@ void relay_receive(struct relay *self, wire_time now);
 int relay_engine_descriptor(const struct relay *self);
 /* Relays commands, and sends the replies that are released; call it after the role has worked. */
 void relay_send(struct relay *self, wire_time now);
+/* See struct role_news. */
+bool relay_awaits_writers(struct relay *self);
 /* Takes the end of a call; those of others are ignored. */
 void relay_take_answer(struct relay *self, wire_time now, const struct client_done *done);
 /* Opens a link for this process's own clients. Returns their end of it, or -1 with errno. */

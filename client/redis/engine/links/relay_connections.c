@@ -35,7 +35,7 @@ static void note_if_left(const struct relayed *connection)
         connection->peer->left_end = connection->change_end;
 }
 
-static void write_replies(struct relayed *connection, struct span bytes)
+static void write_replies(struct relay *self, struct relayed *connection, struct span bytes)
 {
     struct peer *peer = connection->peer;
     const size_t needed = tally_take_replies(&connection->tally, bytes);
@@ -43,6 +43,7 @@ static void write_replies(struct relayed *connection, struct span bytes)
         write_frame(peer, connection, connection->id, span_of(bytes.data, needed), true);
         peer->change_end = connection->change_end = outbox_end(&peer->outbox);
         note_if_left(connection);
+        self->new_writers += connection->tally.answered == connection->tally.asked;
     }
     if (needed < bytes.size)
         write_frame(peer, connection, connection->id,
@@ -131,6 +132,8 @@ void relay_take_frame(struct relay *self, struct peer *peer, uint64_t id, struct
         return;
     wire_write_raw(&connection->stream.out, bytes);
     peer->waiting_bytes += bytes.size;
+    if (self->awaited_writers > 0 && connection->tally.answered == connection->tally.asked)
+        self->awaited_writers--;
     tally_take_commands(&connection->tally, bytes);
     connection->ends = bytes.size == 0;
     note_if_left(connection);
@@ -206,7 +209,7 @@ static void read_replies(struct relay *self, struct relayed *connection)
     if (size < 0 && errno == EAGAIN)
         return;
     if (size > 0 && !is_surplus(self, connection, (size_t)size)) {
-        write_replies(connection, span_of(self->bytes, (size_t)size));
+        write_replies(self, connection, span_of(self->bytes, (size_t)size));
         return;
     }
     if (size > 0)
@@ -241,10 +244,22 @@ void relay_drain(struct relay *self)
 
 /* --- cuts ------------------------------------------------------------------------------------- */
 
+bool relay_awaits_writers(struct relay *self)
+{
+    if (self->rounds != self->view->rounds) {
+        self->rounds = self->view->rounds;
+        self->awaited_writers = self->cut_writers;
+        self->cut_writers = 0;
+    }
+    return self->awaited_writers > 0;
+}
+
 void relay_note_ping(struct relay *self)
 {
     struct peer *peer;
     struct relayed *connection;
+    self->cut_writers += self->new_writers;
+    self->new_writers = 0;
     TAILQ_FOREACH(peer, &self->peers, of_relay)
     {
         peer->relayed_bytes = 0;

@@ -49,15 +49,19 @@ struct peer {
 };
 
 struct relay {
-    struct relay_config config;      /* as given */
-    const struct role_view *view;    /* of config.role */
-    struct wire_port port;           /* accepts links; its set also has their connections */
-    int engine_set;                  /* epoll, of the connections to the engine */
-    TAILQ_HEAD(, peer) peers;        /* oldest first; owned */
-    uint64_t connection_count;       /* of all peers */
-    wire_time now;                   /* of the last event */
-    wire_time listen_at;             /* after a lack of descriptors the port listens again then */
-    struct wire_say_gate gate;       /* of lines about refusals */
+    struct relay_config config;   /* as given */
+    const struct role_view *view; /* of config.role */
+    struct wire_port port;        /* accepts links; its set also has their connections */
+    int engine_set;               /* epoll, of the connections to the engine */
+    TAILQ_HEAD(, peer) peers;     /* oldest first; owned */
+    uint64_t connection_count;    /* of all peers */
+    uint64_t new_writers,
+        cut_writers; /* clients whose changes are answered, since the last ping, and before */
+    uint64_t awaited_writers;  /* of those of the last round, so many have sent nothing since */
+    uint64_t rounds;           /* that were released when those were counted */
+    wire_time now;             /* of the last event */
+    wire_time listen_at;       /* after a lack of descriptors the port listens again then */
+    struct wire_say_gate gate; /* of lines about refusals */
     uint8_t bytes[LINK_FRAME_BYTES]; /* scratch: replies */
 };
 

@@ -11,6 +11,7 @@ enum {
     NUMBER_DIGITS = 16,
     SALT_BYTES = 4,       /* of six bits each */
     SALTS_KEPT = 1 << 17, /* as many as records are written before the oldest is deleted */
+    SALTS_IN_BATCH = 64,
     WORD = sizeof(uint64_t),
     OWNER_HEAD_BYTES = 2 * WORD + WIRE_KEYS_KEY_BYTES,
 };
@@ -90,13 +91,20 @@ static void put_salt(struct engine_key *key, uint32_t salt)
     memcpy(key->bytes + key->size - SALT_BYTES, bytes, SALT_BYTES);
 }
 
-static uint32_t find_salt(struct engine_key *key, uint32_t slot)
+/* Returns the lowest one. It writes a batch of keys before it hashes any: a processor is slow to
+ * read a word of which it has just written a part. */
+static uint32_t find_salt(const struct engine_key *key, uint32_t slot)
 {
-    for (uint32_t salt = 0;; salt++) {
-        assert(salt < 1u << 6 * SALT_BYTES);
-        put_salt(key, salt);
-        if (wire_hash_slot(span_of(key->bytes, key->size)) == slot)
-            return salt;
+    struct engine_key batch[SALTS_IN_BATCH];
+    for (uint32_t i = 0; i < SALTS_IN_BATCH; i++)
+        batch[i] = *key;
+    for (uint32_t first = 0;; first += SALTS_IN_BATCH) {
+        assert(first < 1u << 6 * SALT_BYTES);
+        for (uint32_t i = 0; i < SALTS_IN_BATCH; i++)
+            put_salt(&batch[i], first + i);
+        for (uint32_t i = 0; i < SALTS_IN_BATCH; i++)
+            if (wire_hash_slot(span_of(batch[i].bytes, key->size)) == slot)
+                return first + i;
     }
 }
 

@@ -89,6 +89,7 @@ struct role_view {
     bool is_serving;           /* and its engine has loaded */
     bool is_late;              /* commands have waited for the store for ROLE_LATE_TIME */
     uint64_t log_end;  /* of a serving owner: all replies in records before it are released */
+    uint64_t rounds;   /* released so far */
     uint64_t renewals; /* of the lease, so far */
     bool has_ended;    /* after role_end or a failure: the lease is given back */
     int status;        /* not 0: the process cannot go on, and exits with this status ... */
@@ -97,9 +98,10 @@ struct role_view {
 
 /* What the process knows beside the role. */
 struct role_news {
-    bool hears_owner; /* a link to the owner works, so the owner pair needs no close watch */
-    bool has_clients; /* commands wait for an owner; only they cause a new engine */
-    bool is_full;     /* the store refuses writes for lack of room */
+    bool hears_owner;    /* a link to the owner works, so the owner pair needs no close watch */
+    bool has_clients;    /* commands wait for an owner; only they cause a new engine */
+    bool awaits_writers; /* clients of the last round have yet to send their next commands */
+    bool is_full;        /* the store refuses writes for lack of room */
 };
 
 struct role;

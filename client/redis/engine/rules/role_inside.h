@@ -57,15 +57,16 @@ struct role_term {
     uint64_t loaded_bytes;    /* of the snapshot */
     wire_time started_at;     /* when the engine was told to start */
 
-    enum role_round round; /* how far it is */
-    bool wants_round;      /* although no reply may be held */
-    uint64_t round_call;   /* writes a record, or checks the guards */
-    uint64_t next_record;  /* above head.end only within a group */
-    uint64_t position;     /* bytes of the log file before it are in records */
-    uint64_t cut;          /* size of the log file at the last ping */
-    wire_time waits_since; /* for the store, or for a snapshot */
-    bool is_abandoned;     /* see role_abandon */
-    wire_time work;        /* about so long a replay of the log takes */
+    enum role_round round;  /* how far it is */
+    bool wants_round;       /* although no reply may be held */
+    uint64_t round_call;    /* writes a record, or checks the guards */
+    uint64_t next_record;   /* above head.end only within a group */
+    uint64_t position;      /* bytes of the log file before it are in records */
+    uint64_t cut;           /* size of the log file at the last ping */
+    wire_time waits_since;  /* for the store, or for a snapshot */
+    wire_time gather_until; /* the next cut waits at most so long for the last round's clients */
+    bool is_abandoned;      /* see role_abandon */
+    wire_time work;         /* about so long a replay of the log takes */
 
     struct role_snapshot snapshot; /* the one under way */
     uint64_t upkeep_call;          /* writes the manifest, and pieces or deletions with it */

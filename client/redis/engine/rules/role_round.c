@@ -3,6 +3,8 @@
 
 #include <assert.h>
 
+#define GATHER_MAX (2 * WIRE_MS) /* that a cut waits for further commands */
+
 void role_add_outbox(struct role *self, struct outbox *outbox)
 {
     assert(self->view.is_owner);
@@ -104,6 +106,8 @@ static bool holds_replies(const struct role *self)
     return false;
 }
 
+/* A cut at once after a release would split busy clients into two groups that take turns. So it
+ * waits for those of the last round, but no longer than half of that commit. */
 void role_work_on_round(struct role *self)
 {
     struct role_term *term = &self->term;
@@ -116,6 +120,8 @@ void role_work_on_round(struct role *self)
         return;
     bool rewrites = role_needs_snapshot(self);
     if (!rewrites && !term->wants_round && !holds_replies(self))
+        return;
+    if (self->news.awaits_writers && !role_is_due(self, term->gather_until))
         return;
     if (rewrites)
         term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING, .work = term->work};
@@ -217,7 +223,10 @@ static void release(struct role *self)
     outbox->released = outbox->cut;
     self->view.log_end = self->term.head.end;
     self->view.is_late &= role_is_crowded(self);
+    self->view.rounds++;
     self->term.round = ROUND_IDLE;
+    self->term.gather_until =
+        self->now + wire_time_min((self->now - self->term.waits_since) / 2, GATHER_MAX);
 }
 
 void role_take_round(struct role *self, const struct calls_answer *answer)
