@@ -54,5 +54,5 @@ ENGINE_MUTANTS: list[tuple[str, ...]] = [
          "next->kept_piece < next->first_piece;",
          "next->kept_piece < (term->snapshot.size > 0 ? end_of_snapshot(next) : next->first_piece);"),
         ("records are deleted before the manifest switches", "role_snapshot.c",
-         "    term->aging_record = term->manifest.first_record;", "    term->aging_record = term->head.end;"),
+         "    record = record < term->manifest.first_record ? record : term->manifest.first_record;\n", ""),
     ]]

@@ -178,7 +178,7 @@ static void make_parts(struct engine *self, struct loop_config config)
                                                       .view = role_view(self->role),
                                                       .relay = self->relay,
                                                       .lease = settings->lease});
-    self->front = front_new(&config, settings->name, self->uplink);
+    self->front = front_new(&config, settings->name, self->uplink, settings->waits_for_store);
 }
 
 struct engine *engine_new(const struct loop_config *config, const struct engine_settings *settings)

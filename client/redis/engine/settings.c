@@ -113,6 +113,7 @@ void engine_settings_take(struct engine_settings *self, const struct engine_flag
     self->keep_time =
         (wire_time)number_for_tests("MADKV_ENGINE_KEEP_MS", ROLE_KEEP_TIME / WIRE_MS) * WIRE_MS;
     self->snapshot_bytes = number_for_tests("MADKV_ENGINE_SNAPSHOT_BYTES", ROLE_SNAPSHOT_BYTES);
+    self->waits_for_store = !flags->has_timeout;
     take_task(self, flags, program);
     if (self->only_forwards || self->export_path != NULL)
         return;

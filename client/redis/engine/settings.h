@@ -11,6 +11,7 @@ struct engine_flags {
     bool only_forwards;
     uint64_t memory_mb;
     const char *events; /* --notify_keyspace_events */
+    bool has_timeout;   /* --timeout */
     bool keeps_all;     /* --no_flush */
 };
 
@@ -69,6 +70,7 @@ struct engine_settings {
     char folder[PATH_MAX];                 /* absolute */
     uint64_t memory_bytes;                 /* limit of the engine */
     const char *events;                    /* notify-keyspace-events */
+    bool waits_for_store;                  /* see front_new */
     wire_time lease;                       /* see struct role_config */
     uint64_t snapshot_bytes;               /* likewise */
     uint64_t folder_bytes;                 /* likewise */

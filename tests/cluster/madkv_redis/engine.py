@@ -126,10 +126,16 @@ class Retrying:
 
     def call(self, *words):
         """A command and its reply."""
+        return self.calls([words])[0]
+
+    def calls(self, commands):
+        """Sends each without waiting for a reply. Only the last may change data."""
         while True:
             self.speaker = self.speaker or self.member.speaker()
             try:
-                return self.speaker.call(*words)
+                for words in commands:
+                    self.speaker.send(*words)
+                return [self.speaker.read() for _ in commands]
             except (EOFError, ConnectionResetError, BrokenPipeError):
                 self.__exit__()
 

@@ -18,6 +18,7 @@ WORKERS = 10
 PRODUCERS = 3
 JOBS_BETWEEN_KILLS = 50
 CALLS = 150
+PAGE = bytes(range(256)) * 40
 RESET = """table ip breaks {
     chain input {
         type filter hook input priority 0
@@ -28,7 +29,8 @@ RESET = """table ip breaks {
 
 
 class Queue:
-    """Producers and blocked workers at work. Each repeats a command that got no reply, as queue programs do."""
+    """Producers and blocked workers at work. Each repeats a command that got no reply, as queue programs do.
+    Readers leave gaps among the recorded replies, and a read goes before each push."""
 
     def __init__(self, members):
         self.members = members
@@ -38,6 +40,7 @@ class Queue:
     @contextlib.contextmanager
     def at_work(self):
         """In the end all jobs are popped."""
+        self.members[0].call("SET", "page", PAGE)
         with contextlib.ExitStack() as workers:
             for member in itertools.islice(itertools.cycle(self.members), WORKERS):
                 client = workers.enter_context(Retrying(member))
@@ -46,13 +49,18 @@ class Queue:
                 for member in itertools.islice(itertools.cycle(self.members), PRODUCERS):
                     client = producers.enter_context(Retrying(member))
                     producers.enter_context(at_work(lambda client=client: self._push(client)))
+                for member in self.members:
+                    client = producers.enter_context(Retrying(member))
+                    producers.enter_context(at_work(
+                        lambda client=client: require(client.call("GET", "page") == PAGE, "a read went wrong")))
                 yield self
             wait_until("emptied", lambda: self.members[0].call("LLEN", "queue") == 0)
             workers.callback(self.members[0].call, "LPUSH", "end", *range(100 * WORKERS))
 
     def _push(self, client):
         job = b"%d" % next(self._numbers)
-        require(isinstance(client.call("LPUSH", "queue", job), int), "a push was refused")
+        echo, length = client.calls([["ECHO", job], ["LPUSH", "queue", job]])
+        require(echo == job and isinstance(length, int), f"a push was answered {echo} and {length}")
         self.pushed.append(job)
 
     def _pop(self, client):

@@ -63,8 +63,9 @@ def test_engine_never_starts_on_a_damaged_log(place):
         member = engine.add()
         for number in range(3):
             member.call("RPUSH", "list", number)
+        maker = "Valkey" if b"valkey" in member.call("INFO", "server") else "Redis"
         member.end()
-        broken = engine.add("--engine_program", program_that_says(place, "Valkey server v=99.0"))
+        broken = engine.add("--engine_program", program_that_says(place, f"{maker} server v=99.0"))
         require("--engine_program" in broken.wait_says("does not start") and broken.process.wait() == EXIT_STORAGE,
                 broken.log())
         require(member.start().call("LLEN", "list") == 3, "the data are lost")

@@ -135,7 +135,7 @@ def test_engine_answers_auth_hello_and_reset_as_redis_does(place):
     whole, lines = b"".join(map(encode, calls)), "".join(" ".join(words) + "\r\n" for words in calls).encode()
     with service_flags() as store, real_redis(place, "--requirepass", "sesame") as port, Speaker(port) as redis, \
             Engine(place, store, MADKV_REDIS_PASSWORD="sesame") as engine:
-        expected, member = talk(redis, whole, len(whole)), engine.add()
+        expected, member = ([brief(redis.call(*words)) for words in calls], b""), engine.add()
         for data, step in ((whole, len(whole)), (whole, 1), (lines, len(lines))):
             with member.speaker() as speaker:
                 speaker.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)

@@ -20,7 +20,7 @@ struct change {
 };
 
 struct reply {
-    uint64_t size, writes, floor;
+    uint64_t size, number, writes, floor;
     uint64_t history_bytes, last_change; /* name the history: each change is random */
 };
 
@@ -417,6 +417,7 @@ static void execute(struct process *self)
     if (command.writes)
         change_history(self, self->client->inbox.link, command.change_bytes);
     const struct reply reply = {.size = command.reply_bytes,
+                                .number = redis->reply_count++,
                                 .writes = command.writes,
                                 .floor = command.floor,
                                 .history_bytes = redis->history.size,
@@ -482,6 +483,7 @@ static void check_replies(struct world *self, struct client *client)
         memcpy(&reply, bytes->data + client->taken, sizeof reply);
         if (reply.size > bytes->size - client->taken)
             return;
+        REQUIRE(reply.number == client->replies++);
         client->write_replies += reply.writes;
         world_counts.replies++;
         world_counts.recalled += client->is_lost;

@@ -9,6 +9,7 @@
  *   - Only the owner changes the manifest.
  *   - An owner starts its engine on exactly that history.
  *   - A reply names a part of that history, and no shorter one than it was when the command left.
+ *   - A client gets its replies in order, and misses none before one that it gets.
  *   - After its recall a client has the replies to exactly those of its writes that are in it. */
 #ifndef MADKV_TESTS_ENGINE_WORLD_H
 #define MADKV_TESTS_ENGINE_WORLD_H
@@ -47,16 +48,16 @@ struct world_call {
 
 /* The client of one term. */
 struct client {
-    struct outbox outbox;        /* at the owner */
-    struct inbox inbox;          /* at its own madkv-redis */
-    struct recall recall;        /* runs once the link is lost and the owner is fenced */
-    struct engine_value token;   /* of that owner */
-    size_t taken;                /* bytes of the inbox that were checked */
-    struct outbox_ranges spared; /* its replies to reads */
-    uint64_t write_replies;      /* that it has got */
-    bool is_lost, is_done;       /* its owner stopped; its recall ended */
-    bool is_excused;             /* a restore has undone what it knew */
-    uint64_t excused_bytes;      /* that were released before it */
+    struct outbox outbox;            /* at the owner */
+    struct inbox inbox;              /* at its own madkv-redis */
+    struct recall recall;            /* runs once the link is lost and the owner is fenced */
+    struct engine_value token;       /* of that owner */
+    size_t taken;                    /* bytes of the inbox that were checked */
+    struct outbox_ranges spared;     /* its replies to reads */
+    uint64_t replies, write_replies; /* that it has got */
+    bool is_lost, is_done;           /* its owner stopped; its recall ended */
+    bool is_excused;                 /* a restore has undone what it knew */
+    uint64_t excused_bytes;          /* that were released before it */
 };
 
 struct command {
@@ -74,6 +75,7 @@ struct redis {
     size_t written;             /* bytes of those that the owner can read */
     struct command asked[WORLD_ASKED_MAX];
     size_t asked_count;
+    uint64_t reply_count; /* so far */
     bool is_starting, has_ping, rewrites, has_pong, has_new_file, is_rewriting;
     size_t snapshot_bytes; /* of the history, in the snapshot that it writes */
 };

@@ -41,18 +41,21 @@ struct front {
     uint64_t last_id;             /* that was given out */
     TAILQ_HEAD(, client) waiting; /* oldest first */
     TAILQ_HEAD(, client) touched; /* likewise */
+    bool waits_for_store;         /* see front_new */
     bool is_leaving;              /* see front_leave */
     wire_time now;                /* of the event at hand */
     wire_time sweep_at;           /* the next look at all clients is due */
     struct wire_say_gate gate;    /* of lines about closed connections */
 };
 
-struct front *front_new(const struct loop_config *config, const char *name, struct uplink *uplink)
+struct front *front_new(const struct loop_config *config, const char *name, struct uplink *uplink,
+                        bool waits_for_store)
 {
     struct front *self = wire_calloc(1, sizeof *self);
     self->config = *config;
     self->name = name;
     self->uplink = uplink;
+    self->waits_for_store = waits_for_store;
     bool is_open = wire_port_open(&self->port, config->listeners, config->listener_count);
     assert(is_open);
     TAILQ_INIT(&self->waiting);
@@ -302,6 +305,8 @@ static void look_after(struct front *self, struct client *client)
 static bool has_timed_out(const struct front *self, const struct client *client)
 {
     const wire_time timeout = self->config.timeout;
+    if (self->waits_for_store && uplink_is_open(self->uplink))
+        return false;
     return timeout > 0 && (client->id != 0 || client->is_waiting) &&
            self->now - client->since > timeout &&
            self->now - uplink_heard_at(self->uplink) > timeout + SWEEP_TIME;
