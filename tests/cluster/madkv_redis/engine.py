@@ -36,14 +36,14 @@ def redis_program():
 class Member:
     """One madkv-redis. It keeps its port over all its starts."""
 
-    def __init__(self, engine, flags, environment, node, build):
+    def __init__(self, engine, flags, node, build):
         network, name = node or (None, None)
         self.host = network.hosts[name] if network else local.HOST
         self.port = local.free_ports(1)[0]
         command = [local.program_path("madkv-redis", build or os.environ.get("MADKV_REDIS_BUILD")), *engine.flags,
                    "--listen", f"{self.host}:{self.port}", *flags]
         self.command = network.inside(name, command) if network else command
-        self.environment = environment
+        self.environment = engine.environment
         self.path = engine.place.path(f"madkv-redis.{self.port}")
         self.process = None
         self.begin = 0  # where the log of its last start begins
@@ -168,8 +168,9 @@ class Engine:
                 member.kill()
 
     def add(self, *flags, node=None, build=None):
-        """Starts one more. `node`: a network.Network and the name of the node that it runs on. `build`: of a release."""
-        self.members.append(Member(self, flags, self.environment, node, build))
+        """Starts one more. `node`: a network.Network and the name of the node that it runs on.
+        `build`: of a release."""
+        self.members.append(Member(self, flags, node, build))
         return self.members[-1].start()
 
     def owner(self, other_than=None):

@@ -117,6 +117,20 @@ def test_engine_password_is_that_of_each_process(place):
             require("at most 10 words" in str(speaker.call(*"a" * 11)), "a stranger may send much")
 
 
+def brief(answer):
+    """Its first word."""
+    return list(map(brief, answer)) if isinstance(answer, list) else str(answer).split(maxsplit=1)[0]
+
+
+def talk(member, data, step, count):
+    """Sends the bytes, `step` at a time. Returns so many answers in brief, and what follows them."""
+    with member.speaker() as speaker:
+        speaker.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        for begin in range(0, len(data), step):
+            speaker.link.sendall(data[begin:begin + step])
+        return [brief(speaker.read()) for _ in range(count)], speaker.answers.read()
+
+
 def test_engine_answers_auth_hello_and_reset_as_redis_does(place):
     """In one pipeline, byte by byte, and as plain lines. Only the first word of an error counts."""
     calls = [text.split() for text in (
@@ -124,23 +138,13 @@ def test_engine_answers_auth_hello_and_reset_as_redis_does(place):
         "|AUTH open|SET k v|HELLO 3 AUTH default open|MULTI|AUTH open|INCR n|EXEC|DEL n|SELECT 1|RESET now|PING"
         "|RESET|GET k|HELLO 3|RESET|AUTH open|MULTI|AUTH default sesame|GET k|MSET a 1 b 2 c 3 d 4 AUTH 5 RESET 6"
         "|MULTI|RESET|EXEC|QUIT").split("|")]
-
-    def brief(answer):
-        return list(map(brief, answer)) if isinstance(answer, list) else str(answer).split(maxsplit=1)[0]
-
-    def talk(speaker, data, step):
-        for at in range(0, len(data), step):
-            speaker.link.sendall(data[at:at + step])
-        return [brief(speaker.read()) for _ in calls], speaker.answers.read()
     whole, lines = b"".join(map(encode, calls)), "".join(" ".join(words) + "\r\n" for words in calls).encode()
     with service_flags() as store, real_redis(place, "--requirepass", "sesame") as port, Speaker(port) as redis, \
             Engine(place, store, MADKV_REDIS_PASSWORD="sesame") as engine:
         expected, member = ([brief(redis.call(*words)) for words in calls], b""), engine.add()
         for data, step in ((whole, len(whole)), (whole, 1), (lines, len(lines))):
-            with member.speaker() as speaker:
-                speaker.link.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-                ours = talk(speaker, data, step)
-                require(ours == expected, f"the answers are {ours}, not {expected}")
+            ours = talk(member, data, step, len(calls))
+            require(ours == expected, f"the answers are {ours}, not {expected}")
         with member.speaker() as speaker:
             value = encode(["RESET"]) * 100_000
             require(speaker.pipeline([["AUTH", "sesame"], ["SET", "k", value], ["GET", "k"]])[2] == value, "no value")

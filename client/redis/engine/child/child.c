@@ -190,7 +190,7 @@ static void tell_death(struct child *self, struct role *role, wire_time now)
 
 /* --- the control connection ------------------------------------------------------------------- */
 
-/* The command is in the output of the control connection. If the engine is gone, its output tells. */
+/* Sends what the control connection has in `out`. If the engine is gone, its output tells. */
 static void send_question(struct child_run *run, enum child_question question)
 {
     assert(run->asked_count < CHILD_ASKED_MAX);

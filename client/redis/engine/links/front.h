@@ -14,8 +14,8 @@
 struct front;
 
 /* Takes over the config's listeners. The other arguments outlive it.
- * waits_for_store: the timeout does not count while the link to the owner is open. A worker may have
- * popped a job just before an outage, and lose it with its connection. */
+ * waits_for_store: the timeout does not count while the link to the owner is open. A worker may
+ * have popped a job just before an outage, and lose it with its connection. */
 struct front *front_new(const struct loop_config *config, const char *name, struct uplink *uplink,
                         bool waits_for_store);
 void front_free(struct front **self);

@@ -136,7 +136,8 @@ void amends_take(struct amends *self, struct span bytes)
         if (matters)
             take_command(self);
         size_t size = self->command.size;
-        wire_writer_drop(&self->command, &size, KEPT_BYTES);
+        if (size > 0)
+            wire_writer_drop(&self->command, &size, KEPT_BYTES);
     }
 }
 

@@ -43,8 +43,8 @@ static inline uint64_t outbox_end(const struct outbox *self)
     return self->base + self->bytes.size;
 }
 
-/* Each tells of the bytes that were just appended, from `begin` on. `spared`: the earlier replies of
- * the same client that were not needed so far. */
+/* Each tells of the bytes that were just appended, from `begin` on. `spared`: the earlier replies
+ * of the same client that were not needed so far. */
 void outbox_need(struct outbox *self, uint64_t begin, struct outbox_ranges *spared);
 void outbox_spare(const struct outbox *self, uint64_t begin, struct outbox_ranges *spared);
 

@@ -157,7 +157,7 @@ static void claim(struct role *self, struct span manifest, struct span head)
     self->term.claim_call = calls_send(self->config.calls, 0);
 }
 
-/* A process that only forwards founds the engine for the others, in a version that they all read. */
+/* A process that only forwards founds the engine for the others, in a version that all read. */
 static void found(struct role *self)
 {
     struct role_term *term = &self->term;
@@ -242,7 +242,7 @@ static void say_once(struct role *self, const char *line)
     self->has_said_wait = true;
 }
 
-/* A restore writes the pairs one by one. If it has written those of the last look, it is over now. */
+/* A restore writes the pairs one by one. One that wrote those of the last look is over by now. */
 void role_take_restore(struct role *self, bool is_over)
 {
     self->asks_restore = false;
@@ -254,7 +254,7 @@ void role_take_restore(struct role *self, bool is_over)
                        "it with madkv-admin restore");
 }
 
-/* Returns true if the process leaves the store as it is for now. A restore needs it empty. */
+/* Returns true if the process has to leave the store as it is. A restore needs it empty. */
 static bool keeps_off(struct role *self, bool is_absent, bool is_imported)
 {
     if (is_absent && (is_imported || !self->has_existed)) {

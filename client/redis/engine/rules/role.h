@@ -18,10 +18,10 @@
  * If a guard fails or an outcome is unknown, the owner ends its engine and drops the held replies.
  *
  * A late round. If the store leaves a commit unanswered for ROLE_LATE_TIME, clients begin to give
- * up, and a job that was popped for one of them would be lost. So no more commands enter the engine.
- * If a client has left whose change is not released, the owner *undoes* the round once the store
- * answers: it sets the head back, and ends its engine. That is safe while its token holds, because
- * no reply has left, and no later owner has read the round.
+ * up, and a job that was popped for one of them would be lost. So no more commands enter the
+ * engine. If a client has left whose change is not released, the owner *undoes* the round once the
+ * store answers: it sets the head back, and ends its engine. That is safe while its token holds,
+ * because no reply has left, and no later owner has read the round.
  *
  * Each write also requires the head or the manifest as the owner left it. That stops an owner who
  * finds its token again in a store that was restored to an earlier moment. */

@@ -63,7 +63,7 @@ static bool take_line(struct scanner *self, struct span *in)
     return end != NULL;
 }
 
-/* Returns true if the line ends a value; a string ends later. An attribute (|) precedes its value. */
+/* Returns true if the line ends a value; a string ends later. An attribute (|) is no value. */
 static bool open_value(struct scanner *self)
 {
     const char sign = self->line[0];

@@ -1,8 +1,8 @@
 /* Writes the snapshot and the log of an engine as the append-only files of a Redis, as they are at
  * one moment. It only reads the store, so the engine may serve meanwhile, or have no owner.
  *
- * If the owner of that moment goes, or deletes a pair behind a new snapshot, the export begins anew:
- * the next owner may overwrite a round that was undone. */
+ * If the owner of that moment goes, or deletes a pair behind a new snapshot, the export begins
+ * anew: the next owner may overwrite a round that was undone. */
 #include "client/redis/engine/transfer/transfer.h"
 
 #include <errno.h>

@@ -22,8 +22,8 @@ int transfer_run(const struct engine_settings *settings, const struct client_net
 
 /* --- for import.c and export.c ---------------------------------------------------------------- */
 
-void transfer_import(struct transfer *self);
-void transfer_export(struct transfer *self);
+void transfer_import(struct transfer *transfer);
+void transfer_export(struct transfer *transfer);
 /* Waits for the call that was submitted, and puts its end into self->done. Returns false, and
  * fails, if the store did not answer it. */
 bool transfer_wait(struct transfer *self);
