@@ -24,6 +24,15 @@ def program_that_says(place, version):
     return path
 
 
+@contextlib.contextmanager
+def small_folder(place, size):
+    """An --engine_dir. An engine that was killed may take a moment to leave it."""
+    folder = place.path("memory")
+    with mounted(folder, f"size={size}"):
+        yield folder
+        wait_until("left by all engines", lambda: folder not in execute(["sh", "-c", "ls -l /proc/*/cwd"]).stdout)
+
+
 def leave_room(cluster, name, size):
     """Fills the small disk of a node, but for so many bytes. Returns the path of the file that does."""
     with open(os.path.join(cluster.data_path(name), "filler"), "wb") as file:
@@ -117,8 +126,7 @@ def test_engine_refuses_writes_when_its_memory_is_full(place):
 
 def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
     """The limit of memory is too high for it. The write that does not fit gets no reply, and is undone."""
-    folder = place.path("memory")
-    with service_flags() as store, mounted(folder, "size=2m"), \
+    with service_flags() as store, small_folder(place, "2m") as folder, \
             Engine(place, store, *STEADY, "--engine_dir", folder, "--engine_memory_mb", "100") as engine:
         member = engine.add()
         member.wait_says("a snapshot of --engine_memory_mb may not fit")
@@ -136,8 +144,8 @@ def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
 
 def test_engine_with_default_limits_fits_a_small_folder(place):
     """Data that do not compress fill the memory, and are overwritten. Then a takeover loads them."""
-    folder = place.path("memory")
-    with service_flags() as store, mounted(folder, "size=24m"), Engine(place, store, "--engine_dir", folder) as engine:
+    with service_flags() as store, small_folder(place, "24m") as folder, \
+            Engine(place, store, "--engine_dir", folder) as engine:
         member = engine.add()
         with member.speaker() as speaker:
             answers = [speaker.call("RPUSH", "queue", os.urandom(100_000)) for _ in range(200)]

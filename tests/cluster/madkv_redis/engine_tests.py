@@ -135,7 +135,7 @@ def test_engine_answers_auth_hello_and_reset_as_redis_does(place):
     """In one pipeline, byte by byte, and as plain lines. Only the first word of an error counts."""
     calls = [text.split() for text in (
         "RESET|HELLO|HELLO 4 AUTH default sesame|AUTH|AUTH a b c|GET k|AUTH sesame|AUTH sesame|AUTH default open"
-        "|AUTH open|SET k v|HELLO 3 AUTH default open|MULTI|AUTH open|INCR n|EXEC|DEL n|SELECT 1|RESET now|PING"
+        "|AUTH open|SET k v|HELLO 3 AUTH default open|MULTI|AUTH sesame|INCR n|EXEC|DEL n|SELECT 1|RESET now|PING"
         "|RESET|GET k|HELLO 3|RESET|AUTH open|MULTI|AUTH default sesame|GET k|MSET a 1 b 2 c 3 d 4 AUTH 5 RESET 6"
         "|MULTI|RESET|EXEC|QUIT").split("|")]
     whole, lines = b"".join(map(encode, calls)), "".join(" ".join(words) + "\r\n" for words in calls).encode()

@@ -52,14 +52,14 @@ static bool is_right(const struct password *self, size_t index)
 }
 
 /* Forwards the command. The words from `begin` to `end` become a user and a password: the engine
- * accepts any password for "default", and knows no other user that a client could name. */
-static void forward_as(struct password *self, size_t begin, size_t end, bool is_accepted)
+ * accepts any password for "default". */
+static void forward_accepted(struct password *self, size_t begin, size_t end)
 {
     const struct resp_answer command = {.out = &self->commands};
     resp_write_array(&command, self->reader.count - (end - begin) + 2);
     for (size_t i = 0; i < self->reader.count; i++) {
         if (i == begin) {
-            resp_write_text(&command, is_accepted ? "default" : "nobody");
+            resp_write_text(&command, "default");
             resp_write_text(&command, "-");
         }
         if (i < begin || i >= end)
@@ -72,8 +72,8 @@ static void take_auth(struct password *self, struct wire_writer *answers)
 {
     const size_t count = self->reader.count;
     const bool is_accepted = is_right(self, count - 1);
-    if (self->is_forwarded)
-        forward_as(self, 1, count, is_accepted);
+    if (is_accepted && self->is_forwarded)
+        forward_accepted(self, 1, count);
     else
         answer(self, answers, is_accepted ? "+OK" : "-" WRONG);
     self->is_known |= is_accepted;
@@ -106,8 +106,8 @@ static bool take_hello(struct password *self, struct wire_writer *answers)
         return !self->is_known;
     }
     const bool is_accepted = is_right(self, auth + 2);
-    if (is_accepted || self->is_forwarded)
-        forward_as(self, auth + 1, auth + 3, is_accepted);
+    if (is_accepted)
+        forward_accepted(self, auth + 1, auth + 3);
     else
         answer(self, answers, "-" WRONG);
     self->is_known |= is_accepted;

@@ -2,9 +2,9 @@
  * none. Pure.
  *
  * Until a client has said the password, it gets its answers from here. From then on the engine
- * gives all answers, so they keep their order. A later AUTH or HELLO reaches the engine with a user
- * that it accepts, or one that it refuses. After RESET, a script that returns NOAUTH replaces each
- * other command. */
+ * gives all answers, so they keep their order. A script that returns the error replaces a command
+ * with a wrong password, and after RESET each command that needs one. (Redis 8 would give no answer
+ * to a wrong AUTH in a pipeline.) */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_PASSWORD_H
 #define MADKV_CLIENT_REDIS_ENGINE_PASSWORD_H
 
