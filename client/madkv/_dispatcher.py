@@ -55,8 +55,10 @@ class Dispatcher(Shared):
     def submit(self, calls: list[Call]) -> None:
         for call in calls:
             call.queue = self._queue_of(call.request)
-            self._queues.setdefault(call.queue, collections.deque()).append(call)
-            self._send_from(call.queue)
+            if call.queue not in self._queues and self._has_room(call.queue):
+                self._send(call)
+            else:
+                self._queues.setdefault(call.queue, collections.deque()).append(call)
 
     def expire(self, calls: list[Call]) -> None:
         """Their time is over. The library ends those that were sent."""
@@ -95,22 +97,21 @@ class Dispatcher(Shared):
         self._in_flight[call.queue] += change
         self._free -= change
 
-    def _send_all(self) -> None:
-        for queue in list(self._queues):
-            self._send_from(queue)
+    def _has_room(self, queue: int) -> bool:
+        return self._in_flight[queue] < max(self._free, 1)
 
-    def _send_from(self, queue: int) -> None:
-        calls = self._queues[queue]
-        while calls and self._in_flight[queue] < max(self._free, 1):
-            call = calls.popleft()
-            if call.end is not None and call.end <= now():
-                self.expire([call])
-            if call.result is None:
-                self._send(call)
-        if not calls:
-            del self._queues[queue]
+    def _send_all(self) -> None:
+        for queue, calls in list(self._queues.items()):
+            while calls and self._has_room(queue):
+                self._send(calls.popleft())
+            if not calls:
+                del self._queues[queue]
 
     def _send(self, call: Call) -> None:
+        if call.end is not None and call.end <= now():
+            self.expire([call])
+        if call.result is not None:
+            return
         try:
             lane = self._lane_with_room(call.queue == _SEVERAL)
             lane.session.limit(call.end)

@@ -38,20 +38,22 @@ class Looped(Transport):
         shared.driver.start()
 
     def new_sleeper(self) -> Sleeper:
-        loop = asyncio.get_running_loop()
-        woken = loop.create_future()
+        """No wake comes between a poll and the sleep after it: both run in one turn of the loop."""
+        assert self._loop is not None
+        woken: asyncio.Future[None] = self._loop.create_future()
 
         def wake() -> None:
-            if not woken.done() and not loop.is_closed():
+            if not woken.done() and not woken.get_loop().is_closed():
                 woken.set_result(None)
 
         async def sleep(seconds: float) -> None:
             nonlocal woken
-            timer = None if seconds == math.inf else loop.call_later(seconds, wake)
+            if woken.done():
+                woken = woken.get_loop().create_future()
+            timer = None if seconds == math.inf else woken.get_loop().call_later(seconds, wake)
             try:
                 await woken
             finally:
-                woken = loop.create_future()
                 if timer is not None:
                     timer.cancel()
         return wake, sleep

@@ -33,6 +33,10 @@ def finish(work: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("a blocking call was suspended")
 
 
+def _have_results(calls: list[Call]) -> bool:
+    return calls[-1].result is not None and all(call.result for call in calls)
+
+
 def _close_all(shared: dict[object, Shared], waits: bool) -> None:
     for one in list(shared.values()):
         one.close(waits)
@@ -71,9 +75,9 @@ class Transport(abc.ABC):
         self.service.require_open()
         key = self.key_of(kind)
         found = self._shared.get(key)
-        if found is not None and found.is_closed:
-            self._shared.pop(key, None)
-        if found is None or found.is_closed:
+        if found is None or found.is_closed or found.is_inherited:  # a fork in C runs no handler of Python
+            if found is not None:
+                self._shared.pop(key, None)
             new = kind(self.service, self.DRIVER)
             if (found := self._shared.setdefault(key, new)) is not new:  # another thread was faster
                 new.end()
@@ -88,16 +92,17 @@ class Transport(abc.ABC):
                 return found
             raise Error("cannot wait for a lock or watch in a finalizer, or in gevent's hub", Outcome.UNKNOWN)
         self.start(shared)
-        if found := poll():
-            return found
+        return poll() or await self._sleep_until(shared, waiters, poll, end)
+
+    async def _sleep_until(self, shared: Shared, waiters: Waiters, poll: Callable[[], T], end: float) -> T:
         wake, sleep = self.new_sleeper()
         try:
             waiters.wakers.add(wake)
             shared.users.wakers.add(wake)
-            while not (found := poll()) and not shared.is_closed and not shared.is_inherited:
+            while not (found := poll()) and not shared.is_closed:
                 await sleep(end if end == math.inf else max(0, end - now()))
-                if end != math.inf and now() >= end:
-                    return poll()
+                if (found := poll()) or shared.is_inherited or now() >= end:
+                    break
             return found
         finally:
             waiters.wakers.discard(wake)
@@ -108,20 +113,19 @@ class Transport(abc.ABC):
         dispatcher, waiters = self.shared(Dispatcher), Waiters()
         calls = [Call(request, end, waiters) for request in requests]
         self.start(dispatcher)
-
-        def has_results() -> bool:
-            return all(call.result for call in calls)
+        has_results = functools.partial(_have_results, calls)
         try:
             dispatcher.driver.carry_out(functools.partial(dispatcher.submit, calls))
-            if not await self.wait(dispatcher, waiters, has_results, math.inf if end is None else end):
+            if not await self._sleep_until(dispatcher, waiters, has_results, math.inf if end is None else end):
                 dispatcher.soon(functools.partial(dispatcher.expire, calls))
                 await self.wait(dispatcher, waiters, has_results)
         except BaseException:
             dispatcher.soon(functools.partial(dispatcher.drop, calls))
             raise
-        if unanswered := [call.request for call in calls if call.result is None]:
-            raise unanswered[0].given_up(f"{dispatcher.why_closed} during the call") from dispatcher.failure
-        return [call.result for call in calls if call.result]
+        results = [call.result for call in calls if call.result]
+        if len(results) < len(calls):
+            raise requests[0].given_up(f"{dispatcher.why_closed} during the call") from dispatcher.failure
+        return results
 
     @abc.abstractmethod
     def start(self, shared: Shared) -> None:
@@ -129,7 +133,7 @@ class Transport(abc.ABC):
 
     @abc.abstractmethod
     def new_sleeper(self) -> Sleeper:
-        """A sleep that begins after the waking ends at once."""
+        """A sleep ends at once if it was woken since the last poll."""
 
     @abc.abstractmethod
     async def run(self, requests: Sequence[Request], end: float | None) -> list[Result]:
