@@ -205,9 +205,15 @@ def test_lock_outlasts_a_blocked_notice_and_is_released_at_the_exit(_place):
             told = threading.Event()
             kv = madkv.Client(server_addrs=sys.argv[1], notice=lambda _: told.set() or threading.Event().wait())
             with kv.lock("taken", ttl=1000), kv.lock("door", ttl=4):
-                assert not kv.lock("taken").acquire(timeout=2) or told.wait()
+                waiter = threading.Thread(target=lambda: (lock := kv.lock("taken")).acquire() and lock.release())
+                waiter.start()
+                told.wait()
                 with kv.watch("door", from_now=True) as watch:
                     assert [next(watch).kind for _ in range(3)] == ["current", "put", "put"]
+            waiter.join()
+            """, flags[1])
+        holds("""
+            kv = madkv.Client(server_addrs=sys.argv[1])
             async def main():
                 async with madkv.AsyncClient(server_addrs=sys.argv[1]) as store:
                     await (lock := store.lock("cancelled", ttl=1000)).acquire()
