@@ -115,3 +115,27 @@ def test_scan_without_memory_is_an_error_and_the_client_goes_on(_place):
                 kv.scan("big/", "big0")
             assert len(kv.scan("big/", "big0", limit=2)) == 2
         """)
+
+
+def test_locks_and_leases_take_the_largest_legal_input(place):
+    """The longest name, holder and TTL, the largest value, and more keys than one session renews."""
+    with place.cluster(1, 2, 1) as cluster:
+        holds("""
+            import concurrent.futures
+            name, value, century = b"n" * 511, b"v" * 2**20, 100 * 365 * 24 * 3600
+            with madkv.Client(sys.argv[1], notice=None) as kv, concurrent.futures.ThreadPoolExecutor(1) as thread:
+                first, second = (kv.lock(name, century, holder=letter * 255) for letter in "ab")
+                with first, kv.watch(prefix="~queue/") as queue:
+                    turn = thread.submit(second.acquire)
+                    next(event for event in queue if event.key is not None)
+                    assert next(kv.holders(name)) == "a" * 255 and not turn.done()
+                assert turn.result() and second.token > first.token and next(kv.holders(name)) == "b" * 255
+                second.release()
+                keys = [f"k{number}" for number in range(600)]
+                with kv.lease() as lease:
+                    lease.put(name, value)
+                    for key in keys:
+                        lease.put(key, key)
+                    assert kv.get(name) == value and all(kv.get(key) == key.encode() for key in keys)
+                assert all(kv.get(key) is None for key in [name, *keys])
+            """, cluster.manager_addrs)
