@@ -66,7 +66,7 @@ struct madkv_options {
     int64_t timeout_ms;        /* a call gives up after it; 0: never */
     void (*notice)(void *argument, const char *line); /* NULL, or told when the service cannot be
                                                        * reached, why, and when it can be again; and
-                                                       * whom a lock has waited for for a second */
+                                                       * who is ahead, once a lock has waited a second */
     void *notice_argument;                            /* passed to notice */
     bool watch;  /* a call ends with MADKV_HUNG_UP when `watched` hangs up or fails */
     int watched; /* a descriptor, e.g. the output that answers are for */
@@ -362,7 +362,8 @@ bool madkv_lease_release(struct madkv *kv, uint64_t lease);
 /* Releases it, and gives up its number: no result of it comes any more. Each lease ends so. */
 bool madkv_lease_forget(struct madkv *kv, uint64_t lease);
 
-/* madkv_lock_acquire for a lease, or for a lock whose holder has a name. The functions of locks renew and release it. */
+/* Blocks like madkv_lock_acquire, but can also take a lease, or name the holder. Use madkv_lock_renew and
+ * madkv_lock_release on the result. */
 enum madkv_outcome madkv_lock_acquire_with(struct madkv *kv, const struct madkv_leasing *what, struct madkv_lock **lock);
 /* The holder's name, as a part of the value that madkv_get or a watch found in a lock's key. For leader election, each
  * candidate waits for one lock, and the others watch its key. */
@@ -401,7 +402,7 @@ enum madkv_op {
     MADKV_CHECK,  /* only for madkv_start_check; the items are taken with madkv_next_item */
     MADKV_ITEM,   /* takes no value: madkv_get_item, but for older servers; its item is taken likewise */
     MADKV_WATCH,  /* only for madkv_watch; the events are taken with madkv_next_event */
-    MADKV_LEASE,  /* only for madkv_lease_start; madkv_lease_status says what is new */
+    MADKV_LEASE,  /* only for madkv_lease_start; the lease has changed, so call madkv_lease_status */
 };
 
 /* What became of a call in flight. */
@@ -497,8 +498,8 @@ void madkv_unwatch(struct madkv *kv, uint64_t watch);
 /* The next event of the watch that madkv_wait handed out last; false: there is none now. Its bytes are good until the next
  * madkv_next_event, madkv_wait or madkv_unwatch; other calls may be made meanwhile. Events that were not taken come again. */
 bool madkv_next_event(struct madkv *kv, struct madkv_event *event);
-/* For watches whose readers have paces of their own. The watch that madkv_wait handed out last keeps its events, and is not
- * handed out again, until madkv_take_event has returned false for it. */
+/* Lets a program read the events later. The watch that madkv_wait handed out last keeps its events, and madkv_wait does not
+ * hand it out again until madkv_take_event has returned false for it. */
 void madkv_defer_events(struct madkv *kv);
 /* madkv_next_event for any watch. Its bytes are good until the next madkv_take_event or madkv_unwatch of that watch. */
 bool madkv_take_event(struct madkv *kv, uint64_t watch, struct madkv_event *event);

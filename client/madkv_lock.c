@@ -3,8 +3,6 @@
 
 #include <stdlib.h>
 
-#include "wire/kv/check.h"
-
 struct madkv_lock {
     struct madkv *kv;         /* has the lease */
     uint64_t lease;           /* its number; after a fork the child's handle does not know it */

@@ -13,7 +13,7 @@ struct dump_text {
     wire_time said;         /* when progress was last shown */
     int error;              /* of writing; 0: none */
     uint32_t missing_slots; /* hash slots whose keys it lacks; the owner sets it before the end */
-    uint64_t dropped_ttls;  /* pairs whose TTLs it lacks; likewise */
+    uint64_t dropped_ttls;  /* pairs that had a TTL; the owner sets it before the end */
 };
 
 /* Begins the last line of a dump that lacks hash slots; their number follows. */

@@ -3,7 +3,7 @@
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 
-/* What is known of the lock's key. */
+/* The state of the lock's key, as the watch reported it. */
 struct sighting {
     bool is_there;            /* it has a holder, ... */
     struct wire_writer value; /* ... and this value */

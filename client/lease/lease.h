@@ -8,7 +8,7 @@
  * Only the key excludes other holders: its value names the holder, and the version that it got
  * from the holder is the fencing token. The queue (queue.h) only decides who tries next. A waiter
  * reads which entry is just ahead of its own, and watches that one; the first waiter watches the
- * lock. So a turn wakes one waiter, and costs three commands: join, take, release.
+ * lock. So a turn wakes one waiter, and costs four commands: try, join, take, release.
  *
  * The service starts a TTL when it applies a command, which is after the holder sent it. So the
  * holder counts from the moment of sending, and leaves a tenth of the TTL for clocks that run at
@@ -58,7 +58,7 @@ enum lease_step {
     LEASE_LEAVE,  /* delete the entry */
 };
 
-/* The owner may read the first group of fields, and set is_paused. */
+/* The owner may read any field, and set is_paused. The first group holds what users see. */
 struct lease {
     enum lease_state state;      /* see above */
     bool is_paused;              /* it does not renew a held key */

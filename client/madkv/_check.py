@@ -68,7 +68,7 @@ class Check:
         return self._if(_Guard.PRESENT, key)
 
     def has_version(self, key: bytes | str, seen: int) -> "Check":
-        """Only if nobody has written the key since it had that version."""
+        """Adds a guard: nobody has written the key since it had that version."""
         return self._if(_Guard.HAS_VERSION, key, of_64_bits(seen, signed=False))
 
     def has_value(self, key: bytes | str, value: bytes | str) -> "Check":

@@ -244,7 +244,7 @@ class Client:  # pylint: disable=too-many-public-methods
 
     @property
     def in_flight(self) -> int:
-        """Calls begun whose results `wait` has not handed out."""
+        """The number of calls that have begun and that `wait` has not yet returned."""
         with self._own.lock:
             return len(self._loop().keys) + len(self._own.ended)
 

@@ -20,9 +20,9 @@ class End(enum.IntEnum):
     """What came of a check."""
 
     HELD = 0          # all guards held, and all effects happened
-    NOT_HELD = 1      # a guard did not hold; nothing has changed, nor below
-    NO_NUMBER = 2     # an effect adds to what is no whole number of 64 bits
-    OUT_OF_RANGE = 3  # a sum is none
+    NOT_HELD = 1      # a guard did not hold; nothing has changed, as in the next three cases
+    NO_NUMBER = 2     # an effect adds to a value that is not a 64-bit integer
+    OUT_OF_RANGE = 3  # a sum does not fit 64 bits
     TOO_LARGE = 4     # the values that are to be answered are too large together
 
 
@@ -70,7 +70,7 @@ class OutOfRange(OverflowError, ValueError):
 
 @dataclasses.dataclass(frozen=True)
 class Item:
-    """What came of an effect, or what is there of the key of a guard."""
+    """The result of one effect, or the state of the key that a guard names."""
 
     found: bool          # the key was there before
     version: int         # that it has now; 0: none
@@ -131,7 +131,7 @@ class Event:
     value: bytes | None  # of PAIR and PUT, unless only keys are watched
     version: int         # of PAIR and PUT; 0: none
     life: float | None   # likewise: seconds that the pair has left; None: no end
-    continues: bool      # the same command changed another watched key of this partition, whose event follows
+    continues: bool      # the next event of this partition comes from the same command
 
     @property
     def ttl(self) -> float | None:

@@ -67,7 +67,7 @@ class Session:
             self.require(LIBRARY.madkv_use_key(self.handle, settings.key_file))
 
     def close(self) -> None:
-        """Drops what is in flight."""
+        """Closes the handle. Calls in flight get no result."""
         LIBRARY.madkv_close(self.handle)
 
     def __del__(self) -> None:
@@ -110,7 +110,7 @@ class Session:
         return Result(raw.call, Action(raw.op), found, value, pairs, checked, error)
 
     def in_flight(self) -> int:
-        """Calls begun whose results `take` has not returned."""
+        """The number of calls that have begun and that `take` has not yet returned."""
         return int(LIBRARY.madkv_in_flight(self.handle))
 
     def partition(self, key: bytes) -> int:
