@@ -132,6 +132,7 @@ struct node {
     uint64_t log_tail_bytes;                           /* log kept for replicas that are behind */
     enum smr_reads reads;                              /* see smr/config.h */
     bool allow_admin;                                  /* likewise */
+    bool has_predecessor;                              /* likewise */
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */
     struct smr_overseer overseer;                      /* see smr/config.h */

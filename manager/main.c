@@ -1,4 +1,5 @@
 /* madkv-manager: one replica of the group that keeps the cluster map. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,6 +11,7 @@
 #include "actors/os/process.h"
 #include "actors/os/random.h"
 #include "client/net/ask.h"
+#include "client/net/clock.h"
 #include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
@@ -269,6 +271,36 @@ static void check_start(struct node *node, const struct wire_identity *found)
         check_founders(node, found);
 }
 
+/* Returns the cluster of a server that runs at one of these addresses, or 0. Managers that keep nothing found the same
+ * cluster again, which is named by the hash of their flags. */
+static uint64_t find_predecessor(const struct wire_map *map, uint64_t topology)
+{
+    const wire_time until = client_clock() + 2 * ANSWER_MS * WIRE_MS;
+    for (uint32_t i = 0; i < map->server_count && client_clock() < until; i++) {
+        struct wire_sender there;
+        if (client_who_is(map->servers[i].address, ANSWER_MS, &there) && there.role == WIRE_ROLE_API &&
+            there.group == i / map->server_rf && there.cluster != 0 && there.cluster != topology)
+            return there.cluster;
+    }
+    return 0;
+}
+
+/* A manager without data must not found a cluster over the servers of another. */
+static void spare_predecessor(struct node *node, const struct wire_map *map, uint64_t topology)
+{
+    static const char remedy[] = "if all managers lost their disks, save the servers' data with 'madkv-admin salvage'";
+    uint64_t cluster = find_predecessor(map, topology);
+    node->has_predecessor = cluster != 0;
+    if (cluster != 0 && node->replica_count == 1)
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "backer_path '%s' holds no cluster, but the servers run cluster %016" PRIx64
+                     ": start this manager on its own directory; %s",
+                     settings.node.backer_path, cluster, remedy);
+    if (cluster != 0)
+        wire_say("the servers run cluster %016" PRIx64 ", so this manager founds none, and waits for peers that have it; %s",
+                 cluster, remedy);
+}
+
 /* Of chains the managers are the oracle. */
 static void oversee_chains(struct node *node, const struct wire_map *map)
 {
@@ -296,6 +328,8 @@ int main(int argc, char **argv)
     const struct wire_identity known = {.topology = topology};
     struct buf *description = describe(node.replica_count, &map);
     node_open(&node, &known, (const char *)description->data);
+    if (!node_state(&node).admitted)
+        spare_predecessor(&node, &map, topology);
     node_ensure_birth(&node);
     /* Alone there is nobody to ask; in a group the acceptor asks the others (smr/keeper/birth.c). */
     if (node.replica_count == 1 && !node_state(&node).admitted)

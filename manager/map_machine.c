@@ -391,6 +391,7 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.partitions", wire_map_partition_count(&map));
     wire_figure_number(out, "map.servers_registered", registered);
     wire_figure_number(out, "map.orders", all->orders);
+    wire_figure_number(out, "map.moving", wire_shape_is_moving(all));
     if (machine->restore.backup != 0)
         wire_figure_number(out, "map.restoring", 1);
     old_calls_figures(&machine->old_calls, out);
@@ -416,7 +417,8 @@ static void map_destroy(void *self)
 
 static struct smr_summary map_summarize(const void *self)
 {
-    return (struct smr_summary){.unsaved_bytes = ((const struct map_machine *)self)->changes * CHANGE_BYTES};
+    const struct map_machine *machine = self;
+    return (struct smr_summary){.unsaved_bytes = machine->changes * CHANGE_BYTES, .cluster = machine->shape.all.map.cluster};
 }
 
 static void map_freeze(void *self, struct wire_writer *part)
@@ -507,7 +509,7 @@ static bool map_fits(struct span bytes, const struct smr_totals *totals)
 struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
-        .features = WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
+        .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
                     WIRE_FEATURE_RESTORE,
         .describe = map_describe,
         .summarize = map_summarize,

@@ -93,6 +93,8 @@
     X(jumps)              /* bars raised to a snapshot that was installed */                       \
     X(fetches_wanted)     /* times a snapshot was asked for, since slots were cut at peers */      \
     X(states_lost)        /* lives that began with a state older than the own log reaches back */  \
+    X(digests_same)       /* digests of peers that equal the own one */                            \
+    X(digests_different)  /* and those that do not */                                              \
     /* counted by the streamer */                                                                  \
     X(pieces_sent)        /* pieces of snapshots */                                                \
     X(snapshots_sent)     /* last pieces among them */                                             \

@@ -36,6 +36,7 @@
     X(DAMAGED, "alarm", "the record of slot %n is damaged")                                        \
     X(STATELESS, "alarm", "its state is lost and fetched from peers: it must be of slot %n or later")  \
     X(STATE_BACK, "catchup", "has a state again, of slot %n")                                      \
+    X(DIFFERS, "alarm", "its data differ from those of replica %n")                                \
     X(CHECKPOINT, "checkpoint", "slot %n is in a durable checkpoint")                              \
     X(UNSAVED, "alarm", "no room on the disk for the checkpoint of slot %n")                       \
     X(NO_ROOM, "alarm", "no room on the disk: it neither stores nor votes")                        \

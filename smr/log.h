@@ -53,6 +53,9 @@ struct smr_log_ops {
     /* Does a short step towards giving disk space back, if that is due. Returns when to call it again. NULL: this log has
      * no file. */
     wire_time (*compact)(void *self, wire_time now);
+    /* Notes durably that the next start has to set this disk aside. why: WIRE_OUTDATED or WIRE_DIVERGED. The process must
+     * end afterwards. NULL: this log has no directory. */
+    void (*retire)(void *self, enum wire_error why);
     void (*close)(void *self);
 };
 

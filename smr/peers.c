@@ -13,7 +13,8 @@ void smr_peers_init(struct smr_peers *self, const struct smr_config *config)
 bool smr_peers_belongs(const struct smr_peers *self, const struct wire_sender *sender,
                        struct smr_counters *counters)
 {
-    bool ours = wire_sender_same_group(sender, &self->self) && sender->replica < self->replica_count;
+    bool ours = wire_sender_same_group(sender, &self->self) && sender->replica < self->replica_count &&
+                !smr_peers_is_stranger(self, sender);
     counters->foreign_messages += !ours;
     return ours;
 }

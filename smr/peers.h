@@ -23,6 +23,12 @@ struct smr_peers {
 
 void smr_peers_init(struct smr_peers *self, const struct smr_config *config);
 
+/* Returns true for a manager that has the same flags as this one, but the state of another cluster. */
+static inline bool smr_peers_is_stranger(const struct smr_peers *self, const struct wire_sender *sender)
+{
+    return sender->founded != 0 && self->self.founded != 0 && sender->founded != self->self.founded;
+}
+
 /* Does the sender belong to the own group at all, whatever disk it speaks from? Counted if not. */
 bool smr_peers_belongs(const struct smr_peers *self, const struct wire_sender *sender,
                        struct smr_counters *counters);

@@ -27,12 +27,23 @@ static void route_figures(const struct actor *self, enum wire_role to, wire_repl
     wire_figure_number_of(out, prefix, "refused_messages", route->refused);
 }
 
+/* The first so many seats have their addresses in the flags. */
+static uint64_t listed_seats(const struct actor *self)
+{
+    wire_replica count = 0;
+    while (count < WIRE_REPLICA_COUNT_MAX && self->reach.listed[count] != NULL)
+        count++;
+    return count;
+}
+
 /* Where each peer is taken to be, and how long it has said nothing, or since the start. */
 static void peer_figures(const struct actor *self, wire_time now, struct wire_writer *out)
 {
     char name[WIRE_FIGURE_NAME_MAX];
     if (self->reach.p2p_listen != NULL)
         wire_figure_text(out, "peers.listen", self->reach.p2p_listen);
+    if (self->reach.is_elastic)
+        wire_figure_number(out, "peers.listed_seats", listed_seats(self));
     for (wire_replica peer = 0; peer < self->seats; peer++) {
         const struct link *link = self->routes[WIRE_ROLE_ACCEPTOR][peer].link;
         if (link == NULL)

@@ -11,6 +11,7 @@
 #include "actors/storage/aside.h"
 #include "actors/os/clock.h"
 #include "actors/os/disk.h"
+#include "actors/storage/retired.h"
 #include "smr/machine.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
@@ -68,6 +69,7 @@ void base_drop_aside(struct base *self)
 {
     if (atomic_load(&losing))
         return; /* what was just written went with the state that is being set aside */
+    retired_remove_outdated(self->directory);
     int code = self->has_aside ? aside_remove(self->directory) : 0;
     if (code != 0)
         wire_warn("backer_path '%s': the damaged state in state.damaged cannot be removed: %s",

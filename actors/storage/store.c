@@ -10,9 +10,11 @@
 #include "actors/os/clock.h"
 #include "actors/storage/database.h"
 #include "actors/os/disk.h"
+#include "actors/storage/retired.h"
 #include "actors/storage/store_private.h"
 #include "wire/log/batch.h"
 #include "wire/base/figures.h"
+#include "wire/cli/say.h"
 
 enum {
     PAGE_SLACK_BYTES = 2 * 4096,    /* what a record may cost on disk beyond its own bytes */
@@ -455,6 +457,15 @@ static void store_close_log(void *self)
     (void)self; /* the store owns its log */
 }
 
+static void store_retire(void *store, enum wire_error why)
+{
+    const struct store *self = store;
+    int code = retired_order(self->path, why);
+    if (code != 0)
+        wire_say_die(WIRE_EXIT_STORAGE, "backer_path '%s' cannot be set aside (%s): start this replica on an empty directory",
+                     self->path, strerror(code));
+}
+
 static const struct smr_log_ops store_ops = {
     .read = store_read,
     .load = store_load,
@@ -469,6 +480,7 @@ static const struct smr_log_ops store_ops = {
     .room = store_room_to_spare,
     .is_low = store_is_low,
     .compact = store_compact,
+    .retire = store_retire,
     .close = store_close_log,
 };
 
@@ -574,6 +586,7 @@ void store_figures(const void *store, struct wire_writer *out)
         return;
     wire_figure_number(out, "log.file_bytes", database_extent(self->tables.env) + self->journal.head.bytes);
     disk_figures(self->directory, out);
+    retired_figures(self->directory, out);
     wire_figure_number(out, "log.reusable_bytes", self->unused[0]);
     wire_figure_number(out, "log.slot_bytes", self->log_bytes);
     wire_figure_number(out, "log.commits", self->commit_count);

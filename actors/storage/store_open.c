@@ -19,6 +19,7 @@
 #include "actors/os/disk.h"
 #include "actors/os/random.h"
 #include "actors/storage/renew.h"
+#include "actors/storage/retired.h"
 #include "actors/storage/store_private.h"
 #include "smr/memory/memory_log.h"
 #include "wire/log/message.h"
@@ -548,6 +549,12 @@ static void drop_unfinished(const struct store *store)
         database_drop_making(state);
 }
 
+static enum wire_error finish_retiring(struct opening *self)
+{
+    int code = retired_finish(self->store->path);
+    return code == 0 ? WIRE_OK : refuse_code(self, code, "cannot set its old files aside");
+}
+
 /* Before this process reads a file that may end it. */
 static enum wire_error check_file(struct opening *self)
 {
@@ -615,6 +622,8 @@ static enum wire_error open_on_disk(struct opening *self)
         error = lock_directory(self);
     if (error == WIRE_OK)
         drop_unfinished(store);
+    if (error == WIRE_OK)
+        error = finish_retiring(self);
     if (error == WIRE_OK)
         error = check_room(self);
     if (error == WIRE_OK)

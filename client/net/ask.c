@@ -195,6 +195,11 @@ void client_asker_free(struct client_asker **asker)
     free(self);
 }
 
+void client_asker_want_proof(struct client_asker *self)
+{
+    self->tag |= WIRE_STATUS_PROVE;
+}
+
 static void begin_round(struct client_asker *self, struct client_status *results)
 {
     self->tag++;

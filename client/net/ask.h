@@ -65,6 +65,8 @@ enum wire_error client_give_order(const struct client_order *order, int64_t time
 struct client_asker;
 struct client_asker *client_asker_new(const char *const *addresses, size_t count);
 void client_asker_free(struct client_asker **asker);
+/* From now on its questions also make each leader order an empty command (smr/api/api_health.c). */
+void client_asker_want_proof(struct client_asker *self);
 /* One round: asks everybody and waits until all have answered or timeout_ms are over. Who could not
  * be connected to in an earlier round is not waited for. results: as below. */
 void client_asker_round(struct client_asker *self, int64_t timeout_ms,

@@ -271,7 +271,7 @@ static void pump(struct conductor *self)
         hear(self, &done);
         mover_pump(self->mover, self->now);
     }
-    topology_look(&self->topology, self->caller.core, &self->self);
+    topology_look(&self->topology, self->now, self->caller.core, &self->self);
 }
 
 /* Retries RPCs that failed or could not be sent. */
@@ -386,7 +386,7 @@ static wire_time conductor_deadline(const void *role)
 static void conductor_figures(const void *role, wire_time now, struct wire_writer *out)
 {
     const struct conductor *self = role;
-    topology_figures(self->caller.core, now, out);
+    topology_figures(&self->topology, self->caller.core, now, out);
     wire_figure_number(out, "deals.under_way", self->request_count);
     wire_figure_number(out, "deals.decided", self->decided);
     wire_figure_number(out, "deals.busy", self->busy);
@@ -395,7 +395,7 @@ static void conductor_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "deals.looked", self->looked);
     wire_figure_number(out, "deals.settled", self->settled);
     wire_histogram_figures(&self->call_us, "stage.deal_us", out);
-    mover_figures(self->mover, out);
+    mover_figures(self->mover, now, out);
     probe_figures(&self->probe, now, out);
 }
 

@@ -329,6 +329,8 @@ static void hear_partition(struct mover *self, const struct client_done *done)
         judge_step(self, &side->share);
     else if (self->work.op == WIRE_KV_COPY)
         self->waits = MOVER_WAIT_NOTHING;
+    if (side->is_known && (self->work.op == WIRE_KV_COPY || self->waits == MOVER_WAIT_PURGE))
+        self->progress_at = self->now;
 }
 
 /* --- events ----------------------------------------------------------------------------------- */
@@ -442,7 +444,7 @@ void mover_note_taking(struct mover *self, uint64_t id)
     self->taking = id;
 }
 
-void mover_figures(const struct mover *self, struct wire_writer *out)
+void mover_figures(const struct mover *self, wire_time now, struct wire_writer *out)
 {
     static const char *const texts[] = {
 #define X(name, text) [MOVER_WAIT_##name] = (text),
@@ -450,6 +452,8 @@ void mover_figures(const struct mover *self, struct wire_writer *out)
 #undef X
     };
     wire_figure_text(out, "mover.waits", texts[self->waits]);
+    if (self->progress_at != 0)
+        wire_figure_number(out, "mover.idle_ms", (uint64_t)((now - self->progress_at) / WIRE_MS));
     wire_figure_number(out, "mover.moves", self->moves);
     wire_figure_number(out, "mover.broken_off", self->broken_off);
     wire_figure_number(out, "mover.held_us_max", (uint64_t)self->held_max);

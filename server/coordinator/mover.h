@@ -59,6 +59,6 @@ bool mover_is_held_up(const struct mover *self);
 void mover_pump(struct mover *self, wire_time now);
 wire_time mover_deadline(const struct mover *self);
 /* Appends the figures mover.*. */
-void mover_figures(const struct mover *self, struct wire_writer *out);
+void mover_figures(const struct mover *self, wire_time now, struct wire_writer *out);
 
 #endif

@@ -86,6 +86,7 @@ struct mover {
     struct mover_side source; /* of the errand's move */
     struct mover_side target; /* likewise */
     struct mover_pace pace;   /* see there */
+    wire_time progress_at;    /* when the target last copied or removed pairs; 0: never */
 
     struct mover_call fence;      /* FENCE or FENCED */
     wire_time fence_due;          /* no FENCE is ordered before */

@@ -27,7 +27,7 @@ bool topology_is_left_over(const struct wire_shape *shape, const struct wire_sen
            wire_map_has(&shape->map, own->group, own->replica);
 }
 
-void topology_look(struct topology *self, const struct client_core *core,
+void topology_look(struct topology *self, wire_time now, const struct client_core *core,
                    const struct wire_sender *own)
 {
     const struct client_managers *managers = client_core_managers(core);
@@ -43,15 +43,18 @@ void topology_look(struct topology *self, const struct client_core *core,
                                    .managers = client_managers_seats(managers),
                                    .shape = *shape}; /* borrowed */
     uint64_t hash = hash_of(&newest);
-    if (hash != self->hash)
+    if (hash != self->hash) {
         self->store.put(self->store.context, &newest);
+        self->changed_at = now;
+    }
     self->hash = hash;
     wire_seats_free(&newest.managers);
     if (restarts && self->store.restart != NULL)
         self->store.restart(self->store.context);
 }
 
-void topology_figures(const struct client_core *core, wire_time now, struct wire_writer *out)
+void topology_figures(const struct topology *self, const struct client_core *core, wire_time now,
+                      struct wire_writer *out)
 {
     const struct client_freshness freshness = client_core_freshness(core);
     const struct wire_shape *shape = client_core_shape(core);
@@ -65,6 +68,9 @@ void topology_figures(const struct client_core *core, wire_time now, struct wire
     wire_figure_number(out, "topology.malformed", freshness.is_malformed);
     wire_figure_number(out, "topology.managers", managers.count);
     wire_seats_free(&managers);
+    if (self->changed_at != 0)
+        wire_figure_number(out, "topology.unchanged_ms",
+                           (uint64_t)((now - self->changed_at) / WIRE_MS));
     if (shape == NULL)
         return;
     wire_figure_number(out, "topology.orders", shape->orders);

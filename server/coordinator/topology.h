@@ -25,6 +25,7 @@ struct topology {
     uint64_t maps;               /* that the core had received at the last look */
     uint64_t list_changes;       /* likewise of the managers' addresses */
     uint64_t hash;               /* of the encoding that was put last */
+    wire_time changed_at;        /* when that was; 0: none was */
 };
 
 /* Begins with what the last process stored, which may be empty, and takes its shape. */
@@ -33,7 +34,7 @@ void topology_restore(struct topology *self, struct client_core *core,
 /* Returns true if the server's partition has begun anew without its disk, and has a seat for it. */
 bool topology_is_left_over(const struct wire_shape *shape, const struct wire_sender *own);
 /* After each event: puts the topology into the store if it has changed. */
-void topology_look(struct topology *self, const struct client_core *core,
+void topology_look(struct topology *self, wire_time now, const struct client_core *core,
                    const struct wire_sender *own);
 
 /* Appends the figures:
@@ -42,9 +43,11 @@ void topology_look(struct topology *self, const struct client_core *core,
  *     topology.age_ms              since they last did; missing if they never did in this process
  *     topology.malformed           1: their last answer did not decode
  *     topology.managers            how many managers it has an address of
+ *     topology.unchanged_ms        since this process last saw the topology change
  *     topology.orders              as the managers' map.orders; missing without a topology
  *     topology.partitions          likewise, as map.partitions
  *     topology.hash                likewise: wire_topology_hash */
-void topology_figures(const struct client_core *core, wire_time now, struct wire_writer *out);
+void topology_figures(const struct topology *self, const struct client_core *core, wire_time now,
+                      struct wire_writer *out);
 
 #endif

@@ -108,7 +108,8 @@ enum wire_status kv_deal_try(const struct kv_dealing *self, struct span body,
         !kv_turn_is_behind(self->store, &call, self->part)) {
         said = judge_part(self) ? WIRE_TRIED_YES : WIRE_TRIED_NO;
         struct span keys = said == WIRE_TRIED_YES ? settle_keys(self) : span_of(NULL, 0);
-        if (said == WIRE_TRIED_YES && !kv_deals_have_room(&self->store->deals, keys.size))
+        if (said == WIRE_TRIED_YES &&
+            !kv_deals_have_room(&self->store->deals, keys.size, self->store->features))
             said = WIRE_TRIED_BUSY;
         else if (said == WIRE_TRIED_YES)
             kv_deals_put(&self->store->deals, &try.deal, self->store->now_ms, keys);

@@ -363,6 +363,15 @@ static uint64_t subject_of(const struct wire_kv_call *call)
     return hash == SMR_SUBJECT_ALL ? hash + 1 : hash;
 }
 
+/* A part that gives so many values a TTL may be too large for a partition without LARGE_PARTS. Such a TRY waits for room. */
+static uint64_t wanted_features(const struct wire_kv_call *call, const struct wire_check *part)
+{
+    size_t bytes = WIRE_COMMAND_BYTES_MAX;
+    for (size_t i = 0; call->op == WIRE_KV_TRY && i < part->effect_count; i++)
+        bytes += part->effects[i].kind == WIRE_EFFECT_LIVE ? WIRE_VALUE_BYTES_MAX : 0;
+    return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;
+}
+
 static struct smr_traits kv_describe(struct span body)
 {
     struct wire_kv_call call;
@@ -373,6 +382,7 @@ static struct smr_traits kv_describe(struct span body)
                                .operation = call.op,
                                .right = wire_right_of_kv(body),
                                .needs = wire_kv_needs(body),
+                               .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
                                .frees_room = kv_frees_room(&call, &check)};
 }

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include "wire/base/figures.h"
 #include "wire/base/hash.h"
+#include "wire/log/feature.h"
 
 enum { KEY_VALUES = 6, PREPARED_VALUES = 5, SHOWN_KEY_BYTES = 24 };
 
@@ -114,11 +115,12 @@ bool kv_prepared_next(struct wire_reader *keys, struct kv_prepared_key *key)
     return !keys->bad;
 }
 
-bool kv_deals_have_room(const struct kv_deals *self, size_t size)
+bool kv_deals_have_room(const struct kv_deals *self, size_t size, uint64_t features)
 {
     assert(self->kept_count > 0 || self->kept_bytes == 0);
+    size_t more = (features & WIRE_FEATURE_LARGE_PARTS) != 0 ? (size_t)WIRE_PART_BYTES_MAX : 0;
     return self->kept_count < WIRE_DEALS_KEPT_MAX &&
-           self->kept_bytes + size <= (size_t)WIRE_DEALS_KEPT_BYTES_MAX;
+           self->kept_bytes + size <= (size_t)WIRE_DEALS_KEPT_BYTES_MAX + more;
 }
 
 void kv_deals_put(struct kv_deals *self, const struct wire_deal *deal, uint64_t now_ms,
@@ -309,7 +311,7 @@ static void decode_prepared(struct kv_deals *self, struct wire_reader *in)
     wire_read_array_of(in, PREPARED_VALUES);
     struct wire_deal deal = wire_deal_read(in);
     uint64_t since_ms = wire_read_uint(in, UINT64_MAX);
-    struct span keys = wire_read_bin(in, (size_t)WIRE_DEALS_KEPT_BYTES_MAX);
+    struct span keys = wire_read_bin(in, (size_t)WIRE_PART_BYTES_MAX);
     struct wire_reader all = wire_reader_of(keys);
     while (kv_prepared_next(&all, &key))
         continue;

@@ -107,7 +107,7 @@ void kv_prepared_add(const struct kv_prepared_key *key, struct wire_writer *keys
 /* Reads the next key of a part. Returns false at the end, or if the list is malformed. */
 bool kv_prepared_next(struct wire_reader *keys, struct kv_prepared_key *key);
 /* Returns true if the limits allow one more part whose encoded keys have that size. */
-bool kv_deals_have_room(const struct kv_deals *self, size_t size);
+bool kv_deals_have_room(const struct kv_deals *self, size_t size, uint64_t features);
 /* Prepares a part: copies its keys and locks them. The caller has checked that no lock
  * conflicts. */
 void kv_deals_put(struct kv_deals *self, const struct wire_deal *deal, uint64_t now_ms,

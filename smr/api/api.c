@@ -28,8 +28,10 @@ static void receive_leadership(struct api *self, wire_time now, const struct wir
         smr_quest_follow(&self->quest);
     if (ends)
         self->lone = (struct smr_lone){0}; /* it goes to another replica */
-    if (begins || ends)
+    if (begins || ends) {
+        self->health = (struct health){0};
         api_tell_conductor(self, out);
+    }
     self->chore_open = self->chore_open && !begins && !ends;
     if (self->overseer.ops != NULL && (begins || ends)) {
         self->wish_open = false;

@@ -15,16 +15,26 @@ static void answer_order(struct api *self, const struct wire_client *client, uin
     m->admin_done.ballot = self->leader;
 }
 
+/* The role that carries out an order. Only a leader takes those for the proposer. */
+static enum wire_role role_for(uint8_t action)
+{
+    return action == WIRE_ADMIN_CHECKPOINT ? WIRE_ROLE_APPLIER
+           : action == WIRE_ADMIN_VERIFY   ? WIRE_ROLE_STREAMER
+                                           : WIRE_ROLE_PROPOSER;
+}
+
 /* Returns WIRE_ADMIN_DONE if the order may be carried out. */
 static enum wire_admin_outcome judge_order(const struct api *self, const struct wire_message *m)
 {
-    if (!wire_right_allows((enum wire_right)m->client.right, WIRE_RIGHT_ADMIN))
+    bool only_reads = m->admin.action == WIRE_ADMIN_VERIFY;
+    if (!wire_right_allows((enum wire_right)m->client.right,
+                           only_reads ? WIRE_RIGHT_READ : WIRE_RIGHT_ADMIN))
         return WIRE_ADMIN_DENIED;
-    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin)
+    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && !only_reads)
         return WIRE_ADMIN_NOT_ALLOWED;
     if (m->admin.action >= WIRE_ADMIN_ACTIONS || !api_means_us(self, m))
         return WIRE_ADMIN_MALFORMED;
-    if (m->admin.action != WIRE_ADMIN_CHECKPOINT && !self->leading)
+    if (role_for(m->admin.action) == WIRE_ROLE_PROPOSER && !self->leading)
         return WIRE_ADMIN_NOT_LEADER;
     return self->order.open ? WIRE_ADMIN_BUSY : WIRE_ADMIN_DONE;
 }
@@ -51,9 +61,8 @@ void api_receive_order(struct api *self, wire_time now, const struct wire_messag
         api_order_preference(self, now, m->admin.replica, out);
         return;
     }
-    enum wire_role to =
-        m->admin.action == WIRE_ADMIN_CHECKPOINT ? WIRE_ROLE_APPLIER : WIRE_ROLE_PROPOSER;
-    struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN, to);
+    struct wire_message *s =
+        smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN, role_for(m->admin.action));
     s->admin = m->admin;
     s->admin.tag = self->order.tag;
 }

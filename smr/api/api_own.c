@@ -61,7 +61,7 @@ void api_finish_wish(struct api *self, wire_time now, const struct api_result *r
 
 void api_doubt_own(struct api *self, wire_time now)
 {
-    self->chore_open = false;
+    self->chore_open = self->health.is_open = false;
     if (self->wish_open)
         end_wish(self, now, WIRE_STATUS_IN_DOUBT, span_of(NULL, 0));
 }

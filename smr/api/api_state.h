@@ -23,6 +23,7 @@ enum { STATUS_ASKS_MAX = 16 }; /* clients waiting for STATUS; more: dropped, the
 enum api_owner {
     API_OWNER_CALL,       /* a client's call (api_calls.c) */
     API_OWNER_WATCH,      /* a client's watch (api_watch.c) */
+    API_OWNER_HEALTH,     /* the empty command that proves health (api_health.c) */
     API_OWNER_CONDUCTOR,  /* the conductor's command in no client's name (api_conduct.c) */
     API_OWNER_PREFERENCE, /* the operator's order to prefer a leader (api_prefer.c) */
     API_OWNER_CHORE,      /* the machine's maintenance command (api_own.c) */
@@ -68,6 +69,24 @@ struct status_ask {
     struct wire_client client; /* who asked */
     uint64_t client_tag;       /* under which name */
     struct wire_writer text;   /* figures so far */
+};
+
+enum { HEALTH_PROOFS = 4 };
+
+/* An empty command that this leader has applied. */
+struct proof {
+    wire_slot slot; /* its slot; 0: an empty place */
+    wire_time at;   /* when its result came */
+};
+
+/* The empty commands of one leadership. */
+struct health {
+    struct proof proofs[HEALTH_PROOFS]; /* the newest first */
+    bool is_open;                       /* one is under way ... */
+    wire_time submitted_at;             /* ... since then */
+    bool is_awaited;                    /* a caller waits for the next proof ... */
+    wire_time awaited_since;            /* ... since then */
+    wire_time asked_at;                 /* a caller asked last */
 };
 
 /* An operator's order under way. There is one at a time. */
@@ -181,6 +200,8 @@ struct api {
     wire_time pressed_until; /* writes are refused until then */
     struct status_ask asks[STATUS_ASKS_MAX]; /* STATUS answers being collected */
     uint64_t status_tag;                     /* last used */
+    struct health health;                    /* of this leadership */
+    uint32_t health_number;                  /* counts the empty commands; in their tags */
     struct order order;                      /* the one under way */
     struct reader reader;                    /* one at a time */
     struct pauses pauses;                    /* see api_rations_pause */
@@ -348,6 +369,14 @@ void api_status_answer(struct api *self, wire_time now, const struct wire_messag
 void api_status_finish(struct api *self, struct status_ask *ask, struct smr_out *out);
 /* Appends the API's own figures. */
 void api_own_figures(const struct api *self, wire_time now, struct wire_writer *out);
+
+/* --- api_health.c: the empty command ---------------------------------------------------------- */
+
+/* A caller wants proof that the group takes writes. */
+void api_prove_health(struct api *self, wire_time now, struct smr_out *out);
+/* Takes the result of the empty command. */
+void api_finish_proof(struct api *self, wire_time now, const struct api_result *result);
+void api_health_figures(const struct api *self, wire_time now, struct wire_writer *out);
 
 /* --- api_backup.c ----------------------------------------------------------------------------- */
 

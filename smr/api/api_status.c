@@ -54,6 +54,7 @@ void api_own_figures(const struct api *self, wire_time now, struct wire_writer *
     if (self->leading)
         wire_figure_number(out, "api.leading_ms",
                            (uint64_t)((now - self->leading_since) / WIRE_MS));
+    api_health_figures(self, now, out);
     if (self->overseer.ops != NULL)
         self->overseer.ops->figures(self->overseer.self, out);
     smr_counters_figures(&self->counters, "api", out);
@@ -93,6 +94,8 @@ void api_status_ask(struct api *self, wire_time now, const struct wire_message *
         self->counters.requests_refused++;
         return;
     }
+    if ((m->status_ask.tag & WIRE_STATUS_PROVE) != 0)
+        api_prove_health(self, now, out);
     ask->open = true;
     ask->tag = ++self->status_tag;
     ask->answers = ask->long_answers = 0;

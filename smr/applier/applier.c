@@ -2,7 +2,6 @@
 #include "smr/applier/applier_state.h"
 
 #include <stdlib.h>
-#include "wire/base/hash.h"
 
 #define TAKEN_PATIENCE (1 * WIRE_SECOND) /* then the API is taken to have said it, and the edge to have refused it */
 
@@ -62,11 +61,13 @@ static void report(struct applier *self, wire_time now, struct smr_out *out)
     m->applied.need = self->need;
     m->applied.spare = self->spare;
     m->applied.features = self->features;
+    m->applied.cluster = smr_summarize(&self->machine).cluster;
     self->reported = self->applied;
     self->reported_saved = self->saved;
     self->unreported_bytes = 0;
     self->report_deadline = now + WIRE_SECOND;
     applier_tell_preferred(self, now, out);
+    applier_repeat_digest(self, now, out);
 }
 
 /* The acceptor feeds far ahead, so it need not hear of every slot. */
@@ -209,15 +210,5 @@ wire_slot smr_applier_applied(struct smr_role applier)
 uint64_t smr_applier_digest(struct smr_role applier)
 {
     assert(applier.ops == &applier_ops);
-    const struct applier *self = applier.self;
-    uint8_t parts[56];
-    wire_put_u64(parts, self->applied);
-    wire_put_u64(parts + 8, self->log_time_ms);
-    wire_put_u64(parts + 16, smr_sessions_digest(self->sessions));
-    wire_put_u64(parts + 24, self->machine.ops->digest(self->machine.self));
-    /* Left out while there are none: as older programs have it. */
-    wire_put_u64(parts + 32, self->features | (uint64_t)self->preferred << 56);
-    wire_put_u64(parts + 40, self->pause.id); /* likewise */
-    wire_put_u64(parts + 48, self->pause.slot);
-    return wire_hash(span_of(parts, self->pause.id != 0 ? sizeof parts : self->features != 0 ? 40 : 32));
+    return applier_state_digest(applier.self);
 }

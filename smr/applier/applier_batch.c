@@ -77,6 +77,8 @@ static enum wire_status apply_command(struct applier *self, const struct smr_mom
                                       const struct wire_command *command, uint64_t *session,
                                       struct buf **answer)
 {
+    if (wire_command_is_empty(command))
+        *session = moment->slot;
     switch (command->kind) {
     case WIRE_CALL_WRITE:
         return apply_write(self, moment, command, session, answer);
@@ -128,8 +130,10 @@ void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes
         self->foreign = slot; /* reads may be answered amid it */
     struct smr_moment moment = {.slot = slot, .log_time_ms = self->log_time_ms};
     struct wire_command command;
+    bool has_empty_command = false;
     while (wire_batch_next(&batch, &command)) {
         struct smr_kept_answer answer = {.tag = command.tag};
+        has_empty_command |= wire_command_is_empty(&command);
         moment.features = self->features;
         answer.status = apply_command(self, &moment, &command, &answer.session, &answer.body);
         if (ours)
@@ -144,6 +148,7 @@ void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes
     applier_order_held(self, out);
     self->applied = slot;
     applier_reach(self);
+    applier_digest_batch(self, bytes, step, has_empty_command, out);
     self->log_bytes += bytes.size;
     self->unreported_bytes += bytes.size;
     self->counters.applied_slots++;

@@ -29,6 +29,7 @@ void applier_restore(struct applier *self)
         self->features = image.features;
         self->pause = image.pause;
         self->preferred = image.preferred;
+        self->digests = (struct digests){0};
         applier_note_saved_live(self, applier_live_bytes(self));
     }
     if (sessions != NULL) {

@@ -29,6 +29,16 @@ struct early_slot {
     struct buf *batch; /* NULL: an empty place */
 };
 
+/* What the applier keeps for the comparison of replicas. */
+struct digests {
+    struct wire_digest_body newest; /* slot 0: none was taken */
+    uint64_t batch;                 /* checksum of the last applied batch; 0: unknown */
+    uint64_t log;                   /* running hash of the batches of this interval; 0: unknown */
+    bool has_interval_ended;        /* the next batch begins another interval */
+    wire_time repeat_at;            /* when to send the newest one again */
+    wire_slot idle_slot;            /* `applied` when it was last sent again */
+};
+
 struct applier {
     struct wire_sender self;       /* how it signs */
     uint64_t life;                 /* see smr_life */
@@ -39,6 +49,7 @@ struct applier {
     uint64_t features;             /* likewise: in use in the group (wire/log/feature.h) */
     struct smr_pause pause;        /* likewise: in force in the group */
     struct smr_kept_answers kept;  /* answers held back during the pause */
+    struct digests digests;        /* see applier_digest.c */
     struct smr_calls held;       /* commands that the machine told "not now", to be ordered again */
     uint64_t turns;              /* the machine's, as it last said */
     bool turned;                 /* `turns` has changed since `held` was checked */
@@ -136,6 +147,16 @@ void applier_tell_features(struct applier *self, struct smr_out *out);
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
                                          enum wire_status status, uint64_t session,
                                          struct buf *body);
+
+/* --- applier_digest.c: hashes that replicas compare ------------------------------------------- */
+
+/* Returns a hash of the whole replicated state. */
+uint64_t applier_state_digest(const struct applier *self);
+/* Call after each batch. step_ms: the log time that it added. */
+void applier_digest_batch(struct applier *self, struct span bytes, uint64_t step_ms,
+                          bool has_empty_command, struct smr_out *out);
+/* Sends the acceptor the newest digest again, once a second. */
+void applier_repeat_digest(struct applier *self, wire_time now, struct smr_out *out);
 
 /* --- applier_checkpoint.c --------------------------------------------------------------------- */
 

@@ -25,6 +25,9 @@
  * each count what the other has forgotten. Whoever does not vote is no witness, so if more than f are
  * reborn at once, all of them wait.
  *
+ * Managers that all lost their disks would take each other for first ones, and found another cluster. So one that has found
+ * servers of a cluster neither votes nor writes a new disk down before a voter has answered it.
+ *
  * A manager is reborn only where its peers look for it: once a message has come that a proposer of theirs sent by
  * itself.
  *
@@ -166,7 +169,7 @@ void birth_receive(struct keeper *self, const struct wire_message *m, struct smr
 {
     struct wire_birth birth = m->sender.birth;
     const struct wire_birth *known = &self->hard.births[m->sender.replica];
-    if (m->sender.replica == self->self.replica)
+    if (m->sender.replica == self->self.replica || (self->has_predecessor && !m->birth.admitted))
         return;
     bool pushes_out = m->birth.admitted && birth.generation == known->generation;
     if (birth.generation > known->generation || (pushes_out && !birth_equal(birth, *known)))
@@ -275,7 +278,7 @@ static void admit(struct keeper *self, struct smr_out *out)
 
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (self->hard.admitted || !self->loaded)
+    if (self->hard.admitted || !self->loaded || self->has_predecessor)
         return;
     if (self->other != 0) {
         if (may_be_reborn(self))
@@ -393,6 +396,7 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
 {
     if (m->birth_known.nonce != self->self.birth.nonce)
         return; /* late, and about a disk that was here before */
+    self->has_predecessor &= !m->birth_known.votes;
     if (!m->birth_known.recorded)
         hear_of_another(self, now, m, out);
     self->answers[m->sender.replica] = (struct birth_answer){

@@ -74,6 +74,7 @@ void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out)
     act_by_record(self);
     if (self->electorate.disks[self->self.replica] > self->self.birth.generation)
         smr_peers_die_replaced(out);
+    self->progress_at = now;
     self->counters.electorates++;
     say_change(self, out);
     birth_ask_anew(self, now);

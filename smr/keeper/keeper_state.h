@@ -75,6 +75,51 @@ struct peer_program {
     bool is_reported;  /* the log has said that it is too old */
 };
 
+enum { KEEPER_DIGESTS = 16 }; /* kept for peers that are some seconds behind */
+
+/* A digest of this replica, and what peers have in its place (compare.c). */
+struct own_digest {
+    struct wire_digest_body of;              /* slot 0: an empty place */
+    uint64_t others[WIRE_REPLICA_COUNT_MAX]; /* by voter: its hash that differs; 0: none does */
+};
+
+/* How one process of a peer compares with this replica. */
+struct peer_verdict {
+    uint64_t life;       /* smr_life of that process */
+    wire_slot same;      /* the newest slot after which both had the same state */
+    wire_slot different; /* a later one at which they differ; 0: none is known */
+};
+
+struct comparison {
+    struct own_digest digests[KEEPER_DIGESTS]; /* a ring */
+    size_t newest;                             /* index */
+    struct own_digest from_log;                /* of a slot of which only a peer took a digest */
+    struct peer_verdict verdicts[WIRE_REPLICA_COUNT_MAX]; /* by replica */
+};
+
+/* How far a disk is. Neither field ever falls. */
+struct position {
+    struct wire_ballot promised; /* its promise */
+    wire_slot chosen;            /* it holds all slots up to this one */
+};
+
+/* A peer's last COMPARED. */
+struct peer_history {
+    uint64_t nonce;           /* of its disk */
+    uint64_t start;           /* of its process; 0: there was no answer */
+    uint64_t serial;          /* of the answer */
+    struct position position; /* as it said */
+};
+
+/* What shows that a disk went back in time (history.c). */
+struct history {
+    struct position loaded;  /* the furthest that the own disk can have been before this start */
+    struct position durable; /* where it is */
+    wire_time waits_until;   /* the own proposer hears nothing before; WIRE_NEVER: it need not wait */
+    uint64_t answers;        /* COMPARED that this process has sent */
+    struct peer_history peers[WIRE_REPLICA_COUNT_MAX]; /* by replica */
+};
+
 struct keeper {
     struct wire_sender self;      /* how it signs as an acceptor */
     struct wire_sender learner;   /* how it signs as a learner */
@@ -171,7 +216,13 @@ struct keeper {
     bool is_founder;              /* as in smr_config */
     uint64_t features_used;       /* in the group, as the applier said last */
     struct peer_program programs[WIRE_REPLICA_COUNT_MAX]; /* by replica */
+    struct comparison comparison; /* with the peers' data */
+    struct history history;       /* of the own disk and the peers' */
+    bool has_predecessor;         /* as in smr_config, until a voter has answered */
+    wire_slot replays_to;         /* a manager cannot tell its cluster before it has applied this slot; 0: it can */
+    bool has_met_stranger;        /* the log has said that a peer is of another cluster */
 
+    wire_time progress_at;        /* when it last learned slots from a peer, or an electorate; 0: never */
     wire_slot behind_from;        /* the bar when this replica fell behind; 0: it is not */
     wire_time behind_since;       /* when */
     wire_time behind_shown;       /* people were told last how far it is */
@@ -270,6 +321,10 @@ void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out);
 
 /* Whether that replica's process has said that it knows all features that the group uses. */
 bool programs_is_fit(const struct keeper *self, wire_replica replica);
+/* Whether this program and that peer's both know COMPARE. */
+bool programs_can_compare(const struct keeper *self, wire_replica peer);
+/* Asks the peer for its features, unless it has named some. */
+void programs_ask_if_unknown(struct keeper *self, wire_replica peer, struct smr_out *out);
 /* The own applier says that the group uses these features. */
 void programs_note_used(struct keeper *self, uint64_t features);
 /* Any message of the group. Call it before a FEATURES is handled. */
@@ -280,6 +335,42 @@ void programs_ask_all(struct keeper *self, struct smr_out *out);
 void programs_receive_ask(const struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void programs_receive_birth_known(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+
+/* --- compare.c --- */
+
+/* DIGEST of the own applier; COMPARE and COMPARED of a peer. */
+void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void compare_receive_question(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void compare_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void compare_figures(const struct keeper *self, struct wire_writer *out);
+
+/* --- history.c --- */
+
+/* The hard state was read; all that was put is durable. */
+void history_load(struct keeper *self, wire_time now);
+void history_durable(struct keeper *self);
+/* Ends the wait for witnesses after a start, once they have answered or had their time. */
+void history_settle(struct keeper *self, wire_time now, struct smr_out *out);
+/* Returns a COMPARE with what this replica remembers of the peer's disk. */
+struct wire_compare_body history_of(const struct keeper *self, wire_replica peer);
+/* Any message of the group, before the door has seen it. */
+void history_remind(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Takes a peer's COMPARE. Returns false, and ends the process, if the own disk went back in time. */
+bool history_check(const struct keeper *self, const struct wire_compare_body *said, struct smr_out *out);
+/* Completes an own COMPARED; notes a peer's. */
+void history_sign(struct keeper *self, struct wire_compared_body *answer);
+void history_note(struct keeper *self, const struct wire_message *m);
+
+/* --- cluster.c --- */
+
+/* The hard state was read. */
+void cluster_load(struct keeper *self);
+/* APPLIED, after the learner has taken it. */
+void cluster_note_applied(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Ends the silence of a manager's start, once it can tell its cluster or needs its peers for that. */
+void cluster_settle(struct keeper *self, wire_time now, struct smr_out *out);
+/* Returns true if the message is from a replica of this group and cluster, and may be handled now. */
+bool cluster_admits(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 
 /* --- votes.c ---------------------------------------------------------------------------------------- */
 

@@ -77,7 +77,7 @@ static bool wants_slots(const struct keeper *self)
 
 void learner_ask_if_wanting(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (wants_slots(self) && self->learn_deadline == WIRE_NEVER)
+    if (wants_slots(self) && self->learn_deadline == WIRE_NEVER && self->replays_to == 0)
         ask(self, now, out);
 }
 

@@ -90,6 +90,7 @@ void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out)
 
 void learner_note_helped(struct keeper *self, struct smr_out *out)
 {
+    self->progress_at = self->now;
     self->asked_in_vain = 0;
     self->cut_at = 0;
     if (self->fetching && !self->stateless)

@@ -23,6 +23,11 @@ bool programs_is_fit(const struct keeper *self, wire_replica replica)
     return replica == self->self.replica || !lacks_features(self, &self->programs[replica]);
 }
 
+bool programs_can_compare(const struct keeper *self, wire_replica peer)
+{
+    return (self->features & self->programs[peer].known & WIRE_FEATURE_COMPARE) != 0;
+}
+
 void programs_note_used(struct keeper *self, uint64_t features)
 {
     self->features_used = features;
@@ -40,6 +45,13 @@ static void ask(struct keeper *self, wire_replica peer, struct smr_out *out)
         birth_show(self, peer, out);
     program->is_asked = true;
     program->ask_at = self->now + (program->has_answered ? SMR_QUEST_PATIENCE : SMR_QUEST_AGAIN);
+}
+
+void programs_ask_if_unknown(struct keeper *self, wire_replica peer, struct smr_out *out)
+{
+    if (self->programs[peer].known == 0)
+        smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR,
+                     peer);
 }
 
 static void tell_api(const struct keeper *self, wire_replica replica, uint64_t known,
@@ -94,7 +106,7 @@ void programs_ask_all(struct keeper *self, struct smr_out *out)
 {
     electorate_tell_api(self, out);
     tell_api(self, self->self.replica, self->features, out);
-    for (wire_replica i = 0; i < self->replica_count; i++) {
+    for (wire_replica i = 0; i < self->replica_count && self->replays_to == 0; i++) {
         if (i != self->self.replica)
             ask(self, i, out);
     }

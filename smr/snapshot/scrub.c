@@ -1,6 +1,7 @@
 #include "smr/snapshot/scrub.h"
 
 #include "smr/applier/image.h"
+#include "wire/base/figures.h"
 
 #define REST (20 * WIRE_MS) /* after a piece */
 #define SHARE 10            /* of the time, one part at most is spent comparing */
@@ -98,6 +99,8 @@ static void end(struct smr_scrub *self, wire_time now)
                               : smr_sum_fits(&self->sum, &self->machine, buf_span(image));
     buf_unref(&image);
     close_view(self);
+    if (fits)
+        self->verified = self->begun;
     smr_scrub_note_done(self, now, fits);
     if (self->deadline < now + SHARE * took)
         self->deadline = now + SHARE * took;
@@ -133,4 +136,23 @@ void smr_scrub_wake(struct smr_scrub *self, wire_time now)
         smr_scrub_give_up(self, now);
     else
         go_on(self, now);
+}
+
+void smr_scrub_order(struct smr_scrub *self, wire_time now)
+{
+    if (self->machine.base == NULL)
+        self->verified = now; /* nothing is saved */
+    else if (self->view == NULL)
+        self->deadline = now;
+}
+
+void smr_scrub_figures(const struct smr_scrub *self, wire_time now, struct wire_writer *out)
+{
+    bool is_due = self->deadline != 0 && self->deadline <= now;
+    wire_figure_number(out, "streamer.verifying", self->view != NULL || is_due);
+    if (self->view != NULL)
+        wire_figure_number(out, "streamer.verifying_pairs", self->sum.totals.pairs);
+    if (self->verified != 0)
+        wire_figure_number(out, "streamer.verified_ms",
+                           (uint64_t)((now - self->verified) / WIRE_MS));
 }

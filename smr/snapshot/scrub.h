@@ -48,6 +48,7 @@ struct smr_scrub {
     void *view;                    /* of the base, while a comparison is under way; else NULL */
     struct smr_sum sum;            /* of the pairs in it so far */
     wire_time begun;               /* when */
+    wire_time verified; /* when the last one that found no fault was begun; 0: none has */
     wire_time deadline; /* the next piece, or the next comparison; 0: the role was not woken yet */
 };
 
@@ -55,6 +56,9 @@ void smr_scrub_init(struct smr_scrub *self, const struct smr_config *config,
                     struct smr_machine machine, size_t piece_bytes, struct smr_counters *counters);
 /* The deadline has passed, and no other view of the base is open. */
 void smr_scrub_wake(struct smr_scrub *self, wire_time now);
+/* An operator wants a comparison now. One that is under way goes on. */
+void smr_scrub_order(struct smr_scrub *self, wire_time now);
+void smr_scrub_figures(const struct smr_scrub *self, wire_time now, struct wire_writer *out);
 /* Somebody else needs a view: closes the own one, if there is one. */
 void smr_scrub_give_up(struct smr_scrub *self, wire_time now);
 /* The state was compared by other means, so the next comparison has time. */

@@ -302,6 +302,15 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     tell_acceptor(self, now, out);
 }
 
+/* ADMIN of the own API. */
+static void receive_order(struct streamer *self, wire_time now, const struct wire_message *m, struct smr_out *out)
+{
+    smr_scrub_order(&self->scrub, now);
+    struct wire_message *n = smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN_DONE, WIRE_ROLE_API);
+    n->admin_done.tag = m->admin.tag;
+    n->admin_done.outcome = WIRE_ADMIN_DONE;
+}
+
 static bool makes_sense(const struct wire_message *m)
 {
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
@@ -326,7 +335,9 @@ static void streamer_receive(void *role, wire_time now, const struct wire_messag
     check(self);
     if (!smr_peers_admit(&self->peers, &m->sender, &self->counters))
         return;
-    if (!makes_sense(m))
+    if (m->type == WIRE_MESSAGE_ADMIN && m->sender.replica == self->self.replica)
+        receive_order(self, now, m, out);
+    else if (!makes_sense(m))
         self->counters.senseless_messages++;
     else
         receive_ask(self, now, m, out);
@@ -357,7 +368,7 @@ static void streamer_wake(void *role, wire_time now, struct smr_out *out)
 static void streamer_figures(const void *role, wire_time now, struct wire_writer *out)
 {
     const struct streamer *self = role;
-    (void)now;
+    smr_scrub_figures(&self->scrub, now, out);
     if (self->view != NULL) {
         wire_figure_number(out, "streamer.to_replica", self->to);
         wire_figure_number(out, "streamer.snapshot_slot", self->snapshot);

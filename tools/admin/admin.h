@@ -43,6 +43,7 @@ extern const struct admin_command admin_status;
 extern const struct admin_command admin_tags;
 extern const struct admin_command admin_topology;
 extern const struct admin_command admin_transfer;
+extern const struct admin_command admin_verify;
 extern const struct admin_command admin_restore;
 extern const struct admin_command admin_salvage;
 

@@ -15,10 +15,10 @@ enum {
 };
 
 static const struct admin_command *const commands[] = {
-    &admin_status,   &admin_replace,    &admin_transfer, &admin_prefer,
-    &admin_backup,   &admin_check,      &admin_prune,    &admin_checkpoint,
-    &admin_restore,  &admin_salvage,    &admin_dump,     &admin_keys,
-    &admin_replicas, &admin_partitions, &admin_tags,     &admin_topology,
+    &admin_status,   &admin_replace, &admin_transfer,   &admin_prefer,     &admin_backup,
+    &admin_check,    &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
+    &admin_dump,     &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
+    &admin_topology, &admin_verify,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -37,7 +37,8 @@ static const struct wire_flag common_flags[] = {
 
 static const char exit_statuses[] =
     "exit status: 0 done, 1 not done, 2 usage, 3 a directory is in use or of something else,\n"
-    "  5 the cluster is not healthy (status), 6 a disk is full or failed, or a file is damaged";
+    "  5 the cluster is not healthy (status, verify), 6 a disk is full or failed, or a file is "
+    "damaged";
 
 /* --- help ------------------------------------------------------------------------------------- */
 

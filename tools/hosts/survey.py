@@ -12,7 +12,7 @@ from layout import (MANAGERS, Founding, Place, Places, Setup, addresses, group_o
                     replica_of, servers_of, split_address)
 from state_file import State
 
-LAG_SLOTS_MAX = 1000   # a replica that is further behind has not caught up, as for the alert MadkvReplicaBehind
+LAG_SLOTS_MAX = 1000   # where the leader is too old to prove health, a replica that is further behind has not caught up
 # Problems of the monitor that make a voter one that its group cannot count on.
 UNFIT = {"catches_up", "state_lost", "left_over", "unheard"}
 PEER_PORT_BELOW = 70   # of the default ports; a guess for a node that has no peers and does not answer
@@ -238,6 +238,8 @@ def read_picture(picture: Json, view: View) -> None:
             if not node["up"] or name not in view.places or node["addr"].lower() != view.places[name].address.lower():
                 continue
             view.answering[name] = node["pid"] or 0
-            has_caught_up = node["lag_slots"] is not None and node["lag_slots"] <= LAG_SLOTS_MAX
+            has_caught_up = node.get("is_current")
+            if has_caught_up is None:
+                has_caught_up = node["lag_slots"] is not None and node["lag_slots"] <= LAG_SLOTS_MAX
             if node["votes"] and has_caught_up and group["leader"] is not None and name not in unfit:
                 view.ready.add(name)

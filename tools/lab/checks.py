@@ -10,6 +10,7 @@ import glob
 import os
 import re
 import shutil
+import subprocess
 import tempfile
 import threading
 import time
@@ -19,6 +20,7 @@ from typing import Any
 from lab import cluster as local
 
 WAIT_TIMEOUT_S = 60.0   # for anything a cluster has to do
+KEYS_TRIED_MAX = 200    # to find one of each partition
 STALL_S = 0.7           # a second of silence ends a leadership, and begins with the last heartbeat (smr/config.h)
 STALL_LOOK_S = 0.2      # between two looks for stalled processes
 
@@ -26,6 +28,8 @@ STALL_LOOK_S = 0.2      # between two looks for stalled processes
 BAD_WORDS = re.compile(r"Sanitizer|runtime error:|Assertion .* failed|: bug:|did not end in")
 # What a node says of others that do not belong to it: true only where a test lets some connect.
 STRANGER_WORDS = re.compile(r"it is no peer of this replica")
+# What a node says of a disk that went back in time, or of data that differ: true only where a test causes that.
+ALARM_WORDS = re.compile(r"starts again as a new disk|has other data than this one")
 # AddressSanitizer keeps so much freed memory back; 256 MB unless told, and every process would seem to grow.
 QUARANTINE = "quarantine_size_mb=8"
 SANITIZER_ENV = {"ASAN_OPTIONS": ":".join(filter(None, [os.environ.get("ASAN_OPTIONS"), QUARANTINE])),
@@ -134,20 +138,21 @@ class Place:
 
     @contextlib.contextmanager
     def cluster(self, managers: int = 3, partitions: int = 1, rf: int = 3, *,  # pylint: disable=invalid-name
-                strangers: bool = False, **options: Any) -> Iterator[local.Cluster]:
+                strangers: bool = False, alarms: bool = False, **options: Any) -> Iterator[local.Cluster]:
         """A running cluster. It has to end well: no node ended by itself, every log is clean, and SIGTERM ends each
-        node that still runs with exit status 0. Unless `strangers` connect to it, no log tells of any."""
+        node that still runs with exit status 0. Unless `strangers` connect to it, no log tells of any. Unless
+        the test causes `alarms`, no replica is found outdated or different."""
         self._count += 1
         env = {**SANITIZER_ENV, **options.pop("env", {})}
         cluster = local.Cluster(managers, partitions, rf, env=env,
                                 directory=self.path(f"cluster{self._count}"), **options)
         cluster.start()
-        with judged(cluster, strangers):
+        with judged(cluster, strangers, alarms):
             yield cluster
 
 
 @contextlib.contextmanager
-def judged(cluster: local.Cluster, strangers: bool = False) -> Iterator[local.Cluster]:
+def judged(cluster: local.Cluster, strangers: bool = False, alarms: bool = False) -> Iterator[local.Cluster]:
     """Nodes at work, which have to end well, as Place.cluster says."""
     logs = os.path.join(str(cluster.directory), "logs")
     try:
@@ -162,6 +167,8 @@ def judged(cluster: local.Cluster, strangers: bool = False) -> Iterator[local.Cl
     check_logs(logs)
     if not strangers:
         check_logs(logs, STRANGER_WORDS)
+    if not alarms:
+        check_logs(logs, ALARM_WORDS)
 
 
 def check_logs(directory: str, bad_words: re.Pattern[str] = BAD_WORDS) -> None:
@@ -170,6 +177,24 @@ def check_logs(directory: str, bad_words: re.Pattern[str] = BAD_WORDS) -> None:
         with open(os.path.join(directory, name), encoding="utf-8", errors="replace") as log:
             for line in log:
                 require(not bad_words.search(line), f"{name}: {line.strip()}")
+
+
+def require_health_is_true(cluster: local.Cluster) -> None:
+    """Waits for the verdict healthy. Then the replicas must agree, and each partition must take a write and a read."""
+    status = cluster.wait_healthy()
+    for group in status["groups"]:
+        for node in group["replicas"][:group["voter_count"]]:
+            require(node.get("is_current") is not False or group["change"], f"healthy, and {node['node']} is behind")
+    untried = {group["group"] for group in status["groups"]
+               if all(node["figures"].get("kv.slots") for node in group["replicas"])}
+    with cluster.client() as client:
+        for key in (f"health-{number}" for number in range(KEYS_TRIED_MAX) if untried):
+            where = subprocess.run(cluster.command("madkv-client", "where", key), capture_output=True, text=True,
+                                   timeout=WAIT_TIMEOUT_S, check=False)
+            untried.discard(where.stdout.partition(" ")[0])
+            answers = [client.call(line) for line in (f"PUT {key} yes", f"GET {key}", f"DELETE {key}")]
+            require(answers[1] == [f"GET {key} yes"], f"healthy, and a client was told {answers}")
+    require(not untried, f"healthy, and no key is found in {untried}")
 
 
 # -- nodes

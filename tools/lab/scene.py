@@ -21,7 +21,7 @@ import re
 import time
 
 from lab import cluster as local, story
-from lab.checks import Failure, end, replicas, require, wait_level, wait_until
+from lab.checks import Failure, end, replicas, require, require_health_is_true, wait_level, wait_until
 from lab.load import Load
 from lab.processes import stat, write
 from lab.story import say
@@ -123,8 +123,8 @@ class Scene:
         self.load.wait(count)
 
     def heal(self):
-        """Waits until STATUS calls the cluster healthy, and lets the load go on."""
-        self.cluster.wait_healthy()
+        """Waits until STATUS calls the cluster healthy, checks that it is, and lets the load go on."""
+        require_health_is_true(self.cluster)
         self.tell("the cluster is healthy again")
         self.go_on()
 

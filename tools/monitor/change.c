@@ -10,6 +10,20 @@ bool change_is_under_way(const struct picture_group *group)
     return group->electorate.before != 0 || group->wish != group->electorate.voters;
 }
 
+uint64_t change_idle_ms(const struct picture_group *group)
+{
+    uint64_t idle_ms = picture_figure(picture_best(group), "topology.unchanged_ms").value;
+    for (wire_replica r = 0; r < group->replica_count; r++) {
+        const struct picture_replica *replica = &group->replicas[r];
+        struct picture_number learned = picture_figure(replica, "acceptor.learned_ms");
+        if (picture_figure(replica, "streamer.sent_bytes").known)
+            return 0;
+        if (learned.known && learned.value < idle_ms)
+            idle_ms = learned.value;
+    }
+    return change_is_under_way(group) ? idle_ms : 0;
+}
+
 /* False: the seat holds nothing up. */
 static bool describe(const struct picture_replica *replica, char text[STATE_BYTES])
 {

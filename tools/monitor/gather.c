@@ -1,12 +1,16 @@
 #include "tools/monitor/gather.h"
 
 #include <assert.h>
+#include <poll.h>
 #include <stdlib.h>
 
 #include "client/net/clock.h"
 #include "tools/monitor/compare.h"
 #include "tools/monitor/engines.h"
+#include "tools/monitor/evidence.h"
 #include "wire/cluster/seat.h"
+
+enum { PAUSE_FIRST_MS = 20 }; /* between two rounds that wait for evidence; it grows */
 
 struct gather {
     struct wire_address managers[WIRE_REPLICA_COUNT_MAX]; /* by replica, once a manager has answered */
@@ -106,19 +110,27 @@ static void learn_map(struct gather *self)
 /* --- everybody ----------------------------------------------------------------------------------
  */
 
+static struct client_asker *new_asker(const char *const *addresses, size_t count)
+{
+    struct client_asker *asker = client_asker_new(addresses, count);
+    client_asker_want_proof(asker);
+    return asker;
+}
+
 static void ask_status(struct gather *self, const char *const *addresses, size_t count,
                        struct client_status *answers)
 {
     if (count <= GATHER_AT_ONCE) {
         if (self->asker == NULL)
-            self->asker = client_asker_new(addresses, count);
+            self->asker = new_asker(addresses, count);
         client_asker_round(self->asker, GATHER_STATUS_MS, answers);
         return;
     }
     for (size_t first = 0; first < count; first += GATHER_AT_ONCE) {
         size_t left = count - first;
-        client_status_many(addresses + first, left < GATHER_AT_ONCE ? left : GATHER_AT_ONCE,
-                           GATHER_STATUS_MS, answers + first);
+        struct client_asker *asker = new_asker(addresses + first, left < GATHER_AT_ONCE ? left : GATHER_AT_ONCE);
+        client_asker_round(asker, GATHER_STATUS_MS, answers + first);
+        client_asker_free(&asker);
     }
 }
 
@@ -216,6 +228,13 @@ struct picture *gather_picture(struct gather *self)
 {
     struct picture *picture = take_picture(self);
     if (compare_slots(picture) != 0 || picture_is_partial(picture)) {
+        picture_free(&picture);
+        picture = take_picture(self);
+    }
+    const wire_time until = client_clock() + GATHER_EVIDENCE_MS * WIRE_MS;
+    for (int pause_ms = PAUSE_FIRST_MS; evidence_is_on_its_way(picture) && client_clock() < until;) {
+        poll(NULL, 0, pause_ms);
+        pause_ms += pause_ms / 2;
         picture_free(&picture);
         picture = take_picture(self);
     }

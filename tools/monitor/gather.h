@@ -6,6 +6,7 @@
  * known now and then for GATHER_MAP_MS more, however many nodes are dead or stalled; only beyond
  * GATHER_AT_ONCE nodes it takes a GATHER_STATUS_MS more for each further lot. If the
  * hash slots do not add up, or a node leaves out the figures of a late thread, a second round follows.
+ * More rounds follow for up to GATHER_EVIDENCE_MS, while an empty command is on its way (evidence.h).
  * Engines take up to ENGINES_MS more. One thread. */
 #ifndef MADKV_MONITOR_GATHER_H
 #define MADKV_MONITOR_GATHER_H
@@ -16,6 +17,7 @@
 #define GATHER_MAP_MS 2000        /* the managers' leader has to give the map within it */
 #define GATHER_MAP_AGAIN_MS 10000 /* a map that they did not give is asked for that much later */
 #define GATHER_STATUS_MS 1000     /* a node that has not answered by then counts as down */
+#define GATHER_EVIDENCE_MS 3500   /* longer than evidence may take */
 #define GATHER_AT_ONCE 256        /* connections kept: three descriptors each, of usually 1024 */
 
 /* Whom to ask. */

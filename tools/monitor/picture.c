@@ -7,6 +7,7 @@
 #include <stdlib.h>
 
 #include "tools/monitor/compare.h"
+#include "tools/monitor/evidence.h"
 #include "tools/monitor/trouble.h"
 
 /* --- words --------------------------------------------------------------------------------- */
@@ -243,14 +244,16 @@ static bool is_hidden(const struct picture_replica *replica)
  * out. Whoever knows an older epoch than somebody else may have been. */
 static void count_members(struct picture_group *group)
 {
-    unsigned whole = 0, unknown = 0;
+    unsigned whole = 0, current = 0, unknown = 0;
     for (wire_replica r = 0; r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
-        whole += replica->state == PICTURE_UP && replica->in_chain && replica->whole &&
-                 replica->ballot.round == group->leader_round;
+        bool is_whole = replica->state == PICTURE_UP && replica->in_chain && replica->whole &&
+                        replica->ballot.round == group->leader_round;
+        whole += is_whole;
+        current += is_whole && replica->is_current != PICTURE_UNPROVED;
         unknown += is_hidden(replica) || (replica->state == PICTURE_UP && replica->role == PICTURE_ROLE_NONE);
     }
-    group->can_lose = whole > 1 ? whole - 1 : 0;
+    group->can_lose = current > 1 ? current - 1 : 0;
     group->majority_lost = whole + unknown == 0;
 }
 
@@ -284,14 +287,15 @@ static void find_electorate(struct picture_group *group)
 static void count_voters(struct picture_group *group, uint8_t count)
 {
     unsigned majority = count / 2u + 1;
-    unsigned voters = 0, unknown = 0;
+    unsigned voters = 0, current = 0, unknown = 0;
     for (wire_replica r = 0; r < count && r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
         bool may_vote = replica->state == PICTURE_UP && replica->votes;
         voters += may_vote && !replica->is_vote_unknown;
+        current += may_vote && !replica->is_vote_unknown && replica->is_current != PICTURE_UNPROVED;
         unknown += is_hidden(replica) || (may_vote && replica->is_vote_unknown);
     }
-    group->can_lose = voters > majority ? voters - majority : 0;
+    group->can_lose = current > majority ? current - majority : 0;
     group->majority_lost = voters + unknown < majority;
 }
 
@@ -331,6 +335,7 @@ static void fill_group(struct picture_group *group, const char **addresses,
     find_leader(group);
     find_bars(group);
     find_electorate(group);
+    evidence_judge(group);
     count_spares(group);
 }
 

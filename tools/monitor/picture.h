@@ -51,6 +51,13 @@ struct picture_number {
     uint64_t value; /* if known; else 0 */
 };
 
+/* What the empty command shows (evidence.h). */
+enum picture_evidence {
+    PICTURE_UNTESTED, /* nothing: the group's leader is of a version without one */
+    PICTURE_PROVED,
+    PICTURE_UNPROVED,
+};
+
 struct picture_replica {
     uint32_t group;                      /* partition, or WIRE_GROUP_MANAGERS */
     wire_replica id;                     /* which replica of it */
@@ -64,6 +71,7 @@ struct picture_replica {
     bool is_full;                        /* it cannot, for want of room */
     bool is_low;                         /* it may vote, but refuses writes for want of room */
     bool is_too_old;                     /* its program lacks a feature that its group uses */
+    enum picture_evidence is_current;    /* it has applied a recent empty command, and has the leader's data */
     bool in_chain;                       /* it runs chain replication */
     bool whole;                          /* of a chain: it is a member that has all it must have */
     struct wire_ballot ballot;           /* newest leader it knows; of a leader: its own */
@@ -85,6 +93,7 @@ struct picture_group {
     bool majority_lost;            /* too few are up to go on, however those not asked are; of a
                                     * chain: no member is */
     bool is_unseen;                /* this program cannot tell whether the group works */
+    enum picture_evidence takes_writes; /* an empty command has just passed */
     bool has_leader;               /* somebody says it leads */
     wire_replica leader;           /* who, by the highest ballot; if has_leader */
     uint64_t leader_round;         /* of the newest ballot anybody knows */

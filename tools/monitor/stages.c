@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "tools/monitor/evidence.h"
 #include "wire/kv/lifecycle.h"
 #include "wire/cli/words.h"
 
@@ -43,12 +44,49 @@ static enum wire_stage stage_of(const struct picture_replica *manager, uint32_t 
     return WIRE_STAGE_UNUSED;
 }
 
-static void write_wait(const struct picture_replica *manager, uint32_t partition,
-                       struct wire_writer *out)
+/* The partition that a retiring one waits for. Unknown: it waits for an upgrade. */
+static struct picture_number awaited_by(const struct picture_replica *manager, uint32_t partition)
 {
     char name[NAME_BYTES];
     snprintf(name, sizeof name, "lifecycle.s%" PRIu32 ".awaited", partition);
-    struct picture_number awaited = picture_figure(manager, name);
+    return picture_figure(manager, name);
+}
+
+static bool has_open_order(const struct picture_replica *manager)
+{
+    for (uint32_t i = 0; i < WIRE_PARTITION_COUNT_MAX; i++) {
+        enum wire_stage stage = stage_of(manager, i);
+        if (stage == WIRE_STAGE_UNUSED)
+            break;
+        if (stage == WIRE_STAGE_STARTING || awaited_by(manager, i).known)
+            return true;
+    }
+    return picture_figure(manager, "map.moving").value != 0;
+}
+
+uint64_t stages_idle_ms(const struct picture *picture)
+{
+    static const char *const ages[] = {"topology.unchanged_ms", "mover.idle_ms"};
+    const struct picture_replica *manager = best_manager(picture);
+    uint64_t idle_ms = UINT64_MAX;
+    if (manager == NULL || !has_open_order(manager))
+        return 0;
+    for (size_t g = 0; g < picture->group_count; g++) {
+        const struct picture_replica *leader = picture_best(&picture->groups[g]);
+        if (picture_figure(leader, "mover.moves").known && !evidence_is_offered(leader))
+            return 0; /* its version does not tell of its moves */
+        for (size_t i = 0; i < sizeof ages / sizeof ages[0]; i++) {
+            struct picture_number age = picture_figure(leader, ages[i]);
+            idle_ms = age.known && age.value < idle_ms ? age.value : idle_ms;
+        }
+    }
+    return idle_ms == UINT64_MAX ? 0 : idle_ms;
+}
+
+static void write_wait(const struct picture_replica *manager, uint32_t partition,
+                       struct wire_writer *out)
+{
+    struct picture_number awaited = awaited_by(manager, partition);
     if (awaited.known)
         wire_write_format(out, ", and waits for s%" PRIu64, awaited.value);
     else

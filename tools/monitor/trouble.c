@@ -5,7 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "tools/monitor/change.h"
 #include "tools/monitor/compare.h"
+#include "tools/monitor/evidence.h"
 #include "tools/monitor/stages.h"
 #include "tools/monitor/words.h"
 #include "wire/log/feature.h"
@@ -15,6 +17,7 @@ enum {
                            can lead */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
+    STALLED_MS = 60000, /* an order that makes no progress for so long is a problem */
 };
 
 /* Writes the sentence, and returns true. */
@@ -42,6 +45,18 @@ struct subject {
 
 /* Whether it is so; then the sentence for it. */
 typedef bool finder(const struct subject *of, char text[PICTURE_REASON_BYTES]);
+
+/* Whether an earlier check has found something wrong with the subject or its whole group. That explains a lack of evidence. */
+static bool is_explained(const struct subject *of)
+{
+    for (size_t i = 0; i < of->picture->trouble_count; i++) {
+        const struct picture_trouble *found = &of->picture->troubles[i];
+        bool is_same = of->replica != NULL && found->replica == of->replica->id;
+        if (found->group == of->group->id && (!found->of_replica || is_same))
+            return true;
+    }
+    return false;
+}
 
 /* --- what hides the cluster ---------------------------------------------------------------------
  */
@@ -102,7 +117,7 @@ static bool group_refuses_writes(const struct subject *of, char text[PICTURE_REA
         able += of->group->replicas[r].is_full || of->group->replicas[r].votes;
     }
     bool stops = of->group->majority_lost && full > 0 && able > of->group->electorate.voters / 2u;
-    return (stops || any_says(of->group, "proposer.full")) &&
+    return (stops || any_says(of->group, "proposer.full") || any_says(of->group, "health.full")) &&
            say(text, "%s: writes are refused, the disks are full", of->name);
 }
 
@@ -120,6 +135,22 @@ static bool group_lacks_leader(const struct subject *of, char text[PICTURE_REASO
     }
     return !of->group->has_leader && !of->group->majority_lost && !of->group->is_unseen &&
            say(text, "%s: no leader", of->name);
+}
+
+static bool group_passes_no_write(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return of->group->has_leader && of->group->takes_writes == PICTURE_UNPROVED &&
+           !is_explained(of) && say(text, "%s: a write does not get through", of->name);
+}
+
+static bool order_stalls(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char age[WORDS_BYTES];
+    bool is_of_slots = of->group->id == WIRE_GROUP_MANAGERS;
+    uint64_t idle_ms = is_of_slots ? stages_idle_ms(of->picture) : change_idle_ms(of->group);
+    return idle_ms >= STALLED_MS &&
+           say(text, "%s: the change of %s has made no progress for %s", of->name,
+               is_of_slots ? "partitions" : "replicas", words_age(age, idle_ms));
 }
 
 static bool group_gives_no_map(const struct subject *of, char text[PICTURE_REASON_BYTES])
@@ -300,6 +331,28 @@ static bool replica_hears_nothing(const struct subject *of, char text[PICTURE_RE
                        wire_node_text(of->replica->group, peer, other));
     }
     return false;
+}
+
+static bool replica_differs(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char other[WIRE_NODE_TEXT_MAX];
+    wire_replica peer = 0;
+    wire_slot slot = evidence_difference(of->group, of->replica, &peer);
+    return slot != 0 && say(text, "%s has other data than %s at slot %" PRIu64, of->name,
+                            wire_node_text(of->group->id, peer, other), slot);
+}
+
+static bool replica_kept_diverged_files(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "disk.has_diverged").value != 0 &&
+           say(text, "%s had other data than its group, and has set them aside", of->name);
+}
+
+static bool replica_is_behind(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return of->replica->state == PICTURE_UP && of->replica->is_current == PICTURE_UNPROVED &&
+           of->group->takes_writes == PICTURE_PROVED && !is_explained(of) &&
+           say(text, "%s has not shown that it has its group's latest writes", of->name);
 }
 
 static bool replica_has_bad_topology(const struct subject *of, char text[PICTURE_REASON_BYTES])

@@ -29,6 +29,10 @@
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \
+    X(DIVERGED, "diverged", true, replica_differs,                                                 \
+      "start all replicas of its group: a majority repairs the wrong one")                         \
+    X(NO_WRITE, "no_write", false, group_passes_no_write,                                          \
+      "read its leader's log; check its replicas' disks and network")                              \
     X(NO_ADDRESS, "no_address", true, replica_lacks_address,                                       \
       "list all managers in --manager_addrs")                                                      \
     X(NO_MAP, "no_map", false, group_gives_no_map,                                                 \
@@ -59,6 +63,8 @@
     X(CATCHES_UP, "catches_up", true, replica_is_outside_chain, "wait: it rejoins by itself")      \
     X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \
       "check the network between the two; its log says more")                                      \
+    X(BEHIND, "behind", true, replica_is_behind,                                                   \
+      "wait while it catches up; if it goes on, read its log")                                     \
     X(BAD_TOPOLOGY, "bad_topology", true, replica_has_bad_topology,                                \
       "upgrade it; if it has the managers' version, read their logs")                              \
     X(MISSES_MANAGERS, "misses_managers", true, leader_misses_managers,                            \
@@ -67,13 +73,17 @@
       "check that it can connect to that partition's addresses for clients")                       \
     X(KEYS_WAIT, "keys_wait", false, group_keeps_keys,                                             \
       "bring that partition back: it frees the keys by itself")                                    \
+    X(ORDER_STALLS, "order_stalls", false, order_stalls,                                           \
+      "repeat the command: it says what it waits for")                                             \
     X(BAD_LIST, "bad_list", true, replica_has_bad_list,                                            \
       "copy a good file `clients` to it; its log says what is wrong")                              \
     X(OTHER_LIST, "other_list", true, replica_has_other_list,                                      \
       "copy the newest file `clients` to every node")
 
-/* Notices, in the same form. They leave a cluster healthy, because every upgrade passes through them. */
+/* Notices, in the same form. They leave a cluster healthy, because it serves as it should. */
 #define NOTICES(X)                                                                                 \
+    X(WAS_DIVERGED, "was_diverged", true, replica_kept_diverged_files,                             \
+      "check its memory and disk; then remove the folder `diverged` in its directory")             \
     X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \
       "finish the upgrade: replace its program, and restart it")                                   \
     X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \

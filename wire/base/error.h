@@ -16,7 +16,9 @@
     X(FULL, "no room left")                                                                        \
     X(IDENTITY, "belongs to another node or cluster")                                                        \
     X(IN_USE, "in use")                                                                            \
-    X(USAGE, "usage")
+    X(USAGE, "usage")                                                                              \
+    X(OUTDATED, "an older copy of a disk")                                                         \
+    X(DIVERGED, "other data than the majority's")
 
 enum wire_error {
 #define X(name, text) WIRE_##name,

@@ -32,6 +32,8 @@
 #define WIRE_DEALS_OPEN_MAX 4096 /* decided, and not ended everywhere; more: none is decided */
 #define WIRE_DEALS_KEPT_MAX 1024 /* of which a partition keeps a part; more: it keeps no more */
 #define WIRE_DEALS_KEPT_BYTES_MAX (16 * 1024 * 1024) /* of those parts; likewise */
+/* With the feature LARGE_PARTS, room for the largest part comes on top: it copies each value that gets a TTL. */
+#define WIRE_PART_BYTES_MAX (WIRE_CHECK_KEYS_MAX * WIRE_VALUE_BYTES_MAX + 2 * 1024 * 1024)
 #define WIRE_DEALS_LINE_MAX 2048 /* commands in line for kept keys; more wait without a place */
 #define WIRE_DEAL_STUCK_MS 5000  /* a part that is kept for so long waits for a home in trouble */
 
@@ -88,7 +90,7 @@
 /* Times as much of each of them while many slots are still to be applied; and as much more of the log is on
  * the disk then. */
 #define WIRE_CHECKPOINT_BEHIND 3
-#define WIRE_IMAGE_BYTES_MAX (256 * 1024 * 1024) /* sessions and a machine's own part of one */
+#define WIRE_IMAGE_BYTES_MAX (320 * 1024 * 1024) /* sessions and a machine's own part of one */
 #define WIRE_UNSAVED_BYTES_MAX (192 * 1024 * 1024) /* changes in no checkpoint; more: writes are BUSY */
 /* Of the room that a log has on its disk: new writes leave so much to commands that free room, and to the checkpoint that
  * lets the log be cut behind them. */
@@ -163,7 +165,7 @@ static_assert(2 * WIRE_COMPANY_SLOTS <= WIRE_WINDOW_SLOTS / 2 && 4 * WIRE_COMPAN
               "messages held for coalescing never fill a window");
 static_assert(WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX +
                       WIRE_SESSION_COUNT_MAX * (64 + WIRE_SESSION_WINDOW * 16) + WIRE_DEALS_KEPT_BYTES_MAX +
-                      2 * WIRE_NOTED_BYTES_MAX + 1024 * 1024 <
+                      WIRE_PART_BYTES_MAX + 2 * WIRE_NOTED_BYTES_MAX + 1024 * 1024 <
                   WIRE_IMAGE_BYTES_MAX,
               "an image holds one session that is all there may be, all heads, kept parts, noted keys, and a map");
 static_assert(WIRE_SESSION_BYTES_MAX <= WIRE_SESSION_WINDOW * WIRE_RESULT_BYTES_MAX,

@@ -30,6 +30,12 @@ struct wire_command {
     struct span body;         /* the machine's command */
 };
 
+/* Returns true for the command that changes nothing, in every version. */
+static inline bool wire_command_is_empty(const struct wire_command *command)
+{
+    return command->kind == WIRE_CALL_CLOSE && command->session == 0;
+}
+
 struct wire_batch {
     uint64_t elapsed_ms;       /* log time since the previous batch */
     wire_replica origin;       /* replica that took these calls */

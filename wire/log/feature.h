@@ -25,7 +25,9 @@
     X(LIFE_CYCLE, 8) /* partitions retire, and have incarnations (wire/cluster/shape.h) */         \
     X(WAITS, 10) /* WITHDRAW (wire/kv/deal.h), and the step RENEW of a move (wire/kv/move.h) */    \
     X(RESTORE,                                                                                     \
-      12) /* the managers' lock (wire/cluster/restore.h); FILL with a floor (wire/kv/fill.h) */
+      12) /* the managers' lock (wire/cluster/restore.h); FILL with a floor (wire/kv/fill.h) */    \
+    X(LARGE_PARTS, 13) /* a prepared part holds all values that one transaction gives a TTL */     \
+    X(COMPARE, 14)     /* the message COMPARE (smr/keeper/compare.c); no command needs it */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -52,6 +54,9 @@ enum {
     /* Commit 3015e02. */
     WIRE_FEATURES_FORMAT_6 = WIRE_FEATURES_FORMAT_4 | WIRE_FEATURE_PREFER | WIRE_FEATURE_DEALS |
                              WIRE_FEATURE_SHAPE | WIRE_FEATURE_SLOTS,
+    /* Commit f13f9c0. A new group begins with these, and uses a later one once a call needs it. */
+    WIRE_FEATURES_FORMAT_8 = WIRE_FEATURES_FORMAT_6 | WIRE_FEATURE_LIFE_CYCLE | WIRE_FEATURE_WAITS |
+                             WIRE_FEATURE_RESTORE,
 };
 
 #endif

@@ -219,7 +219,8 @@ static uint32_t value_count(enum wire_type type)
 void wire_message_encode(const struct wire_message *message, struct wire_writer *out)
 {
     assert(message->type > WIRE_MESSAGE_NONE && message->type < WIRE_MESSAGE_END);
-    uint32_t added = message->sender.incarnation != 0 ? 2 : message->sender.stamp != 0;
+    const struct wire_sender *sender = &message->sender;
+    uint32_t added = sender->founded != 0 ? 3 : sender->incarnation != 0 ? 2 : sender->stamp != 0;
     wire_write_array(out, HEAD_FIELDS + value_count(message->type) + added);
     wire_write_uint(out, message->type);
     wire_write_uint(out, WIRE_FORMAT);
@@ -228,9 +229,11 @@ void wire_message_encode(const struct wire_message *message, struct wire_writer 
         wire_write_uint(out, message->sender.stamp);
     if (added >= 2)
         wire_write_uint(out, message->sender.incarnation);
+    if (added >= 3)
+        wire_write_uint(out, message->sender.founded);
 }
 
-/* The first two of the `count` values behind the fields, if they are numbers. The others are a later version's. */
+/* The first three of the `count` values behind the fields, if they are numbers. The others are a later version's. */
 static void decode_added(struct wire_reader *in, uint32_t count, struct wire_sender *sender)
 {
     struct wire_reader added = *in;
@@ -238,6 +241,8 @@ static void decode_added(struct wire_reader *in, uint32_t count, struct wire_sen
     sender->stamp = added.bad ? 0 : stamp;
     wire_incarnation incarnation = count < 2 ? 0 : (wire_incarnation)wire_read_uint(&added, UINT16_MAX);
     sender->incarnation = added.bad ? 0 : incarnation;
+    uint64_t founded = count < 3 ? 0 : wire_read_uint(&added, UINT64_MAX);
+    sender->founded = added.bad ? 0 : founded;
     wire_read_skip(in, count);
 }
 

@@ -3,7 +3,7 @@
  * A message is one frame of msgpack, the head, and for some types a second frame of bytes, the
  * payload. The payload is a `struct buf`: it travels by reference, encoded once.
  *
- *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ..., stamp, incarnation]
+ *     head    [type, format, cluster, group, role, replica, generation, nonce, start, field ..., stamp, incarnation, founded]
  *     payload a batch (wire/log/batch.h), a list of log entries (wire/log/entry.h), a command or its result
  *
  * The sender part of the head names the sender (group, role, replica), its disk (birth) and the start of
@@ -11,7 +11,7 @@
  * messages are harmless.
  *
  * Programs of commit d6bf024 refuse a head with more fields than they know. Those since then pass over them, so that a
- * later version may add fields at the end, once no older program is in a group. Stamp and incarnation are such
+ * later version may add fields at the end, once no older program is in a group. The last three above are such
  * fields: those at the end that are 0 are left out.
  *
  * To add a message, add a line to WIRE_MESSAGES and its fields: struct, encoder, decoder, printer
@@ -59,6 +59,7 @@ struct wire_sender {
     uint32_t stamp;          /* of the newest electorate on its disk (wire/log/electorate.h) */
     struct wire_birth birth; /* which disk */
     uint64_t start;          /* number of the process's start on that disk, from 1 */
+    uint64_t founded;        /* of a manager, to its peers: the cluster in its state; 0: not said */
 };
 
 #define WIRE_GROUP_MANAGERS UINT32_MAX
@@ -178,8 +179,10 @@ struct wire_generations {
 #define WIRE_CHOSEN_FIELDS(F) F(slot, slot) F(u64, at) F(u64, made) F(flag, behind)
 /* All slots up to `slot` are applied, so the acceptor may feed on; those up to `saved` are in a durable
  * checkpoint, so the log need not keep them for this replica. The next checkpoint will need so many bytes of the
- * disk; spare: so many are free in the state's own file beyond what it needs. features: in use at `slot`. */
-#define WIRE_APPLIED_FIELDS(F) F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features)
+ * disk; spare: so many are free in the state's own file beyond what it needs. features: in use at `slot`. cluster: as in
+ * the machine's summary. */
+#define WIRE_APPLIED_FIELDS(F)                                                                     \
+    F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)
 /* Make the frozen state durable together with the image. attempt: counts up. Payload: the image (smr/applier/image.h). */
 #define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot) F(u64, attempt)
 /* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. attempt: of the question. */
@@ -189,7 +192,7 @@ struct wire_generations {
  * this replica can have nothing ordered. Payload: the query. */
 #define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
 /* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
- * before. at: when the applier took it. given: bytes of all answers to
+ * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers to
  * reads so far, this one's included. until: as in READ_AT. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
     F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until)
@@ -248,6 +251,9 @@ struct wire_generations {
     F(u64, tag) F(u8, status) F(replica, leader) F(ballot, ballot) F(u64, session)
 /* --- seeing inside -------------------------------------------------------------------------------- */
 #define WIRE_STATUS_ASK_FIELDS(F) F(u64, tag)
+/* With this bit in the tag, a leader also orders an empty command (smr/api/api_health.c). The message has no field for it,
+ * because released programs return any tag, but refuse or misread another field. */
+#define WIRE_STATUS_PROVE ((uint64_t)1 << 63)
 /* Payload: figures (wire/base/figures.h). */
 #define WIRE_STATUS_FIELDS(F) F(u64, tag)
 
@@ -383,6 +389,20 @@ struct wire_generations {
 /* And back: their answer, a struct wire_plan. */
 #define WIRE_PLAN_FIELDS(F) F(electorate, newest) F(u8, wish) F(u8, seats) F(u8, founders)
 
+/* --- replicas compare what they have (smr/keeper/compare.c, smr/keeper/history.c) -------------------- */
+/* Applier to acceptor: hashes of this replica after `slot`. batch: of that slot's batch. log: of all batches since the
+ * previous digest that every replica takes. state: of the whole state. Each is 0 if it is not known. */
+#define WIRE_DIGEST_FIELDS(F) F(slot, slot) F(u64, batch) F(u64, log) F(u64, state)
+/* "Which is your newest digest up to `slot`?" The rest is what the sender remembers of the receiver's disk with that nonce:
+ * the highest start that it has spoken from, and its last COMPARED, which it sent in `start` (0: none). */
+#define WIRE_COMPARE_FIELDS(F)                                                                     \
+    F(slot, slot) F(u64, nonce) F(u64, highest_start) F(u64, start) F(u64, serial)                 \
+    F(ballot, promised) F(slot, chosen)
+/* That digest; slot 0: there is none. serial: numbers the answers of this process. promised, chosen: its disk is durably
+ * that far. */
+#define WIRE_COMPARED_FIELDS(F)                                                                    \
+    WIRE_DIGEST_FIELDS(F) F(flag, votes) F(u64, serial) F(ballot, promised) F(slot, chosen)
+
 /*  (NAME, name, has payload) */
 #define WIRE_MESSAGES(M)                                                                           \
     M(ASK, ask, false)                                                                             \
@@ -468,7 +488,10 @@ struct wire_generations {
     M(DIVISION, division, true)                                                                    \
     M(ELECTORATE, electorate, false)                                                               \
     M(CONSULT, consult, false)                                                                     \
-    M(PLAN, plan, false)
+    M(PLAN, plan, false)                                                                           \
+    M(DIGEST, digest, false)                                                                       \
+    M(COMPARE, compare, false)                                                                     \
+    M(COMPARED, compared, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -531,7 +554,7 @@ enum wire_call_kind {
     WIRE_CALL_WRITE, /* a command under (session, number): applied at most once */
     WIRE_CALL_READ,  /* a query; no session */
     WIRE_CALL_OPEN,  /* open a session */
-    WIRE_CALL_CLOSE, /* close the session */
+    WIRE_CALL_CLOSE, /* close the session; with session 0 it is the empty command, which changes nothing */
     WIRE_CALL_PLAIN, /* a command that may be applied twice without harm; no session */
     WIRE_CALL_USE,   /* in batches only: from here on the group uses the features that `number` names */
     /* Of backups (smr/applier/pause.h), with the feature BACKUP and without a body. `session` is the id of the pause. In the
@@ -594,6 +617,7 @@ enum wire_admin_action {
     WIRE_ADMIN_MOVE_LEADER, /* of a leader: hand leadership to that replica */
     WIRE_ADMIN_CHECKPOINT,  /* of any replica: begin a checkpoint; STATUS tells when it is durable */
     WIRE_ADMIN_PREFER,      /* of a leader: that replica is to lead whenever it can; WIRE_NO_REPLICA: any may */
+    WIRE_ADMIN_VERIFY,      /* of any replica, by any reader: compare all saved pairs with their digest; STATUS tells when */
     WIRE_ADMIN_ACTIONS
 };
 

@@ -43,8 +43,10 @@
 #define WIRE_RECORD_FORMAT_LIFE_CYCLE 7
 /* Likewise, and the state may have runs (actors/storage/runs.h). A note of such a feature brings this one. */
 #define WIRE_RECORD_FORMAT_RUNS 8
+/* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one. */
+#define WIRE_RECORD_FORMAT_LARGE_PARTS 9
 /* The highest format that this program reads. */
-#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_RUNS
+#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_LARGE_PARTS
 
 /* The format that the identity record needs before the log notes these features (wire/log/feature.h). */
 uint8_t wire_record_format_for(uint64_t features);

@@ -70,6 +70,45 @@ static const char *name_lone(const struct wire_shape *shape, uint32_t partition,
     return NULL;
 }
 
+/* Returns true if a server in use has no peer address of that seat in its flags. */
+static bool is_unlisted(const struct survey *survey, uint32_t partition, wire_replica seat)
+{
+    bool is_unlisted = false;
+    for (wire_replica i = 0; i < survey->group_size; i++)
+        is_unlisted |= status_number(survey_replica(survey, partition, i), "peers.listed_seats",
+                                     WIRE_REPLICA_COUNT_MAX) <= seat;
+    return is_unlisted;
+}
+
+/* The managers know no peer address of a seat that the cluster was founded with. If such a seat
+ * returns to servers that do not know it either, this adds the address to the order. Returns NULL,
+ * or what the operator has to do. */
+static const char *name_returning(const struct wire_shape *shape, const struct survey *survey,
+                                  struct wire_seat seat, struct wire_seats *named)
+{
+    char node[WIRE_NODE_TEXT_MAX];
+    const struct wire_seat *known = wire_seats_find(&shape->seats, seat.group, seat.replica);
+    const char *address = wire_shape_address(shape, seat.group, seat.replica);
+    if (address == NULL || (known != NULL && known->p2p[0] != '\0') ||
+        wire_seats_find(named, seat.group, seat.replica) != NULL ||
+        !is_unlisted(survey, seat.group, seat.replica))
+        return NULL;
+    snprintf(seat.api, sizeof seat.api, "%s", address);
+    struct client_status server = status_ask(address, STATUS_MS);
+    bool is_found = server.sender.cluster == shape->map.cluster &&
+                    server.sender.group == seat.group && server.sender.replica == seat.replica &&
+                    take_p2p(&server, &seat);
+    wire_writer_free(&server.figures);
+    if (is_found)
+        wire_seats_put(named, &seat);
+    wire_node_text(seat.group, seat.replica, node);
+    return is_found
+               ? NULL
+               : admin_problem("no server knows where %s listens for its peers: add '%s %s,P2P' "
+                               "to the command",
+                               node, node, address);
+}
+
 /* Returns true if the order takes back a change that is under way. That is allowed even while
  * servers are down. */
 static bool takes_back(const struct admin *admin, const struct wire_map *map, uint32_t partition,
@@ -99,6 +138,12 @@ static const char *check_servers(const struct admin *admin, const struct wire_sh
             fault = name_lone(shape, partition, server, &call->seats);
         if (fault != NULL)
             fault = reshape_blame(map, i, fault);
+    }
+    for (uint32_t i = 0; fault == NULL && i < wire_map_partition_count(map) * call->replicas; i++) {
+        const struct wire_seat seat = {.group = i / call->replicas,
+                                       .replica = (wire_replica)(i % call->replicas)};
+        if (seat.replica >= map->server_rf)
+            fault = name_returning(shape, &survey, seat, &call->seats);
     }
     survey_free(&survey);
     return fault;

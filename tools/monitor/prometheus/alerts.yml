@@ -72,22 +72,28 @@ groups:
           summary: "{{ $labels.node }} refuses writes: no room on its disk"
 
       - alert: MadkvWritesRefused
-        expr: madkv_problem{problem=~"refuses_writes|chain_lost"} == 1
+        expr: madkv_problem{problem=~"refuses_writes|chain_lost|no_write"} == 1
         for: 15s
         labels: {severity: page}
         annotations:
           summary: "group {{ $labels.group }} takes no writes: `madkv-monitor --once` says what to do"
 
+      - alert: MadkvDiverged
+        expr: madkv_problem{problem=~"diverged"} == 1 or madkv_notice{notice="was_diverged"} == 1
+        labels: {severity: page}
+        annotations:
+          summary: "{{ $labels.node }} has or had other data than its group: `madkv-monitor --once` says what to do"
+
       # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
       - alert: MadkvProblem
-        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost"} == 1
+        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost|no_write|diverged"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
           summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
 
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice == 1
+        expr: madkv_notice{notice!="was_diverged"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:

@@ -17,6 +17,7 @@
  *           {"node":"s0.1", "addr":"host:port" or "", "up":bool,
  *            "state":"up|silent|stranger|garbled|unknown",   why it is not up
  *            "votes":bool, "pid":n,
+ *            "is_current":bool,                              evidence.h; null: the leader is too old to tell
  *            "role":"leader|follower|candidate",             as it says itself; see "leader"
  *            "chosen_slot":n, "applied_slot":n, "lag_slots":n,
  *            "figures":{"name":number or "text", ...}}]}],   all it says of itself

@@ -34,6 +34,11 @@ static void write_replica(struct json *json, const struct picture_group *group, 
     json_text_member(json, "state", picture_state_text(replica->state));
     json_bool_member(json, "votes", replica->state == PICTURE_UP && replica->votes &&
                                         !replica->is_vote_unknown && replica->id < group->needed);
+    json_name(json, span_text("is_current"));
+    if (replica->is_current == PICTURE_UNTESTED)
+        json_null(json);
+    else
+        json_bool(json, replica->is_current == PICTURE_PROVED);
     number_member(json, "pid", replica->pid);
     json_text_member(json, "role", picture_role_text(replica->role));
     number_member(json, "chosen_slot", replica->chosen);

@@ -1,0 +1,25 @@
+/* Sets aside the log and state of a disk that must not be used again, so that the replica starts on
+ * an empty directory. The files move to one of two folders in it:
+ *
+ *     outdated/N   the disk went back in time (smr/keeper/history.c); removed once the replica has
+ *                  saved a whole state again
+ *     diverged/N   its data differed from the majority's (smr/keeper/compare.c); a person removes it
+ *
+ * The process that finds out only leaves an order, and the next start moves the files. So any step
+ * may be interrupted. Functions that return an int return 0 or an errno. */
+#ifndef MADKV_ACTORS_STORAGE_RETIRED_H
+#define MADKV_ACTORS_STORAGE_RETIRED_H
+
+#include "wire/base/error.h"
+#include "wire/base/pack.h"
+
+/* Leaves the order, durably. why: WIRE_OUTDATED or WIRE_DIVERGED. */
+int retired_order(const char *directory, enum wire_error why);
+/* Carries the order out, if there is one. The directory must be locked, and its files closed. */
+int retired_finish(const char *directory);
+/* Removes the folder `outdated`, if there is one, and says so. */
+void retired_remove_outdated(const char *directory);
+/* Appends disk.has_diverged while there is a folder `diverged`. directory: a descriptor. */
+void retired_figures(int directory, struct wire_writer *out);
+
+#endif
