@@ -80,20 +80,14 @@ def test_transactions_at_the_limits_get_their_answers_also_while_slots_move(plac
         require(before == amid == "True True\n", f"the pairs and the mirror are right: {before!r}, then {amid!r}")
 
 
-@pytest.mark.xfail(raises=TimeoutError, reason="a prepared part copies each value that gets a TTL, and holds 16 MiB")
 def test_transaction_over_partitions_gives_many_large_values_a_ttl(place):
     with place.cluster(1, 2, 1) as cluster:
         said, _ = python("""
             import sys, madkv
             check, kv = madkv.Check(), madkv.Client(sys.argv[1])
-            for number in range(48):
+            for number in range(64):
                 kv.put(f"key{number}", bytes(1024 * 1024))
                 check.live(f"key{number}", 3600)
-            try:
-                print(madkv.Client(sys.argv[1], timeout=3).check(check).end.name)
-            except madkv.Error as error:
-                print("timeout" if error.timed_out else error)
+            print(madkv.Client(sys.argv[1], timeout=60).check(check).end.name)
             """, cluster.manager_addrs)
-    if said == "timeout\n":
-        raise TimeoutError
     require(said == "HELD\n", said)

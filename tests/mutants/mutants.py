@@ -565,7 +565,7 @@ MUTANTS = [
     ("call left open when all was not chosen", "smr/proposer/proposer.c",
      "    if (!all_chosen)\n        proposer_tell_api(self, now, false, out);\n", "", "unit-smr"),
     ("orders taken from anybody", "smr/api/api_orders.c",
-     "    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
+     "    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && !only_reads)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
 
     # --- the leader's own disk -----------------------------------------------------------------
     ("leader with a stalled disk stays", "smr/proposer/disk.c",
@@ -914,7 +914,7 @@ MUTANTS = [
     ("moves forgotten in a checkpoint", "manager/shape.c",
      "    if (self->all.seats.count > 0 || !is_plain)", "    if (!is_plain)", "unit-manager"),
     ("upgraded group waits until a call needs a feature", "smr/api/quest.c",
-     "self->known & WIRE_FEATURES_FORMAT_6;", "0;", "unit-smr"),
+     ": WIRE_FEATURES_FORMAT_6;", ": 0;", "unit-smr"),
     ("client keeps to the managers' old addresses", "client/core/managers.c",
      "    if (is_moved || (!is_taken", "    if (false || (!is_taken", "unit-client-core"),
 
@@ -1092,5 +1092,5 @@ MUTANTS = [
     ("preferred replica leads again within a minute", "smr/proposer/prefer.c",
      " && now >= self->prefer_after &&", " &&", "unit-smr"),
     ("upgraded group loses its way back though nobody asked for it", "smr/api/quest.c",
-     "self->known & WIRE_FEATURES_FORMAT_6;", "self->known;", "unit-smr"),
+     ": WIRE_FEATURES_FORMAT_6;", ": self->known;", "unit-smr"),
 ]

@@ -22,6 +22,8 @@ enum { LINE_BYTES_MAX = 1024 }; /* of a note or a failure */
 enum { NEW_CLIENT_CALLS = 8, LOCKED_ROUND_TRIPS = 16 };
 #define ORDERS_WITHIN (60 * WIRE_SECOND)    /* after the last call */
 #define CONVERGED_WITHIN (32 * WIRE_SECOND) /* after the last order */
+#define WITNESSED_WITHIN (3 * WIRE_SECOND)  /* peers have compared a replica with themselves */
+#define FOUND_WITHIN (5 * WIRE_SECOND)      /* a replica knows that it is outdated, or has diverged */
 
 static const char *commit; /* of the sources, or NULL */
 
@@ -302,6 +304,41 @@ static void serve_new_client(struct sim *sim)
     finish_calls(sim);
 }
 
+/* Meanwhile a monitor runs. */
+static bool has_found_all(struct sim *sim)
+{
+    bool all = true;
+    for (int i = 0; i < sim->node_count; i++)
+        all = all && !sim->nodes[i].is_outdated && !sim->nodes[i].diverges;
+    sim_health_ask(sim);
+    return all;
+}
+
+static void await_repair(struct sim *sim, const char *fault)
+{
+    live(sim, sim->now + FOUND_WITHIN, has_found_all);
+    if (!has_found_all(sim))
+        sim_fail(sim, "nobody finds %s", fault);
+    converge(sim);
+}
+
+/* The peers have to see the disk go on before it goes back. */
+static void spoil_replicas(struct sim *sim)
+{
+    if (sim->copy.log.ops != NULL) {
+        if (sim_chance(sim, 300))
+            sim_copy_clone(sim);
+        converge(sim);
+        live(sim, sim->now + WITNESSED_WITHIN, NULL);
+        sim_health_ask(sim);
+        live(sim, sim->now + WITNESSED_WITHIN, NULL);
+        if (sim_copy_put_back(sim))
+            await_repair(sim, "the disk that went back in time");
+    }
+    if (sim->weather.diverges && sim_diverge(sim))
+        await_repair(sim, "the replica whose state went wrong");
+}
+
 /* In some lives the idle cluster gets one more order, or just runs on. */
 static void finish(struct sim *sim)
 {
@@ -315,8 +352,7 @@ static void finish(struct sim *sim)
         finish_orders(sim);
     }
     converge(sim);
-    if (!sim_operator_has_work(&sim->admin))
-        return;
+    spoil_replicas(sim);
     serve_new_client(sim);
     converge(sim);
 }
@@ -341,6 +377,7 @@ static void draw(struct sim *sim)
     sim_operator_draw(sim);
     sim_weather_draw(sim);
     sim_workload_draw(sim);
+    sim->weather.diverges = sim_only_fault == NULL && sim_draws(sim, 60);
     sim_features_restrict(sim);
 }
 
@@ -391,6 +428,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_clients_free(sim);
     for (int i = 0; i < sim->node_count; i++)
         sim_node_free(sim, &sim->nodes[i]);
+    sim_directory_free(&sim->copy);
     sim_network_free(sim);
     sim_check_free(sim);
     sim_backup_free(sim);

@@ -101,7 +101,12 @@ void sim_shares_check_point(const struct sim *sim, const wire_slot *point);
 
 /* --- sim_health.c ----------------------------------------------------------------------------- */
 
-/* Returns NULL if `status` would call the cluster healthy, else its reason, until the next call. */
+/* Asks each leader for proof of health, as `status` does. */
+void sim_health_ask(struct sim *sim);
+/* Likewise, and orders the node to verify its saved pairs. */
+void sim_health_verify(struct sim *sim, struct sim_node *node);
+/* Returns NULL if `status` would call the cluster healthy. Else asks for proof, and returns the
+ * reason, which is good until the next call. */
 const char *sim_health_trouble(struct sim *sim);
 /* Prints a line for each node that serves: its figures that are not zero. */
 void sim_health_print(const struct sim *sim, FILE *file);

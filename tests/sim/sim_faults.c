@@ -28,6 +28,10 @@
  *     damaged index of the base      damage_base                         unit test base_damage
  *     wiped disk, damaged hard state weather.wipes, of restarts;         cluster directory, rebirth; torment
  *                                      sim_wipes
+ *     disk put back from a copy,     copy_disk; sim_copies               cluster health
+ *       cloned disk
+ *     replica with a wrong state     weather.diverges; sim_copies        cluster health
+ *     status and verify              monitor; sim_health                 cluster health
  *     hand-over of leadership,       order; strike_amid                  cluster hand-over
  *       the old leader cut off or
  *       paused amid it
@@ -342,6 +346,11 @@ static void damage_base(struct sim *sim)
     sim_damage_base(sim, sim_chance(sim, 300) ? some_leader(sim) : any_node(sim));
 }
 
+static void copy_disk(struct sim *sim)
+{
+    sim_copy_take(sim, sim_chance(sim, 400) ? some_leader(sim) : any_node(sim));
+}
+
 /* --- clocks ----------------------------------------------------------------------------------------- */
 
 /* No lease outlives the clock of an acceptor that leaps while its machine runs, as no protocol of leases
@@ -506,6 +515,11 @@ static void order(struct sim *sim)
     strike_amid(sim, node);
 }
 
+static void monitor(struct sim *sim)
+{
+    sim_health_verify(sim, any_node(sim));
+}
+
 static void back_up(struct sim *sim)
 {
     sim_backup_begin(sim);
@@ -596,6 +610,8 @@ static void client_leave(struct sim *sim)
     X(client_crash, 200)                                                                           \
     X(client_leave, 150)                                                                           \
     X(fill_disks, 80)                                                                              \
+    X(copy_disk, 150)                                                                              \
+    X(monitor, 300)                                                                                \
     X(lose_disk, 0) /* these by --fault alone */                                                   \
     X(figure_8, 0)
 

@@ -62,6 +62,10 @@ struct sim_happenings {
     X(bases_repaired)                                                                              \
     X(wiped_leaders)                                                                               \
     X(old_disks_back)                                                                              \
+    X(disks_put_back)                                                                              \
+    X(disks_cloned)                                                                                \
+    X(states_diverged)                                                                             \
+    X(large_conflicts)                                                                             \
     X(wiped_half_reborn)                                                                           \
     X(damaged_states)                                                                              \
     X(crashed_half_reborn)                                                                         \

@@ -19,6 +19,25 @@ static struct client_status status_of(const struct sim *sim, const struct sim_no
     return status;
 }
 
+void sim_health_ask(struct sim *sim)
+{
+    const struct wire_message ask = {.type = WIRE_MESSAGE_STATUS_ASK,
+                                     .status_ask.tag = WIRE_STATUS_PROVE};
+    for (int i = 0; i < sim->node_count; i++) {
+        if (sim_node_leads(&sim->nodes[i]) && !sim->nodes[i].old)
+            sim_network_from_monitor(sim, &sim->nodes[i], &ask);
+    }
+}
+
+void sim_health_verify(struct sim *sim, struct sim_node *node)
+{
+    const struct wire_message order = {
+        .type = WIRE_MESSAGE_ADMIN, .sender.group = node->group, .admin.action = WIRE_ADMIN_VERIFY};
+    sim_health_ask(sim);
+    if (!node->old)
+        sim_network_from_monitor(sim, node, &order);
+}
+
 const char *sim_health_trouble(struct sim *sim)
 {
     static char reason[PICTURE_REASON_BYTES];
@@ -43,6 +62,8 @@ const char *sim_health_trouble(struct sim *sim)
     picture_free(&picture);
     for (size_t i = 0; i < count; i++)
         wire_writer_free(&answers[i].figures);
+    if (!is_healthy)
+        sim_health_ask(sim);
     return is_healthy ? NULL : reason;
 }
 

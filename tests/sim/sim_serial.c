@@ -17,6 +17,8 @@ struct transaction {
     int count;                                /* of its effects ... */
     int keys[EFFECTS_MAX];                    /* ... their keys ... */
     enum wire_effect_kind kinds[EFFECTS_MAX]; /* ... and what they do */
+    size_t value_bytes;                       /* of what it puts: its number, then zeros */
+    bool is_conflict;                         /* see draw_conflict */
     bool is_guarded;                          /* its first key must have ... */
     uint64_t expected;                        /* ... this value; 0: none */
     bool is_committed, is_refused;            /* by the truth; by its answer */
@@ -50,8 +52,9 @@ static uint64_t newest_value(const struct sim_serial *self, int key)
 
 static uint64_t number_in(const struct sim *sim, struct span value)
 {
-    uint64_t number = value.size == sizeof number ? wire_get_u64(value.data) : 0;
-    if (value.size != 0 && (number == 0 || number > sim->serial->count))
+    uint64_t number = value.size >= sizeof number ? wire_get_u64(value.data) : 0;
+    if (value.size != 0 && (number == 0 || number > sim->serial->count ||
+                            value.size != sim->serial->all[number].value_bytes))
         sim_fail(sim, "a key has a value that no transaction wrote");
     return number;
 }
@@ -80,17 +83,42 @@ static struct transaction draw(struct sim *sim)
     return drawn;
 }
 
+/* At, just under and at half of the limit, if the transaction has room for that. */
+static size_t draw_value_bytes(struct sim *sim, const struct transaction *own)
+{
+    static const size_t sizes[] = {(size_t)WIRE_VALUE_BYTES_MAX, WIRE_VALUE_BYTES_MAX - 1,
+                                   WIRE_VALUE_BYTES_MAX / 2, WIRE_VALUE_BYTES_MAX / 2 + 32 * 1024};
+    if (sim->workload.large == 0 || !sim_chance(sim, 500))
+        return sizeof(uint64_t);
+    size_t size = sizes[sim_below(sim, sizeof sizes / sizeof sizes[0])];
+    size_t total = own->is_guarded ? sim->serial->all[own->expected].value_bytes : 0;
+    for (int i = 0; i < own->count; i++)
+        total += own->kinds[i] == WIRE_EFFECT_PUT ? size : 0;
+    return total <= (size_t)WIRE_VALUE_BYTES_MAX ? size : sizeof(uint64_t);
+}
+
+/* All its guards fail, so each partition answers with a value. It only has to be refused. */
+static void draw_conflict(struct wire_check *check)
+{
+    check->guard_count = check->effect_count;
+    for (size_t i = 0; i < check->guard_count; i++)
+        check->guards[i] = (struct wire_guard){
+            .kind = WIRE_GUARD_VALUE, .key = check->effects[i].key, .value = span_text("none")};
+}
+
 uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
 {
-    static uint8_t own[sizeof(uint64_t)], expected[sizeof(uint64_t)];
+    static uint8_t own[WIRE_VALUE_BYTES_MAX], expected[WIRE_VALUE_BYTES_MAX];
     if (sim->serial == NULL)
         sim->serial = wire_calloc(1, sizeof *sim->serial);
     struct sim_serial *self = sim->serial;
-    const struct transaction drawn = draw(sim);
+    struct transaction drawn = draw(sim);
     if (++self->count == TRANSACTIONS_MAX)
         sim_fail(sim, "more transactions than the simulator keeps");
     self->all = wire_realloc(self->all, (self->count + 1) * sizeof *self->all);
     self->all[0] = (struct transaction){0};
+    drawn.is_conflict = sim->workload.large > 0 && sim_chance(sim, 250);
+    drawn.value_bytes = drawn.is_conflict ? sizeof(uint64_t) : draw_value_bytes(sim, &drawn);
     self->all[self->count] = drawn;
     wire_put_u64(own, self->count);
     wire_put_u64(expected, drawn.expected);
@@ -99,12 +127,14 @@ uint64_t sim_serial_begin(struct sim *sim, struct wire_check *check)
         check->effects[i] = (struct wire_effect){
             .kind = drawn.kinds[i],
             .key = span_text(names[drawn.keys[i]]),
-            .value = span_of(own, drawn.kinds[i] == WIRE_EFFECT_PUT ? sizeof own : 0)};
+            .value = span_of(own, drawn.kinds[i] == WIRE_EFFECT_PUT ? drawn.value_bytes : 0)};
     check->guard_count = drawn.is_guarded;
     check->guards[0] =
         (struct wire_guard){.kind = drawn.expected == 0 ? WIRE_GUARD_ABSENT : WIRE_GUARD_VALUE,
                             .key = check->effects[0].key,
-                            .value = span_of(expected, drawn.expected == 0 ? 0 : sizeof expected)};
+                            .value = span_of(expected, self->all[drawn.expected].value_bytes)};
+    if (drawn.is_conflict)
+        draw_conflict(check);
     return self->count;
 }
 
@@ -142,8 +172,14 @@ void sim_serial_end(struct sim *sim, uint64_t number, const struct client_done *
     own->is_refused = outcome != WIRE_CHECK_HELD;
     if (own->is_committed != (!own->is_refused && own->kinds[0] == WIRE_EFFECT_PUT))
         sim_fail(sim, "the answer to transaction %" PRIu64 " contradicts the log", number);
-    if (done->outcome != CLIENT_OK)
+    if (done->outcome != CLIENT_OK || (outcome == WIRE_CHECK_TOO_LARGE && sim->workload.large > 0))
         return;
+    if (own->is_conflict) {
+        if (outcome != WIRE_CHECK_NOT_HELD)
+            sim_fail(sim, "transaction %" PRIu64 " is not refused for a guard", number);
+        sim->happenings->large_conflicts++;
+        return;
+    }
     take_items(sim, number, &items);
     self->answered[self->answer_count++] = (uint16_t)number;
     sim->happenings->random_transactions++;

@@ -51,6 +51,7 @@ struct sim_weather {
     uint32_t transactions_max;              /* of a coordinator; 0: the real bounds */
     size_t page_bytes;                      /* that a mover reads at a time */
     struct smr_timing timing;               /* of the protocol: safety must not depend on it */
+    bool diverges; /* in the end a replica's state goes wrong (sim_copies.c) */
 };
 
 void sim_weather_draw(struct sim *sim);

@@ -7,7 +7,7 @@ import unittest
 
 import schema
 
-REPLICA = {"node": "s0.1", "addr": "h:1", "up": True, "state": "up", "votes": True, "pid": 7,
+REPLICA = {"node": "s0.1", "addr": "h:1", "up": True, "state": "up", "votes": True, "is_current": True, "pid": 7,
            "role": "leader", "chosen_slot": 1, "applied_slot": None, "lag_slots": 0,
            "figures": {"a": 1, "b": "x"}}
 GROUP = {"group": "s0", "leader": 1, "leader_round": 3, "can_lose": 1, "majority_lost": False,

@@ -164,8 +164,8 @@ static void interrupt_restore(void)
 static void run_too_old(void)
 {
     for (int node = S00; node <= S01; node++) {
-        say(node, "api.features_known", WIRE_FEATURES_KNOWN);
-        say(node, "applier.features", WIRE_FEATURES_KNOWN);
+        say(node, "api.features_known", WIRE_FEATURES_FORMAT_8);
+        say(node, "applier.features", WIRE_FEATURES_FORMAT_8);
     }
     say(S02, "api.watches", 0);
     say(S02, "applier.features", 0);
@@ -209,7 +209,39 @@ static void leave_running(void)
     say(S02, "replica.cluster", 1);
 }
 
+/* The leader s0.1 orders empty commands, and its peers compare. */
+static void offer_evidence(void)
+{
+    for (int node = S00; node <= S02; node++)
+        say(node, "api.features_known", WIRE_FEATURES_KNOWN);
+}
+
+static void pass_write(void)
+{
+    offer_evidence();
+    say(S01, "health.age_ms", 2000);
+    say(S01, "health.slot", 100);
+    say(S01, "health.slot_age_ms", 2000);
+    say(S01, "peer_0.same_slot", 100);
+}
+
+static void diverge(void)
+{
+    pass_write();
+    say(S01, "peer_2.different_slot", 100);
+}
+
+static void stall_move(void)
+{
+    say(M0, "map.moving", 1);
+    say(S01, "topology.unchanged_ms", 60000);
+}
+
 static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
+    [TROUBLE_NO_WRITE] = offer_evidence,
+    [TROUBLE_BEHIND] = pass_write,
+    [TROUBLE_DIVERGED] = diverge,
+    [TROUBLE_ORDER_STALLS] = stall_move,
     [TROUBLE_CHAIN_LOST] = lose_chain,
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
     [TROUBLE_STOPPED] = silence_majority,
@@ -346,6 +378,53 @@ TEST_LOOP(test_hash_slots_have_one_owner_each_unless_they_move, 0, 6)
     own_slots(cases[_i].first, cases[_i].second);
     say(S12, "move.slots", cases[_i].moving);
     assert_only(cases[_i].trouble);
+}
+
+static unsigned spares_of_s0(void)
+{
+    struct picture *picture = canned_picture(&canned);
+    unsigned count = picture->groups[1].can_lose;
+    picture_free(&picture);
+    return count;
+}
+
+TEST(test_replica_is_a_spare_only_if_it_has_the_leaders_recent_state)
+{
+    pass_write();
+    say(S01, "peer_2.same_slot", 99);
+    assert_only("s0.2 has not shown that it has its group's latest writes");
+    ck_assert_uint_eq(spares_of_s0(), 0);
+    say(S02, "peer_1.same_slot", 100); /* either of the two may tell */
+    assert_only(NULL);
+    ck_assert_uint_eq(spares_of_s0(), 1);
+}
+
+TEST(test_old_write_proves_nothing)
+{
+    say(S01, "health.age_ms", 3000);
+    pass_write();
+    assert_only("s0: a write does not get through");
+    ck_assert_uint_eq(spares_of_s0(), 0);
+}
+
+TEST(test_replica_of_the_last_release_only_has_to_apply_the_write)
+{
+    say(S02, "api.features_known", WIRE_FEATURES_FORMAT_8);
+    pass_write();
+    assert_only(NULL);
+}
+
+TEST(test_replica_that_differs_from_a_majority_is_named_alone)
+{
+    diverge();
+    assert_only("s0.2 has other data than s0.1 at slot 100");
+}
+
+TEST(test_order_does_not_stall_while_pairs_are_copied)
+{
+    stall_move();
+    say(S12, "mover.idle_ms", 59000);
+    assert_only(NULL);
 }
 
 TEST(test_hash_slots_are_not_counted_while_the_map_is_out_of_date)

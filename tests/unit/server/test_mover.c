@@ -175,7 +175,7 @@ static void run_until_offered(void)
 static void assert_waits(const char *why)
 {
     struct wire_writer figures = {0};
-    mover_figures(mover, &figures);
+    mover_figures(mover, 0, &figures);
     ck_assert_msg(wire_figure_says(wire_writer_span(&figures), "mover.waits", why), "not: %s", why);
     wire_writer_free(&figures);
 }

@@ -1,0 +1,165 @@
+/* Faults that consensus does not cover, and that replicas have to find by comparing: a disk goes
+ * back in time, a disk runs twice, or a state goes wrong. Only a group whose other replicas are up
+ * can find them, so they strike a cluster that is healthy again. The copy of the disk is older: it
+ * is taken amid the other faults. Any other replica that ends for these reasons fails the life. */
+#include "tests/sim/sim_cluster.h"
+
+#include <stdlib.h>
+
+#include "wire/log/batch.h"
+
+/* --- copies of disks -------------------------------------------------------------------------- */
+
+static struct smr_log copy_log(struct smr_log from)
+{
+    struct smr_log to = smr_memory_log_new();
+    struct wire_hard_state state;
+    struct smr_log_entry entry;
+    wire_slot highest;
+    from.ops->load(from.self, &state, &highest);
+    to.ops->cut(to.self, state.cut);
+    for (wire_slot slot = state.cut + 1; slot <= highest; slot++) {
+        if (from.ops->read(from.self, slot, &entry) != WIRE_OK)
+            continue;
+        to.ops->put_slot(to.self, &entry);
+        buf_unref(&entry.batch);
+    }
+    to.ops->put_state(to.self, &state);
+    to.ops->commit(to.self);
+    return to;
+}
+
+static bool copy_pair(void *base, struct span key, struct span value)
+{
+    const struct smr_base *to = base;
+    to->ops->put(to->self, key, value);
+    return true;
+}
+
+static struct smr_base copy_base(struct smr_base from)
+{
+    struct smr_base to = smr_memory_base_new();
+    struct buf *image = from.ops->image(from.self);
+    if (image == NULL)
+        return to;
+    to.ops->begin(to.self);
+    from.ops->scan(from.self, span_text(""), false, copy_pair, &to);
+    to.ops->commit(to.self, buf_span(image));
+    buf_unref(&image);
+    return to;
+}
+
+void sim_copy_take(struct sim *sim, struct sim_node *node)
+{
+    const struct sim_directory *dir = &node->dir;
+    if (!node->has_served || node->is_back || dir->damaged || dir->base_damaged || dir->base_lost ||
+        !sim_node_is_admitted(node))
+        return;
+    sim_note(sim, "%-4s ******** its disk is copied", node->name);
+    sim_directory_free(&sim->copy);
+    sim->copy = *dir;
+    sim->copy.log = copy_log(dir->log);
+    sim->copy.base = copy_base(dir->base);
+    sim->copy.topology = (struct wire_writer){0};
+    wire_write_raw(&sim->copy.topology, wire_writer_span(&dir->topology));
+    sim->copied_node = node->index;
+}
+
+/* Returns true if the other replicas can witness against this one, and go on without its disk. */
+static bool has_witnesses(const struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    for (int i = 0; i < group->replica_count; i++) {
+        if (sim->nodes[group->first_node + i].old)
+            return false;
+    }
+    return node->alive && group->plan.electorate.voters >= 3 && sim_wipe_may(sim, node);
+}
+
+void sim_copy_clone(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim->copied_node];
+    if (!has_witnesses(sim, node))
+        return;
+    sim_note(sim, "%-4s ******** ends, and its clone starts", node->name);
+    sim_node_crash(sim, node);
+    sim_copy_take(sim, node);
+    sim_node_start(sim, node);
+    sim->happenings->disks_cloned++;
+}
+
+/* A replica that takes itself for the whole group waits for no witness. */
+static bool was_alone(const struct sim_directory *copy)
+{
+    struct wire_hard_state state;
+    wire_slot highest;
+    copy->log.ops->load(copy->log.self, &state, &highest);
+    if (state.electorate.voters == 0)
+        return copy->identity.replica_count == 1;
+    return state.electorate.voters == 1 || state.electorate.before == 1;
+}
+
+bool sim_copy_put_back(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim->copied_node];
+    if (!has_witnesses(sim, node) || was_alone(&sim->copy) || sim->copy.host != node->dir.host ||
+        sim->copy.disk.generation != node->dir.disk.generation)
+        return false;
+    sim_note(sim, "%-4s ******** starts on the copy of its disk", node->name);
+    sim_node_crash(sim, node);
+    sim_directory_free(&node->dir);
+    node->dir = sim->copy;
+    sim->copy = (struct sim_directory){0};
+    node->is_outdated = true;
+    sim_node_start(sim, node);
+    return true;
+}
+
+/* --- wrong states ----------------------------------------------------------------------------- */
+
+bool sim_diverge(struct sim *sim)
+{
+    int first = (int)sim_below(sim, (uint64_t)sim->node_count);
+    for (int i = 0; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[(first + i) % sim->node_count];
+        if (sim_node_leads(node) || !has_witnesses(sim, node))
+            continue;
+        sim_note(sim, "%-4s ******** applies altered batches from now on", node->name);
+        node->diverges = true;
+        return true;
+    }
+    return false;
+}
+
+/* Only its log time is wrong, which no client sees before the replica is found out. */
+struct buf *sim_diverged_batch(struct span bytes)
+{
+    struct wire_batch batch = wire_batch_open(bytes);
+    struct buf **entries = wire_calloc(batch.count + 1, sizeof(struct buf *));
+    struct wire_writer entry = {0};
+    struct wire_command command;
+    for (uint32_t i = 0; wire_batch_next(&batch, &command); i++) {
+        wire_command_encode(&command, &entry);
+        entries[i] = wire_writer_take(&entry);
+    }
+    batch.elapsed_ms = batch.elapsed_ms == 0;
+    struct buf *altered = wire_batch_build(&batch, entries, batch.count);
+    for (uint32_t i = 0; i < batch.count; i++)
+        buf_unref(&entries[i]);
+    free(entries);
+    wire_writer_free(&entry);
+    return altered;
+}
+
+/* As start_as_new_disk of actors/runtime/actor.c. */
+bool sim_copy_is_found(struct sim *sim, struct sim_node *node, enum wire_error why)
+{
+    if (!(why == WIRE_OUTDATED && node->is_outdated) && !(why == WIRE_DIVERGED && node->diverges))
+        return false;
+    sim->happenings->disks_put_back += node->is_outdated;
+    sim->happenings->states_diverged += node->diverges;
+    node->is_outdated = node->diverges = false;
+    sim_fault_crash(sim, node, "ends, and sets its disk aside");
+    sim_wipe(sim, node, false);
+    return true;
+}
