@@ -157,8 +157,13 @@ def test_replicas_that_differ_raise_an_alarm_and_a_majority_repairs_the_odd_one(
         notices = [(notice["notice"], notice["node"]) for notice in cluster.wait_healthy()["notices"]]
         require(notices == [("was_diverged", "s0.0")], notices)
         require(count_of(cluster, "kept") == 20, "keys are missing")
-        shutil.rmtree(os.path.join(cluster.data_path("s0.0"), "diverged"))
+        kept = os.path.join(cluster.data_path("s0.0"), "diverged")
+        admin(cluster, "salvage", "--into", place.path("saved"), os.path.join(kept, "1")).succeeded()
+        shutil.rmtree(kept)
         require(not cluster.wait_healthy()["notices"], "the notice stays")
+    with place.cluster(managers=1, rf=1) as cluster:
+        admin(cluster, "restore", place.path("saved")).succeeded()
+        require(count_of(cluster, "lost") == 5, "the writes that the majority has lost are not salvaged")
 
 
 def test_verify_finds_a_damaged_pair_that_no_client_reads(place):

@@ -128,15 +128,14 @@ def test_directory_and_managers_of_the_other_protocol_are_refused(place):
 
 
 def test_wiped_manager_alone_founds_a_cluster_that_the_servers_refuse(place):
-    """At one manager nobody remembers; the servers do: they keep to the cluster they are of."""
+    """At one manager nobody remembers while the servers are down; they keep to the cluster they are of."""
     with place.cluster(managers=1, rf=1) as cluster:
         client = cluster.client()
         require(client.call("PUT k v") == ["PUT k not_found"], "a wrong answer")
-        kill(cluster, "m.0")
+        kill(cluster, "m.0", "s0.0")
         shutil.move(cluster.data_path("m.0"), place.path("aside"))
         cluster.restart("m.0")
         wait_until("founded", lambda: figure(cluster, "m.0", "map.cluster"))
-        kill(cluster, "s0.0")
         run_node(cluster, "s0.0").refused(EXIT_IDENTITY, cluster.data_path("s0.0"), "cluster")
         wipe(cluster, "m.0")
         shutil.move(place.path("aside"), cluster.data_path("m.0"))

@@ -54,9 +54,10 @@ def test_pair_with_a_life_goes_in_time_and_leaves_an_idle_cluster(place: Place) 
         wait_gone(client, "lease", began)
         wait_until("swept everywhere", lambda: not any(expiring(cluster)), LATE_S)
         require(client.call("PUT lease v") == ["PUT lease not_found"], "found what was gone")
-        elected, level = elections(cluster), wait_level(cluster, "s0")
+        wait_level(cluster, "s0")
+        elected, commands = elections(cluster), figure(cluster, "s0.0", "applier.applied_commands")
         hold(IDLE_S)
-        require(wait_level(cluster, "s0") == level or elections(cluster) > elected,
+        require(figure(cluster, "s0.0", "applier.applied_commands") == commands or elections(cluster) > elected,
                 "something is ordered though nobody asks")
         require(client.call("GET plain") == ["GET plain v"], "a pair without a life went, too")
 

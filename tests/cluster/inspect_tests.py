@@ -41,9 +41,9 @@ def news(cluster, name, already_said):
 
 
 @contextlib.contextmanager
-def with_victims(place):
+def with_victims(place, alarms=False):
     """(cluster, a server and a manager that are dead), under load that is judged."""
-    with place.cluster() as cluster:
+    with place.cluster(alarms=alarms) as cluster:
         with judged_load(place, cluster, clients=4, fresh=0.3) as load:
             load.wait(CALLS)
             victims = [followers(cluster, "s0")[0], followers(cluster, "m")[0]]
@@ -180,10 +180,19 @@ def try_to_live(cluster, name):
     return "refused"
 
 
+def renew(cluster, name):
+    """Gives a node that is down a sound directory that holds all writes, and leaves it down."""
+    shutil.rmtree(cluster.data_path(name))
+    cluster.restart(name)
+    cluster.wait_for(f"back ({name})", lambda status: (node := local.nodes_in(status).get(name))
+                     and node["votes"] and node["is_current"])
+    cluster.kill(name)
+
+
 def test_flipped_bits_end_in_service_or_in_one_line(place):
     """One bit at a time, in the file of a server's and a manager's log."""
     rng, outcomes = random.Random(5), []
-    with with_victims(place) as (cluster, victims):
+    with with_victims(place, alarms=True) as (cluster, victims):
         for name in victims:
             directory = cluster.data_path(name)
             shutil.copytree(directory, place.path("kept"))
@@ -192,10 +201,10 @@ def test_flipped_bits_end_in_service_or_in_one_line(place):
                 flip(path, MAGIC_AT if turn == 0 else some_byte(path, rng), rng.randrange(8))
                 inspected = run("madkv-inspect", [directory]).status
                 require(inspected in (EXIT_OK, EXIT_IDENTITY, EXIT_STORAGE), f"{inspected}")
-                already_said = len(cluster.log(name))
                 outcomes.append(try_to_live(cluster, name))
-                if outcomes[-1] == "served" and "the directory is emptied" in cluster.log(name)[already_said:]:
-                    shutil.rmtree(place.path("kept"))   # another disk was born: that one is out of date
+                if outcomes[-1] == "served":   # its peers have seen a later state than the kept one
+                    renew(cluster, name)
+                    shutil.rmtree(place.path("kept"))
                     shutil.copytree(directory, place.path("kept"))
                 shutil.rmtree(directory)
                 shutil.copytree(place.path("kept"), directory)

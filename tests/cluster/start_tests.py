@@ -112,10 +112,10 @@ def require_nobodys(directory: str) -> None:
         run("madkv-client", ["--server_addrs", address, "put", "k", "v"]).succeeded()
 
 
-def slots_beside_elections(cluster: local.Cluster, name: str) -> int:
-    """The chosen slots of a node, less one for each round of elections: a new leader takes a slot."""
+def commands_beside_elections(cluster: local.Cluster, name: str) -> int:
+    """The commands that a node has applied, less one for each round of elections: a new leader orders one."""
     figures = figures_of(cluster, name)
-    return int(figures["acceptor.chosen_slot"] - figures["acceptor.promised_round"])
+    return int(figures["applier.applied_commands"] - figures["acceptor.promised_round"])
 
 
 def test_refused_start_changes_nothing(place: Place) -> None:
@@ -124,10 +124,10 @@ def test_refused_start_changes_nothing(place: Place) -> None:
         cluster.client().call("PUT fruit apple")
         kill(cluster, "s0.0", "s0.4")
         wait_level(cluster, "m")   # m.1 may not know yet that the last server is registered
-        chosen = slots_beside_elections(cluster, "m.1")
+        chosen = commands_beside_elections(cluster, "m.1")
         refuse_servers(place, cluster)
         point_others_here(place, cluster)
-        require(slots_beside_elections(cluster, "m.1") <= chosen, "the managers have registered something")
+        require(commands_beside_elections(cluster, "m.1") <= chosen, "the managers have registered something")
         kill(cluster, "m.0")
         refuse_managers(place, cluster)
         require_nobodys(place.path("empty"))

@@ -49,7 +49,7 @@ WORLD_MUTANTS = [
            (REFUSALS, "self->flags.backer_path != NULL || shape->orders == 0", "true")),
     mutant("server without a directory joins a returning partition", RESIZES,
            (REFUSALS, "!wire_shape_is_moving(shape) && ", "")),
-    mutant("returning chain takes a member of its earlier incarnation", RESIZES,
+    mutant("returning chain takes a member of its earlier incarnation", "unit-manager",
            ("manager/chains.c", "    add &= ~self->vacant;\n", "")),
     mutant("client repeats a write whose refusal is always late", "unit-client-core",
            ("client/core/core_reply.c", "!last && !is_final(core, &answer)", "!last")),

@@ -41,6 +41,14 @@ TEST(test_chains_first_epoch_holds_everything)
     ck_assert(chain->members[0].whole && chain->members[2].whole);
 }
 
+TEST(test_chains_take_no_seat_whose_disk_is_of_an_earlier_incarnation)
+{
+    chains.vacant = 4;
+    ck_assert_int_eq(change(5, 0, 0, 7), WIRE_CHAIN_OK);
+    ck_assert_int_eq(wire_chain_place(&chains.chains[0], 2), -1);
+    ck_assert_int_eq(change(5, 1, 0, 4), WIRE_CHAIN_REFUSED);
+}
+
 TEST(test_chains_refuse_another_term_or_epoch)
 {
     ck_assert_int_eq(change(4, 0, 0, 7), WIRE_CHAIN_REFUSED);

@@ -116,6 +116,20 @@ TEST(test_oracle_cuts_a_silent_member_out_after_its_lease)
     ck_assert_int_lt(cut - formed, 3 * WIRE_SECOND);
 }
 
+/* The answer would renew the lease whose end the change has waited for. */
+TEST(test_oracle_holds_back_the_answer_to_a_member_that_it_is_cutting_out)
+{
+    struct wire_writer change = {0};
+    wire_time now = begin_formed();
+    for (; change.size == 0 && now < 20 * WIRE_SECOND; now += SMR_CHAIN_PULSE) {
+        ck_assert(pulse(now, 0, WIRE_PULSE_WHOLE) && pulse(now, 1, WIRE_PULSE_WHOLE));
+        oracle.ops->wish(oracle.self, now, &change);
+    }
+    ck_assert(!pulse(now, 2, WIRE_PULSE_WHOLE));
+    ck_assert(pulse(now, 0, WIRE_PULSE_WHOLE));
+    wire_writer_free(&change);
+}
+
 TEST(test_oracle_changes_nothing_when_all_are_silent)
 {
     wire_time formed = begin_formed();
