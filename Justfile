@@ -114,7 +114,7 @@ unit name='' *rest:
 test *args:
     @exec tests/run "$@"
 
-# simulate a thousand runs of a cluster with random faults, or one by its SEED [--protocol P] [--fault KIND], with a transcript, or as a page with --html FILE
+# simulate 1,200 runs of a cluster with random faults, or one by its SEED [--protocol P] [--fault KIND], with a transcript, or as a page with --html FILE
 [group('3 test'), no-exit-message]
 sim *args:
     @tools/build rel

@@ -449,7 +449,7 @@ MUTANTS = [
     ("damaged record of the base served", "smr/memory/memory_base.c",
      "    *base->lost |= pair->damaged || pair->hidden;\n"
      "    return pair->damaged || pair->hidden ? NULL : buf_ref(pair->value);",
-     "    return buf_ref(pair->value);"),
+     "    return buf_ref(pair->value);", "damaged states"),
     ("damaged record of the base taken for absent", "smr/memory/memory_base.c",
      "    *base->lost |= pair->damaged || pair->hidden;\n    return", "    return"),
     ("snapshot with a damaged record shipped, and its pairs not compared", "smr/memory/memory_base.c",

@@ -9,7 +9,7 @@ sim_exe = executable('madkv-sim', files(
 ), include_directories: root_inc,
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, monitor_dep, madkv_check_dep])
 # Under a sanitizer it is after other faults, and slow: fewer lives, in which not everything comes about.
-sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1000'] : ['--seeds', '60', '--quiet']
+sim_args = get_option('b_sanitize') == 'none' ? ['--seeds', '1200'] : ['--seeds', '60', '--quiet']
 test('simulator', sim_exe, args: sim_args, timeout: 900, suite: 'sim', priority: 2) # the longest tests begin first
 if is_plain_release
   test('simulator-commands', files('commands_test.py'), env: {'MADKV_SIM_BUILD': meson.project_build_root()},
