@@ -34,13 +34,13 @@ static struct madkv_item change(struct madkv *kv, const struct madkv_effect *eff
 
 static void push(struct madkv *kv, const char *name, const char *task)
 {
-    char counter[KEY_BYTES], key[KEY_BYTES];
+    char counter[KEY_BYTES], key[KEY_BYTES], digits[24];
     snprintf(counter, sizeof counter, "%s#last", name);
     struct madkv_effect add = {
         .kind = MADKV_DO_ADD, .key = counter, .key_size = strlen(counter), .amount = 1};
     struct madkv_item number = change(kv, &add, 1);
-    snprintf(key, sizeof key, "%s/%020" PRIu64, name,
-             (uint64_t)strtoull(number.value.data, NULL, 10));
+    snprintf(digits, sizeof digits, "%.*s", (int)number.value.size, number.value.data);
+    snprintf(key, sizeof key, "%s/%020" PRIu64, name, (uint64_t)strtoull(digits, NULL, 10));
     if (madkv_put(kv, key, strlen(key), task, strlen(task), NULL) != MADKV_OK)
         errx(1, "%s", madkv_problem(kv));
 }
