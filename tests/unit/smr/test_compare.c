@@ -25,7 +25,8 @@ static void begin(void)
     stand_feed(stand, FROM(ACCEPTOR, 1, FEATURES, .features = {.known = WIRE_FEATURES_KNOWN}));
     stand_feed(stand, FROM(ACCEPTOR, 2, FEATURES, .features = {.known = WIRE_FEATURES_FORMAT_8}));
     stand_forget(stand);
-    stand_feed(stand, FROM(APPLIER, 0, DIGEST, .digest = {SLOT, OWN, OWN, OWN}));
+    stand_feed(stand, FROM(APPLIER, 0, DIGEST,
+                           .digest = {.slot = SLOT, .batch = OWN, .log = OWN, .state = OWN}));
 }
 
 static void end(void)
@@ -157,7 +158,8 @@ TEST(test_refused_command_proves_nothing)
 {
     uint64_t tag = ask_status(WIRE_STATUS_PROVE);
     stand_forget(stand);
-    stand_feed(stand, FROM(PROPOSER, 0, REFUSED, .refused = {tag, WIRE_STATUS_BUSY}));
+    stand_feed(stand,
+               FROM(PROPOSER, 0, REFUSED, .refused = {.tag = tag, .status = WIRE_STATUS_BUSY}));
     stand->now += WIRE_SECOND;
     ck_assert_uint_eq(stand_figure(stand, "health.age_ms"), 0);
     ck_assert_uint_eq(stand_figure(stand, "health.waiting_ms"), 1000);
