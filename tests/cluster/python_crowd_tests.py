@@ -70,8 +70,10 @@ def test_dead_partition_delays_no_task_that_needs_another(place):
 
 
 @pytest.mark.slow
+@pytest.mark.alone
 def test_greenlets_run_while_others_wait(_place):
-    """So a holder that makes call after call keeps its lock."""
+    """So a holder that makes call after call keeps its lock. Its renewals share one thread with 1,000 greenlets, which
+    need a processor for a good part of the TTL."""
     address = nobody()
     with service(address):
         said, _ = python("""
