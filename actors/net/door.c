@@ -416,6 +416,20 @@ static void name_peer(struct door *self, struct door_client *client)
         close_client(self, other->number < client->number ? other : client);
 }
 
+/* A peer's input is read on in the same turn, so that one flush covers all that it has sent. */
+static enum zmtp_event next_of(struct door_client *client, struct wire_message *message)
+{
+    enum zmtp_event event = door_client_next(client, message);
+    while (event == ZMTP_NOTHING && client->may_have_more) {
+        if (!door_client_fill(client)) {
+            client->ends = true;
+            break;
+        }
+        event = door_client_next(client, message);
+    }
+    return event;
+}
+
 /* Reads the client's next whole message. */
 static enum zmtp_event read_client(struct door *self, struct door_client *client,
                                    struct wire_message *message)
@@ -426,7 +440,7 @@ static enum zmtp_event read_client(struct door *self, struct door_client *client
     client->is_paused = unread > self->limits.unread_client_bytes;
     if (client->is_paused)
         return ZMTP_NOTHING;
-    enum zmtp_event event = door_client_next(client, message);
+    enum zmtp_event event = next_of(client, message);
     if (door_client_unread(client) > unread) /* the answer to a PING, or a handshake's */
         mark_dirty(self, client);
     if (client->zmtp.refusal != ZMTP_NOT_REFUSED)

@@ -11,10 +11,12 @@ enum {
 bool door_client_fill(struct door_client *self)
 {
     struct wire_stream *stream = &self->tcp.stream;
+    size_t before = door_client_untaken(self);
     enum wire_intake intake = self->is_named
                                   ? wire_stream_receive(stream, PEER_ROOM, PEER_ROOM / 2, PEER_ROOM)
                                   : wire_stream_receive(stream, ROOM_MIN, ROOM_MIN / 2, READ_MAX);
     self->ends |= intake == WIRE_INTAKE_ENDED;
+    self->may_have_more = self->is_named && door_client_untaken(self) - before >= PEER_ROOM / 2;
     return intake != WIRE_INTAKE_BROKEN && stream->in.size < 2 * WIRE_FRAME_BYTES_MAX + ROOM_SLACK;
 }
 

@@ -16,6 +16,7 @@ struct door_client {
     wire_time came_at;           /* the timeout for its greeting counts from here */
     wire_time heard_at;          /* when it came or sent something last */
     bool ends;                   /* it will send no more; what it sent is still taken */
+    bool may_have_more;          /* it is a peer, and the last read of its input was large */
     bool is_deaf;                /* it takes no more answers; its input is still read */
     bool is_paused;              /* its input waits until it has read more */
 
