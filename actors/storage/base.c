@@ -65,6 +65,33 @@ static void base_lose(void *base, const char *what)
     base_damaged(base, what);
 }
 
+/* Each removal is whole or not done at all, so a crash leaves the old state or none. */
+static void base_discard(void *base)
+{
+    struct base *self = base;
+    struct buf *image = base_image(self);
+    bool has_state = image != NULL;
+    buf_unref(&image);
+    if (start_again_after_damage == NULL)
+        return;
+    retired_remove_outdated(self->directory);
+    if (!has_state) {
+        self->has_aside = self->has_aside && aside_remove(self->directory) != 0;
+        return;
+    }
+    while (atomic_exchange(&losing, true))
+        pause();
+    wire_warn("backer_path '%s': its old state is discarded to make room for a snapshot; this replica keeps its votes, "
+              "and starts again",
+              self->directory);
+    int code = aside_wipe(self->directory);
+    if (code != 0)
+        wire_say_die(WIRE_EXIT_STORAGE, "backer_path '%s': its state cannot be removed: %s", self->directory,
+                     strerror(code));
+    start_again_after_damage();
+    abort();
+}
+
 void base_drop_aside(struct base *self)
 {
     if (atomic_load(&losing))
@@ -165,6 +192,7 @@ static const struct smr_base_ops base_ops = {
     .get = base_get,
     .weigh = base_weigh,
     .scan = base_scan,
+    .scan_except = base_scan_except,
     .image = base_image,
     .announce = base_announce,
     .begin = base_begin,
@@ -175,6 +203,7 @@ static const struct smr_base_ops base_ops = {
     .staged = base_staged,
     .install = base_install,
     .unstage = base_unstage,
+    .discard = base_discard,
     .need = base_need,
     .room = base_free_bytes,
     .compaction = &base_compaction_ops,
@@ -281,8 +310,10 @@ static int open_environment(struct base *self, const char *parent)
         code = mdb_env_set_maxdbs(self->env, BASE_TABLES);
     if (code == 0)
         code = open_file(self);
-    if (code == 0)
+    if (code == 0) {
+        self->interface.page_bytes = self->room.page_bytes = database_page_bytes(self->env);
         code = open_tables(self);
+    }
     return code == 0 ? disk_sync_directory(parent) : code;
 }
 
@@ -295,6 +326,7 @@ enum wire_error base_open(const char *directory, struct base **base,
     pthread_mutex_init(&self->view_lock, NULL);
     pthread_mutex_init(&self->read_lock, NULL);
     self->filter = run_filter_new();
+    self->merge.step_bytes = BASE_STEP_BYTES;
     self->has_aside = aside_is_there(directory);
     self->directory = wire_alloc(size);
     snprintf(self->directory, size, "%s", directory);
@@ -384,8 +416,7 @@ void base_close(struct base **base)
         mdb_env_close(self->env);
     pthread_mutex_destroy(&self->view_lock);
     pthread_mutex_destroy(&self->read_lock);
-    wire_writer_free(&self->run.hashes);
-    wire_writer_free(&self->run.for_tree);
+    wire_writer_free(&self->run.changes);
     free(self->filter);
     free(self->directory);
     free(self->path);

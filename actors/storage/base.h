@@ -27,7 +27,7 @@
  *
  * A view is a read transaction of its own: pages that are freed while it is open cannot be used again.
  *
- * A file with many runs, or that is far larger than its live data, is compacted (actors/storage/compaction.h). The
+ * A file that is far larger than its live data is compacted (actors/storage/compaction.h). The
  * copy replaces it once no view is open.
  *
  * Threads: the applier reads, the checkpointer writes, the streamer views; open and close in `main`. */

@@ -1,12 +1,15 @@
-/* When the state's file is too large or has too many runs, and how its compacted copy replaces it while others read. */
+/* The state's file on its disk: how it reserves space, when it is too large, and how its compacted
+ * copy replaces it while others read. The steps of a merge are timed here, too. */
 #include "actors/storage/base_private.h"
+#include "wire/base/figures.h"
+
+#define MERGE_EVERY (20 * WIRE_MS)
 
 enum {
     LIVE_FACTOR = 4,       /* pages may be half empty, and a checkpoint writes changed pages anew */
     SLACK_BYTES = 8 << 20, /* a file may be larger by so much, whatever it holds */
     STEP_BYTES = 4 << 20,  /* of a compaction; a checkpoint may have to wait for one step */
-    MERGE_STEP_BYTES = 1 << 20, /* of one that is due only for its runs, at first */
-    MERGE_BYTES_A_SEEK = 1024,  /* that a merge writes in the time of a seek */
+    RESERVE_STEP_BYTES = 2 << 20, /* the file reserves a multiple of it, to save system calls */
 };
 
 static uint64_t smaller(uint64_t one, uint64_t other)
@@ -27,9 +30,14 @@ void base_measure(struct base *self)
     atomic_store(&self->extent, database_extent(self->env));
     self->runs = base_runs(self, txn);
     atomic_store(&self->run_count, runs_count(&self->runs));
-    self->run_bytes = self->tables[RUNS] == 0 ? 0 : database_table_bytes(txn, self->tables[RUNS]);
-    atomic_store(&self->tree, database_tree(txn, pairs) + self->run_bytes);
-    atomic_store(&self->pairs, database_table_bytes(txn, pairs) + self->run_bytes);
+    MDB_stat runs = {0};
+    uint64_t run_bytes = 0;
+    if (self->tables[RUNS] != 0 && mdb_stat(txn, self->tables[RUNS], &runs) == 0)
+        run_bytes = database_table_bytes(txn, self->tables[RUNS]);
+    self->run_records = runs.ms_entries;
+    atomic_store(&self->run_bytes, run_bytes);
+    atomic_store(&self->tree, database_tree(txn, pairs) + run_bytes);
+    atomic_store(&self->pairs, database_table_bytes(txn, pairs) + run_bytes);
     atomic_store(&self->beside, staged + database_table_bytes(txn, self->tables[META]));
     mdb_txn_abort(txn);
 }
@@ -47,12 +55,13 @@ static struct smr_base_size size_for(void *base, uint64_t live_bytes)
     const struct base *self = base;
     uint64_t pairs = atomic_load(&self->pairs);
     uint64_t tree = smaller(atomic_load(&self->tree), pairs);
+    uint64_t runs = smaller(atomic_load(&self->run_bytes), tree);
     uint64_t beside = atomic_load(&self->beside);
     uint64_t for_data = LIVE_FACTOR * (live_bytes + beside);
     return (struct smr_base_size){
         .file_bytes = atomic_load(&self->extent),
         .limit_bytes = for_data + smaller(atomic_load(&self->added), for_data) + SLACK_BYTES,
-        .data_bytes = pairs - tree + smaller(tree, live_bytes + live_bytes / 2) + beside,
+        .data_bytes = pairs - tree + smaller(tree, live_bytes + live_bytes / 2 + runs) + beside,
     };
 }
 
@@ -64,9 +73,9 @@ static void reopen(struct base *self, const struct compaction_file *file)
     self->reader_runs.tree = 0;
     compaction_reopen(&self->compaction, file);
     pthread_mutex_unlock(&self->read_lock);
-    self->room = (struct base_room){.path = self->path, .log_spare = self->room.log_spare};
+    self->room.id = self->room.unused = self->room.usable = 0;
+    self->room.page_bytes = database_page_bytes(self->env);
     atomic_store(&self->unused, 0);
-    atomic_store(&self->run_seeks, 0);
     base_measure(self);
 }
 
@@ -79,58 +88,58 @@ static void replace(struct base *self, const struct compaction_file *file, wire_
     pthread_mutex_unlock(&self->view_lock);
 }
 
-/* Each run costs every scan a seek. Returns true once those seeks have taken about as long as a merge will. */
-static bool do_scans_suffer(const struct base *self)
-{
-    return runs_count(&self->runs) > 0 &&
-           atomic_load(&self->run_seeks) >= atomic_load(&self->pairs) / MERGE_BYTES_A_SEEK;
-}
-
-/* Runs that are as large as the tree double the file. A disk that fills up is rid of them while the copy fits. */
-static bool is_merge_due(const struct base *self)
-{
-    return runs_count(&self->runs) > 0 &&
-           (runs_count(&self->runs) >= BASE_RUNS_MERGED || do_scans_suffer(self) ||
-            2 * self->run_bytes >= atomic_load(&self->pairs) || !base_has_room_for_runs(self));
-}
-
-/* A merge is routine, so it begins slowly and leaves the disk to the log. It speeds up with each new run, and for
- * scans. */
-static size_t step_bytes(const struct base *self)
-{
-    if (!is_merge_due(self))
-        return STEP_BYTES;
-    uint32_t new_runs =
-        self->compaction.copy == NULL ? 0 : self->runs.end - self->compaction.merged_end;
-    return (size_t)MERGE_STEP_BYTES * (1 + new_runs / 4) + (do_scans_suffer(self) ? STEP_BYTES : 0);
-}
-
 /* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. */
 static wire_time step(void *base, wire_time now)
 {
     struct base *self = base;
+    atomic_store(&self->is_compacting, self->compaction.copy != NULL);
     if (self->writer != NULL || self->has_staged)
         return now + WIRE_SECOND;
+    bool merges = base_merge_is_due(self) && base_merge_step(self);
     struct smr_base_size size = size_for(self, atomic_load(&self->live));
     struct compaction_file file = {.directory = self->path,
                                    .env = &self->env,
                                    .tables = self->tables,
                                    .names = base_names,
                                    .count = base_table_count(self),
-                                   .large = self->current,
-                                   .runs = self->tables[RUNS] == 0 ? NULL : &self->runs,
-                                   .is_merge_due = is_merge_due(self),
+                                   .large = {self->current, RUNS},
+                                   .large_count = self->tables[RUNS] == 0 ? 1 : 2,
+                                   .is_sound = base_is_sound,
                                    .failed = base_on_assertion,
-                                   .step_bytes = step_bytes(self),
+                                   .step_bytes = STEP_BYTES,
                                    .limit_bytes = size.limit_bytes,
                                    .copy_bytes = size.data_bytes};
     if (compaction_step(&self->compaction, &file, now))
         replace(self, &file, now);
-    return self->compaction.next_at;
+    return merges ? now + MERGE_EVERY : self->compaction.next_at;
+}
+
+/* The logs on the disk keep the space that they need to take writes. */
+static uint64_t reserve(void *base, uint64_t bytes)
+{
+    struct base *self = base;
+    const struct base_room_file file = base_sizes(self);
+    uint64_t steps = base_room_to_reserve(bytes, &file) / RESERVE_STEP_BYTES + 1;
+    pthread_mutex_lock(&self->read_lock);
+    uint64_t reserved = database_reserve(self->env, steps * RESERVE_STEP_BYTES, STORE_LOW_BYTES);
+    pthread_mutex_unlock(&self->read_lock);
+    return reserved;
+}
+
+static void figures(const void *base, struct wire_writer *out)
+{
+    const struct base *self = base;
+    wire_figure_number(out, "state.runs", atomic_load(&self->run_count));
+    wire_figure_number(out, "state.run_bytes", atomic_load(&self->run_bytes));
+    wire_figure_number(out, "state.merged_bytes", atomic_load(&self->merge.moved_bytes));
+    wire_figure_number(out, "state.merge_debt_bytes", atomic_load(&self->merge.debt));
+    wire_figure_number(out, "state.compacting", atomic_load(&self->is_compacting));
 }
 
 const struct smr_compaction_ops base_compaction_ops = {
     .set_live = set_live,
     .size = size_for,
     .step = step,
+    .reserve = reserve,
+    .figures = figures,
 };

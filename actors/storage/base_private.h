@@ -1,7 +1,7 @@
 /* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
  * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
- * snapshots, base_runs.c writes a checkpoint as a run, base_compact.c merges runs and gives disk
- * space back. */
+ * snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs, base_compact.c
+ * reserves disk space and gives it back. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -18,8 +18,6 @@
 enum {
     BASE_TABLES = 4,
     BASE_HASH_BYTES = 8, /* in front of each value */
-    BASE_RUNS_MERGED =
-        40, /* so many runs begin a merge; the other places are for those meanwhile */
 };
 
 /* The LMDB tables. One of KV and KV2 holds the base's pairs, the other those of a snapshot that is
@@ -30,12 +28,18 @@ extern const char *const base_names[BASE_TABLES];
 
 /* The checkpoint under way, as far as runs are concerned. */
 struct base_run {
-    uint64_t changes;            /* as announced; 0: unknown */
-    uint64_t pairs;              /* likewise */
-    bool is_open;                /* the checkpoint is written as a run */
-    size_t unflushed_bytes;      /* of the run, in the open transaction */
-    struct wire_writer hashes;   /* of its keys so far */
-    struct wire_writer for_tree; /* keys and values, as bins, that wait for the last transaction */
+    bool is_open;               /* it was announced, and may write a run */
+    uint64_t pairs;             /* as announced */
+    struct wire_writer changes; /* so far; base_runs.c has their type */
+};
+
+struct base_merge {
+    uint8_t key[WIRE_KEY_BYTES_MAX]; /* the next step begins behind it */
+    size_t key_size;                 /* 0: it begins a pass */
+    uint64_t step_bytes;             /* BASE_STEP_BYTES, but in tests */
+    uint32_t until;                  /* runs below this number are to be merged soon */
+    _Atomic uint64_t debt;           /* bytes of runs to merge before the next checkpoint */
+    _Atomic uint64_t moved_bytes;    /* of keys and values, since the start */
 };
 
 struct base {
@@ -63,14 +67,17 @@ struct base {
     enum table current;            /* the table of pairs that is the base */
     struct runs runs;           /* that table and the runs above it, after the last transaction */
     atomic_uint run_count;      /* of `runs`, for other threads */
-    uint64_t run_bytes;         /* of the runs, which `tree` and `pairs` include */
-    _Atomic uint64_t run_seeks; /* that scans have made in the runs of this file */
+    _Atomic uint64_t run_bytes; /* of the runs, which `tree` and `pairs` include */
+    uint64_t run_records;       /* in them */
+    _Atomic uint64_t run_seeks; /* that they have cost since the last merge for that reason */
     struct run_filter *filter;  /* of the runs' keys */
     struct base_run run;        /* see there */
+    struct base_merge merge;    /* likewise */
     const _Atomic uint8_t *format; /* of the directory; NULL: unknown */
     bool has_staged;               /* the staging table is not empty */
     bool has_aside; /* a damaged state was set aside and is kept until this one is whole */
     struct compaction compaction; /* of the file */
+    atomic_bool is_compacting;    /* it has a copy, for other threads */
     /* A compaction holds both locks, in this order, while it replaces `env` and `tables`. */
     pthread_mutex_t view_lock;            /* held while a view is being opened */
     pthread_mutex_t read_lock;            /* held while the applier reads */
@@ -116,6 +123,8 @@ struct buf *base_get(void *base, struct span key);
 size_t base_weigh(void *base, struct span key, uint64_t *hash);
 struct buf *base_image(void *base);
 void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context);
+void base_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
+                      smr_base_visit *visit, void *context);
 void *base_view_open(void *base);
 struct buf *base_view_image(void *self);
 uint64_t base_view_pairs(void *self);
@@ -138,6 +147,14 @@ struct buf *base_staged(void *base);
 void base_unstage(void *base);
 enum wire_error base_install(void *base, struct span image);
 
+/* Begins a transaction. staged: it changes the table that is not the base. */
+void base_begin_writing(struct base *self, bool staged);
+/* Commits it, or aborts it if `code` is an error. Returns true if the disk was full. */
+bool base_end_transaction(struct base *self);
+/* leaf_bytes: as of base_room_note_change. */
+void base_put_in_tree(struct base *self, struct span key, struct span value, size_t leaf_bytes);
+/* Returns the sizes that base_room_need asks for. Any thread. */
+struct base_room_file base_sizes(const struct base *self);
 /* Commits the open transaction and begins the next one, unless `code` is an error then. */
 void base_commit_part(struct base *self);
 /* Returns true if that error of LMDB or the system means that the disk or the map is full. */
@@ -147,22 +164,38 @@ void base_sweep(struct base *self);
 
 /* --- base_runs.c ------------------------------------------------------------------------------ */
 
-void base_announce(void *base, uint64_t changes, uint64_t pairs);
-/* Returns true if the disk has space for a merge, and for the runs that come meanwhile. */
-bool base_has_room_for_runs(const struct base *self);
+void base_announce(void *base, uint64_t pairs);
 /* Fills the filter from the file. */
 void base_fill_filter(struct base *self, MDB_txn *txn);
 
-/* Call these within a checkpoint's transaction. */
+/* Call these within a transaction. Errors go to `code`. */
 
-/* Decides whether the checkpoint is a run, and sets run.is_open. */
-void base_begin_run(struct base *self);
-/* Takes a change while the run is open. */
-void base_put_in_run(struct base *self, struct span key, struct span value);
-/* Call it for each key that changes in the tree. Returns 0 or a code of LMDB. */
-int base_remove_from_runs(struct base *self, struct span key);
-/* Call it before the image is put, whether the run is open or not. */
-void base_end_run(struct base *self);
+/* Deletes what a crash or a full disk has left of a run. */
+void base_drop_unfinished(struct base *self);
+/* Takes a change while run.is_open. */
+void base_collect(struct base *self, struct span key, struct span value);
+/* Writes those changes; the image has to follow. Returns about how many bytes went into the run. */
+uint64_t base_write_collected(struct base *self);
+
+/* --- base_merge.c ------------------------------------------------------------------------------ */
+
+/* Returns the set of runs that may have the key. */
+uint64_t base_runs_with(const struct base *self, struct span key);
+/* Call these within a transaction. They return how many records they have deleted from the runs.
+ * The first is for each key that changes in the tree. The second changes nothing for readers. */
+unsigned base_remove_from_runs(struct base *self, struct span key);
+unsigned base_move_to_tree(struct base *self, struct span key);
+/* A checkpoint had to delete so many records from the runs. */
+void base_merge_note_copies(struct base *self, unsigned copies);
+
+/* Call these between transactions. */
+
+/* A checkpoint has added a run of so many bytes. */
+void base_merge_note_run(struct base *self, uint64_t bytes);
+void base_merge_pay_debt(struct base *self);
+bool base_merge_is_due(struct base *self);
+/* There must be a run. Returns false if the disk had no room. */
+bool base_merge_step(struct base *self);
 
 /* --- base_compact.c ---------------------------------------------------------------------------- */
 

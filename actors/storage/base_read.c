@@ -82,6 +82,7 @@ struct start {
     struct span from;        /* the first key */
     bool after;              /* without it */
     bool looks_up;           /* check that LMDB's index leads to each key */
+    smr_base_skip *skip;     /* as of scan_except, or NULL */
 };
 
 /* Searches for a key that a cursor has found. A cursor walks from record to record, and so does not
@@ -110,8 +111,9 @@ static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_
 {
     struct runs_cursor cursor;
     int code = runs_cursor_open(&cursor, start.runs, txn, start.from, start.after);
-    while (code == 0 &&
-           visit(context, cursor.heap[0].key, open_visited(self, txn, &start, &cursor.heap[0])))
+    const struct runs_source *at = &cursor.heap[0];
+    while (code == 0 && ((start.skip != NULL && start.skip(context, at->key)) ||
+                         visit(context, at->key, open_visited(self, txn, &start, at))))
         code = runs_cursor_next(&cursor);
     if (code != 0 && code != MDB_NOTFOUND)
         base_die(self, "cannot read", code);
@@ -120,11 +122,17 @@ static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_
 
 void base_scan(void *base, struct span from, bool after, smr_base_visit *visit, void *context)
 {
+    base_scan_except(base, from, after, NULL, visit, context);
+}
+
+void base_scan_except(void *base, struct span from, bool after, smr_base_skip *skip,
+                      smr_base_visit *visit, void *context)
+{
     struct base *self = base;
     MDB_txn *txn = begin_reading(self);
     const struct runs *runs = runs_to_read(self, txn);
     atomic_fetch_add_explicit(&self->run_seeks, runs_count(runs), memory_order_relaxed);
-    scan(self, txn, (struct start){runs, from, after, false}, visit, context);
+    scan(self, txn, (struct start){runs, from, after, false, skip}, visit, context);
     end_reading(self);
 }
 
@@ -188,7 +196,7 @@ uint64_t base_view_bytes(void *self)
 void base_view_scan(void *self, struct span from, bool after, smr_base_visit *visit, void *context)
 {
     const struct view *view = self;
-    scan(view->base, view->txn, (struct start){&view->runs, from, after, .looks_up = true}, visit,
+    scan(view->base, view->txn, (struct start){&view->runs, from, after, true, NULL}, visit,
          context);
 }
 

@@ -3,10 +3,13 @@
 #include <stdatomic.h>
 
 #include "actors/os/disk.h"
+#include "actors/storage/database.h"
 #include "actors/storage/store.h"
 
 enum {
-    PAGE_BYTES = 4096,               /* of LMDB, as is reckoned here */
+    CHANGE_BYTES_MIN = 1536,         /* that a machine counts for a change */
+    BRANCH_PAGES = 3,                /* above a leaf */
+    RUNS_PAGES = 256,                /* that a small change may rewrite in the runs */
     PAGE_HEAD_BYTES = 24,            /* of a large value's first page, with the pair's hash */
     RECORD_SLACK_BYTES = 64,         /* of a record: hash, node and index beside key and value */
     RESERVE_BYTES = 4 * 1024 * 1024, /* new writes leave so much to the checkpoints that follow */
@@ -28,8 +31,8 @@ static uint64_t smaller(uint64_t one, uint64_t other)
  * changes share: so a small state asks for little however many changes there are. */
 static uint64_t rewritten_bytes(const struct base_room *self)
 {
-    uint64_t touched =
-        self->ascending ? 2 * PAGE_BYTES : self->changes * PAGE_BYTES + self->tree / BRANCH_SHARE;
+    uint64_t branches = smaller(self->tree / BRANCH_SHARE, BRANCH_PAGES * (self->touched + self->page_bytes));
+    uint64_t touched = self->ascending ? 2 * self->page_bytes : self->touched + branches;
     return smaller(touched, self->tree);
 }
 
@@ -52,17 +55,22 @@ void base_room_begin(struct base_room *self, bool ascending, size_t id, uint64_t
     }
     self->tree = tree;
     self->ascending = ascending;
-    self->changes = self->added = 0;
+    self->changes = self->touched = self->added = 0;
 }
 
 /* Pages may end up half full; a large value has pages of its own. */
-void base_room_note_change(struct base_room *self, struct span key, struct span value)
+void base_room_note_change(struct base_room *self, struct span key, struct span value, size_t leaf_bytes)
 {
-    uint64_t bytes = key.size + RECORD_SLACK_BYTES;
-    uint64_t pages = (value.size + PAGE_HEAD_BYTES + PAGE_BYTES - 1) / PAGE_BYTES;
+    uint64_t bytes = key.size + RECORD_SLACK_BYTES, page = self->page_bytes;
+    uint64_t pages = (value.size + PAGE_HEAD_BYTES + page - 1) / page;
     self->changes++;
-    self->added += value.size < PAGE_BYTES / 2 ? 2 * (bytes + value.size)
-                                               : 2 * bytes + pages * PAGE_BYTES;
+    self->touched += leaf_bytes;
+    self->added += value.size < page / 2 ? 2 * (bytes + value.size) : 2 * bytes + pages * page;
+}
+
+void base_room_note_pages(struct base_room *self, uint64_t pages)
+{
+    self->touched += pages * self->page_bytes;
 }
 
 /* More of a snapshot can wait, and the logs on this disk take no writes where little is left. */
@@ -74,28 +82,49 @@ static uint64_t left_to_logs(const struct base_room *self)
 
 /* What is free in the file counts half: a large value needs pages that lie side by side. Only checkpoints let the log be
  * cut, and give back what was deleted. So they may take the reserve, which base_room_need keeps free for them. */
-bool base_room_suffices(const struct base_room *self, size_t image_bytes)
+uint64_t base_room_left(const struct base_room *self, MDB_env *env)
 {
     uint64_t room = base_room_free(self);
     if (room == UINT64_MAX)
-        return true;
+        return room;
+    room += database_reserved(env);
     uint64_t reserve = self->ascending && self->added > 0 ? left_to_logs(self) : LAST_BYTES;
     if (room >= LAST_BYTES)
         room += self->usable / 2;
-    return room >= self->added + rewritten_bytes(self) + image_bytes + reserve;
+    return room - smaller(room, reserve);
 }
 
-bool base_room_has_any(const struct base_room *self)
+bool base_room_suffices(const struct base_room *self, MDB_env *env, size_t image_bytes)
+{
+    return base_room_left(self, env) > self->added + rewritten_bytes(self) + image_bytes;
+}
+
+bool base_room_has_any(const struct base_room *self, MDB_env *env)
 {
     uint64_t room = base_room_free(self);
-    return room != UINT64_MAX && room >= LAST_BYTES;
+    return room != UINT64_MAX && room + database_reserved(env) >= LAST_BYTES;
 }
 
-/* A change counts as 1.5 KB at least, touches two pages and one of each run, and may leave those it fills half empty. */
-uint64_t base_room_need(uint64_t bytes, uint64_t tree, unsigned runs, uint64_t unused, uint64_t *spare)
+static uint64_t beyond_unused(uint64_t pages, const struct base_room_file *file)
+{
+    uint64_t need = pages + RESERVE_BYTES;
+    return need - smaller(need, file->unused / 2);
+}
+
+/* A change touches a leaf and the pages above it, and may leave those it fills half empty. Keys leave the runs in steps,
+ * each of which uses the pages that the last but one has freed (actors/storage/base_runs.c). */
+uint64_t base_room_need(uint64_t bytes, const struct base_room_file *file, uint64_t *spare)
 {
     uint64_t added = 2 * bytes + bytes / 8; /* with the slack of each record */
-    uint64_t pages = added + smaller((6 + 3 * (uint64_t)runs) * bytes, tree), need = pages + RESERVE_BYTES;
-    *spare = unused > 2 * pages ? unused - 2 * pages : 0;
-    return need > unused / 2 ? need - unused / 2 : 0;
+    uint64_t leaves = (bytes + CHANGE_BYTES_MIN - 1) / CHANGE_BYTES_MIN * file->page;
+    uint64_t branches = smaller(file->tree / BRANCH_SHARE, BRANCH_PAGES * leaves);
+    uint64_t in_runs = smaller(smaller(3 * file->runs, RUNS_PAGES * leaves), 4 * BASE_STEP_BYTES);
+    uint64_t pages = added + smaller(leaves + branches, file->tree) + in_runs;
+    *spare = file->unused > 2 * pages ? file->unused - 2 * pages : 0;
+    return beyond_unused(pages, file);
+}
+
+uint64_t base_room_to_reserve(uint64_t bytes, const struct base_room_file *file)
+{
+    return beyond_unused(2 * bytes, file);
 }

@@ -1,52 +1,105 @@
-/* Decides whether a checkpoint is written as a run (actors/storage/runs.h), and writes it so.
+/* Writes an announced checkpoint: each change goes into a run (actors/storage/runs.h) or into the
+ * tree, whichever writes less.
  *
  * A run is written in short transactions, so that the log's flushes never wait behind much of it.
- * It counts only from the last one, which also has the image and the changes that a run does not
- * take. So the checkpoint still becomes durable at once. The checkpointer's thread. */
+ * It counts only from the last one, which also has the image and the changes for the tree. So the
+ * checkpoint still becomes durable at once. LMDB holds the pages of a transaction in memory, so
+ * the last one has a budget, too. The checkpointer's thread. */
+#include <errno.h>
+
 #include "actors/os/crash.h"
 #include "actors/storage/base_private.h"
+#include "actors/storage/page_meter.h"
 #include "wire/base/hash.h"
 
 enum {
-    PAGE_BYTES = 4096,     /* LMDB's, for estimates */
-    CHANGES_MIN = 256,     /* a smaller checkpoint is quick anyway */
-    CHANGES_MAX = 200000,  /* more would fill the run's filter */
-    MERGED_PAGES_MAX = 2,  /* that merges may write for each change */
-    PAIR_BYTES_MAX = 1900, /* a larger value has pages of its own, which merges would copy */
-    STEP_BYTES = 1 << 20,  /* of one transaction */
+    CHANGES_MIN = 256,    /* a smaller checkpoint is quick anyway */
+    CHANGES_MAX = 200000, /* more would fill the run's filter */
+    BLOCK_CHANGES = 64,   /* neighbours go the same way, since they may share pages */
+    RECORD_BYTES = 128,   /* a record in a run costs as much time as writing so many bytes more */
+    SLACK_PAGES = 2,      /* that a block may cost beyond its bytes: the first and the last */
+    DENSE_STEPS = 4,      /* dense blocks may cost the bytes of all changes and of so many steps */
+    PART_BYTES = 1 << 20, /* of a run, in one transaction */
 };
 
-/* --- when -------------------------------------------------------------------------------------- */
+struct change {
+    struct span key;
+    struct span value;
+    size_t page_bytes; /* of the tree's pages, that it rewrites there */
+    bool is_for_run;
+};
 
-void base_announce(void *base, uint64_t changes, uint64_t pairs)
+static struct change *changes_of(const struct base *self, size_t *count)
+{
+    *count = self->run.changes.size / sizeof(struct change);
+    return (struct change *)(void *)self->run.changes.data;
+}
+
+/* --- collecting ------------------------------------------------------------------------------- */
+
+/* Older programs do not know runs, and refuse a directory only by its format. */
+void base_announce(void *base, uint64_t pairs)
 {
     struct base *self = base;
-    self->run.changes = changes;
+    self->run.is_open =
+        self->format != NULL && atomic_load(self->format) >= WIRE_RECORD_FORMAT_RUNS;
     self->run.pairs = pairs;
 }
 
-/* In a small tree several changes share a page. A very large tree costs more to merge than its
- * random writes do. */
-static bool does_run_pay(const struct base *self)
+void base_collect(struct base *self, struct span key, struct span value)
 {
-    uint64_t changes = self->run.changes;
-    uint64_t leaves = (atomic_load(&self->tree) - self->run_bytes) / PAGE_BYTES;
-    uint64_t pages = (atomic_load(&self->pairs) - self->run_bytes) / PAGE_BYTES;
-    return changes >= CHANGES_MIN && changes <= CHANGES_MAX && leaves >= changes &&
-           pages <= changes * BASE_RUNS_MERGED * MERGED_PAGES_MAX;
+    struct change change = {.key = key, .value = value, .page_bytes = self->room.page_bytes};
+    wire_write_raw(&self->run.changes, span_of(&change, sizeof change));
 }
 
-bool base_has_room_for_runs(const struct base *self)
+/* --- planning --------------------------------------------------------------------------------- */
+
+static size_t bytes_of(const struct change *change)
 {
-    return base_room_free(&self->room) >= 2 * (atomic_load(&self->pairs) + STORE_LOW_BYTES);
+    return change->key.size + change->value.size;
 }
 
-/* Older programs do not know runs, and refuse a directory only by its format. */
-static bool may_write_run(const struct base *self)
+/* Returns the bytes that the block would write in the tree, or UINT64_MAX if a run and its merge
+ * write less. Hot ranges and ordered loads are dense enough. */
+static uint64_t cost_in_tree(struct page_meter *meter, struct change *block, size_t count)
 {
-    return self->format != NULL && atomic_load(self->format) >= WIRE_RECORD_FORMAT_RUNS &&
-           runs_count(&self->runs) < RUNS_MAX && base_has_room_for_runs(self);
+    uint64_t pages = 0;
+    uint64_t own = 0;
+    for (size_t i = 0; i < count; i++) {
+        block[i].page_bytes = page_meter_advance(meter, block[i].key);
+        pages += block[i].page_bytes;
+        own += smr_base_can_append(block[i].key, block[i].value) ? bytes_of(&block[i]) : 0;
+        if (pages > 2 * (own + (i + 1) * RECORD_BYTES) + SLACK_PAGES * meter->page_bytes)
+            return UINT64_MAX;
+    }
+    return pages > own ? pages : own;
 }
+
+static void plan(struct base *self, struct change *changes, size_t count)
+{
+    struct page_meter meter;
+    uint64_t budget = DENSE_STEPS * self->merge.step_bytes;
+    size_t places = count >= CHANGES_MIN && runs_count(&self->runs) < RUNS_MAX ? CHANGES_MAX : 0;
+    for (size_t i = 0; i < count; i++)
+        budget += bytes_of(&changes[i]);
+    int code = page_meter_open(&meter, self->writer, self->runs.tree);
+    for (size_t first = 0; code == 0 && first < count; first += BLOCK_CHANGES) {
+        size_t end = count - first < BLOCK_CHANGES ? count : first + BLOCK_CHANGES;
+        uint64_t cost = cost_in_tree(&meter, changes + first, end - first);
+        if (cost <= budget) {
+            budget -= cost;
+            continue;
+        }
+        for (struct change *change = changes + first; change < changes + end; change++) {
+            change->is_for_run = places > 0 && smr_base_can_append(change->key, change->value);
+            change->page_bytes = self->room.page_bytes;
+            places -= change->is_for_run;
+        }
+    }
+    self->code = page_meter_close(&meter);
+}
+
+/* --- preparing -------------------------------------------------------------------------------- */
 
 /* Other threads can use a table only after the transaction that opened it, so it gets its own. */
 static void make_table(struct base *self)
@@ -74,7 +127,7 @@ static int delete_unfinished(struct base *self)
         return code;
     while (code == 0 && (code = mdb_cursor_get(cursor, &key, &record, MDB_LAST)) == 0 &&
            runs_number_of(database_span(key)) >= self->runs.end) {
-        compaction_note_run(&self->compaction, database_span(key));
+        compaction_note(&self->compaction, COMPACTION_RUNS, database_span(key), 0);
         code = mdb_cursor_del(cursor, 0);
     }
     mdb_cursor_close(cursor);
@@ -82,96 +135,103 @@ static int delete_unfinished(struct base *self)
 }
 
 /* In a transaction of its own, so that a checkpoint on a full disk can use those pages. */
-static void drop_unfinished(struct base *self)
+void base_drop_unfinished(struct base *self)
 {
+    if (self->code != 0 || self->tables[RUNS] == 0)
+        return;
     uint64_t before = base_count(self, self->tables[RUNS]);
     self->code = delete_unfinished(self);
     if (self->code == 0 && base_count(self, self->tables[RUNS]) < before)
         base_commit_part(self);
 }
 
-void base_begin_run(struct base *self)
-{
-    self->run.is_open = may_write_run(self) && does_run_pay(self);
-    self->run.changes = self->run.unflushed_bytes = 0;
-    if (self->code == 0 && self->tables[RUNS] != 0)
-        drop_unfinished(self);
-    else if (self->code == 0 && self->run.is_open)
-        make_table(self);
-    if (self->run.is_open)
-        run_filter_clear(self->filter, self->runs.end);
-}
-
-/* --- writing ----------------------------------------------------------------------------------- */
+/* --- writing ---------------------------------------------------------------------------------- */
 
 static int put_in_run(struct base *self, struct span key, struct span value, unsigned flags)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
     struct span stored_key = runs_key(self->runs.end, key, room);
-    compaction_note_run(&self->compaction, stored_key);
+    compaction_note(&self->compaction, COMPACTION_RUNS, stored_key, value.size);
     return base_put_record(self, self->tables[RUNS], stored_key, value, flags);
 }
 
-void base_put_in_run(struct base *self, struct span key, struct span value)
+static void end_part(struct base *self)
 {
-    uint8_t hash[sizeof(uint64_t)];
-    if (value.size == 0 || key.size > RUNS_KEY_BYTES_MAX ||
-        key.size + value.size > PAIR_BYTES_MAX) {
-        wire_write_bin(&self->run.for_tree, key);
-        wire_write_bin(&self->run.for_tree, value);
-        return;
-    }
-    wire_put_u64(hash, wire_hash(key));
-    wire_write_raw(&self->run.hashes, span_of(hash, sizeof hash));
-    run_filter_add(self->filter, self->runs.end, wire_get_u64(hash));
-    self->code = put_in_run(self, key, value, MDB_APPEND);
-    self->run.unflushed_bytes += key.size + value.size;
-    if (self->run.unflushed_bytes < STEP_BYTES)
-        return;
-    self->run.unflushed_bytes = 0;
+    if (self->code == 0 && !base_room_suffices(&self->room, self->env, 0))
+        self->code = ENOSPC;
     base_commit_part(self);
     crash_at(CRASH_CHECKPOINT_PART);
 }
 
-int base_remove_from_runs(struct base *self, struct span key)
+static void append(struct base *self, const struct change *change, struct wire_writer *hashes)
 {
-    uint8_t room[WIRE_KEY_BYTES_MAX];
-    if (runs_count(&self->runs) == 0 || key.size > RUNS_KEY_BYTES_MAX)
-        return 0;
-    uint64_t candidates = run_filter_find(self->filter, wire_hash(key));
-    for (uint32_t run = self->runs.first; run < self->runs.end; run++) {
-        if ((candidates & runs_bit(run)) == 0)
-            continue;
-        MDB_val stored_key = database_val(runs_key(run, key, room));
-        compaction_note_run(&self->compaction, database_span(stored_key));
-        int code = mdb_del(self->writer, self->tables[RUNS], &stored_key, NULL);
-        if (code == 0)
-            self->room.changes++; /* a page is written anew, and none is added */
-        else if (code != MDB_NOTFOUND)
-            return code;
-    }
-    return 0;
+    uint8_t hash[sizeof(uint64_t)];
+    if (hashes->size == 0)
+        run_filter_clear(self->filter, self->runs.end);
+    if (self->tables[RUNS] == 0)
+        make_table(self);
+    wire_put_u64(hash, wire_hash(change->key));
+    wire_write_raw(hashes, span_of(hash, sizeof hash));
+    run_filter_add(self->filter, self->runs.end, wire_get_u64(hash));
+    base_room_note_change(&self->room, change->key, change->value, 0);
+    if (self->code == 0)
+        self->code = put_in_run(self, change->key, change->value, MDB_APPEND);
+    if (self->room.added >= 2 * (uint64_t)PART_BYTES) /* it counts each byte twice */
+        end_part(self);
 }
 
-void base_end_run(struct base *self)
+/* A change of the tree deletes its key from each run, which may cost a page in each. Beyond the
+ * budget for that, the key's present value moves to the tree first. */
+static void clear_runs(struct base *self, const struct change *changes, size_t count)
+{
+    uint64_t left = self->merge.step_bytes / self->room.page_bytes;
+    for (size_t i = 0; i < count && self->code == 0; i++) {
+        uint64_t runs = changes[i].is_for_run ? 0 : base_runs_with(self, changes[i].key);
+        uint64_t copies = (uint64_t)__builtin_popcountll(runs);
+        if (copies <= left) {
+            left -= copies;
+            continue;
+        }
+        copies = base_move_to_tree(self, changes[i].key);
+        base_merge_note_copies(self, (unsigned)copies);
+        base_room_note_pages(&self->room, copies + (copies > 0));
+        if (self->room.touched >= self->merge.step_bytes)
+            end_part(self);
+    }
+    if (self->room.touched > 0)
+        end_part(self);
+}
+
+uint64_t base_write_collected(struct base *self)
 {
     uint8_t note[RUNS_NOTE_BYTES];
+    struct wire_writer hashes = {0};
     struct runs after = self->runs;
-    struct wire_reader pairs = wire_reader_of(wire_writer_span(&self->run.for_tree));
-    self->run.is_open = false;
-    while (wire_read_more(&pairs)) {
-        struct span key = wire_read_bin(&pairs, WIRE_KEY_BYTES_MAX);
-        base_put(self, key, wire_read_bin(&pairs, WIRE_STORED_BYTES_MAX));
+    uint64_t run_bytes = 0;
+    size_t count;
+    struct change *changes = changes_of(self, &count);
+    if (self->code == 0)
+        plan(self, changes, count);
+    clear_runs(self, changes, count);
+    for (size_t i = 0; i < count && self->code == 0; i++) {
+        if (changes[i].is_for_run)
+            append(self, &changes[i], &hashes);
+        run_bytes += changes[i].is_for_run ? bytes_of(&changes[i]) + RECORD_BYTES : 0;
     }
+    for (size_t i = 0; i < count; i++)
+        if (!changes[i].is_for_run)
+            base_put_in_tree(self, changes[i].key, changes[i].value, changes[i].page_bytes);
     after.pairs = self->run.pairs;
-    after.end += self->run.hashes.size > 0;
-    if (self->code == 0 && self->run.hashes.size > 0)
-        self->code = put_in_run(self, span_of(NULL, 0), wire_writer_span(&self->run.hashes), 0);
+    after.end += hashes.size > 0;
+    if (self->code == 0 && hashes.size > 0)
+        self->code = put_in_run(self, span_of(NULL, 0), wire_writer_span(&hashes), 0);
     if (self->code == 0 && runs_count(&after) > 0)
         self->code = base_put_record(self, self->tables[META], span_text(RUNS_NAME),
                                      runs_note(&after, note), 0);
-    wire_writer_free(&self->run.for_tree);
-    wire_writer_free(&self->run.hashes);
+    wire_writer_free(&hashes);
+    wire_writer_free(&self->run.changes);
+    self->run.is_open = false;
+    return run_bytes;
 }
 
 /* --- after a start ----------------------------------------------------------------------------- */

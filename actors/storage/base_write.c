@@ -20,11 +20,18 @@ static int delete_record(const struct base *self, MDB_dbi table, struct span key
 
 /* --- room ------------------------------------------------------------------------------------- */
 
+struct base_room_file base_sizes(const struct base *self)
+{
+    return (struct base_room_file){.page = self->interface.page_bytes,
+                                   .tree = atomic_load(&self->tree),
+                                   .runs = atomic_load(&self->run_bytes),
+                                   .unused = atomic_load(&self->unused)};
+}
+
 uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
 {
-    struct base *self = base;
-    return base_room_need(bytes, atomic_load(&self->tree), atomic_load(&self->run_count),
-                          atomic_load(&self->unused), spare);
+    const struct base_room_file file = base_sizes(base);
+    return base_room_need(bytes, &file, spare);
 }
 
 uint64_t base_free_bytes(void *base)
@@ -34,8 +41,7 @@ uint64_t base_free_bytes(void *base)
 
 /* --- checkpoints: the checkpointer's thread --------------------------------------------------- */
 
-/* staged: changes the table that is not the base. */
-static void begin_writing(struct base *self, bool staged)
+void base_begin_writing(struct base *self, bool staged)
 {
     assert(self->writer == NULL);
     self->code = database_begin(self->env, &self->writer);
@@ -46,37 +52,53 @@ static void begin_writing(struct base *self, bool staged)
     uint64_t unused = database_unused(self->writer, self->tables, base_table_count(self));
     base_room_begin(&self->room, staged, mdb_txn_id(self->writer),
                     database_tree(self->writer, self->tables[self->target]) +
-                        (staged ? 0 : self->run_bytes),
+                        (staged ? 0 : atomic_load(&self->run_bytes)),
                     unused, atomic_load(&self->viewed));
 }
 
 void base_begin(void *base)
 {
-    begin_writing(base, false);
-    base_begin_run(base);
+    base_merge_pay_debt(base);
+    base_begin_writing(base, false);
+    base_drop_unfinished(base);
+}
+
+/* A key that follows the last one without a record between may be the highest of all. Appending it
+ * leaves full pages behind, where a split would leave them half empty. */
+static int put_pair(const struct base *self, struct span key, struct span value, bool may_be_last)
+{
+    MDB_dbi table = self->tables[self->target];
+    if (!self->room.ascending && !may_be_last)
+        return base_put_record(self, table, key, value, 0);
+    int code = base_put_record(self, table, key, value, MDB_APPEND);
+    return code == MDB_KEYEXIST && !self->room.ascending
+               ? base_put_record(self, table, key, value, 0)
+               : code;
+}
+
+void base_put_in_tree(struct base *self, struct span key, struct span value, size_t leaf_bytes)
+{
+    if (self->code != 0)
+        return;
+    base_room_note_change(&self->room, key, value, leaf_bytes);
+    compaction_note(&self->compaction, COMPACTION_TREE, key, value.size);
+    self->code = value.size == 0 ? delete_record(self, self->tables[self->target], key)
+                                 : put_pair(self, key, value, leaf_bytes == 0);
+    unsigned copies = self->target == self->current ? base_remove_from_runs(self, key) : 0;
+    base_room_note_pages(&self->room, copies);
+    base_merge_note_copies(self, copies);
+    if (self->code == 0 && self->room.changes % ROOM_EVERY == 0 &&
+        !base_room_suffices(&self->room, self->env, 0))
+        self->code = ENOSPC;
 }
 
 void base_put(void *base, struct span key, struct span value)
 {
     struct base *self = base;
-    if (self->code != 0)
-        return;
-    if (self->run.is_open) {
-        base_put_in_run(self, key, value);
-        return;
-    }
-    uint64_t looks = self->room.changes / ROOM_EVERY;
-    base_room_note_change(&self->room, key, value);
-    compaction_note(&self->compaction, key, value.size);
-    MDB_dbi table = self->tables[self->target];
-    self->code = value.size == 0 ? delete_record(self, table, key)
-                                 : base_put_record(self, table, key, value,
-                                                   self->room.ascending ? MDB_APPEND : 0);
-    if (self->code == 0 && self->target == self->current)
-        self->code = base_remove_from_runs(self, key);
-    if (self->code == 0 && self->room.changes / ROOM_EVERY > looks &&
-        !base_room_suffices(&self->room, 0))
-        self->code = ENOSPC;
+    if (self->run.is_open)
+        base_collect(self, key, value);
+    else
+        base_put_in_tree(self, key, value, self->room.page_bytes);
 }
 
 bool base_is_full(int code)
@@ -84,8 +106,7 @@ bool base_is_full(int code)
     return code == MDB_MAP_FULL || code == ENOSPC || code == EDQUOT;
 }
 
-/* Commits or aborts. Returns true if the disk was full. */
-static bool end_transaction(struct base *self)
+bool base_end_transaction(struct base *self)
 {
     MDB_txn *txn = self->writer;
     self->writer = NULL;
@@ -103,26 +124,26 @@ static bool end_transaction(struct base *self)
 
 void base_commit_part(struct base *self)
 {
-    if (!end_transaction(self))
-        begin_writing(self, false);
+    if (!base_end_transaction(self))
+        base_begin_writing(self, false);
 }
 
 /* Commits a transaction that changes nothing. LMDB reuses freed pages only from the second
  * transaction after, and a nearly full disk needs them counted as free now. */
 static void pass_room_on(struct base *self)
 {
-    if (!base_room_has_any(&self->room))
+    if (!base_room_has_any(&self->room, self->env))
         return;
-    begin_writing(self, false);
+    base_begin_writing(self, false);
     if (self->code == 0)
         self->code = base_put_record(self, self->tables[META], span_text("current"),
                                      span_text(base_names[self->target]), 0);
-    end_transaction(self);
+    base_end_transaction(self);
 }
 
 static enum wire_error end_writing(struct base *self)
 {
-    bool full = end_transaction(self);
+    bool full = base_end_transaction(self);
     bool was_full = atomic_exchange(&self->full, full);
     atomic_fetch_add(&self->fillings, full && !was_full);
     if (full || base_room_free(&self->room) < 2 * STORE_LOW_BYTES)
@@ -137,7 +158,7 @@ static enum wire_error end_writing(struct base *self)
 /* Adds a record to META, if the disk has space for it and the rest of the transaction. */
 static void put_beside(struct base *self, const char *name, struct span text)
 {
-    if (self->code == 0 && !base_room_suffices(&self->room, text.size))
+    if (self->code == 0 && !base_room_suffices(&self->room, self->env, text.size))
         self->code = ENOSPC;
     if (self->code == 0)
         self->code = base_put_record(self, self->tables[META], span_text(name), text, 0);
@@ -146,7 +167,7 @@ static void put_beside(struct base *self, const char *name, struct span text)
 enum wire_error base_commit(void *base, struct span image)
 {
     struct base *self = base;
-    base_end_run(self);
+    uint64_t run_bytes = self->run.is_open ? base_write_collected(self) : 0;
     put_beside(self, "image", image);
     atomic_store(&self->added, self->room.added);
     crash_at(CRASH_CHECKPOINT_BEFORE);
@@ -154,6 +175,8 @@ enum wire_error base_commit(void *base, struct span image)
     crash_at(CRASH_CHECKPOINT_AFTER);
     if (error == WIRE_OK)
         base_drop_aside(self);
+    if (error == WIRE_OK && run_bytes > 0)
+        base_merge_note_run(self, run_bytes);
     return error;
 }
 
@@ -164,7 +187,7 @@ void base_stage(void *base, bool afresh)
 {
     struct base *self = base;
     compaction_abandon(&self->compaction);
-    begin_writing(self, true);
+    base_begin_writing(self, true);
     if (self->code == 0 && afresh)
         self->code = mdb_drop(self->writer, self->tables[self->target], 0);
 }
@@ -182,7 +205,7 @@ enum wire_error base_stage_commit(void *base, struct span mark)
 struct buf *base_staged(void *base)
 {
     struct base *self = base;
-    begin_writing(self, true); /* a transaction of this thread; it changes nothing */
+    base_begin_writing(self, true); /* a transaction of this thread; it changes nothing */
     if (self->code != 0)
         base_die(self, "cannot read", self->code);
     struct buf *mark = base_read_record(self, self->writer, "mark");
@@ -206,7 +229,7 @@ enum wire_error base_install(void *base, struct span image)
 {
     struct base *self = base;
     compaction_abandon(&self->compaction);
-    begin_writing(self, true);
+    base_begin_writing(self, true);
     put_beside(self, "image", image);
     put_beside(self, "current", span_text(base_names[self->target]));
     if (self->code == 0)
@@ -219,6 +242,8 @@ enum wire_error base_install(void *base, struct span image)
     enum wire_error error = end_writing(self);
     crash_at(CRASH_INSTALL_AFTER);
     if (error == WIRE_OK) {
+        self->merge.until = 0; /* the runs' numbers begin again */
+        atomic_store(&self->merge.debt, 0);
         base_drop_aside(self);
         base_unstage(self); /* drops the old base's pairs */
     }
@@ -228,7 +253,7 @@ enum wire_error base_install(void *base, struct span image)
 void base_sweep(struct base *self)
 {
     uint64_t left = 0;
-    begin_writing(self, true);
+    base_begin_writing(self, true);
     if (self->code == 0)
         left = base_count(self, self->tables[self->target]);
     end_writing(self);

@@ -9,6 +9,8 @@
 
 #include "actors/os/crash.h"
 #include "actors/os/disk.h"
+#include "actors/os/random.h"
+#include "actors/storage/runs.h"
 #include "actors/storage/store.h"
 #include "actors/os/thread.h"
 #include "wire/cli/say.h"
@@ -16,13 +18,12 @@
 #define LOOK_EVERY WIRE_SECOND    /* while there is nothing to copy */
 #define STEP_EVERY (20 * WIRE_MS) /* while there is */
 
-#define MERGE_GROWTH_BYTES ((uint64_t)4 << 30) /* for the runs that are written during a merge */
-
 enum {
     MEGABYTE = 1000 * 1000,
-    RECORD_BYTES = 256,        /* a step counts this overhead for each record */
-    LAST_BYTES = 1024 * 1024,  /* disk space that even the smallest copy leaves free */
-    COPY_SLACK_BYTES = 131072, /* of a copy: LMDB's own pages */
+    RECORD_BYTES = 256,           /* a step counts this overhead for each record */
+    LAST_BYTES = 1024 * 1024,     /* disk space that even the smallest copy leaves free */
+    COPY_SLACK_BYTES = 131072,    /* of a copy: LMDB's own pages */
+    TRANSACTION_BYTES = 16 << 20, /* of the copy; LMDB holds them in memory */
 };
 
 /* --- when -------------------------------------------------------------------------------------- */
@@ -40,22 +41,29 @@ static uint64_t bytes_to_leave(const struct compaction_file *file)
 static bool is_worth_it(const struct compaction_file *file, uint64_t free_bytes)
 {
     uint64_t bytes = database_extent(*file->env);
-    if (!file->is_merge_due && (bytes <= file->limit_bytes || bytes <= file->copy_bytes))
+    if (bytes <= file->limit_bytes || bytes <= file->copy_bytes)
         return false;
     return free_bytes >= 2 * STORE_LOW_BYTES ||
            free_bytes + bytes >= file->copy_bytes + 2 * STORE_LOW_BYTES;
 }
 
+/* Replicas on one disk see the same writes. Chance keeps them from acting together. */
+static wire_time up_to(wire_time most)
+{
+    return (wire_time)(random_u64() % (uint64_t)most);
+}
+
+/* It begins with a third more to spare than what ends it. */
 static bool is_due(struct compaction *self, const struct compaction_file *file, wire_time now)
 {
     uint64_t free_bytes = disk_free_bytes(file->directory);
-    uint64_t need = file->copy_bytes + COPY_SLACK_BYTES + bytes_to_leave(file);
+    uint64_t need = file->copy_bytes + COPY_SLACK_BYTES + bytes_to_leave(file) / 3 * 4;
     if (!is_worth_it(file, free_bytes)) {
         self->begin_at = 0;
         return false;
     }
     if (self->begin_at == 0)
-        self->begin_at = file->is_merge_due ? now : now + COMPACTION_PATIENCE;
+        self->begin_at = now + COMPACTION_PATIENCE;
     if (now < self->begin_at)
         return false;
     if (free_bytes < need && !self->said_wait)
@@ -92,28 +100,48 @@ static int end_step(const struct compaction *self, const struct step *step, int 
     return code;
 }
 
-/* A table that is copied in steps. */
+/* Records keep their checksums, so a damaged one is still recognised in the copy. */
+static int copy_record(const struct step *step, const struct compaction_file *file, size_t table,
+                       MDB_dbi to, MDB_val key, MDB_val record, unsigned flags)
+{
+    if (file->is_sound != NULL &&
+        !file->is_sound(file->names[table], database_span(key), database_span(record)))
+        return MDB_CORRUPTED;
+    return mdb_put(step->writer, to, &key, &record, flags);
+}
+
+/* A large table while it is copied. */
 struct part {
-    struct runs from;
+    const struct compaction_file *file;
+    size_t table; /* its index there */
     MDB_dbi to;
     struct compaction_progress *progress;
 };
 
-static int copy_changed(const struct step *step, const struct part *part)
+/* Copies keys again until they may have changed so many bytes of pages, and takes those off *left. */
+static int copy_changed(const struct step *step, const struct part *part, int64_t *left)
 {
-    struct wire_reader keys = wire_reader_of(wire_writer_span(&part->progress->changed));
+    struct compaction_progress *progress = part->progress;
+    struct wire_reader keys = wire_reader_of(wire_writer_span(&progress->changed));
+    size_t page_bytes = database_page_bytes(*part->file->env);
     int code = 0;
-    while (code == 0 && wire_read_more(&keys)) {
+    if (progress->changed_done > 0)
+        keys.at += progress->changed_done;
+    while (code == 0 && *left > 0 && wire_read_more(&keys)) {
         MDB_val key = database_val(wire_read_bin(&keys, WIRE_KEY_BYTES_MAX));
-        MDB_val value;
-        code = runs_get(&part->from, step->reader, RUNS_ANY, database_span(key), &value);
+        MDB_val value = {0};
+        code = mdb_get(step->reader, part->file->tables[part->table], &key, &value);
         if (code == 0)
-            code = mdb_put(step->writer, part->to, &key, &value, 0);
+            code = copy_record(step, part->file, part->table, part->to, key, value, 0);
         else if (code == MDB_NOTFOUND)
             code = mdb_del(step->writer, part->to, &key, NULL);
         code = code == MDB_NOTFOUND ? 0 : code;
+        *left -= (int64_t)(page_bytes + value.mv_size);
     }
-    wire_writer_clear(&part->progress->changed);
+    if (!wire_read_more(&keys))
+        wire_writer_clear(&progress->changed);
+    progress->changed_done =
+        progress->changed.size == 0 ? 0 : (size_t)(keys.at - progress->changed.data);
     return code;
 }
 
@@ -122,18 +150,18 @@ static struct span copied_key(const struct compaction_progress *progress)
     return span_of(progress->key, progress->key_size);
 }
 
-/* Copies about so many bytes more, and takes them off *left. MDB_NOTFOUND: it has reached the end.
- * Records keep their checksums, so a damaged one is still recognised in the copy. */
+/* Copies about so many bytes more, and takes them off *left. MDB_NOTFOUND: it has reached the end. */
 static int copy_more(const struct step *step, const struct part *part, int64_t *left)
 {
     struct compaction_progress *progress = part->progress;
     struct runs_cursor cursor;
-    int code = runs_cursor_open(&cursor, &part->from, step->reader, copied_key(progress),
-                                progress->has_begun);
+    const struct runs plain = {.tree = part->file->tables[part->table]};
+    int code =
+        runs_cursor_open(&cursor, &plain, step->reader, copied_key(progress), progress->has_begun);
     while (code == 0 && *left > 0) {
         MDB_val key = database_val(cursor.heap[0].key);
         MDB_val value = cursor.heap[0].record;
-        code = mdb_put(step->writer, part->to, &key, &value, MDB_APPEND);
+        code = copy_record(step, part->file, part->table, part->to, key, value, MDB_APPEND);
         if (code != 0)
             break;
         assert(key.mv_size <= sizeof progress->key); /* LMDB has taken it */
@@ -147,59 +175,67 @@ static int copy_more(const struct step *step, const struct part *part, int64_t *
     return code;
 }
 
-/* Returns MDB_NOTFOUND if the part has caught up. */
-static int copy_part(const struct step *step, const char *name, struct part part, int64_t *left)
+typedef int part_copier(const struct step *step, const struct part *part, int64_t *left);
+
+/* One transaction, which copies about so many bytes of the large tables. MDB_NOTFOUND: `copy` has
+ * reached the end of all of them. */
+static int copy_parts(struct compaction *self, const struct compaction_file *file,
+                      part_copier *copy, uint64_t bytes)
 {
-    int code = mdb_dbi_open(step->writer, name, MDB_CREATE, &part.to);
-    if (code == 0)
-        code = copy_changed(step, &part);
-    return code == 0 ? copy_more(step, &part, left) : code;
+    struct step step = {0};
+    int64_t left = (int64_t)bytes;
+    size_t ended = 0;
+    int code = begin_step(self, file, &step);
+    for (size_t i = 0; i < file->large_count && code == 0; i++) {
+        struct part part = {.file = file, .table = file->large[i], .progress = &self->large[i]};
+        code = mdb_dbi_open(step.writer, file->names[part.table], MDB_CREATE, &part.to);
+        if (code == 0)
+            code = copy(&step, &part, &left);
+        ended += code == MDB_NOTFOUND;
+        code = code == MDB_NOTFOUND ? 0 : code;
+    }
+    code = end_step(self, &step, code);
+    return code == 0 && ended == file->large_count ? MDB_NOTFOUND : code;
 }
 
-/* Returns the large table with the runs that are merged into it. */
-static struct runs merged_of(const struct compaction *self, const struct compaction_file *file)
+static bool has_changed_keys(const struct compaction *self)
 {
-    struct runs merged = {.tree = file->tables[file->large]};
-    if (file->runs != NULL) {
-        merged = *file->runs;
-        merged.end = self->merged_end;
-    }
-    return merged;
+    return self->large[COMPACTION_TREE].changed.size > 0 ||
+           self->large[COMPACTION_RUNS].changed.size > 0;
 }
 
 /* A step also copies as much as was written ahead of it, so that it catches up under any load. */
 static int copy_step(struct compaction *self, const struct compaction_file *file, bool *caught_up)
 {
-    struct step step = {0};
-    struct part large = {.from = merged_of(self, file), .progress = &self->large};
-    struct part later = {.from.tree = file->tables[file->count - 1], .progress = &self->later};
-    int64_t left = (int64_t)(file->step_bytes + self->behind_bytes);
-    int code = begin_step(self, file, &step);
-    if (code == 0)
-        code = copy_part(&step, file->names[file->large], large, &left);
-    if (code == MDB_NOTFOUND && file->runs != NULL)
-        code = copy_part(&step, RUNS_NAME, later, &left);
+    int code = 0;
+    while (code == 0 && has_changed_keys(self))
+        code = copy_parts(self, file, copy_changed, TRANSACTION_BYTES);
+    for (uint64_t left = file->step_bytes + self->behind_bytes; code == 0 && left > 0;) {
+        uint64_t bytes = left < TRANSACTION_BYTES ? left : TRANSACTION_BYTES;
+        code = copy_parts(self, file, copy_more, bytes);
+        left -= bytes;
+    }
     self->behind_bytes = 0;
     *caught_up = code == MDB_NOTFOUND;
-    return end_step(self, &step, *caught_up ? 0 : code);
+    return *caught_up ? 0 : code;
 }
 
-static int copy_small_table(const struct step *step, MDB_dbi from, MDB_dbi to)
+static int copy_small_table(const struct step *step, const struct compaction_file *file,
+                            size_t table, MDB_dbi to)
 {
     MDB_cursor *cursor;
     MDB_val key;
     MDB_val value;
-    int code = mdb_cursor_open(step->reader, from, &cursor);
+    int code = mdb_cursor_open(step->reader, file->tables[table], &cursor);
     if (code != 0)
         return code;
     while (code == 0 && (code = mdb_cursor_get(cursor, &key, &value, MDB_NEXT)) == 0)
-        code = mdb_put(step->writer, to, &key, &value, MDB_APPEND);
+        code = copy_record(step, file, table, to, key, value, MDB_APPEND);
     mdb_cursor_close(cursor);
     return code == MDB_NOTFOUND ? 0 : code;
 }
 
-/* A damaged index can hide records from the cursor. A merge changes the counts, and leaves that to
- * the comparison with the image (smr/snapshot/scrub.h). */
+/* A damaged index can hide records from the cursor. */
 static int compare_counts(const struct step *step, MDB_dbi from, MDB_dbi to)
 {
     MDB_stat old;
@@ -210,18 +246,21 @@ static int compare_counts(const struct step *step, MDB_dbi from, MDB_dbi to)
     return code == 0 && old.ms_entries != copy.ms_entries ? MDB_CORRUPTED : code;
 }
 
+static bool is_large(const struct compaction_file *file, size_t table)
+{
+    return table == file->large[0] || table == file->large[file->large_count - 1];
+}
+
 static int complete(const struct compaction *self, const struct compaction_file *file)
 {
     struct step step = {0};
-    struct runs merged = merged_of(self, file);
     int code = begin_step(self, file, &step);
     for (size_t i = 0; i < file->count && code == 0; i++) {
         MDB_dbi table;
-        bool is_small = i != file->large && (file->runs == NULL || i != file->count - 1);
         code = mdb_dbi_open(step.writer, file->names[i], MDB_CREATE, &table);
-        if (code == 0 && is_small)
-            code = copy_small_table(&step, file->tables[i], table);
-        if (code == 0 && (is_small || runs_count(&merged) == 0))
+        if (code == 0 && !is_large(file, i))
+            code = copy_small_table(&step, file, i, table);
+        if (code == 0)
             code = compare_counts(&step, file->tables[i], table);
     }
     return end_step(self, &step, code);
@@ -229,16 +268,14 @@ static int complete(const struct compaction *self, const struct compaction_file 
 
 /* --- beginning and ending ---------------------------------------------------------------------- */
 
-/* A copy that outgrows the old file is of no use, so its map ends there, unless it merges runs. */
+/* A copy that outgrows the old file is of no use, so its map ends there. */
 static int begin(struct compaction *self, const struct compaction_file *file)
 {
-    uint64_t map_bytes = database_extent(*file->env);
-    if (file->is_merge_due)
-        map_bytes += map_bytes + MERGE_GROWTH_BYTES;
     self->directory = file->directory;
-    self->merged_end = file->runs == NULL ? 0 : file->runs->end;
-    self->later.key_size = runs_key(self->merged_end, span_of(NULL, 0), self->later.key).size;
-    return database_open_making(file->directory, map_bytes, &self->copy);
+    int code = database_open_making(file->directory, database_extent(*file->env), &self->copy);
+    if (code == 0)
+        database_reserve(self->copy, file->copy_bytes, 0);
+    return code;
 }
 
 static void close_copy(struct compaction *self)
@@ -247,9 +284,10 @@ static void close_copy(struct compaction *self)
     self->copy = NULL;
     self->behind_bytes = 0;
     self->begin_at = 0;
-    wire_writer_free(&self->large.changed);
-    wire_writer_free(&self->later.changed);
-    self->large = self->later = (struct compaction_progress){0};
+    for (size_t i = 0; i < COMPACTION_TABLES; i++) {
+        wire_writer_free(&self->large[i].changed);
+        self->large[i] = (struct compaction_progress){0};
+    }
 }
 
 void compaction_abandon(struct compaction *self)
@@ -263,11 +301,13 @@ void compaction_abandon(struct compaction *self)
 static void fail(struct compaction *self, const struct compaction_file *file, int code,
                  wire_time now)
 {
-    wire_say("'%s/data.mdb' was not compacted: %s; it stays as it is, and is tried again later",
-             file->directory, code == MDB_MAP_FULL ? "it has filled again" : mdb_strerror(code));
     close_copy(self);
     database_drop_making(file->directory);
-    self->begin_at = now + COMPACTION_RETRY + COMPACTION_PATIENCE;
+    if (database_is_damage(code))
+        file->failed(*file->env, "a compaction has met a damaged record or page");
+    wire_say("'%s/data.mdb' was not compacted: %s; it stays as it is, and is tried again later",
+             file->directory, code == MDB_MAP_FULL ? "it has filled again" : mdb_strerror(code));
+    self->begin_at = now + COMPACTION_RETRY + up_to(COMPACTION_RETRY) + COMPACTION_PATIENCE;
 }
 
 wire_time compaction_rest(struct compaction *self, wire_time now)
@@ -296,25 +336,16 @@ bool compaction_step(struct compaction *self, const struct compaction_file *file
     return code == 0 && caught_up;
 }
 
-/* Returns true if the key is copied already, and notes that it has to be copied again. */
-static bool note_if_copied(struct compaction_progress *progress, struct span key)
+void compaction_note(struct compaction *self, enum compaction_table table, struct span key,
+                     size_t value_bytes)
 {
-    bool is_copied = progress->has_begun && span_compare(key, copied_key(progress)) <= 0;
-    if (is_copied)
+    struct compaction_progress *progress = &self->large[table];
+    if (self->copy == NULL)
+        return;
+    if (progress->has_begun && span_compare(key, copied_key(progress)) <= 0)
         wire_write_bin(&progress->changed, key);
-    return is_copied;
-}
-
-void compaction_note(struct compaction *self, struct span key, size_t value_bytes)
-{
-    if (self->copy != NULL && !note_if_copied(&self->large, key) && value_bytes > 0)
+    else if (value_bytes > 0)
         self->behind_bytes += key.size + value_bytes + RECORD_BYTES;
-}
-
-void compaction_note_run(struct compaction *self, struct span stored_key)
-{
-    if (self->copy != NULL && runs_number_of(stored_key) >= self->merged_end)
-        note_if_copied(&self->later, stored_key);
 }
 
 static _Noreturn void die(const struct compaction_file *file, const char *why)
@@ -327,8 +358,7 @@ static _Noreturn void die(const struct compaction_file *file, const char *why)
 
 bool compaction_replace(struct compaction *self, const struct compaction_file *file, wire_time now)
 {
-    assert(self->copy != NULL && self->large.changed.size == 0 && self->later.changed.size == 0 &&
-           self->behind_bytes == 0);
+    assert(self->copy != NULL && !has_changed_keys(self) && self->behind_bytes == 0);
     int code = complete(self, file);
     close_copy(self);
     if (code == 0) {
@@ -403,7 +433,7 @@ void compaction_reopen(struct compaction *self, const struct compaction_file *fi
     self->old_file = fcntl(old_file, F_DUPFD_CLOEXEC, 0);
     int code = replace_environment(file);
     if (code == 0 &&
-        database_open(*file->env, file->directory, MDB_NOTLS, problem, sizeof problem) != WIRE_OK)
+        database_reopen(*file->env, file->directory, MDB_NOTLS, problem, sizeof problem) != WIRE_OK)
         die(file, problem);
     if (code == 0)
         code = open_tables(file);

@@ -28,6 +28,7 @@ enum {
     CHILD_FAILED = 41,
     CHILD_MISCOUNTED = 42,
     FULL_BYTES = 1 << 20, /* a disk with less room is full */
+    BLOCK_BYTES = 512,    /* the unit of st_blocks */
 };
 
 #define MAKING "making" /* a directory that a new file is made in */
@@ -206,7 +207,15 @@ enum wire_error database_open(MDB_env *env, const char *directory, unsigned flag
     if (code == 0 && writes)
         code = disk_sync_directory(directory);
     if (code == 0)
-        code = mdb_env_open(env, directory, flags | MDB_NOMETASYNC, FILE_MODE);
+        return database_reopen(env, directory, flags, problem, room);
+    explain(code, problem, room);
+    return error_of(code);
+}
+
+enum wire_error database_reopen(MDB_env *env, const char *directory, unsigned flags, char *problem,
+                                size_t room)
+{
+    int code = mdb_env_open(env, directory, flags | MDB_NOMETASYNC, FILE_MODE);
     if (code != 0)
         explain(code, problem, room);
     if (code != 0 || !is_cut(env))
@@ -476,12 +485,14 @@ int database_begin(MDB_env *env, MDB_txn **txn)
     return code != 0 ? code : mdb_txn_begin(env, NULL, 0, txn);
 }
 
-static bool is_disk_full(MDB_env *env)
+/* UINT64_MAX: the system does not say. */
+static uint64_t free_bytes_of(MDB_env *env)
 {
     int file;
     struct statvfs system;
-    return mdb_env_get_fd(env, &file) == 0 && fstatvfs(file, &system) == 0 &&
-           (uint64_t)system.f_bavail * system.f_frsize < FULL_BYTES;
+    return mdb_env_get_fd(env, &file) == 0 && fstatvfs(file, &system) == 0
+               ? (uint64_t)system.f_bavail * system.f_frsize
+               : UINT64_MAX;
 }
 
 /* Its meta page could not be written: LMDB begins no transaction any more. */
@@ -501,25 +512,47 @@ int database_commit(MDB_env *env, MDB_txn *txn)
         return mdb_env_sync(env, 1) != 0 ? EIO : 0;
     /* LMDB says EIO of a write that the end of the disk cut short. Of such a transaction nothing
      * counts, so it can be tried again. */
-    return code == EIO && is_disk_full(env) && !is_broken(env) ? ENOSPC : code;
+    return code == EIO && free_bytes_of(env) < FULL_BYTES && !is_broken(env) ? ENOSPC : code;
 }
 
-void database_allocate_ahead(MDB_env *env, size_t bytes)
+uint64_t database_reserved(MDB_env *env)
 {
     int file;
-    if (mdb_env_get_fd(env, &file) == 0)
-        fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)database_extent(env), (off_t)bytes);
+    struct stat status;
+    if (mdb_env_get_fd(env, &file) != 0 || fstat(file, &status) != 0)
+        return 0;
+    uint64_t allocated = (uint64_t)status.st_blocks * BLOCK_BYTES;
+    uint64_t extent = database_extent(env);
+    return allocated > extent ? allocated - extent : 0;
+}
+
+uint64_t database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes)
+{
+    int file;
+    uint64_t reserved = database_reserved(env);
+    uint64_t free_bytes = reserved < bytes ? free_bytes_of(env) : 0;
+    if (free_bytes <= left_bytes || mdb_env_get_fd(env, &file) != 0)
+        return reserved;
+    if (bytes - reserved > free_bytes - left_bytes)
+        bytes = reserved + (free_bytes - left_bytes);
+    fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)database_extent(env), (off_t)bytes);
+    return database_reserved(env);
+}
+
+size_t database_page_bytes(MDB_env *env)
+{
+    MDB_stat stat;
+    int code = mdb_env_stat(env, &stat);
+    assert(code == 0);
+    return stat.ms_psize;
 }
 
 uint64_t database_extent(MDB_env *env)
 {
     MDB_envinfo info;
-    MDB_stat stat;
     int code = mdb_env_info(env, &info);
-    if (code == 0)
-        code = mdb_env_stat(env, &stat);
     assert(code == 0);
-    return ((uint64_t)info.me_last_pgno + 1) * stat.ms_psize;
+    return ((uint64_t)info.me_last_pgno + 1) * database_page_bytes(env);
 }
 
 static uint64_t bytes_in(const MDB_stat *stat)

@@ -40,6 +40,10 @@ static inline struct span database_span(MDB_val val)
 enum wire_error database_open(MDB_env *env, const char *directory, unsigned flags, char *problem,
                               size_t room);
 
+/* Likewise, for a file that database_take_place has just put there. It flushes nothing. */
+enum wire_error database_reopen(MDB_env *env, const char *directory, unsigned flags, char *problem,
+                                size_t room);
+
 /* Gives up the transaction, and then closes the environment. Either may be NULL. */
 void database_close(MDB_env *env, MDB_txn *txn);
 
@@ -97,10 +101,15 @@ int database_begin(MDB_env *env, MDB_txn **txn);
  * transaction as done; this cannot be tried again. */
 int database_commit(MDB_env *env, MDB_txn *txn);
 
-/* Allocates disk space for so many bytes behind the last page, if the file system can and has them:
- * the file can then grow by that much on a full disk. */
-void database_allocate_ahead(MDB_env *env, size_t bytes);
+/* Allocates disk space for so many bytes behind the last page, so that the file can grow by that
+ * much on a full disk. It allocates less if the disk would else have under `left_bytes` free, and
+ * nothing on a file system that cannot. Returns database_reserved. */
+uint64_t database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes);
+/* Returns how many bytes are allocated behind the last page. */
+uint64_t database_reserved(MDB_env *env);
 
+/* LMDB takes the system's page size when it makes a file. */
+size_t database_page_bytes(MDB_env *env);
 /* Bytes up to the end of the last page that was ever in use. */
 uint64_t database_extent(MDB_env *env);
 /* Of them, those that none of these tables takes, which are all that the file has: free, or free

@@ -96,7 +96,7 @@ void retired_remove_outdated(const char *directory)
     char folder[PATH_MAX];
     if (nftw(join(folder, directory, OUTDATED), remove_entry, OPEN_FOLDERS_MAX,
              FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0)
-        wire_say("'%s' is removed: this replica has saved a whole state again", folder);
+        wire_say("'%s' is removed: this replica needs it no more", folder);
 }
 
 void retired_figures(int directory, struct wire_writer *out)

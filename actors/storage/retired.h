@@ -2,7 +2,7 @@
  * an empty directory. The files move to one of two folders in it:
  *
  *     outdated/N   the disk went back in time (smr/keeper/history.c); removed once the replica has
- *                  saved a whole state again
+ *                  saved a whole state again, or needs the space for a snapshot
  *     diverged/N   its data differed from the majority's (smr/keeper/compare.c); a person removes it
  *
  * The process that finds out only leaves an order, and the next start moves the files. So any step

@@ -114,7 +114,7 @@ int runs_get(const struct runs *self, MDB_txn *txn, uint64_t candidates, struct 
             return code;
     }
     MDB_val name = database_val(key);
-    return mdb_get(txn, self->tree, &name, record);
+    return self->tree == 0 ? MDB_NOTFOUND : mdb_get(txn, self->tree, &name, record);
 }
 
 /* --- all keys in order ------------------------------------------------------------------------- */
@@ -215,7 +215,7 @@ int runs_cursor_open(struct runs_cursor *self, const struct runs *runs, MDB_txn 
 {
     assert(runs_count(runs) <= RUNS_MAX);
     self->count = 0;
-    int code = add_source(self, txn, runs->tree, 0, from, after);
+    int code = runs->tree == 0 ? 0 : add_source(self, txn, runs->tree, 0, from, after);
     for (uint32_t run = runs->first; code == 0 && run < runs->end; run++)
         code = add_source(self, txn, runs->table, (uint64_t)run + 1, from, after);
     if (code != 0)

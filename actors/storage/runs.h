@@ -1,8 +1,8 @@
 /* Sorted runs above the state's tree, as in a log-structured merge tree (O'Neil et al., 1996).
  *
  * LMDB writes a whole page, at a random place, for each pair that changes in a large tree. So a
- * checkpoint of a large state appends its changes to another table instead, as a *run*. A later
- * compaction merges tree and runs into the tree of a new file. All of those writes are sequential.
+ * checkpoint appends scattered changes to another table instead, as a *run*. A later merge moves the
+ * changes of many runs into the tree, so that they share its pages.
  *
  *     runs   [run u32, big-endian]        -> [hash u64][u64 hash of each key of the run]
  *            [run u32, big-endian][key]   -> the pair's record, as the tree would hold it
@@ -12,7 +12,7 @@
  * on are unfinished and do not count. There are no tombstones, which scans would have to skip: a
  * delete removes its key from the tree and from every run.
  *
- * This file only reads. actors/storage/base_runs.c writes runs. Thread: any. */
+ * This file only reads. base_runs.c writes runs, and base_merge.c merges them. Thread: any. */
 #ifndef MADKV_ACTORS_RUNS_H
 #define MADKV_ACTORS_RUNS_H
 
@@ -33,7 +33,7 @@ enum {
 
 /* A tree and the runs above it. With only `tree` set it stands for any plain table. */
 struct runs {
-    MDB_dbi tree;
+    MDB_dbi tree;   /* 0: only the runs count */
     MDB_dbi table;  /* of the runs, if there are any */
     uint32_t first; /* number of the oldest run */
     uint32_t end;   /* one more than that of the newest */

@@ -17,7 +17,7 @@
 #include "wire/cli/say.h"
 
 enum {
-    PAGE_SLACK_BYTES = 2 * 4096,    /* what a record may cost on disk beyond its own bytes */
+    SLACK_PAGES = 2,                /* what a record may cost on disk beyond its own bytes */
     COMMIT_SLACK_BYTES = 64 * 1024, /* what a transaction may cost beyond its records */
     ROOM_SHARE = 64,                /* of the room on the disk, that is used up between two looks */
     SHORT_BYTES = 512 * 1024,       /* that a commit may have in the journal; a larger one goes into the tables, ... */
@@ -49,7 +49,7 @@ uint64_t store_room(const struct store *self)
     struct statvfs system;
     if (fstatvfs(self->directory, &system) != 0)
         return UINT64_MAX;
-    return (uint64_t)system.f_bavail * system.f_frsize;
+    return (uint64_t)system.f_bavail * system.f_frsize + self->allocated;
 }
 
 /* --- reading ---------------------------------------------------------------------------------- */
@@ -217,10 +217,12 @@ static uint64_t look_for_room(struct store *self)
 {
     uint64_t waiting = self->held_bytes + self->held_count * WIRE_SLOT_RECORD_PREFIX;
     uint64_t disk = store_room(self), need = self->checkpoint_need;
-    self->fits_checkpoint = disk / 2 >= need; /* commands in flight may need as much again */
-    self->room = disk > need ? disk - need : 0;
+    uint64_t shared = disk - self->allocated;
+    /* Commands in flight may need as much again. */
+    self->fits_checkpoint = shared / 2 >= need && shared >= store_last_reserve(self);
+    self->room = self->allocated + (shared > need ? shared - need : 0);
     uint64_t spare = store_unused_bytes(self) / 2;
-    atomic_store(&self->spare, spare);
+    atomic_store(&self->spare, spare + self->allocated);
     atomic_store(&self->format, self->identity.format);
     if (disk >= store_last_reserve(self) && disk < UINT64_MAX / 2)
         self->room += spare;
@@ -243,7 +245,7 @@ static uint64_t room_left(struct store *self)
 static bool room_for_queue(struct store *self)
 {
     uint64_t news = self->queue_count - self->held_count;
-    uint64_t need = self->queued_bytes + news * PAGE_SLACK_BYTES + COMMIT_SLACK_BYTES;
+    uint64_t need = self->queued_bytes + news * SLACK_PAGES * self->tables.page_bytes + COMMIT_SLACK_BYTES;
     uint64_t reserve = self->queued_cut > 0 ? store_last_reserve(self) : self->reserve_bytes;
     bool enough = room_left(self) >= need + reserve;
     self->room_used = enough ? self->room_used + need : self->room; /* refused: look again next time */
@@ -588,6 +590,7 @@ void store_figures(const void *store, struct wire_writer *out)
     disk_figures(self->directory, out);
     retired_figures(self->directory, out);
     wire_figure_number(out, "log.reusable_bytes", self->unused[0]);
+    wire_figure_number(out, "log.reserved_bytes", self->allocated);
     wire_figure_number(out, "log.slot_bytes", self->log_bytes);
     wire_figure_number(out, "log.commits", self->commit_count);
     wire_figure_number(out, "log.commits_by_one_flush", self->short_commits);

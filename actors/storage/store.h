@@ -63,6 +63,8 @@ struct store_config {
     /* All its commits are small and may repair a full cluster, as those of managers are. It never says that room is low,
      * and commits go into the journal, whose space is allocated already, however full the disk is. */
     bool is_small;
+    /* Its file allocates STORE_LOW_BYTES in advance, so that deletes and votes go on if another program fills the disk. */
+    bool allocates;
     bool alone;             /* it must not start a thread: for tests that end it at any moment */
 };
 

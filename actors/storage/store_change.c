@@ -6,7 +6,6 @@
 #include "actors/storage/store_private.h"
 
 enum {
-    PAGE_BYTES = 4096,              /* LMDB's page size, for estimates */
     COMMIT_SLACK_BYTES = 64 * 1024, /* what a transaction may cost beyond its records */
     AHEAD_BYTES = 256 * 1024,       /* see store_allocate_ahead */
     DUE_SHARE = 8,       /* a transaction is due once an eighth of the journal is filled ... */
@@ -80,10 +79,14 @@ uint64_t store_unused_bytes(struct store *self)
     return unused;
 }
 
-void store_allocate_ahead(const struct store *self)
+/* It leaves the disk what the next checkpoint needs, and what the other logs there need. */
+void store_allocate_ahead(struct store *self)
 {
     if (self->is_small)
-        database_allocate_ahead(self->tables.env, AHEAD_BYTES);
+        database_reserve(self->tables.env, AHEAD_BYTES, 0);
+    else if (self->allocates)
+        self->allocated = database_reserve(self->tables.env, STORE_LOW_BYTES,
+                                           STORE_LOW_BYTES + self->checkpoint_need);
 }
 
 /* Updates the notes after the tables have committed the change. A slot that was cut meanwhile is
@@ -96,7 +99,7 @@ void store_note_change(struct store *self, struct tables_change *change, size_t 
         struct slot_note *note = slots_add(&self->slots, record->slot);
         note->checksum = tables_checksum(record->prefix);
         if (note->bytes == 0)
-            note->bytes = store_cost_of(WIRE_SLOT_RECORD_PREFIX + record->batch->size);
+            note->bytes = store_cost_of(self, WIRE_SLOT_RECORD_PREFIX + record->batch->size);
         if (record->slot > self->tables_highest)
             self->tables_highest = record->slot;
     }
@@ -140,10 +143,10 @@ static uint64_t room_in_tables(const struct store *self)
 
 /* Returns by how much a record may grow the file: its own size, and a page if it replaces
  * another. */
-static uint64_t growth_of(const struct store_entry *queued)
+static uint64_t growth_of(const struct store *self, const struct store_entry *queued)
 {
-    return store_cost_of(WIRE_SLOT_RECORD_PREFIX + queued->entry.batch->size) +
-           (queued->before.checksum != 0 ? PAGE_BYTES : 0);
+    return store_cost_of(self, WIRE_SLOT_RECORD_PREFIX + queued->entry.batch->size) +
+           (queued->before.checksum != 0 ? self->tables.page_bytes : 0);
 }
 
 /* Returns how many of the first records fit into `room`, in whole commits of the journal. */
@@ -151,7 +154,7 @@ static size_t count_fitting(const struct store *self, size_t count, uint64_t roo
 {
     uint64_t growth = 0;
     size_t fitting = 0;
-    for (size_t i = 0; i < count && (growth += growth_of(&self->queue[i])) <= room; i++)
+    for (size_t i = 0; i < count && (growth += growth_of(self, &self->queue[i])) <= room; i++)
         if (i + 1 == count || self->queue[i + 1].end != self->queue[i].end)
             fitting = i + 1;
     return fitting;
@@ -169,7 +172,7 @@ static bool is_due(const struct store *self)
 {
     const struct journal *journal = &self->journal;
     wire_slot lowest = self->low || self->is_oversized ? slots_next(&self->slots, 0) : 0;
-    bool are_small = self->held_bytes <= self->held_count * PAGE_BYTES;
+    bool are_small = self->held_bytes <= self->held_count * self->tables.page_bytes;
     return journal->end - journal->begin >
                journal->head.bytes / (are_small ? SMALL_DUE_SHARE : DUE_SHARE) ||
            (lowest != 0 && lowest <= self->cut);

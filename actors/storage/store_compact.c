@@ -59,7 +59,9 @@ wire_time store_compact(void *store, wire_time now)
                                    .tables = tables,
                                    .names = names,
                                    .count = sizeof tables / sizeof tables[0],
-                                   .large = 0,
+                                   .large = {0},
+                                   .large_count = 1,
+                                   .is_sound = NULL, /* its reader fetches a damaged slot anew */
                                    .failed = store_on_assertion,
                                    .step_bytes = STEP_BYTES,
                                    .limit_bytes = limit_of(self)};

@@ -197,8 +197,10 @@ static enum wire_error open_environment(struct opening *self)
     if (code != 0)
         return refuse_code(self, code, "cannot open the database in it");
     enum wire_error error = database_open(tables->env, store->path, MDB_NOTLS, problem, sizeof problem);
-    if (error == WIRE_OK)
+    if (error == WIRE_OK) {
+        tables->page_bytes = database_page_bytes(tables->env);
         return WIRE_OK;
+    }
     return refuse(self, error, "backer_path '%s': %s%s", self->config->path, problem,
                   error == WIRE_DAMAGED ? LOOK_AT_IT : "");
 }
@@ -651,6 +653,7 @@ enum wire_error store_open(const struct store_config *config, struct store **sto
     self->tail_bytes = config->tail_bytes;
     self->cut_bytes = config->cut_bytes;
     self->is_small = config->is_small;
+    self->allocates = config->allocates;
     self->identity = newborn(&config->self);
     self->reserve_bytes = config->reserve_bytes == 0 ? STORE_RESERVE_BYTES : config->reserve_bytes;
     struct opening opening = {.config = config, .store = self, .problem = problem};

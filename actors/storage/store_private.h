@@ -58,6 +58,8 @@ struct store {
     uint64_t tail_bytes;      /* see store_config ... */
     uint64_t cut_bytes;       /* ... likewise */
     bool is_small;            /* likewise */
+    bool allocates;           /* likewise */
+    uint64_t allocated;       /* bytes that the tables' file has allocated and not used, after the last transaction */
     uint64_t state_spare;     /* bytes free in the state's file beyond what the next checkpoint needs */
     uint64_t checkpoint_need; /* bytes that it needs of the disk ... */
     bool fits_checkpoint;     /* ... and whether they were free when it was last looked at */
@@ -89,7 +91,7 @@ enum wire_error store_error(int code);
 /* What a commit that makes room, and the start of a process, may leave at least. */
 uint64_t store_last_reserve(const struct store *self);
 
-/* Bytes free on the directory's file system; UINT64_MAX if it does not say. */
+/* Bytes free on the directory's file system, with those that are allocated for the tables; UINT64_MAX if it does not say. */
 uint64_t store_room(const struct store *self);
 
 /* Begins the transaction `reader`; mdb_txn_reset ends it. 0 or a code of LMDB. */
@@ -98,7 +100,7 @@ int store_begin_reading(struct store *self);
 /* --- store_queue.c ------------------------------------------------------------------------------ */
 
 /* What a record of that size takes in the tables. */
-uint32_t store_cost_of(size_t record_bytes);
+uint32_t store_cost_of(const struct store *self, size_t record_bytes);
 /* Notes a slot that the tables have. */
 void store_note_slot(struct store *self, wire_slot slot, struct span record);
 /* The i-th record in the queue is the newest of its slot, as from now on the notes say. */
@@ -131,9 +133,9 @@ void store_begin_change(struct store *self);
 int store_end_change(struct store *self, bool wait);
 /* Waits for it. Likewise. */
 int store_settle(struct store *self);
-/* A small store keeps disk space for changes of its identity, which cannot go into the journal. Call it after the
- * tables' file has changed. */
-void store_allocate_ahead(const struct store *self);
+/* See `allocates` in store_config. A small store keeps disk space only for changes of its identity, which cannot go into
+ * the journal. Call it after the tables' file has changed. */
+void store_allocate_ahead(struct store *self);
 /* store_open.c: puts that identity in place of the own one, durably. 0 or a code of LMDB. */
 int store_replace_identity(struct store *self, const struct wire_identity *identity);
 /* Bytes that are free in the tables' file. */

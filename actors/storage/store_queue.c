@@ -4,15 +4,13 @@
 
 #include "actors/storage/store_private.h"
 
-enum { PAGE_BYTES = 4096 }; /* LMDB's page size, for estimates */
-
 /* Returns a record's size in the tables: small records share a page, large ones take whole
  * pages. */
-uint32_t store_cost_of(size_t record_bytes)
+uint32_t store_cost_of(const struct store *self, size_t record_bytes)
 {
     size_t bytes = record_bytes + 32;
-    return (uint32_t)(bytes <= PAGE_BYTES / 2 ? bytes
-                                              : (bytes + PAGE_BYTES - 1) / PAGE_BYTES * PAGE_BYTES);
+    size_t page = self->tables.page_bytes;
+    return (uint32_t)(bytes <= page / 2 ? bytes : (bytes + page - 1) / page * page);
 }
 
 /* Returns the number by which notes refer to the i-th queued record. It is never 0, and wraps at
@@ -36,7 +34,7 @@ void store_note_slot(struct store *self, wire_slot slot, struct span record)
 {
     struct slot_note *note = slots_add(&self->slots, slot);
     *note = (struct slot_note){.checksum = tables_checksum(record.data),
-                               .bytes = store_cost_of(record.size)};
+                               .bytes = store_cost_of(self, record.size)};
     self->tables_highest = slot;
     self->mark.slots++;
     self->mark.sum += note->checksum;
@@ -52,7 +50,7 @@ void store_note_queued(struct store *self, size_t i)
         return;
     struct slot_note *note = slots_add(&self->slots, queued->entry.slot);
     queued->before = *note;
-    note->bytes = store_cost_of(WIRE_SLOT_RECORD_PREFIX + queued->entry.batch->size);
+    note->bytes = store_cost_of(self, WIRE_SLOT_RECORD_PREFIX + queued->entry.batch->size);
     note->waiting = number_of(self, i);
     self->log_bytes += (uint64_t)note->bytes - queued->before.bytes;
 }

@@ -98,7 +98,7 @@ static int put_record(const struct tables *self, MDB_txn *txn, const struct tabl
     uint8_t bytes[TABLES_KEY_BYTES];
     MDB_val key = tables_key(record->slot, bytes);
     MDB_val value = {.mv_size = WIRE_SLOT_RECORD_PREFIX + record->batch->size};
-    compaction_note(self->compaction, span_of(bytes, sizeof bytes), value.mv_size);
+    compaction_note(self->compaction, COMPACTION_TREE, span_of(bytes, sizeof bytes), value.mv_size);
     bool is_last = record->slot > *highest; /* past the end LMDB fills its pages whole */
     int code = mdb_put(txn, self->log, &key, &value, MDB_RESERVE | (is_last ? MDB_APPEND : 0));
     if (code != 0)
@@ -123,7 +123,7 @@ static int delete_lowest(const struct tables *self, MDB_txn *txn, size_t count)
         code = mdb_cursor_get(cursor, &key, &value, MDB_FIRST);
         if (code != 0)
             break;
-        compaction_note(self->compaction, span_of(key.mv_data, key.mv_size), 0);
+        compaction_note(self->compaction, COMPACTION_TREE, span_of(key.mv_data, key.mv_size), 0);
         code = mdb_cursor_del(cursor, 0);
     }
     mdb_cursor_close(cursor);

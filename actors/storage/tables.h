@@ -26,6 +26,7 @@
 
 struct tables {
     MDB_env *env;                  /* open */
+    size_t page_bytes;             /* LMDB's */
     MDB_dbi log;                   /* slots */
     MDB_dbi meta;                  /* everything else */
     struct compaction *compaction; /* of the file; it hears of each slot that is written */

@@ -502,12 +502,21 @@ static enum smr_urge urge_of(const struct kv_machine *machine)
 static struct smr_summary kv_summarize(const void *self)
 {
     enum { RECORD_BYTES = 32 }; /* beside its key and stored value: the hash, and its share of the index */
-    const struct kv_store *store = &((const struct kv_machine *)self)->store;
+    const struct kv_machine *machine = self;
+    const struct kv_store *store = &machine->store;
     return (struct smr_summary){.turns = store->deals.turns,
                                 .divisions = kv_share_is_special(&store->share) ? store->share.revision : 0,
                                 .urge = urge_of(self),
                                 .unsaved_bytes = kv_store_unsaved_bytes(store),
-                                .live_bytes = store->bytes + RECORD_BYTES * store->records};
+                                .live_bytes = store->bytes + RECORD_BYTES * store->records,
+                                .wants_checkpoint = kv_store_wants_checkpoint(store),
+                                .has_index_work = kv_sweep_lacks_pairs(&machine->sweep, store)};
+}
+
+static void kv_index(void *self)
+{
+    struct kv_machine *machine = self;
+    kv_sweep_index(&machine->sweep, &machine->store);
 }
 
 static void write_purge(struct kv_machine *self, struct wire_writer *command)
@@ -642,6 +651,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .figures = kv_figures,
         .destroy = kv_destroy,
         .chore = kv_chore,
+        .index = kv_index,
         .freeze = kv_freeze,
         .save = kv_save,
         .thaw = kv_thaw,

@@ -5,7 +5,7 @@
 
 enum {
     /* The applier does nothing else while it walks. */
-    WALK_PAIRS = 4096,            /* between two SWEEPs ... */
+    WALK_PAIRS = 4096,            /* at a time ... */
     WALK_BYTES = 4 * 1024 * 1024, /* ... or until their values are so many bytes */
 };
 
@@ -18,7 +18,7 @@ void kv_sweep_free(struct kv_sweep *self)
 void kv_sweep_restart(struct kv_sweep *self)
 {
     wire_writer_clear(&self->walked);
-    self->is_full = false;
+    self->has_walked = self->is_full = false;
 }
 
 enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store)
@@ -38,6 +38,7 @@ struct walk {
     struct wire_writer *walked; /* the last key */
     size_t pairs;               /* so far */
     size_t bytes;               /* of their values */
+    bool has_stopped;           /* before the last pair */
 };
 
 static bool walk_over(void *context, struct span key, struct span stored)
@@ -50,23 +51,27 @@ static bool walk_over(void *context, struct span key, struct span stored)
         return true;
     wire_writer_clear(walk->walked);
     wire_write_raw(walk->walked, key);
+    walk->has_stopped = true;
     return false;
 }
 
-/* Indexes some more pairs. The store indexes changed pairs itself, so one walk finds the rest. */
-static void walk_on(struct kv_sweep *self, struct kv_store *store)
+bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store)
+{
+    return !self->has_walked && store->due.count < store->expiring;
+}
+
+/* The store indexes changed pairs itself, so one walk finds the rest. */
+void kv_sweep_index(struct kv_sweep *self, struct kv_store *store)
 {
     struct walk walk = {.due = &store->due, .walked = &self->walked};
-    if (store->due.count < store->expiring)
-        kv_store_walk(store, wire_writer_span(&self->walked), true, span_of(NULL, 0), walk_over,
-                      &walk);
+    kv_store_walk(store, wire_writer_span(&self->walked), true, span_of(NULL, 0), walk_over, &walk);
+    self->has_walked = !walk.has_stopped;
 }
 
 /* --- sweeping --------------------------------------------------------------------------------- */
 
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command)
 {
-    walk_on(self, store);
     self->is_full = false;
     wire_writer_clear(&self->keys);
     const struct kv_due_entry *entry = kv_due_first(&store->due);

@@ -14,6 +14,7 @@
 /* Zero-initialised: nothing is known yet. */
 struct kv_sweep {
     struct wire_writer walked; /* the store's pairs up to this key are in its index */
+    bool has_walked;           /* all of them are */
     struct wire_writer keys;   /* scratch */
     bool is_full; /* the last SWEEP had as many keys as one may have: there may be more */
 };
@@ -23,8 +24,11 @@ void kv_sweep_free(struct kv_sweep *self);
 void kv_sweep_restart(struct kv_sweep *self);
 /* Returns how soon a SWEEP is needed. */
 enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store);
-/* Appends a SWEEP of the keys that the index of expiries lists as due. After a restart each call
- * first adds some of the missing pairs to that index. */
+/* Returns true if the index of expiries lacks pairs from before a restart. */
+bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store);
+/* Adds some of those pairs to that index. */
+void kv_sweep_index(struct kv_sweep *self, struct kv_store *store);
+/* Appends a SWEEP of the keys that the index lists as due. */
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command);
 /* Applies a SWEEP, but skips keys that are locked or that a move spares. Returns true if it removed
  * a pair. */

@@ -8,7 +8,8 @@
 enum {
     /* What a change counts at the least: LMDB copies the page that it is in, of 4 KB, keeps that memory for ever, and
      * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
-    CHANGE_BYTES_MIN = 1536
+    CHANGE_BYTES_MIN = 1536,
+    SKIPPED_MAX = 256 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
 };
 
 void kv_store_init(struct kv_store *self, const struct smr_base *base)
@@ -253,23 +254,35 @@ static void visit_changes(struct merge *merge, const struct span *limit)
             merge->enough = true;
         else if (change->value.size > 0)
             hand_on(merge, change->key, change->value);
+        else
+            merge->store->skipped++;
         step(&merge->changes);
         change = peek(&merge->changes);
     }
 }
 
-static bool visit_base(void *context, struct span key, struct span value)
+/* Visits the changes below a key of the base. Returns true if a change replaces that key's value, and the scan goes on. */
+static bool is_overlaid(void *context, struct span key)
 {
     struct merge *merge = context;
     visit_changes(merge, &key);
     const struct kv_record *change = peek(&merge->changes);
     merge->enough |= is_past(merge, key);
-    if (merge->enough)
-        return false;
-    if (change != NULL && span_equal(change->key, key))
-        return true; /* overlaid; it is visited as a change */
-    hand_on(merge, key, value);
+    return !merge->enough && change != NULL && span_equal(change->key, key);
+}
+
+/* Of a pair that is not overlaid. */
+static bool visit_plain(void *context, struct span key, struct span value)
+{
+    struct merge *merge = context;
+    if (!merge->enough)
+        hand_on(merge, key, value);
     return !merge->enough;
+}
+
+static bool visit_base(void *context, struct span key, struct span value)
+{
+    return is_overlaid(context, key) || visit_plain(context, key, value);
 }
 
 static void scan(struct merge *merge, struct span from, bool after)
@@ -278,7 +291,9 @@ static void scan(struct merge *merge, struct span from, bool after)
     merge->changes.active = kv_tree_seek(&self->active, from, after);
     if (self->is_frozen)
         merge->changes.frozen = kv_tree_seek(&self->frozen, from, after);
-    if (self->base != NULL)
+    if (self->base != NULL && self->base->ops->scan_except != NULL)
+        self->base->ops->scan_except(self->base->self, from, after, is_overlaid, visit_plain, merge);
+    else if (self->base != NULL)
         self->base->ops->scan(self->base->self, from, after, visit_base, merge);
     visit_changes(merge, NULL);
 }
@@ -304,8 +319,15 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
     if (self->base == NULL)
         return 0;
     size_t bytes = self->active.room.taken;
-    size_t least = self->active.count * CHANGE_BYTES_MIN;
-    return bytes > least ? bytes : least;
+    size_t paged = self->base->page_bytes == 0 ? 0 : self->active.paged_count;
+    size_t least = (self->active.count - paged) * CHANGE_BYTES_MIN;
+    return (bytes > least ? bytes : least) + paged * self->base->page_bytes;
+}
+
+/* Only a checkpoint removes deleted keys from the way of scans. */
+bool kv_store_wants_checkpoint(const struct kv_store *self)
+{
+    return self->skipped >= SKIPPED_MAX;
 }
 
 /* How many values a part of an image has: those of older programs, as long as it needs no more. */
@@ -336,6 +358,7 @@ void kv_store_freeze(struct kv_store *self, struct wire_writer *part)
     self->active = (struct kv_tree){.is_brief = true};
     self->is_frozen = true;
     self->frozen_records = self->records;
+    self->skipped = 0;
     uint32_t values = part_values(self);
     wire_write_array(part, values);
     wire_write_uint(part, self->records);
@@ -360,7 +383,7 @@ enum wire_error kv_store_save(const struct kv_store *self, struct span image)
 {
     const struct smr_base *base = self->base;
     if (base->ops->announce != NULL)
-        base->ops->announce(base->self, self->frozen.count, self->frozen_records);
+        base->ops->announce(base->self, self->frozen_records);
     base->ops->begin(base->self);
     for (const struct kv_record *record = kv_tree_seek(&self->frozen, span_of(NULL, 0), false);
          record != NULL; record = kv_tree_next(record))
@@ -372,6 +395,7 @@ void kv_store_thaw(struct kv_store *self)
 {
     assert(self->is_frozen);
     self->is_frozen = false;
+    self->skipped = 0; /* most were among the frozen changes */
     kv_tree_clear(&self->frozen);
 }
 

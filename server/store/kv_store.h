@@ -35,6 +35,7 @@ struct kv_store {
     struct kv_tree frozen;       /* changes being written down */
     bool is_frozen;              /* there are some */
     uint64_t frozen_records;     /* `records` when they were frozen */
+    uint64_t skipped;            /* deletes in memory that scans have passed since then */
     uint64_t records;            /* pairs in all */
     uint64_t bytes;              /* of their keys and values */
     uint64_t hash_sum;           /* of their hashes, modulo 2^64 */
@@ -114,6 +115,7 @@ uint64_t kv_store_digest(const struct kv_store *self);
 
 /* As in struct smr_machine_ops. */
 size_t kv_store_unsaved_bytes(const struct kv_store *self);
+bool kv_store_wants_checkpoint(const struct kv_store *self);
 void kv_store_freeze(struct kv_store *self, struct wire_writer *part);
 enum wire_error kv_store_save(const struct kv_store *self, struct span image);
 void kv_store_thaw(struct kv_store *self);

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include "smr/base.h"
 #include "wire/base/buf.h"
 #include "wire/base/hash.h"
 
@@ -30,6 +31,7 @@ static struct kv_record *find(const struct kv_tree *self, struct span key)
 static void count_in(struct kv_tree *self, const struct kv_record *record)
 {
     self->count++;
+    self->paged_count += !smr_base_can_append(record->key, record->value);
     self->bytes += record->key.size + record->value.size;
     self->hash_sum += record->hash;
 }
@@ -37,6 +39,7 @@ static void count_in(struct kv_tree *self, const struct kv_record *record)
 static void count_out(struct kv_tree *self, const struct kv_record *record)
 {
     self->count--;
+    self->paged_count -= !smr_base_can_append(record->key, record->value);
     self->bytes -= record->key.size + record->value.size;
     self->hash_sum -= record->hash;
 }

@@ -30,6 +30,7 @@ struct kv_tree {
     bool is_brief;            /* it is cleared before long: records are in `room`, and those replaced stay there */
     struct kv_room room;      /* its memory then */
     uint64_t count;           /* records */
+    uint64_t paged_count;     /* of them, those that cost a checkpoint a page each (smr/base.h) */
     uint64_t bytes;           /* of keys and values together */
     uint64_t hash_sum;        /* of the records' hashes, modulo 2^64 */
 };

@@ -143,6 +143,9 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_PRESSURE:
         self->pressed_until = m->pressure.on ? now + WIRE_PRESSURE_MS * WIRE_MS : now;
         self->pressed_by_disk = m->pressure.full;
+        self->gap = (wire_time)m->pressure.gap;
+        self->gap_until = now + WIRE_PRESSURE_MS * WIRE_MS;
+        api_end_slowed(self, now, self->gap == 0 ? WIRE_NEVER : now, out);
         break;
     default:
         assert(m->type == WIRE_MESSAGE_STATUS);
@@ -167,6 +170,7 @@ static void api_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct api *self = role;
     api_end_waiting(self, now, true, out);
+    api_end_slowed(self, now, now, out);
     for (int i = 0; i < STATUS_ASKS_MAX; i++) {
         if (self->asks[i].open && self->asks[i].deadline <= now)
             api_status_finish(self, &self->asks[i], out);
@@ -206,6 +210,7 @@ static void api_leave(void *role, wire_time now, struct smr_out *out)
 {
     struct api *self = role;
     self->leaving = true;
+    api_end_slowed(self, now, WIRE_NEVER, out);
     api_end_waiting(self, now, false, out);
 }
 
@@ -225,9 +230,7 @@ static void api_destroy(void *role)
     struct api *self = role;
     for (int i = 0; i < STATUS_ASKS_MAX; i++)
         wire_writer_free(&self->asks[i].text);
-    for (size_t i = 0; i < self->waiting.count; i++)
-        buf_unref(&self->waiting.calls[(self->waiting.first + i) % WIRE_API_WAITING_MAX].message.payload);
-    free(self->waiting.calls);
+    api_free_waiting(self);
     free(self->calls);
     api_free_watches(self);
     buf_unref(&self->division);
@@ -268,7 +271,6 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     self->open_count_max =
         config->api_calls_max == 0 ? WIRE_API_CALLS_MAX : config->api_calls_max;
     assert(self->open_count_max <= WIRE_API_CALLS_MAX);
-    self->waiting.calls = wire_alloc(WIRE_API_WAITING_MAX * sizeof *self->waiting.calls);
     self->calls = wire_alloc(API_PLACES * sizeof *self->calls);
     api_ready_call(self);
     return (struct smr_role){.ops = &api_ops, .self = self};

@@ -236,6 +236,10 @@ void api_receive_request(struct api *self, wire_time now, const struct wire_mess
         smr_lone_hear(&self->lone, now, &m->client, self->open_count);
     bool waits =
         (self->vacant || asks) && needs_other_leader(self, now, m) && api_wait(self, now, m);
-    if (!waits)
+    if (waits)
+        return;
+    if (m->request.kind == WIRE_CALL_WRITE && api_slows_writes(self, now))
+        api_slow_write(self, now, m, out);
+    else
         api_take_request(self, now, m, out);
 }

@@ -118,14 +118,14 @@ struct lease {
     wire_slot floor;           /* a read needs this slot applied */
 };
 
-/* A call that came while there is no leader. */
+/* A call that came while there is no leader, or a write that waits for its turn. */
 struct waiting_call {
     struct wire_message message; /* as it came, with a reference of its own to the payload */
-    wire_time until;             /* then it is refused */
+    wire_time until;             /* then it is handed on or refused */
 };
 
 struct waiting {
-    struct waiting_call *calls; /* ring of WIRE_API_WAITING_MAX; free places are not initialised */
+    struct waiting_call *calls; /* ring of WIRE_API_WAITING_MAX; NULL: no call has waited yet */
     size_t first;               /* index of the oldest */
     size_t count;               /* how many */
     size_t bytes;               /* their payloads */
@@ -185,6 +185,10 @@ struct api {
     bool vacant;                           /* the leader has died, and an election is under way */
     struct wire_ballot leader;             /* newest leader known, none: round 0 */
     struct waiting waiting;                /* calls that wait for that election */
+    struct waiting slowed;                 /* writes that wait because checkpoints lag */
+    wire_time gap;                         /* between two writes, ... */
+    wire_time gap_until;                   /* ... until then */
+    wire_time last_turn;                   /* of the newest of those writes */
     struct watches watches;                /* beside the calls below */
     struct lease lease;                    /* reads need not ask the proposer */
     struct call *calls;                    /* API_PLACES: open ones and a free list */
@@ -354,8 +358,16 @@ bool api_join(struct api *self, wire_time now, const struct wire_message *m, str
 bool api_wait(struct api *self, wire_time now, const struct wire_message *m);
 /* Hands on or refuses the waiting calls; with `late`, only those that have timed out. */
 void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out *out);
-/* Returns when the next one times out; WIRE_NEVER: none waits. */
+/* Returns true if writes are spaced out just now. */
+bool api_slows_writes(const struct api *self, wire_time now);
+/* Queues a write until its turn, or refuses it if that is too late. */
+void api_slow_write(struct api *self, wire_time now, const struct wire_message *m,
+                    struct smr_out *out);
+/* Hands on or refuses the slowed writes whose turn comes by `until`. */
+void api_end_slowed(struct api *self, wire_time now, wire_time until, struct smr_out *out);
+/* Returns when the next waiting call or slowed write is due; WIRE_NEVER: there is none. */
 wire_time api_waiting_deadline(const struct api *self);
+void api_free_waiting(struct api *self);
 
 /* --- api_status.c ----------------------------------------------------------------------------- */
 

@@ -3,8 +3,13 @@
  * leader. None of them was proposed, so none is in doubt.
  *
  * A client whose leader is silent asks another replica who leads (WIRE_CALL_LEADER). That question
- * waits here, too, until there is a newer leader, even if the old one is not known to be dead. */
+ * waits here, too, until there is a newer leader, even if the old one is not known to be dead.
+ *
+ * While checkpoints lag, writes wait in a second queue, which lets them go at even gaps
+ * (smr/applier/applier_room.c). Reads pass it. */
 #include "smr/api/api_state.h"
+
+#include <stdlib.h>
 
 /* Covers the longest lease and an election, but stays below a client's timeout of one second. */
 #define PATIENCE (700 * WIRE_MS)
@@ -21,6 +26,8 @@ static bool is_open_question(const struct api *self, const struct wire_message *
 static void put_last(struct waiting *waiting, const struct waiting_call *call)
 {
     assert(waiting->count < WIRE_API_WAITING_MAX);
+    if (waiting->calls == NULL)
+        waiting->calls = wire_alloc(WIRE_API_WAITING_MAX * sizeof *waiting->calls);
     waiting->calls[(waiting->first + waiting->count++) % WIRE_API_WAITING_MAX] = *call;
     waiting->bytes += call->message.payload->size;
 }
@@ -36,27 +43,40 @@ static struct waiting_call take_first(struct waiting *waiting)
     return call;
 }
 
-bool api_wait(struct api *self, wire_time now, const struct wire_message *m)
+static wire_time first_due(const struct waiting *waiting)
 {
-    struct waiting *waiting = &self->waiting;
-    size_t bytes = waiting->bytes + self->open_bytes + m->payload->size;
+    return waiting->count == 0 ? WIRE_NEVER : waiting->calls[waiting->first].until;
+}
+
+/* Returns false if the queue has no room. */
+static bool add(struct api *self, struct waiting *waiting, const struct wire_message *m,
+                wire_time until)
+{
+    size_t bytes = self->waiting.bytes + self->slowed.bytes + self->open_bytes + m->payload->size;
     if (self->leaving || waiting->count == WIRE_API_WAITING_MAX ||
-        bytes > (size_t)WIRE_API_BYTES_MAX ||
-        (m->request.kind == WIRE_CALL_LEADER && !is_open_question(self, m)))
+        bytes > (size_t)WIRE_API_BYTES_MAX)
         return false;
-    struct waiting_call call = {.message = *m, .until = now + PATIENCE};
+    struct waiting_call call = {.message = *m, .until = until};
     call.message.payload = buf_ref(m->payload);
     put_last(waiting, &call);
-    self->counters.requests_waited++;
     return true;
+}
+
+/* --- elections -------------------------------------------------------------------------------- */
+
+bool api_wait(struct api *self, wire_time now, const struct wire_message *m)
+{
+    bool waits = (m->request.kind != WIRE_CALL_LEADER || is_open_question(self, m)) &&
+                 add(self, &self->waiting, m, now + PATIENCE);
+    self->counters.requests_waited += waits;
+    return waits;
 }
 
 /* A question that stays open goes to the back of the ring, so a whole pass keeps their order. */
 void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out *out)
 {
     struct waiting *waiting = &self->waiting;
-    for (size_t left = waiting->count; left > 0 && (!late || api_waiting_deadline(self) <= now);
-         left--) {
+    for (size_t left = waiting->count; left > 0 && (!late || first_due(waiting) <= now); left--) {
         struct waiting_call call = take_first(waiting);
         if (!late && is_open_question(self, &call.message)) {
             put_last(waiting, &call);
@@ -67,8 +87,61 @@ void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out 
     }
 }
 
+/* --- slowed writes ---------------------------------------------------------------------------- */
+
+bool api_slows_writes(const struct api *self, wire_time now)
+{
+    return self->leading && !self->leaving && self->gap > 0 && now < self->gap_until &&
+           now >= self->pressed_until;
+}
+
+void api_slow_write(struct api *self, wire_time now, const struct wire_message *m,
+                    struct smr_out *out)
+{
+    wire_time turn = self->last_turn + self->gap;
+    if (turn <= now && self->slowed.count == 0) {
+        self->last_turn = now;
+        api_take_request(self, now, m, out);
+    } else if (turn - now <= WIRE_WRITE_DELAY_MS_MAX * WIRE_MS &&
+               add(self, &self->slowed, m, turn)) {
+        self->last_turn = turn;
+        self->counters.writes_slowed++;
+    } else {
+        self->counters.requests_refused++;
+        api_reply(self, &m->client, m->request.tag,
+                  &(struct api_answer){.status = WIRE_STATUS_BUSY}, out);
+    }
+}
+
+void api_end_slowed(struct api *self, wire_time now, wire_time until, struct smr_out *out)
+{
+    while (self->slowed.count > 0 && first_due(&self->slowed) <= until) {
+        struct waiting_call call = take_first(&self->slowed);
+        api_take_request(self, now, &call.message, out);
+        buf_unref(&call.message.payload);
+    }
+    if (self->slowed.count == 0 && self->last_turn > now)
+        self->last_turn = now;
+}
+
+/* --- both queues ------------------------------------------------------------------------------ */
+
 wire_time api_waiting_deadline(const struct api *self)
 {
-    const struct waiting *waiting = &self->waiting;
-    return waiting->count == 0 ? WIRE_NEVER : waiting->calls[waiting->first].until;
+    return wire_time_min(first_due(&self->waiting), first_due(&self->slowed));
+}
+
+static void free_queue(struct waiting *waiting)
+{
+    while (waiting->count > 0) {
+        struct waiting_call call = take_first(waiting);
+        buf_unref(&call.message.payload);
+    }
+    free(waiting->calls);
+}
+
+void api_free_waiting(struct api *self)
+{
+    free_queue(&self->waiting);
+    free_queue(&self->slowed);
 }

@@ -58,7 +58,7 @@ static void report(struct applier *self, wire_time now, struct smr_out *out)
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_APPLIED, WIRE_ROLE_ACCEPTOR);
     m->applied.slot = self->applied;
     m->applied.saved = self->saved;
-    m->applied.need = self->need;
+    m->applied.need = self->need > self->reserved ? self->need - self->reserved : 0;
     m->applied.spare = self->spare;
     m->applied.features = self->features;
     m->applied.cluster = smr_summarize(&self->machine).cluster;
@@ -95,6 +95,7 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
     }
     applier_press(self, now, out);
     applier_tell_division(self, now, out);
+    applier_index(self, now);
     applier_do_chore(self, now, out);
     applier_tick(self, now, out);
     applier_wake_watches(self, now, out);
@@ -114,6 +115,7 @@ static void applier_wake(void *role, wire_time now, struct smr_out *out)
         applier_send_install(self, now, self->installing, true, out);
     if (!applier_has_room(self) && now >= self->given_at + TAKEN_PATIENCE)
         applier_make_room(self, self->given, out);
+    applier_index(self, now);
     if (now >= self->chore_due)
         applier_do_chore(self, now, out);
     if (now >= self->tick_due)
@@ -140,6 +142,7 @@ static wire_time applier_deadline(const void *role)
         first = wire_time_min(first, self->given_at + TAKEN_PATIENCE);
     if (self->freeze_until != 0)
         first = wire_time_min(first, self->freeze_until);
+    first = wire_time_min(first, applier_index_deadline(self));
     return wire_time_min(first, applier_watch_deadline(self));
 }
 

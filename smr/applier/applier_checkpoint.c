@@ -35,10 +35,12 @@ static uint64_t due_after(const struct applier *self, uint64_t whole)
 static bool is_due(const struct applier *self)
 {
     const struct smr_checkpointing *when = &self->checkpointing;
-    uint64_t unsaved = smr_summarize(&self->machine).unsaved_bytes;
+    const struct smr_summary summary = smr_summarize(&self->machine);
+    uint64_t unsaved = summary.unsaved_bytes;
     return self->applied > self->saved &&
            (self->in_a_hurry || unsaved >= due_after(self, when->changed_bytes) ||
-            self->has_shrunk || unsaved >= when->unsaved_bytes_max / 2 ||
+            self->has_shrunk || summary.wants_checkpoint ||
+            unsaved >= when->unsaved_bytes_max / 2 ||
             self->log_bytes >= due_after(self, when->log_bytes) ||
             self->applied - self->saved >= due_after(self, when->slots));
 }
@@ -66,6 +68,7 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
     self->image_size = buf_span(self->image).size;
     self->frozen = self->applied;
     self->frozen_at = now;
+    self->frozen_commands = self->counters.applied_commands;
     self->frozen_live = applier_live_bytes(self);
     self->froze = true;
     self->in_a_hurry = false;
@@ -141,7 +144,8 @@ void applier_receive_checkpointed(struct applier *self, wire_time now,
     self->saved = self->frozen;
     self->saved_at = now;
     applier_note_saved_live(self, self->frozen_live);
-    wire_histogram_add(&self->checkpoint_us, now - self->frozen_at);
+    self->checkpoint_took = now - self->frozen_at;
+    wire_histogram_add(&self->checkpoint_us, self->checkpoint_took);
     smr_events_add_number(&self->events, now, SMR_EVENT_CHECKPOINT, self->saved);
     self->frozen_bytes = 0;
     buf_unref(&self->image);

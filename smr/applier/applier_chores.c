@@ -1,8 +1,9 @@
 /* Chores: maintenance commands that the machine asks for (smr/machine.h). The leader's API orders
- * them. This file also sends the API the machine's division. */
+ * them. This file also paces the machine's index work, and sends the API its division. */
 #include "smr/applier/applier_state.h"
 
 #define CHORE_EVERY (500 * WIRE_MS) /* a chore that is wanted soon */
+#define INDEX_EVERY (4 * WIRE_MS)   /* a piece of index work; clients have the time between */
 
 /* While writes are refused, no chore is urgent: it would add unsaved changes, too. Reads that wait
  * for log time are the exception. They get one chore for each applied slot. */
@@ -32,6 +33,20 @@ void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out)
         ops->chore(self->machine.self, for_reads, &self->answer);
     smr_out_tell(out, &self->self, WIRE_MESSAGE_CHORE, WIRE_ROLE_API)->payload =
         wire_writer_take(&self->answer);
+}
+
+wire_time applier_index_deadline(const struct applier *self)
+{
+    bool has_work = self->installing == 0 && smr_summarize(&self->machine).has_index_work;
+    return has_work ? self->index_at : WIRE_NEVER;
+}
+
+void applier_index(struct applier *self, wire_time now)
+{
+    if (now < applier_index_deadline(self))
+        return;
+    self->machine.ops->index(self->machine.self);
+    self->index_at = now + INDEX_EVERY;
 }
 
 /* Repeats it each second, since a full queue may have dropped it. */

@@ -5,9 +5,14 @@
 
 static void checkpoint_figures(const struct applier *self, wire_time now, struct wire_writer *out)
 {
+    const struct smr_base *base = self->machine.base;
     wire_figure_number(out, "checkpoint.under_way", self->image != NULL);
     wire_figure_number(out, "checkpoint.unsaved_slots", self->applied - self->saved);
     wire_figure_number(out, "state.reusable_bytes", applier_reusable_bytes(self));
+    wire_figure_number(out, "state.reserved_bytes", self->reserved);
+    wire_figure_number(out, "applier.write_gap_us", (uint64_t)self->gap);
+    if (base->ops->compaction != NULL)
+        base->ops->compaction->figures(base->self, out);
     if (self->saved_at != 0)
         wire_figure_number(out, "checkpoint.age_ms", (uint64_t)((now - self->saved_at) / WIRE_MS));
     wire_histogram_figures(&self->checkpoint_us, "checkpoint.took_us", out);

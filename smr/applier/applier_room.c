@@ -1,5 +1,5 @@
-/* Limits the unsaved changes, by memory and by disk space. Near the limit the API refuses writes.
- * At the limit the applier waits. */
+/* Limits the unsaved changes, by memory and by disk space. From half of the limit on the API spaces
+ * writes out, and at the limit it refuses them. A little above the limit the applier waits. */
 #include "smr/applier/applier_state.h"
 
 #define PRESSURE_EVERY (WIRE_PRESSURE_MS * WIRE_MS / 3)
@@ -11,13 +11,18 @@
 #define HURRY_SHARE 4
 /* Make a checkpoint for a compaction only if the live data have shrunk by this much. */
 #define SHRUNK_BYTES_MIN ((uint64_t)1024 * 1024)
+#define UNDER_WAY_BYTES ((size_t)2 * WIRE_WINDOW_BYTES)
+#define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
+/* Bounds of the time that a checkpoint is expected to take. */
+#define EXPECTED_MIN (250 * WIRE_MS)
+#define EXPECTED_MAX (5 * WIRE_SECOND)
 
 /* The limit at which the applier waits. It leaves room for the writes that are already under
  * way. */
 static size_t unsaved_bytes_stop(const struct applier *self)
 {
     size_t max = self->checkpointing.unsaved_bytes_max;
-    return max < SIZE_MAX / 2 ? 2 * max : SIZE_MAX;
+    return max < SIZE_MAX / 2 ? max + (max < UNDER_WAY_BYTES ? max : UNDER_WAY_BYTES) : SIZE_MAX;
 }
 
 uint64_t applier_live_bytes(const struct applier *self)
@@ -63,6 +68,17 @@ static bool has_shrunk(const struct applier *self, wire_time now)
            live + SHRUNK_BYTES_MIN <= self->saved_live;
 }
 
+/* Reserves space for two regular checkpoints at most, since the file keeps it. */
+static uint64_t reserve(const struct applier *self, size_t unsaved)
+{
+    const struct smr_base *base = self->machine.base;
+    size_t regular = self->checkpointing.changed_bytes;
+    if (base->ops->compaction == NULL)
+        return 0;
+    size_t bytes = unsaved / 2 < regular ? unsaved : 2 * regular;
+    return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
+}
+
 /* Checks the disk when the unsaved changes have grown much or shrunk, and once a second. */
 void applier_look_for_room(struct applier *self, wire_time now)
 {
@@ -77,7 +93,9 @@ void applier_look_for_room(struct applier *self, wire_time now)
         return;
     self->look_at = now + WIRE_SECOND;
     self->looked_bytes = unsaved;
-    uint64_t room = self->room = base->ops->room(base->self);
+    self->reserved = reserve(self, unsaved);
+    uint64_t room = base->ops->room(base->self);
+    self->room = room = room == UINT64_MAX ? room : room + self->reserved;
     self->need = base->ops->need(base->self, unsaved, &self->spare) + self->image_size;
     self->has_shrunk = has_shrunk(self, now);
     self->in_a_hurry =
@@ -103,20 +121,43 @@ bool applier_must_wait(struct applier *self)
     return unsaved >= unsaved_bytes_stop(self) || (is_starved(self) && !self->refused);
 }
 
-/* Tells the API whether to refuse writes. The pressure times out there, in case its end gets
- * lost. */
+/* Returns the time between two writes at which they would use up the rest of the limit in the time
+ * of one checkpoint. The gap widens as the rest shrinks, so writers slow down and do not stop. */
+static wire_time gap_between_writes(const struct applier *self)
+{
+    size_t max = self->checkpointing.unsaved_bytes_max, unsaved = applier_unsaved_bytes(self);
+    uint64_t writes = self->counters.applied_commands - self->frozen_commands;
+    if (!self->checkpointing.slows_writes || unsaved < max / 2 || unsaved >= max || writes == 0)
+        return 0;
+    wire_time expected = wire_time_min(self->checkpoint_took, EXPECTED_MAX);
+    uint64_t bytes_a_write = (unsaved - self->frozen_bytes) / writes;
+    return (wire_time)((uint64_t)(expected > EXPECTED_MIN ? expected : EXPECTED_MIN) *
+                       bytes_a_write / (max - unsaved));
+}
+
+static bool is_about(wire_time one, wire_time other)
+{
+    return one <= other + other / 8 && other <= one + one / 8;
+}
+
+/* Tells the API whether to slow or refuse writes. The pressure times out there, in case its end
+ * gets lost. */
 void applier_press(struct applier *self, wire_time now, struct smr_out *out)
 {
     bool starved = is_starved(self);
-    bool high = starved || applier_unsaved_bytes(self) >= self->checkpointing.unsaved_bytes_max;
-    if (high == self->pressed && starved == self->starved &&
-        (!high || now - self->pressed_at < PRESSURE_EVERY))
+    wire_time gap = gap_between_writes(self);
+    bool high = starved || gap > GAP_MAX ||
+                applier_unsaved_bytes(self) >= self->checkpointing.unsaved_bytes_max;
+    if (high == self->pressed && starved == self->starved && is_about(gap, self->gap) &&
+        ((!high && gap == 0) || now - self->pressed_at < PRESSURE_EVERY))
         return;
     self->counters.pressures += high && !self->pressed;
     self->pressed = high;
     self->starved = starved;
+    self->gap = gap;
     self->pressed_at = now;
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_PRESSURE, WIRE_ROLE_API);
     m->pressure.on = high;
     m->pressure.full = starved;
+    m->pressure.gap = (uint64_t)gap;
 }

@@ -77,7 +77,8 @@ struct applier {
     struct buf *image;          /* of the checkpoint being written; NULL: none is */
     wire_time look_at;          /* when to check the free disk space next */
     size_t looked_bytes;        /* unsaved_bytes() at the last look */
-    uint64_t room;              /* free bytes of the disk, as of then */
+    uint64_t room;              /* free bytes of the disk, as of then, and ... */
+    uint64_t reserved;          /* ... the part of them that the base has allocated already */
     uint64_t need;              /* free bytes that the next checkpoint needs */
     uint64_t spare;             /* free bytes in the base's file beyond that need */
     uint64_t saved_live;        /* the machine's live_bytes in the last durable checkpoint ... */
@@ -95,6 +96,10 @@ struct applier {
     wire_time install_retry;    /* when to repeat INSTALL */
     bool pressed;               /* the API was told to refuse writes */
     bool starved;               /* the reason: the disk is too full for a larger checkpoint */
+    wire_time gap;              /* between two writes, as the API was told; 0: none */
+    uint64_t frozen_commands;   /* counters.applied_commands at the last freeze */
+    wire_time checkpoint_took;  /* the last one */
+    wire_time index_at;         /* the machine reads nothing more into its index before */
     wire_time pressed_at;       /* when the API was last told */
     wire_time chore_due;        /* when the next chore is due; WIRE_NEVER: there is none */
     uint64_t divisions;         /* the machine's count when DIVISION was last sent */
@@ -211,6 +216,10 @@ void applier_tick(struct applier *self, wire_time now, struct smr_out *out);
 
 /* Asks the API for the machine's next chore, if one is due. */
 void applier_do_chore(struct applier *self, wire_time now, struct smr_out *out);
+/* Has the machine go on with its index, if it has work and has rested. */
+void applier_index(struct applier *self, wire_time now);
+/* Returns when to do so next; WIRE_NEVER: it has no work. */
+wire_time applier_index_deadline(const struct applier *self);
 /* Sends the API the machine's division when it has changed, and once a second. */
 void applier_tell_division(struct applier *self, wire_time now, struct smr_out *out);
 

@@ -13,6 +13,14 @@ wire_slot learner_wanted(const struct keeper *self)
 
 /* --- wanting one ------------------------------------------------------------------------------------- */
 
+/* While the voters change, no majority is sure to stay. A log that was never cut would only make the same state again. */
+static uint8_t voters_to_rely_on(const struct keeper *self)
+{
+    if (self->electorate.before != 0 || self->hard.cut == 0)
+        return 0;
+    return self->electorate.voters != 0 ? self->electorate.voters : self->replica_count;
+}
+
 static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
 {
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_FETCH, WIRE_ROLE_CHECKPOINTER);
@@ -21,6 +29,7 @@ static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
     m->fetch.heard = self->bar_heard;
     m->fetch.held = self->held_there;
     m->fetch.seats = self->replica_count;
+    m->fetch.voters = voters_to_rely_on(self);
     self->fetching = from != 0;
 }
 

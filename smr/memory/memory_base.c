@@ -30,6 +30,7 @@ struct memory_base {
     const struct memory_base *of; /* of a view: what it shows */
     bool image_damaged;  /* its checksum does not fit */
     bool *lost;          /* what was damaged has been read, of the base or of a view of it */
+    bool is_discarded;   /* it is lost because a snapshot needed its room */
     bool own_lost;       /* of the base; a view points to it */
 };
 
@@ -229,6 +230,13 @@ static void memory_lose(void *self, const char *what)
     *((struct memory_base *)self)->lost = true;
 }
 
+static void memory_discard(void *self)
+{
+    struct memory_base *base = self;
+    base->is_discarded = base->image != NULL;
+    *base->lost |= base->is_discarded;
+}
+
 /* A view shares the pairs' bytes. */
 static void *memory_view_open(void *self)
 {
@@ -315,6 +323,7 @@ static const struct smr_base_ops memory_ops = {
     .staged = memory_staged,
     .install = memory_install,
     .unstage = memory_unstage,
+    .discard = memory_discard,
     .need = memory_need,
     .room = memory_room,
     .lose = memory_lose,
@@ -369,6 +378,12 @@ bool smr_memory_base_is_lost(struct smr_base base)
 {
     assert(base.ops == &memory_ops);
     return *((struct memory_base *)base.self)->lost;
+}
+
+bool smr_memory_base_is_discarded(struct smr_base base)
+{
+    assert(base.ops == &memory_ops);
+    return ((struct memory_base *)base.self)->is_discarded;
 }
 
 void smr_memory_base_crash(struct smr_base base)

@@ -16,6 +16,8 @@ void smr_memory_base_crash(struct smr_base base);
  * as one with a real base does in the middle of reading. */
 bool smr_memory_base_damage(struct smr_base base, unsigned place);
 bool smr_memory_base_is_lost(struct smr_base base);
+/* Returns true if it is lost because its replica has discarded it. */
+bool smr_memory_base_is_discarded(struct smr_base base);
 /* Likewise, but of the index above that pair: views leave it out, and who sums them up finds that something is
  * missing (smr/snapshot/scrub.h). Whatever reads it in the base itself would wrongly say that it is not there; that
  * is not promised to be noticed, so it is taken for damage here, lest wrong answers hide other faults. */

@@ -29,6 +29,8 @@ static void receive_checkpoint(struct checkpointer *self, wire_time now,
     if (outcome == WIRE_OK && slot > self->saved) {
         self->saved = slot;
         smr_fetch_note_saved(&self->fetch, slot);
+        if (self->compact_at != WIRE_NEVER)
+            self->compact_at = now; /* the checkpoint may have left work for a merge */
     }
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_CHECKPOINTED, WIRE_ROLE_APPLIER);
     m->checkpointed.slot = slot;

@@ -178,6 +178,7 @@ static void ask_next(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->asked = now;
     self->repeats = 0;
     self->offers = 0;
+    self->needs_room = false;
     send_ask(self, now, out);
 }
 
@@ -250,6 +251,7 @@ static void begin(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->counters->fetches++;
     self->counters->fetches_resumed += self->at.snapshot != 0;
     self->begun = self->alone_since = now;
+    self->needs_room = false;
     self->alternative = self->self.replica;
     self->bytes = 0;
     self->pairs = 0;
@@ -277,6 +279,7 @@ void smr_fetch_want(struct smr_fetch *self, wire_time now, const struct wire_mes
     }
     self->from = m->fetch.from;
     self->leader = m->fetch.leader;
+    self->voters = m->fetch.voters;
     self->wanted_until = now + WANTED_FOR;
     smr_pace_note(&self->pace, now, m->fetch.heard, m->fetch.held);
     if (self->state == SMR_FETCH_IDLE)
@@ -410,9 +413,13 @@ static void go_on(struct smr_fetch *self, wire_time now, enum wire_error error, 
         return;
     }
     if (!self->full_said)
-        smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; or stop this node, "
-                     "delete only the folder 'state' of its directory, and start it again");
+        smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; this replica "
+                     "discards its old state once a majority without it has a newer one");
     self->full_said = true;
+    self->needs_room = self->voters != 0;
+    self->offers = 1u << self->peer;
+    if (self->needs_room)
+        probe_others(self, out);
     self->state = SMR_FETCH_RESTING;
     self->deadline = now + WIRE_SECOND;
 }
@@ -498,6 +505,14 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
         smr_out_say(out, false, "replica %u sends no snapshot: asking replica %u", silent, self->peer);
 }
 
+static void make_room(struct smr_fetch *self)
+{
+    int newer = __builtin_popcount(self->offers & ((1u << self->voters) - 1));
+    if (self->needs_room && 2 * newer > self->voters)
+        base_of(self)->ops->discard(base_of(self)->self);
+    self->needs_room = false;
+}
+
 void smr_fetch_wake(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     if (now < self->deadline)
@@ -513,6 +528,7 @@ void smr_fetch_wake(struct smr_fetch *self, wire_time now, struct smr_out *out)
     } else if (self->state == SMR_FETCH_PACING) {
         rest(self, now, out);
     } else {
+        make_room(self);
         ask_somebody(self, now, out);
     }
 }

@@ -13,6 +13,9 @@
  * lost that way they are given twice as long, and where all of them (or this replica itself) are slow, one gets
  * to its end.
  *
+ * If the disk has no room for the snapshot, the replica discards its old state, but only once a majority without it has a
+ * newer one. Otherwise its state and log might be needed if a peer loses its disk.
+ *
  * It stops when nobody has said for a while that it is wanted. */
 #ifndef MADKV_SMR_FETCH_H
 #define MADKV_SMR_FETCH_H
@@ -42,6 +45,7 @@ struct smr_fetch {
     enum smr_fetch_state state; /* see there */
     wire_slot from;             /* the slot that is wanted */
     wire_replica leader;        /* to be spared */
+    uint8_t voters;             /* as in FETCH */
     wire_time wanted_until;     /* then it is not, unless it is said again */
     wire_replica peer;          /* asked, or asked last */
     wire_time shunned[WIRE_REPLICA_COUNT_MAX]; /* peers not to be asked before */
@@ -66,6 +70,7 @@ struct smr_fetch {
     bool offered;               /* whole: the applier was asked since an install last found no room */
     size_t staged_bytes;        /* in it */
     bool full_said;             /* people were told that there is no room, and nothing was stored since */
+    bool needs_room;            /* resting because there is none; `offers` has who has a newer state */
     struct wire_writer image;   /* as far as it has come; of a whole one, all */
 
     wire_time begun;            /* this fetch: when */

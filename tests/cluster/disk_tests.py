@@ -11,15 +11,13 @@ import shutil
 import subprocess
 import time
 
-import pytest
-
 from checkpoint_tests import SMALL, require_same_state, volume
 from harness import EXIT_STORAGE, Skip, say
 from nodes import SERVERS, come_back, wait_end
 from refusal_tests import mounted
 from madkv_redis.resp import Said, Speaker, madkv_redis
 from snapshot_tests import AWAY, OTHERS, write_much, write_while_away
-from lab.checks import Failure, figure, followers, kill, replicas, require, wait_level, wait_until
+from lab.checks import figure, followers, kill, replicas, require, wait_level, wait_until
 from lab.disks import Disks
 from lab.load import judged_load
 from lab.orders import order_checkpoint
@@ -30,10 +28,7 @@ SENDERS_DISK = "size=220m,mode=700"
 SENT_RECORDS = 5000       # 20 MB of live data; with the flags of SMALL some 60 MB on a disk
 SENT_MORE_BYTES = 200e6   # through each log after the receiver has died
 NO_ROOM_FOR_SNAPSHOT = "no room on the disk for a snapshot"
-
-
-class NoRoomForSnapshot(Failure):
-    """A replica that fell behind has no room for a snapshot beside its old data, and asks a person for help."""
+DISCARDED = "its old state is discarded"
 
 
 @contextlib.contextmanager
@@ -312,8 +307,8 @@ def test_cache_that_fills_small_disks_makes_room_by_itself(place):
 
 
 @contextlib.contextmanager
-def back_with_a_disk_full_of_deleted_keys(place):
-    """A cluster whose replica AWAY has just started again, and needs a snapshot. Its disk is full of keys that were
+def away_with_a_disk_full_of_deleted_keys(place):
+    """A cluster whose replica AWAY is down, and needs a snapshot. Its disk is full of keys that were
     deleted while it was down. After the block it must catch up, and still count as the same disk."""
     with place.cluster(managers=1, server_args=SMALL) as cluster, on_small_disks(cluster, [AWAY], LARGE_DISK):
         path, client = cluster.data_path(AWAY), cluster.client()
@@ -328,31 +323,24 @@ def back_with_a_disk_full_of_deleted_keys(place):
             client.call(f"DELETE large{number}")
         with volume(cluster, records=100):
             write_much(cluster)
-        cluster.restart(AWAY)
         yield cluster
         wait_level(cluster, "s0")
         require_same_state(cluster)
         require(figure(cluster, AWAY, "acceptor.generation") == generation, "it counts as a new disk")
 
 
-def test_replica_without_room_for_a_snapshot_catches_up_once_its_state_is_deleted(place):
-    """A person does what its log advises."""
-    with back_with_a_disk_full_of_deleted_keys(place) as cluster:
-        wait_until("told", lambda: NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY))
-        kill(cluster, AWAY)
-        shutil.rmtree(os.path.join(cluster.data_path(AWAY), "state"))
-        come_back(cluster, AWAY)
-
-
-@pytest.mark.xfail(raises=NoRoomForSnapshot, reason="a replica keeps its old state while it fetches a snapshot")
 def test_replica_whose_disk_is_full_of_deleted_keys_catches_up_by_itself(place):
-    """The snapshot would fit in place of its old data."""
-    with back_with_a_disk_full_of_deleted_keys(place) as cluster:
-        def has_installed():
-            if NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY):
-                raise NoRoomForSnapshot(f"{AWAY} has {NO_ROOM_FOR_SNAPSHOT}, and waits for a person")
-            return figure(cluster, AWAY, "applier.takeovers") > 0
-        wait_until("back by a snapshot", has_installed)
+    """The snapshot fits in place of its old data. It keeps those while only one peer shows a newer state."""
+    with away_with_a_disk_full_of_deleted_keys(place) as cluster:
+        second = next(name for name in OTHERS if name != cluster.leader("s0"))
+        kill(cluster, second)
+        cluster.restart(AWAY)
+        wait_until("tried again", lambda: NO_ROOM_FOR_SNAPSHOT in cluster.log(AWAY) and
+                   figure(cluster, AWAY, "checkpointer.stages_full") > 1)
+        require(DISCARDED not in cluster.log(AWAY), "it has relied on one peer")
+        cluster.restart(second)
+        wait_until("discarded", lambda: DISCARDED in cluster.log(AWAY))
+        cluster.wait_healthy()
 
 
 def test_snapshot_whose_receiver_dies_does_not_fill_the_disk_of_its_sender(place):

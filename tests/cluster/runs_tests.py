@@ -2,16 +2,18 @@
 
 import random
 
+import releases
 from backup_tests import admin, dump, restored
 from checkpoint_tests import SMALL
 from harness import run
-from nodes import come_back, wait_end
-from space_tests import COMPACTED, bad_disks
+from nodes import come_back, upgrade, wait_end
+from space_tests import bad_disks
 from lab import cluster as local
-from lab.checks import Place, kill, require, wait_level
+from lab.checks import Place, end, figure, kill, require, wait_level
+from lab.orders import order_checkpoint
 from lab.processes import running
 
-PAIRS, VALUE_BYTES = 12000, 1000  # a checkpoint of SMALL then changes fewer pairs than the tree has pages
+PAIRS, VALUE_BYTES = 12000, 1000  # a checkpoint of SMALL then changes scattered pairs
 
 
 class Writer:
@@ -50,8 +52,8 @@ def test_runs_survive_power_loss_and_are_read_by_every_tool(place: Place) -> Non
     with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
         writer = Writer(cluster)
         writer.write(PAIRS)
-        for turn, point in enumerate(("checkpoint.part:2", "checkpoint.before:2", "compact.step:3", "compact.copied",
-                                      "compact.placed", "checkpoint.after:2")):
+        for turn, point in enumerate(("checkpoint.part:2", "checkpoint.before:2", "merge.step", "merge.step:2",
+                                      "checkpoint.after:2")):
             half = range(turn % 2, PAIRS, 2)  # no later write hides a loss in the other half
             kill(cluster, "s0.0")
             cluster.restart("s0.0", env={"MADKV_CRASH_AT": point})
@@ -81,7 +83,7 @@ def test_replica_fetches_a_snapshot_of_runs(place: Place) -> None:
         writer.write(PAIRS)
         writer.write(PAIRS // 4)
         kill(cluster, "s0.2")
-        while not all(COMPACTED in cluster.log(name) for name in ("s0.0", "s0.1")):
+        while not all(figure(cluster, name, "state.merged_bytes") for name in ("s0.0", "s0.1")):
             writer.write(PAIRS)
         writer.write(PAIRS)
         writer.delete(50)
@@ -90,3 +92,27 @@ def test_replica_fetches_a_snapshot_of_runs(place: Place) -> None:
         require("snapshot" in cluster.log("s0.2"), "it has fetched no snapshot")
         admin(cluster.manager_addrs, "transfer", "s0.2")
         writer.require_all_in(dump(cluster.manager_addrs), "the dump")
+
+
+def test_runs_of_the_last_release_are_merged_and_open_there_again(place: Place) -> None:
+    """The replica goes back with runs that are merged in part."""
+    released = releases.programs(releases.FORMAT_8)
+    with place.cluster(1, 1, 1, server_args=[*SMALL, "--allow_admin"], build=released) as cluster:
+        cluster.build = None
+        writer = Writer(cluster)
+        writer.write(PAIRS)
+        order_checkpoint(cluster, "s0.0")
+        writer.write(PAIRS // 8)
+        order_checkpoint(cluster, "s0.0")
+        upgrade(cluster, "s0.0")
+        require(figure(cluster, "s0.0", "state.runs") > 0, "the release has left no run")
+        writer.require_all_in(dump(cluster.manager_addrs), "after the upgrade, the dump")
+        while figure(cluster, "s0.0", "state.merged_bytes") == 0:
+            writer.write(PAIRS // 4)
+        writer.delete(50)
+        order_checkpoint(cluster, "s0.0")
+        end(cluster, "s0.0")
+        cluster.restart("s0.0", build=released)
+        cluster.wait_healthy()
+        writer.write(PAIRS // 4)
+        writer.require_all_in(dump(cluster.manager_addrs), "after going back, the dump")

@@ -6,21 +6,21 @@ import random
 import shutil
 
 from backup_tests import admin, dump, restored
-from checkpoint_tests import CHECKPOINT_TIMES, MORE_BYTES, SMALL, SMALL_MB
+from checkpoint_tests import CHECKPOINT_TIMES, MORE_BYTES, SMALL, SMALL_MB, figures
 from disk_tests import on_small_disks
 from harness import Skip, run
 from move_tests import AT_ONCE, is_taken
-from nodes import come_back, die_at
+from nodes import SERVERS, come_back, die_at
 from partition_tests import fill
 from replace_tests import order
 from lab import cluster as local, partitioning
-from lab.checks import Place, figure, kill, require, wait_until
+from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.disks import Disks
 from lab.load import judged_load
 
 PAIRS, VALUE_BYTES = 100, 600000  # deleting them changes too few bytes to make a checkpoint due
 KEPT = 10                         # of them; their copy takes more than one step
-EMPTY_BYTES = (1 + CHECKPOINT_TIMES) * SMALL_MB * 2**20 + MORE_BYTES  # the documented bound without live data
+EMPTY_BYTES = (1 + CHECKPOINT_TIMES) * SMALL_MB * 2**20 + MORE_BYTES  # the bound without live data and reserved space
 CALLS = 50
 COMPACTED = "state/data.mdb' was compacted"
 
@@ -34,6 +34,12 @@ def delete(cluster: local.Cluster, numbers: range) -> None:
 def large_pairs(text: str) -> list[str]:
     """The lines of a dump that `fill` has caused."""
     return [line for line in text.splitlines() if line.startswith("PUT pair")]
+
+
+def page_bytes(cluster: local.Cluster) -> int:
+    """What the directory of s0.0 takes, without the space that its files have reserved."""
+    found = figures(cluster, ["s0.0"])["s0.0"]
+    return int(found["disk.used_bytes"] - found["state.reserved_bytes"] - found["log.reserved_bytes"])
 
 
 def bad_disks(place: Place) -> Disks:
@@ -56,12 +62,12 @@ def test_replica_gives_space_back_after_deletes_while_it_serves(place: Place) ->
     """No command is needed for it. A backup afterwards has all that was kept."""
     with place.cluster(1, 1, 1, server_args=SMALL) as cluster:
         kept = [line for line in large_pairs(fill(cluster, PAIRS, VALUE_BYTES)) if line.startswith("PUT pair0 ")]
-        require(figure(cluster, "s0.0", "disk.used_bytes") > EMPTY_BYTES, "the replica is small already")
+        require(page_bytes(cluster) > EMPTY_BYTES, "the replica is small already")
         with judged_load(place, cluster, clients=1, fresh=0.3) as load:
             delete(cluster, range(1, PAIRS))
             wait_until("compacted", lambda: COMPACTED in cluster.log("s0.0"))
             load.wait(CALLS)
-        wait_until("small", lambda: figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES)
+        wait_until("small", lambda: page_bytes(cluster) < EMPTY_BYTES)
         admin(cluster.manager_addrs, "backup", place.path("backup"))
         require(large_pairs(restored(place, place.path("backup"))) == kept, "the backup has other pairs")
 
@@ -82,7 +88,7 @@ def test_compaction_survives_a_failing_disk_and_power_loss_at_each_step(place: P
             disks.lose_power("s0.0", random.Random(1))
         come_back(cluster, "s0.0")
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
-        wait_until("small", lambda: figure(cluster, "s0.0", "disk.used_bytes") < EMPTY_BYTES)
+        wait_until("small", lambda: page_bytes(cluster) < EMPTY_BYTES)
 
 
 def test_log_shrinks_again_after_checkpoints_fell_behind(place: Place) -> None:
@@ -102,6 +108,37 @@ def test_log_shrinks_again_after_checkpoints_fell_behind(place: Place) -> None:
             load.wait(CALLS)
         require(figure(cluster, "s0.0", "log.file_bytes") < EMPTY_BYTES, "the log is still large")
         require(large_pairs(dump(cluster.manager_addrs)) == before, "pairs have changed")
+
+
+def test_writes_slow_down_while_a_checkpoint_stalls(place: Place) -> None:
+    """They pass half of the limit of unsaved changes, and none is refused."""
+    disks = bad_disks(place)
+    with place.cluster(1, 1, 1, disks=disks) as cluster:
+        disks.tell("s0.0", "sync delay=3600000 file=state/data.mdb")
+        before = fill(cluster, 160, VALUE_BYTES)
+        require(figure(cluster, "s0.0", "applier.write_gap_us") > 0, "STATUS shows no back-pressure")
+        require("applier.pressures" not in figures(cluster, ["s0.0"])["s0.0"], "writes were refused")
+        disks.tell("s0.0")
+        wait_until("free again", lambda: figure(cluster, "s0.0", "applier.write_gap_us") == 0)
+        require(dump(cluster.manager_addrs) == before, "pairs have changed")
+
+
+def test_deletes_expiry_elections_and_backups_go_on_after_another_program_fills_the_disks(place: Place) -> None:
+    """No checkpoint holds the pairs by then. All flags have their defaults."""
+    with place.cluster(1, 1, 3) as cluster, on_small_disks(cluster, SERVERS, "size=100m,mode=700"):
+        before = large_pairs(fill(cluster, 3000, 1000))
+        run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "put", "brief", "x", "--ttl", "3"]).succeeded()
+        wait_level(cluster, "s0")
+        for name in SERVERS:
+            take_all_space(cluster, name)
+        wait_until("full", lambda: all("little room left" in cluster.log(name) for name in SERVERS))
+        delete(cluster, range(1, 1001))
+        wait_until("expired", lambda: figure(cluster, "s0.0", "kv.records") == 2000)
+        kill(cluster, cluster.leader("s0"))
+        delete(cluster, range(1))
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+        kept = [line for line in before if int(line.split()[1].removeprefix("pair")) > 1000]
+        require(large_pairs(restored(place, place.path("backup"))) == kept, "the backup has other pairs")
 
 
 def test_managers_on_full_disks_take_orders_and_register_a_new_disk(place: Place) -> None:

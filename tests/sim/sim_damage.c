@@ -47,3 +47,23 @@ void sim_damage_base(struct sim *sim, struct sim_node *node)
     sim_note(sim, "%-4s ******** a record of its base is %s", node->name,
              hides ? "hidden" : "damaged");
 }
+
+/* A peer may have lost its disk since it offered its state, so earlier disks count, too. */
+void sim_note_discarded_base(struct sim *sim, struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    int voters = node->put_state.electorate.voters;
+    int newer = 0;
+    if (voters == 0)
+        voters = node->dir.identity.replica_count;
+    for (int i = 0; i < voters; i++) {
+        const struct sim_node *peer = &sim->nodes[group->first_node + i];
+        newer += peer != node && peer->most_saved > node->dir.saved;
+    }
+    if (2 * newer <= voters)
+        sim_fail(sim, "node %d: discards its state, but only %d of %d replicas have a newer one",
+                 node->index, newer, voters);
+    sim->happenings->bases_discarded++;
+    node->dir.base_damaged = true;
+    sim_note(sim, "%-4s ******** discards its state to make room for a snapshot", node->name);
+}

@@ -58,6 +58,7 @@ struct sim_happenings {
     X(damaged_bases)                                                                               \
     X(hidden_pairs)                                                                                \
     X(bases_lost)                                                                                  \
+    X(bases_discarded)                                                                             \
     X(bases_lost_by_leaders)                                                                       \
     X(bases_repaired)                                                                              \
     X(wiped_leaders)                                                                               \

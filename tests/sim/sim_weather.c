@@ -88,6 +88,7 @@ void sim_weather_draw(struct sim *sim)
         .tail_bytes = sim_chance(sim, 300) ? 1 + sim_below(sim, 20000) : UINT64_MAX,
         .hold_bytes = sim_chance(sim, 500) ? 1 + sim_below(sim, 20000) : UINT64_MAX,
         .unsaved_bytes_max = 14 * (2000 + (size_t)sim_below(sim, 8000)),
+        .slows_writes = sim->seed % 4 == 0,
         .piece_bytes = 30 + (size_t)sim_below(sim, sim_chance(sim, 600) ? 100 : 4000),
         .stage_bytes = 1 + (size_t)sim_below(sim, 1000),
         .pace_bytes = 1 + (size_t)sim_below(sim, 2000),

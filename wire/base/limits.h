@@ -91,11 +91,12 @@
  * the disk then. */
 #define WIRE_CHECKPOINT_BEHIND 3
 #define WIRE_IMAGE_BYTES_MAX (320 * 1024 * 1024) /* sessions and a machine's own part of one */
-#define WIRE_UNSAVED_BYTES_MAX (192 * 1024 * 1024) /* changes in no checkpoint; more: writes are BUSY */
+#define WIRE_UNSAVED_BYTES_MAX (128 * 1024 * 1024) /* changes in no checkpoint; more: writes are BUSY */
 /* Of the room that a log has on its disk: new writes leave so much to commands that free room, and to the checkpoint that
  * lets the log be cut behind them. */
 #define WIRE_SPARED_BYTES (4 * 1024 * 1024)
 #define WIRE_PRESSURE_MS 3000 /* how long the API relies on the applier's report of that */
+#define WIRE_WRITE_DELAY_MS_MAX 500 /* that a write waits for its turn while checkpoints lag; longer: it is BUSY */
 /* Chosen slots on their way to the applier. What it has applied is heard only between two commits, so where one takes
  * half a second no more than twice as many are applied in a second. */
 #define WIRE_FEED_SLOTS 2048
@@ -158,8 +159,7 @@ static_assert(WIRE_TAIL_SLOTS >= WIRE_RING_SLOTS,
               "a replica that is behind by what a candidate may recover finds the log");
 static_assert(WIRE_TAIL_BYTES > WIRE_CHECKPOINT_LOG_BYTES + WIRE_WINDOW_BYTES,
               "in the steady state the tail is not all that keeps the log from being cut");
-static_assert(WIRE_UNSAVED_BYTES_MAX >= 2 * WIRE_CHECKPOINT_BEHIND * WIRE_CHECKPOINT_BYTES,
-              "a checkpoint that keeps up never meets the bound");
+static_assert(WIRE_UNSAVED_BYTES_MAX >= 4 * WIRE_CHECKPOINT_BYTES, "a checkpoint that keeps up never slows writes");
 static_assert(WIRE_RESULT_BYTES_MAX < WIRE_FRAME_BYTES_MAX, "a result fits a frame");
 static_assert(2 * WIRE_COMPANY_SLOTS <= WIRE_WINDOW_SLOTS / 2 && 4 * WIRE_COMPANY_BYTES <= WIRE_FEED_BYTES,
               "messages held for coalescing never fill a window");

@@ -281,8 +281,9 @@ struct wire_generations {
 /* --- snapshots (smr/snapshot/snapshot.h): learner -> own checkpointer <-> own acceptor <-> streamer of a peer -- */
 /* Slot `from` is wanted and peers have cut it: fetch a snapshot that holds it. Said again and again while
  * that is so. from 0: no longer. leader: to be spared where another peer will do. heard: what the group has
- * chosen; held: as the peer that sends one says it in LEARNED. seats: the first so many may be asked; 0: as configured. */
-#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats)
+ * chosen; held: as the peer that sends one says it in LEARNED. seats: the first so many may be asked; 0: as configured.
+ * voters: the own state may make room for the snapshot if a majority of the first so many has a newer one; 0: it may not. */
+#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats) F(u8, voters)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
  * the piece will say it. peer: who is asked. */
@@ -311,8 +312,9 @@ struct wire_generations {
 #define WIRE_INSTALLED_FIELDS(F) F(slot, slot) F(u8, outcome)
 /* --- applier -> API --------------------------------------------------------------------------------- */
 /* So much is not in a checkpoint that writes must wait; `on` false: no longer. full: because the disk has no room for
- * more in one. Holds for WIRE_PRESSURE_MS, and is said again before. */
-#define WIRE_PRESSURE_FIELDS(F) F(flag, on) F(flag, full)
+ * more in one. gap: the least time between two writes, in microseconds. Holds for WIRE_PRESSURE_MS, and is said again
+ * before. */
+#define WIRE_PRESSURE_FIELDS(F) F(flag, on) F(flag, full) F(u64, gap)
 /* A snapshot stands in for the slots up to this one: calls that were ordered in them get no RESULT. */
 #define WIRE_SKIPPED_FIELDS(F) F(slot, slot)
 /* A chore (smr/machine.h): have this ordered if you lead. Payload: the body of a PLAIN command; without bytes:

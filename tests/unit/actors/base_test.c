@@ -67,6 +67,28 @@ TEST(test_base_shows_a_checkpoint_once_it_is_committed_and_in_the_next_life)
     base_close(&lmdb);
 }
 
+static bool is_b(void *context, struct span key)
+{
+    (void)context;
+    return span_equal(key, span_text("b"));
+}
+
+TEST(test_base_scans_past_the_values_that_are_not_wanted)
+{
+    struct wire_writer out = {0};
+    struct base *lmdb = base_open_good();
+    const struct smr_base *base = base_interface(lmdb);
+    base->ops->begin(base->self);
+    base_put_text(base, "a", "1");
+    base_put_text(base, "b", "2");
+    base_put_text(base, "c", "3");
+    base_commit_whole(base);
+    base->ops->scan_except(base->self, span_text(""), false, is_b, base_add_pair, &out);
+    ck_assert(span_equal(wire_writer_span(&out), span_text("a=1 c=3 ")));
+    wire_writer_free(&out);
+    base_close(&lmdb);
+}
+
 TEST(test_base_scans_in_byte_order_from_anywhere)
 {
     struct base *lmdb = base_open_good();

@@ -1,5 +1,4 @@
 /* The files of the state and of the log give disk space back, while they are read and written. */
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
@@ -12,6 +11,7 @@
 #include "actors/os/disk.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/small_disk.h"
+#include "tests/unit/actors/state_model.h"
 #include "tests/unit/actors/store_stand.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
@@ -35,16 +35,6 @@ static uint64_t bytes_of(const char *directory, const char *name)
     struct stat status;
     snprintf(path, sizeof path, "%s/%s", directory, name);
     return stat(path, &status) == 0 ? (uint64_t)status.st_size : 0;
-}
-
-/* Another program takes all of the small disk but so many bytes. */
-static void leave_free(const char *directory, uint64_t bytes)
-{
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/filler", directory);
-    int filler = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    ck_assert_int_eq(posix_fallocate(filler, 0, (off_t)(disk_free_bytes(directory) - bytes)), 0);
-    close(filler);
 }
 
 /* --- the state --------------------------------------------------------------------------------- */
@@ -301,18 +291,18 @@ static void compact_on_a_small_disk(void *context)
     small_disk_mount(base_directory, 128 * MB);
     fill_state();
     delete_most();
-    leave_free(base_directory, STORE_RESERVE_BYTES + 5 * MB);
+    state_leave_free(STORE_RESERVE_BYTES + 5 * MB);
     for (int i = 0; i < STEPS_MAX; i++) {
         step_state();
         ck_assert(is_state_large() && !has_state_copy());
     }
-    leave_free(base_directory, 24 * MB);
+    state_leave_free(24 * MB);
     begin_state_copy();
-    leave_free(base_directory, STORE_RESERVE_BYTES);
+    state_leave_free(STORE_RESERVE_BYTES);
     step_state();
     ck_assert(is_state_large() && !has_state_copy());
     assert_state("few");
-    leave_free(base_directory, 24 * MB);
+    state_leave_free(24 * MB);
     step_state_often();
     end_compacted("few");
 }
@@ -322,12 +312,55 @@ TEST(test_compaction_waits_for_disk_space_and_yields_it_to_the_log)
     small_disk_run(compact_on_a_small_disk, NULL);
 }
 
+static void copy_on_a_shared_disk(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 128 * MB);
+    fill_state();
+    delete_most();
+    uint64_t before = disk_free_bytes(base_directory);
+    begin_state_copy();
+    ck_assert_uint_le(disk_free_bytes(base_directory),
+                      before - (uint64_t)KEYS / KEPT_EVERY * VALUE_BYTES);
+    base_close(&lmdb);
+}
+
+/* Else other replicas on the disk would begin their copies in the same space. */
+TEST(test_compaction_takes_the_space_for_all_of_its_copy_at_once)
+{
+    small_disk_run(copy_on_a_shared_disk, NULL);
+}
+
+static void compact_damage(void *context)
+{
+    (void)context;
+    open_state();
+    tell_live();
+    step_state_often();
+}
+
+TEST(test_compaction_that_meets_a_damaged_value_ends_the_process)
+{
+    uint8_t damaged[VALUE_BYTES];
+    fill_state();
+    delete_most();
+    base->ops->begin(base->self);
+    put(KEPT_EVERY, 7);
+    commit("marked");
+    base_close(&lmdb);
+    memset(damaged, 7, sizeof damaged);
+    state_flip(span_of(damaged, sizeof damaged), 0, 1);
+    struct capture ended = capture_run(compact_damage, NULL);
+    ck_assert_int_eq(ended.status, WIRE_EXIT_STORAGE);
+    ck_assert_ptr_nonnull(strstr(ended.err, "is damaged"));
+}
+
 static void view_on_a_small_disk(void *context)
 {
     (void)context;
     small_disk_mount(base_directory, 128 * MB);
     fill_state();
-    leave_free(base_directory, STORE_LOW_BYTES);
+    state_leave_free(STORE_LOW_BYTES);
     void *view = base->ops->view_open(base->self);
     ck_assert(base->ops->view_is_dear(view));
     base->ops->view_close(view);
@@ -358,7 +391,8 @@ static void open_log(bool is_small)
                                   .self = {.replica_count = 3},
                                   .tail_bytes = MB,
                                   .cut_bytes = MB,
-                                  .is_small = is_small};
+                                  .is_small = is_small,
+                                  .allocates = true};
     store_close(&stand.store);
     ck_assert_msg(store_open(&config, &stand.store, problem) == WIRE_OK, "%s", problem);
     stand.log = store_log(stand.store);
@@ -423,22 +457,26 @@ TEST(test_log_that_was_cut_is_compacted_while_it_takes_commits)
 static void commit_on_a_full_disk(void *context)
 {
     bool is_small = *(const int *)context == 1;
-    small_disk_mount(base_directory, 32 * MB);
+    small_disk_mount(base_directory, 64 * MB);
     open_log(is_small);
-    leave_free(base_directory, 0);
+    state_leave_free(0);
     ck_assert(stand.log.ops->is_low(stand.log.self) == !is_small);
-    store_stand_put(&stand, 1, (struct wire_ballot){.round = 1}, 100, 1);
-    ck_assert_int_eq(stand.log.ops->commit(stand.log.self), is_small ? WIRE_OK : WIRE_FULL);
-    if (is_small) {
-        ck_assert_int_eq(store_put_identity(stand.store, store_identity(stand.store)), WIRE_OK);
-        leave_free(base_directory, 2 * MB);
-        open_log(true);
-        assert_slots(1, 1, 1);
+    put_slots(1, 1, 1);
+    ck_assert_int_eq(store_put_identity(stand.store, store_identity(stand.store)), WIRE_OK);
+    wire_slot last = 1;
+    for (; !is_small && last < 2000; last += 20) { /* twice the reserved space */
+        put_slots(last + 1, last + 20, 1);
+        cut_log(last);
     }
+    state_leave_free(2 * MB);
+    open_log(is_small);
+    assert_slots(last, last, 1);
     store_close(&stand.store);
 }
 
-TEST_LOOP(test_only_the_log_of_a_manager_commits_on_a_disk_without_a_free_byte, 0, 2)
+/* A server's log refuses new writes then, and goes on with all else in the space that it has
+ * reserved. */
+TEST_LOOP(test_log_commits_on_a_disk_without_a_free_byte, 0, 2)
 {
     small_disk_run(commit_on_a_full_disk, &_i);
 }

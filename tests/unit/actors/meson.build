@@ -31,6 +31,8 @@ actors_test_exe = executable(
   'small_file_test.c',
   'socket_test.c',
   'speaker_test.c',
+  'state_lives_test.c',
+  'state_model.c',
   'store_cut_test.c',
   'store_damage_test.c',
   'store_journal_test.c',
@@ -39,8 +41,8 @@ actors_test_exe = executable(
   'toy.c',
   include_directories: root_inc,
   dependencies: [actors_dep, support_dep, check_dep],
-  # runtime_test.c watches a thread fall asleep, and door_test.c stops the clock.
-  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now',
+  # runtime_test.c watches a thread fall asleep, door_test.c stops the clock, and state_model.c measures commits.
+  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now,--wrap=mdb_txn_commit',
 )
 # They take longest, so two halves run at a time. Some tests end their process, so each gets its own.
 foreach half, filter : {'wire': 'CK_EXCLUDE_TAGS', 'disk': 'CK_INCLUDE_TAGS'}

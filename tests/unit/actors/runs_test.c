@@ -1,360 +1,260 @@
-/* A large state, whose checkpoints are runs (actors/storage/runs.h), against a model in memory. */
-#include <fcntl.h>
-#include <limits.h>
+/* A large state, whose checkpoints are runs (actors/storage/runs.h): where changes go, what merges
+ * cost, and what damage does. state_lives_test.c draws all of that together. */
 #include <pthread.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 #include <unistd.h>
 
 #include "actors/os/crash.h"
-#include "actors/os/disk.h"
-#include "actors/storage/base_private.h"
-#include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/small_disk.h"
+#include "tests/unit/actors/state_model.h"
 #include "tests/unit/support/capture.h"
-#include "tests/unit/support/sample.h"
 #include "tests/unit/support/test.h"
-#include "wire/base/random.h"
+
+#define MB ((uint64_t)1 << 20)
 
 enum {
-    KEYS = 6000,
     VALUE_BYTES = 1000,
-    LARGE_BYTES = 3000, /* too large for a run */
-    LONG_EVERY = 97,    /* of the keys, those that are too long for a run, or just short enough */
-    FEW = 12,           /* a checkpoint of one key in so many is a run of one transaction, ... */
-    MANY = 4,           /* ... and this one takes two */
-    STEPS_MAX = 200,
-    KILLED = -1,
+    FEW = 12, /* a checkpoint of one key in so many is a run of one transaction, ... */
+    MANY = 4, /* ... and this one takes two */
+    STEPS = 200,
+    SMALL_STEP_BYTES = 256 << 10,
 };
 
-/* A key's value, made from this number; 0: it has none. */
-struct model {
-    uint32_t versions[KEYS];
-};
-
-static struct model model;
-static struct base *lmdb;
-static const struct smr_base *base;
-static _Atomic uint8_t format;
-static struct wire_random dice;
-static wire_time now;
-
-static struct span key_of(unsigned number, char room[WIRE_KEY_BYTES_MAX])
+static uint32_t count_runs(void)
 {
-    memset(room, '-', WIRE_KEY_BYTES_MAX);
-    size_t size = (size_t)snprintf(room, WIRE_KEY_BYTES_MAX, "k%05u", number);
-    return span_of(room, number % LONG_EVERY == 0 ? RUNS_KEY_BYTES_MAX + number % 3 : size);
+    return runs_count(&state.lmdb->runs);
 }
 
-static struct span value_of(uint32_t version, char room[LARGE_BYTES])
+/* Gives every `every`th key of a range a new value that a run can take, or deletes it. */
+static void change(unsigned from, unsigned end, unsigned every, bool deletes)
 {
-    memset(room, ' ', LARGE_BYTES);
-    snprintf(room, LARGE_BYTES, "version %u.", version);
-    return span_of(room, version == 0 ? 0 : version % 50 == 0 ? LARGE_BYTES : VALUE_BYTES);
+    struct model next = state.model;
+    for (unsigned i = from; i < end; i += every)
+        if (i % MODEL_LONG_EVERY != 0)
+            next.versions[i] = deletes ? 0 : state_draw_version() | 1;
+    ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
 }
 
-static uint64_t count_pairs(const struct model *of)
+/* Large values elsewhere make the tree so large that only the number of runs begins a merge. */
+static void add_cold_data(unsigned count)
 {
-    uint64_t count = 0;
-    for (unsigned i = 0; i < KEYS; i++)
-        count += of->versions[i] != 0;
-    return count;
-}
-
-static void open_state(void)
-{
-    lmdb = base_open_good();
-    base = base_interface(lmdb);
-    base_set_format(lmdb, &format);
-    base->ops->compaction->set_live(base->self, (uint64_t)KEYS * VALUE_BYTES);
-}
-
-static void put_differences(const struct model *from, const struct model *to)
-{
-    char key[WIRE_KEY_BYTES_MAX];
-    char value[LARGE_BYTES];
-    for (unsigned i = 0; i < KEYS; i++)
-        if (from->versions[i] != to->versions[i])
-            base->ops->put(base->self, key_of(i, key), value_of(to->versions[i], value));
-}
-
-/* Changes about one key in `every`, and deletes a tenth of those. */
-static enum wire_error try_checkpoint(unsigned every)
-{
-    struct model next = model;
-    uint64_t changes = 0;
-    for (unsigned i = 0; i < KEYS; i++) {
-        if (wire_random_below(&dice, every) == 0)
-            next.versions[i] = wire_random_below(&dice, 10) == 0
-                                   ? 0
-                                   : 1 + (uint32_t)wire_random_below(&dice, INT_MAX);
-        changes += next.versions[i] != model.versions[i];
+    static const char value[1800] = "cold";
+    char key[16];
+    state.base->ops->begin(state.lmdb);
+    for (unsigned i = 0; i < count; i++) {
+        snprintf(key, sizeof key, "z%06u", i);
+        state.base->ops->put(state.lmdb, span_text(key), span_of(value, sizeof value));
     }
-    base->ops->announce(base->self, changes, count_pairs(&next));
-    base->ops->begin(base->self);
-    put_differences(&model, &next);
-    enum wire_error error = base->ops->commit(base->self, span_text("image"));
-    if (error == WIRE_OK)
-        model = next;
-    return error;
+    ck_assert_int_eq(state.base->ops->commit(state.lmdb, span_text("image")), WIRE_OK);
+    state.base->ops->compaction->set_live(state.lmdb, 1000 * MB);
+    state.written_bytes = state.largest_bytes = 0;
 }
 
-static void checkpoint(unsigned every)
-{
-    ck_assert_int_eq(try_checkpoint(every), WIRE_OK);
-}
-
-static void fill(uint64_t seed)
-{
-    dice.state = seed;
-    model = (struct model){0};
-    format = WIRE_RECORD_FORMAT_RUNS;
-    open_state();
-    checkpoint(1);
-}
-
-static void step(void)
-{
-    now = base->ops->compaction->step(base->self, now);
-}
-
-static void step_until_merged(void)
-{
-    for (int i = 0; runs_count(&lmdb->runs) > 0; i++) {
-        ck_assert_int_lt(i, STEPS_MAX);
-        step();
-    }
-}
-
-/* --- comparing with the model ------------------------------------------------------------------ */
-
-/* Check's assertions cost a system call each, so the loops here only fail through it. */
-struct walk {
-    const struct model *model;
-    unsigned next; /* no key below it may come */
-    unsigned left; /* pairs that are wanted */
-};
-
-static void skip_absent(struct walk *walk)
-{
-    while (walk->next < KEYS && walk->model->versions[walk->next] == 0)
-        walk->next++;
-}
-
-static bool visit(void *context, struct span key, struct span value)
-{
-    struct walk *walk = context;
-    char key_room[WIRE_KEY_BYTES_MAX];
-    char value_room[LARGE_BYTES];
-    skip_absent(walk);
-    if (walk->next == KEYS || !span_equal(key, key_of(walk->next, key_room)) ||
-        !span_equal(value, value_of(walk->model->versions[walk->next], value_room)))
-        ck_abort_msg("expected key %u, found '%.6s'", walk->next, (const char *)key.data);
-    walk->next++;
-    return --walk->left > 0;
-}
-
-static void assert_scan(unsigned from, bool after, unsigned count)
-{
-    char key[WIRE_KEY_BYTES_MAX];
-    struct walk walk = {.model = &model, .next = from + after, .left = count};
-    base->ops->scan(base->self, key_of(from, key), after, visit, &walk);
-    skip_absent(&walk);
-    if (walk.left > 0 && walk.next < KEYS)
-        ck_abort_msg("the scan ended before key %u", walk.next);
-}
-
-static void assert_view(void *view, const struct model *then)
-{
-    struct walk walk = {.model = then, .left = UINT_MAX};
-    base->ops->view_scan(view, span_text(""), false, visit, &walk);
-    ck_assert_uint_eq(UINT_MAX - walk.left, count_pairs(then));
-    ck_assert_uint_eq(base->ops->view_pairs(view), count_pairs(then));
-    base->ops->view_close(view);
-}
-
-static void assert_state(void)
-{
-    char key[WIRE_KEY_BYTES_MAX];
-    char value[LARGE_BYTES];
-    for (unsigned i = 0; i < KEYS; i += sample_step()) {
-        struct buf *found = base->ops->get(base->self, key_of(i, key));
-        if (!span_equal(buf_span(found), value_of(model.versions[i], value)))
-            ck_abort_msg("key %u has a wrong value", i);
-        buf_unref(&found);
-    }
-    for (unsigned i = 0; i < KEYS; i += 5 * LONG_EVERY) {
-        assert_scan(i, i % 2 == 0, 3);
-        assert_scan(i + 1, i % 2 == 0, 3);
-    }
-    assert_view(base->ops->view_open(base->self), &model);
-}
-
-static void assert_state_after_restart(void)
-{
-    base_close(&lmdb);
-    open_state();
-    assert_state();
-}
-
-static void teardown(void)
-{
-    base_close(&lmdb);
-    base_teardown();
-}
-
-TEST_CASE("runs", "runs", .setup = base_setup, .teardown = teardown, .timeout_s = 120,
+TEST_CASE("runs", "runs", .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,
           .tags = "disk");
 
-/* Checkpoints of each kind, restarts and views come at every stage of a merge. */
-TEST_LOOP(test_state_with_runs_is_the_model, 0, is_sample() ? 1 : 3)
-{
-    unsigned merges = 0;
-    unsigned runs_meanwhile = 0; /* checkpoints while a merge copied the later runs */
-    fill((uint64_t)_i);
-    while (merges < 3 || runs_meanwhile < 3) {
-        struct model before = model;
-        uint32_t first = lmdb->runs.first;
-        void *view = base->ops->view_open(base->self);
-        checkpoint((unsigned[]){FEW, FEW, MANY, 100}[wire_random_below(&dice, 4)]);
-        runs_meanwhile += lmdb->compaction.copy != NULL && lmdb->compaction.later.has_begun;
-        step();
-        assert_view(view, &before);
-        for (uint64_t steps = wire_random_below(&dice, 2); steps > 0; steps--)
-            step();
-        merges += lmdb->runs.first > first;
-        if (wire_random_below(&dice, 12) == 0)
-            assert_state_after_restart();
-        else
-            assert_state();
-    }
-}
+/* --- where changes go ------------------------------------------------------------------------- */
 
 TEST(test_directory_that_older_programs_open_gets_no_run)
 {
-    fill(1);
-    format = WIRE_RECORD_FORMAT_RUNS - 1;
-    checkpoint(FEW);
-    ck_assert_uint_eq(lmdb->tables[RUNS], 0);
-    format = WIRE_RECORD_FORMAT_RUNS;
-    checkpoint(FEW);
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 1);
-    assert_state();
+    state_fill(1, VALUE_BYTES);
+    state.format = WIRE_RECORD_FORMAT_RUNS - 1;
+    state_checkpoint(FEW);
+    ck_assert_uint_eq(state.lmdb->tables[RUNS], 0);
+    state.format = WIRE_RECORD_FORMAT_RUNS;
+    state_checkpoint(FEW);
+    ck_assert_uint_eq(runs_count(&state.lmdb->runs), 1);
+    state_assert();
 }
 
-/* A long view keeps the merged file from replacing the old one. */
-TEST(test_checkpoints_go_into_the_tree_when_there_are_too_many_runs)
+TEST(test_ordered_load_and_hot_range_are_written_once)
 {
-    fill(1);
-    struct model before = model;
-    void *view = base->ops->view_open(base->self);
-    for (int i = 0; i < RUNS_MAX + 2; i++) {
-        checkpoint(FEW);
-        step();
+    state = (struct state){.format = WIRE_RECORD_FORMAT_RUNS, .value_bytes = VALUE_BYTES};
+    state_open();
+    for (unsigned from = 0; from < MODEL_KEYS; from += 500)
+        change(from, from + 500, 1, false);
+    ck_assert_uint_le(state.written_bytes, 3 * MODEL_KEYS * VALUE_BYTES / 2);
+    state.written_bytes = 0;
+    change(1000, 1500, 1, false);
+    ck_assert_uint_le(state.written_bytes, 3 * 500 * VALUE_BYTES / 2);
+    ck_assert_uint_eq(count_runs(), 0);
+    change(0, MODEL_KEYS, FEW, false);
+    ck_assert_uint_eq(count_runs(), 1);
+    state_assert();
+}
+
+/* Each second key is dense, but rewrites twice its bytes. */
+TEST(test_dense_changes_beyond_their_budget_go_into_a_run)
+{
+    state.step_bytes = SMALL_STEP_BYTES / 4;
+    state_fill(1, VALUE_BYTES);
+    change(0, MODEL_KEYS, 1, false);
+    state_merge_all();
+    change(0, MODEL_KEYS, 2, false);
+    ck_assert_uint_eq(count_runs(), 1);
+    state_assert();
+}
+
+/* --- merges ----------------------------------------------------------------------------------- */
+
+/* The background gets no turn here. All runs have the same keys, and the cold data stay as they
+ * are. */
+TEST(test_checkpoints_keep_the_runs_few_by_themselves)
+{
+    enum { TURNS = 2 * RUNS_MAX };
+    state.step_bytes = SMALL_STEP_BYTES;
+    state_fill(1, 100);
+    add_cold_data(20000);
+    uint32_t most = 0;
+    for (int i = 0; i < TURNS; i++) {
+        uint64_t before = state.written_bytes;
+        change(0, MODEL_KEYS, 20, false);
+        most = count_runs() > most ? count_runs() : most;
+        ck_assert_uint_le(state.written_bytes - before, 3 * MB / 2);
     }
-    ck_assert_uint_eq(runs_count(&lmdb->runs), RUNS_MAX);
-    assert_view(view, &before);
-    assert_state();
-    step_until_merged();
-    checkpoint(FEW); /* its bit in the filter was the first run's */
-    ck_assert_uint_eq(lmdb->runs.end, RUNS_MAX + 1);
-    assert_state();
-    assert_state_after_restart();
+    ck_assert_uint_eq(state.lmdb->runs.end, TURNS);
+    ck_assert_uint_lt(most, 62);
+    ck_assert_uint_le(state.written_bytes, TURNS * MB / 3);
+}
+
+/* As a directory of commit f13f9c0 may have them. The last run takes the first one's bit. */
+TEST(test_checkpoint_merges_first_when_all_places_are_taken)
+{
+    state_fill(1, VALUE_BYTES);
+    void *view = state.base->ops->view_open(state.lmdb);
+    const struct model before = state.model;
+    for (int i = 0; i < RUNS_MAX + 2; i++) {
+        atomic_store(&state.lmdb->merge.debt, 0);
+        state_checkpoint(FEW);
+        ck_assert_uint_lt(count_runs(), RUNS_MAX);
+    }
+    ck_assert_uint_eq(state.lmdb->runs.end, RUNS_MAX + 2);
+    state_assert_view(view, &before);
+    state_assert_after_restart();
+}
+
+TEST(test_runs_are_merged_while_they_are_large_beside_the_tree)
+{
+    state.step_bytes = SMALL_STEP_BYTES;
+    state_fill(1, VALUE_BYTES);
+    for (int i = 0; i < 16; i++) {
+        state_checkpoint(FEW);
+        ck_assert_uint_le(state.lmdb->run_bytes, 2 * state.lmdb->tree / 5);
+    }
+    state.largest_bytes = 0;
+    state_merge_all();
+    ck_assert_uint_le(state.largest_bytes, 2 * SMALL_STEP_BYTES);
+    ck_assert_uint_eq(state.lmdb->run_bytes, 0);
+    state_assert();
 }
 
 TEST(test_few_runs_are_merged_only_for_scans)
 {
-    fill(1);
-    checkpoint(FEW);
-    checkpoint(FEW);
-    for (int i = 0; i < STEPS_MAX; i++)
-        step();
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 2);
-    for (unsigned i = 0; i < 2 * KEYS; i++)
-        assert_scan(i % KEYS, false, 2);
-    step_until_merged();
-    assert_state();
+    state_fill(1, VALUE_BYTES);
+    state_checkpoint(FEW);
+    state_checkpoint(FEW);
+    for (int i = 0; i < STEPS; i++)
+        state_step();
+    ck_assert_uint_eq(count_runs(), 2);
+    for (unsigned i = 0; i < MODEL_KEYS; i++)
+        state_assert_scan(i, false, 2);
+    for (int i = 0; i < STEPS; i++)
+        state_step();
+    ck_assert_uint_eq(count_runs(), 0);
+    state_assert();
+}
+
+/* Each of the keys is in twenty runs. */
+TEST(test_deletes_from_many_runs_take_small_transactions)
+{
+    state.step_bytes = SMALL_STEP_BYTES;
+    state_fill(1, VALUE_BYTES);
+    add_cold_data(10000);
+    for (int i = 0; i < 20; i++)
+        change(0, MODEL_KEYS, FEW, false);
+    ck_assert_uint_eq(count_runs(), 20);
+    state.largest_bytes = 0;
+    change(0, MODEL_KEYS, 4 * FEW, true);
+    ck_assert_uint_le(state.largest_bytes, 3 * MB / 2);
+    ck_assert_msg(state.lmdb->run_seeks > 8000, "that cost brings no merge nearer");
 }
 
 TEST(test_snapshot_replaces_the_runs_only_when_it_is_installed)
 {
-    const struct model snapshot = {.versions = {[1] = 1, [KEYS - 1] = 2}};
-    fill(1);
-    checkpoint(MANY);
-    base->ops->stage(base->self, true);
-    put_differences(&(struct model){0}, &snapshot);
-    ck_assert_int_eq(base->ops->stage_commit(base->self, span_text("mark")), WIRE_OK);
-    checkpoint(FEW);
-    assert_state_after_restart();
-    ck_assert_int_eq(base->ops->install(base->self, span_text("snapshot")), WIRE_OK);
-    model = snapshot;
-    assert_state();
-    checkpoint(1);
-    checkpoint(FEW);
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 1);
-    assert_state();
-    assert_state_after_restart();
+    const struct model snapshot = {.versions = {[1] = 1, [MODEL_KEYS - 1] = 2}};
+    state_fill(1, VALUE_BYTES);
+    state_checkpoint(MANY);
+    state.base->ops->stage(state.base->self, true);
+    state_put_differences(&(struct model){0}, &snapshot);
+    ck_assert_int_eq(state.base->ops->stage_commit(state.base->self, span_text("mark")), WIRE_OK);
+    state_checkpoint(FEW);
+    state_assert_after_restart();
+    ck_assert_int_eq(state.base->ops->install(state.base->self, span_text("snapshot")), WIRE_OK);
+    state.model = snapshot;
+    state_assert();
+    state_checkpoint(1);
+    state_checkpoint(FEW);
+    ck_assert_uint_eq(runs_count(&state.lmdb->runs), 1);
+    state_assert();
+    state_assert_after_restart();
 }
 
 static void work_and_die(void *place)
 {
     setenv("MADKV_CRASH_AT", place, 1);
     crash_arm();
-    open_state();
+    state_open();
     if (strncmp(place, "checkpoint", strlen("checkpoint")) == 0)
-        checkpoint(MANY);
-    step_until_merged();
+        change(0, MODEL_KEYS, MANY, false);
+    state_merge_all();
 }
 
-TEST_LOOP(test_runs_survive_a_crash_amid_a_checkpoint_or_a_merge, 0, is_sample() ? 5 : 10)
+TEST_LOOP(test_runs_survive_a_crash_amid_a_checkpoint_or_a_merge, 0, 6)
 {
-    static char places[][20] = {"checkpoint.part", "checkpoint.before", "compact.step:2",
-                                "compact.copied", "compact.placed"};
-    fill(1);
-    while (_i / 2 >= 2 ? 2 * lmdb->run_bytes < lmdb->pairs : lmdb->runs.end < (unsigned)_i % 2)
-        checkpoint(MANY);
-    base_close(&lmdb);
-    ck_assert_int_eq(capture_run(work_and_die, places[_i / 2]).status, KILLED);
-    dice.state++;
-    open_state();
-    assert_state();
-    checkpoint(_i % 2 == 0 ? FEW : 100);
-    assert_state();
-    checkpoint(FEW);
-    assert_state_after_restart();
+    static char places[][20] = {"checkpoint.part", "checkpoint.before", "merge.step:2"};
+    state.step_bytes = SMALL_STEP_BYTES;
+    state_fill(1, VALUE_BYTES);
+    while (count_runs() < (unsigned)_i % 2 + (_i / 2 == 2))
+        state_checkpoint(FEW);
+    base_close(&state.lmdb);
+    ck_assert_int_eq(capture_run(work_and_die, places[_i / 2]).status, MODEL_KILLED);
+    state.dice.state++;
+    state_open();
+    state_assert();
+    if (_i % 2 == 1)
+        state_merge_all();
+    state_checkpoint(_i % 2 == 0 ? FEW : 100);
+    state_assert();
+    state_checkpoint(FEW);
+    state_assert_after_restart();
 }
 
-/* Another program takes all of the small disk but so many bytes. */
-static void leave_free(uint64_t bytes)
+/* --- small disks ------------------------------------------------------------------------------ */
+
+static struct model all_new(unsigned every)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/filler", base_directory);
-    int filler = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    off_t taken = (off_t)(disk_free_bytes(base_directory) - bytes);
-    ck_assert_int_eq(posix_fallocate(filler, 0, taken), 0);
-    close(filler);
+    struct model next = state.model;
+    for (unsigned i = 0; i < MODEL_KEYS; i += every)
+        next.versions[i] = state_draw_version();
+    return next;
 }
 
 static void fill_small_disk(void *context)
 {
     (void)context;
-    small_disk_mount(base_directory, 256 << 20);
-    fill(1);
-    checkpoint(FEW);
-    base->ops->announce(base->self, KEYS / MANY, KEYS);
-    base->ops->begin(base->self);
-    ck_assert(lmdb->run.is_open);
-    leave_free(3 << 20);
-    put_differences(&(struct model){0}, &model);
-    ck_assert_int_eq(base->ops->commit(base->self, span_text("lost")), WIRE_FULL);
-    assert_state();
-    leave_free(200 << 20);
-    checkpoint(MANY);
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 2);
-    assert_state_after_restart();
-    base_close(&lmdb);
+    small_disk_mount(base_directory, 64 * MB);
+    state_fill(1, VALUE_BYTES);
+    state_checkpoint(FEW);
+    const struct model next = all_new(MANY);
+    state_leave_free(5 * MB / 2);
+    ck_assert_int_eq(state_save(&next, "lost"), WIRE_FULL);
+    state_assert();
+    state_leave_free(64 * MB);
+    state_checkpoint(FEW);
+    ck_assert_uint_eq(state.lmdb->runs.end, 2);
+    state_assert_after_restart();
+    base_close(&state.lmdb);
 }
 
 TEST(test_run_that_finds_the_disk_full_leaves_nothing)
@@ -362,25 +262,42 @@ TEST(test_run_that_finds_the_disk_full_leaves_nothing)
     small_disk_run(fill_small_disk, NULL);
 }
 
+static void save_in_reserved_space(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 64 * MB);
+    state_fill(1, VALUE_BYTES);
+    const struct model next = all_new(MANY);
+    uint64_t reserved = state.base->ops->compaction->reserve(state.lmdb, state_weigh(&next));
+    ck_assert_uint_ge(reserved, 2 * state_weigh(&next));
+    ck_assert_uint_lt(state.base->ops->compaction->reserve(state.lmdb, 64 * MB), 44 * MB);
+    ck_assert_uint_ge(base_free_bytes(state.lmdb), STORE_LOW_BYTES - MB);
+    state_leave_free(0);
+    ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
+    state_merge_all();
+    state_assert();
+    base_close(&state.lmdb);
+}
+
+/* A reservation leaves the logs their space. */
+TEST(test_checkpoint_and_merge_use_reserved_space_after_another_program_fills_the_disk)
+{
+    small_disk_run(save_in_reserved_space, NULL);
+}
+
 static void delete_on_a_small_disk(void *context)
 {
     uint64_t spare;
     (void)context;
-    small_disk_mount(base_directory, 512 << 20);
-    fill(1);
-    for (int i = 0; i < BASE_RUNS_MERGED; i++)
-        checkpoint(MANY);
-    struct model fewer = model;
-    for (unsigned i = 0; i < KEYS; i += FEW)
-        fewer.versions[i] = 0;
-    leave_free(base->ops->need(base->self, (size_t)KEYS / FEW * 1536, &spare));
-    base->ops->announce(base->self, KEYS / FEW, count_pairs(&fewer));
-    base->ops->begin(base->self);
-    put_differences(&model, &fewer);
-    ck_assert_int_eq(base->ops->commit(base->self, span_text("fewer")), WIRE_OK);
-    model = fewer;
-    assert_state();
-    base_close(&lmdb);
+    small_disk_mount(base_directory, 256 * MB);
+    state_fill(1, VALUE_BYTES);
+    add_cold_data(10000);
+    for (int i = 0; i < 20; i++)
+        change(0, MODEL_KEYS, FEW, false);
+    state_leave_free(
+        state.base->ops->need(state.lmdb, MODEL_KEYS / FEW / 4 * state.base->page_bytes, &spare));
+    change(0, MODEL_KEYS, 4 * FEW, true);
+    base_close(&state.lmdb);
 }
 
 /* Else the log could never be cut, and deletes would free nothing. */
@@ -392,29 +309,33 @@ TEST(test_space_that_is_kept_for_a_checkpoint_suffices_for_deletes_from_all_runs
 static void merge_on_a_small_disk(void *context)
 {
     (void)context;
-    small_disk_mount(base_directory, 256 << 20);
-    fill(1);
-    checkpoint(FEW);
-    leave_free(2 * STORE_LOW_BYTES + lmdb->pairs);
-    step_until_merged();
-    assert_state_after_restart(); /* by which the old file's space is free */
-    leave_free(2 * STORE_LOW_BYTES + lmdb->pairs);
-    checkpoint(FEW);
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 0);
-    assert_state();
-    base_close(&lmdb);
+    small_disk_mount(base_directory, 64 * MB);
+    state_fill(1, VALUE_BYTES);
+    for (int i = 0; i < 5; i++)
+        change((unsigned)i, MODEL_KEYS, FEW, false);
+    uint64_t before = state.lmdb->run_bytes;
+    state_leave_free(2 * MB);
+    for (int i = 0; i < STEPS; i++)
+        state_step();
+    ck_assert_uint_lt(state.lmdb->run_bytes, 2 * before / 3);
+    state_assert();
+    base_close(&state.lmdb);
 }
 
-TEST(test_disk_that_fills_up_is_rid_of_runs)
+/* The merge needs far less space than the state has. */
+TEST(test_runs_shrink_on_a_disk_that_fills_up)
 {
     small_disk_run(merge_on_a_small_disk, NULL);
 }
 
+/* --- readers ---------------------------------------------------------------------------------- */
+
 static void *read_until_told(void *context)
 {
+    char room[WIRE_KEY_BYTES_MAX];
     while (!atomic_load((atomic_bool *)context)) {
-        struct buf *value = base->ops->get(base->self, span_text("z"));
-        if (!span_equal(buf_span(value), span_text("new")))
+        struct buf *value = state.base->ops->get(state.lmdb, state_key(1, room));
+        if (value == NULL || value->size != VALUE_BYTES)
             abort();
         buf_unref(&value);
     }
@@ -425,28 +346,28 @@ TEST(test_runs_are_read_while_they_are_written_and_merged)
 {
     pthread_t reader;
     atomic_bool is_done = false;
-    fill(1);
-    base->ops->announce(base->self, KEYS / FEW, 0);
-    base->ops->begin(base->self);
-    base_put_text(base, "z", "new");
-    base_commit_whole(base);
-    ck_assert_uint_eq(runs_count(&lmdb->runs), 1);
+    state_fill(1, VALUE_BYTES);
+    change(1, 2, 1, true);
+    change(1, MODEL_KEYS, FEW, false);
+    ck_assert_uint_eq(count_runs(), 1);
     ck_assert_int_eq(pthread_create(&reader, NULL, read_until_told, &is_done), 0);
-    while (lmdb->runs.first == 0) {
-        checkpoint(MANY);
-        step();
+    while (state.lmdb->runs.first == 0) {
+        change(0, MODEL_KEYS, MANY, false);
+        state_step();
     }
     atomic_store(&is_done, true);
     pthread_join(reader, NULL);
 }
 
+/* --- damage ----------------------------------------------------------------------------------- */
+
 static void open_and_read(void *context)
 {
     (void)context;
-    if (base_open(base_directory, &lmdb, base_problem) != WIRE_OK)
+    if (base_open(base_directory, &state.lmdb, base_problem) != WIRE_OK)
         _exit(WIRE_EXIT_STORAGE);
-    base = base_interface(lmdb);
-    assert_state();
+    state.base = base_interface(state.lmdb);
+    state_assert();
 }
 
 /* Flips a bit of the first record of a table from that key on, or deletes the record. */
@@ -456,8 +377,8 @@ static void damage(enum table table, struct span from, bool deletes)
     MDB_cursor *cursor;
     MDB_val key = database_val(from);
     MDB_val record;
-    ck_assert_int_eq(mdb_txn_begin(lmdb->env, NULL, 0, &txn), 0);
-    ck_assert_int_eq(mdb_cursor_open(txn, lmdb->tables[table], &cursor), 0);
+    ck_assert_int_eq(mdb_txn_begin(state.lmdb->env, NULL, 0, &txn), 0);
+    ck_assert_int_eq(mdb_cursor_open(txn, state.lmdb->tables[table], &cursor), 0);
     ck_assert_int_eq(mdb_cursor_get(cursor, &key, &record, MDB_SET_RANGE), 0);
     uint8_t *bytes = wire_alloc(record.mv_size);
     memcpy(bytes, record.mv_data, record.mv_size);
@@ -473,13 +394,13 @@ static void damage(enum table table, struct span from, bool deletes)
 TEST_LOOP(test_damaged_record_of_a_run_ends_the_process, 0, 4)
 {
     uint8_t room[WIRE_KEY_BYTES_MAX];
-    fill(1);
-    checkpoint(FEW);
+    state_fill(1, VALUE_BYTES);
+    state_checkpoint(FEW);
     if (_i < 3)
         damage(RUNS, runs_key(0, span_text(_i == 2 ? "k" : ""), room), _i == 0);
     else
         damage(META, span_text(RUNS_NAME), false);
-    base_close(&lmdb);
+    base_close(&state.lmdb);
     ck_assert_int_eq(capture_run(open_and_read, NULL).status, WIRE_EXIT_STORAGE);
 }
 
@@ -494,73 +415,88 @@ static bool skip(void *context, struct span key, struct span value)
 static void open_and_scan(void *context)
 {
     (void)context;
-    open_state();
-    base->ops->scan(base->self, span_text(""), false, skip, NULL);
+    state_open();
+    state.base->ops->scan(state.base->self, span_text(""), false, skip, NULL);
 }
 
-/* Flips bits in the run's number wherever the closed file has that key. */
-static void damage_number(struct span stored_key, int bits)
+static void open_and_merge(void *context)
 {
-    char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/state/data.mdb", base_directory);
-    int file = open(path, O_RDWR | O_CLOEXEC);
-    size_t size = (size_t)lseek(file, 0, SEEK_END);
-    uint8_t *bytes = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);
-    ck_assert_ptr_ne(bytes, MAP_FAILED);
-    for (uint8_t *at = bytes;
-         (at = memmem(at, size - (size_t)(at - bytes), stored_key.data, stored_key.size)) != NULL;)
-        at[RUNS_NUMBER_BYTES - 1] ^= (uint8_t)bits;
-    munmap(bytes, size);
-    close(file);
+    (void)context;
+    state_open();
+    state_merge_all();
 }
 
-/* Else the scan would go on with older values in place of the rest of the run. */
-TEST_LOOP(test_scan_that_meets_a_damaged_run_number_ends_the_process, 1, 3)
+/* Else a scan would go on with older values in place of the rest of the run, and a merge would put
+ * the value under another key. The bits are in the run's number, and in the key. */
+TEST_LOOP(test_scan_or_merge_that_meets_a_damaged_key_ends_the_process, 0, 6)
+{
+    static const struct {
+        size_t at;
+        uint8_t bits;
+    } flips[] = {{RUNS_NUMBER_BYTES - 1, 1}, {RUNS_NUMBER_BYTES - 1, 2}, {RUNS_NUMBER_BYTES, 1}};
+    char key[WIRE_KEY_BYTES_MAX];
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    state_fill(1, VALUE_BYTES);
+    change(0, MODEL_KEYS, FEW, false);
+    base_close(&state.lmdb);
+    ck_assert_int_eq(capture_run(open_and_scan, NULL).status, 0);
+    state_flip(runs_key(0, state_key(MODEL_KEYS / 2, key), room), flips[_i / 2].at,
+               flips[_i / 2].bits);
+    ck_assert_int_eq(capture_run(_i % 2 == 0 ? open_and_scan : open_and_merge, NULL).status,
+                     WIRE_EXIT_STORAGE);
+}
+
+/* The damaged key looks like an older copy of its neighbour, whose newest value is in the next
+ * run. */
+TEST(test_merge_verifies_the_records_that_it_only_deletes)
 {
     char key[WIRE_KEY_BYTES_MAX];
     uint8_t room[WIRE_KEY_BYTES_MAX];
-    unsigned number = KEYS / 2;
-    fill(1);
-    struct model before = model;
-    checkpoint(FEW);
-    base_close(&lmdb);
-    while (model.versions[number] == before.versions[number] || model.versions[number] % 50 == 0)
-        number++;
-    ck_assert_int_eq(capture_run(open_and_scan, NULL).status, 0);
-    damage_number(runs_key(0, key_of(number, key), room), _i);
-    ck_assert_int_eq(capture_run(open_and_scan, NULL).status, WIRE_EXIT_STORAGE);
+    state_fill(1, VALUE_BYTES);
+    change(0, MODEL_KEYS, FEW, false);
+    change(1, MODEL_KEYS, FEW, false);
+    base_close(&state.lmdb);
+    state_flip(runs_key(0, state_key(MODEL_KEYS / 2, key), room), RUNS_NUMBER_BYTES + 5, 1);
+    ck_assert_int_eq(capture_run(open_and_merge, NULL).status, WIRE_EXIT_STORAGE);
 }
 
-TEST_CASE("runs", "leftovers", .setup = base_setup, .teardown = teardown, .timeout_s = 120,
+TEST_CASE("runs", "leftovers", .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,
           .tags = "disk");
 
 /* The view keeps the finished copy from replacing the old file. */
-TEST(test_unfinished_run_leaves_the_copy_of_a_merge_too)
+TEST(test_compacted_copy_follows_runs_merges_and_an_unfinished_run)
 {
-    fill(1);
-    checkpoint(FEW);
-    base_close(&lmdb);
-    ck_assert_int_eq(capture_run(work_and_die, (char[]){"checkpoint.part"}).status, KILLED);
-    dice.state++;
-    open_state();
-    void *view = base->ops->view_open(base->self);
-    atomic_store(&lmdb->run_seeks, UINT32_MAX); /* so a merge is due */
-    while (!lmdb->compaction.later.has_begun)
-        step();
-    checkpoint(FEW);
-    base->ops->view_close(view);
-    while (lmdb->runs.first == 0)
-        step();
-    assert_state();
+    state_fill(1, VALUE_BYTES);
+    for (int i = 0; i < 3; i++)
+        state_checkpoint(1);
+    state_merge_all();
+    state_checkpoint(FEW);
+    base_close(&state.lmdb);
+    ck_assert_int_eq(capture_run(work_and_die, (char[]){"checkpoint.part"}).status, MODEL_KILLED);
+    state.dice.state++;
+    state_open();
+    void *view = state.base->ops->view_open(state.lmdb);
+    state.base->ops->compaction->set_live(state.lmdb, 0);
+    for (int i = 0; i < STEPS; i++)
+        state_step();
+    ck_assert(state.lmdb->compaction.large[COMPACTION_RUNS].has_begun);
+    state_checkpoint(FEW);
+    ck_assert(base_merge_step(state.lmdb));
+    state_checkpoint(FEW);
+    state.base->ops->view_close(view);
+    uint64_t before = state.lmdb->extent;
+    state_step();
+    ck_assert_uint_lt(state.lmdb->extent, before);
+    state_assert_after_restart();
 }
 
 /* Runs take the filter's bits in turn. Old keys under a reused bit would slow reads down. */
 TEST(test_new_run_clears_its_own_bit_in_the_filter_and_no_other)
 {
     const uint64_t hash = 1;
-    fill(1);
-    run_filter_add(lmdb->filter, 0, hash);
-    run_filter_add(lmdb->filter, 1, hash);
-    checkpoint(FEW);
-    ck_assert_uint_eq(run_filter_find(lmdb->filter, hash), runs_bit(1));
+    state_fill(1, VALUE_BYTES);
+    run_filter_add(state.lmdb->filter, 0, hash);
+    run_filter_add(state.lmdb->filter, 1, hash);
+    state_checkpoint(FEW);
+    ck_assert_uint_eq(run_filter_find(state.lmdb->filter, hash), runs_bit(1));
 }

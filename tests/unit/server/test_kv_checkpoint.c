@@ -184,6 +184,30 @@ TEST(test_kv_checkpoint_scan_does_not_go_over_what_was_removed_behind_its_range)
     machine = kv_machine_new_on(&base, 0, 1);
 }
 
+/* An emptied queue. Each delete costs the checkpoint a page, and each scan a step until then. */
+TEST(test_kv_checkpoint_is_wanted_once_scans_have_passed_many_deletes)
+{
+    struct wire_kv_call scan = {.op = WIRE_KV_SCAN, .key = span_text("k"), .value = span_text("l")};
+    struct wire_writer body = {0}, answer = {0};
+    char key[16];
+    base.page_bytes = 16384;
+    for (int i = 0; i < 1000; i++) {
+        snprintf(key, sizeof key, "k%03d", i);
+        call(WIRE_KV_PUT, key, "1", NULL);
+        call(WIRE_KV_DELETE, key, "", "");
+    }
+    ck_assert_uint_ge(smr_summarize(&machine).unsaved_bytes, 1000 * base.page_bytes);
+    wire_kv_call_encode(&scan, &body);
+    int scans = 0;
+    for (; scans < 1000 && !smr_summarize(&machine).wants_checkpoint; scans++)
+        machine.ops->query(machine.self, 0, wire_writer_span(&body), &answer);
+    ck_assert(scans > 100 && scans < 1000);
+    freeze();
+    ck_assert(!smr_summarize(&machine).wants_checkpoint);
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+}
+
 static unsigned searches; /* of the base, for one key each */
 
 static struct buf *counting_get(void *self, struct span key)

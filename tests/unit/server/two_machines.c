@@ -171,6 +171,8 @@ void two_end(uint64_t number)
 void two_chore(int side)
 {
     struct wire_writer body = {0};
+    if (smr_summarize(&sides[side].machine).has_index_work)
+        sides[side].machine.ops->index(sides[side].machine.self);
     sides[side].machine.ops->chore(sides[side].machine.self, false, &body);
     ck_assert_int_eq(two_send(side, wire_writer_span(&body)), WIRE_STATUS_OK);
     wire_writer_free(&body);

@@ -585,6 +585,37 @@ TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
     submitted();
 }
 
+/* Reads pass them. A write whose turn would come too late is refused, and none waits once the gap has ended. */
+TEST(test_api_spaces_writes_out_while_checkpoints_lag)
+{
+    const wire_time gap = WIRE_WRITE_DELAY_MS_MAX * WIRE_MS / 2;
+    stand_pass(stand, gap);
+    stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.gap = (uint64_t)gap}));
+    ask(WIRE_CALL_WRITE, 1, "w");
+    submitted();
+    ask(WIRE_CALL_WRITE, 2, "w");
+    ask(WIRE_CALL_WRITE, 3, "w");
+    stand_nothing(stand);
+    ask(WIRE_CALL_WRITE, 4, "w");
+    assert_reply(4, WIRE_STATUS_BUSY);
+    ask(WIRE_CALL_READ, 5, "q");
+    read_handed_on();
+    stand_pass(stand, gap - 1);
+    stand_nothing(stand);
+    stand_pass(stand, 1);
+    submitted();
+    stand_nothing(stand);
+    stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.gap = 0}));
+    submitted();
+    ck_assert_uint_eq(counters()->writes_slowed, 2);
+    stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.gap = (uint64_t)gap}));
+    stand_pass(stand, WIRE_PRESSURE_MS * WIRE_MS); /* the end of it got lost */
+    for (uint64_t tag = 6; tag <= 7; tag++) {
+        ask(WIRE_CALL_WRITE, tag, "w");
+        submitted();
+    }
+}
+
 /* A leader's own state came as a snapshot, and with it the effects of calls it had ordered. */
 TEST(test_api_is_in_doubt_about_calls_that_a_snapshot_skipped)
 {

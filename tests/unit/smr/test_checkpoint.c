@@ -26,6 +26,8 @@ struct saving {
 static bool disk_is_full; /* the machine finds no room while set */
 static bool undone;        /* later changes have undone those that are frozen */
 static enum smr_urge urge; /* with which it wants a chore */
+static bool wants_checkpoint;
+static unsigned index_pieces; /* that it still has to read */
 
 static enum wire_status saving_apply(void *self, const struct smr_moment *moment, struct span body,
                                      struct wire_writer *answer)
@@ -50,7 +52,16 @@ static void saving_figures(const void *self, struct wire_writer *out)
 
 static struct smr_summary saving_summarize(const void *self)
 {
-    return (struct smr_summary){.urge = urge, .unsaved_bytes = ((const struct saving *)self)->unsaved * COMMAND_BYTES};
+    return (struct smr_summary){.urge = urge,
+                                .unsaved_bytes = ((const struct saving *)self)->unsaved * COMMAND_BYTES,
+                                .wants_checkpoint = wants_checkpoint,
+                                .has_index_work = index_pieces > 0};
+}
+
+static void saving_index(void *self)
+{
+    (void)self;
+    index_pieces--;
 }
 
 static void saving_freeze(void *self, struct wire_writer *part)
@@ -118,6 +129,7 @@ static struct smr_machine saving_machine_new(const struct smr_base *base)
         .unfreeze = saving_unfreeze,
         .restore = saving_restore,
         .chore = saving_chore,
+        .index = saving_index,
     };
     struct saving *self = wire_calloc(1, sizeof *self);
     self->base = base;
@@ -159,7 +171,8 @@ static void end_life(void)
 static void setup(void)
 {
     base = smr_memory_base_new();
-    disk_is_full = false;
+    disk_is_full = wants_checkpoint = false;
+    index_pieces = 0;
     urge = SMR_URGE_NONE;
     session = 0;
 }
@@ -433,6 +446,50 @@ TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
     smr_memory_base_set_full(base, false);
     pass_a_second();
     ck_assert(!stand_find(stand, WIRE_MESSAGE_PRESSURE)->pressure.on);
+}
+
+/* The checkpoint of slot 11 does not end. Writes are refused only once the gap is too long for a client. */
+TEST(test_writes_slow_down_as_unsaved_changes_near_their_limit)
+{
+    enum { MOST = 100 };
+    struct smr_checkpointing when = never;
+    when.changed_bytes = 10 * COMMAND_BYTES;
+    when.unsaved_bytes_max = MOST * COMMAND_BYTES;
+    when.slows_writes = true;
+    begin_life(when);
+    feed_slots(1, 11);
+    feed_slots(12, MOST / 2);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PRESSURE), 0);
+    uint64_t gap = 0;
+    for (wire_slot slot = MOST / 2; slot < MOST; slot += 10) {
+        feed_slots(slot + 1, slot + 10);
+        const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_PRESSURE);
+        ck_assert(m->pressure.gap > gap && !m->pressure.on);
+        gap = m->pressure.gap;
+    }
+    feed_slots(MOST + 1, MOST + 1);
+    ck_assert(stand_find(stand, WIRE_MESSAGE_PRESSURE)->pressure.on);
+}
+
+TEST(test_checkpoint_begins_when_the_machine_wants_one)
+{
+    begin_life(never);
+    feed_slots(1, 3);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 0);
+    wants_checkpoint = true;
+    feed_slots(4, 4);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 1);
+}
+
+/* No command need come for it. */
+TEST(test_machine_completes_its_index_in_many_short_pieces)
+{
+    begin_life(never);
+    index_pieces = 250;
+    stand_pass(stand, WIRE_SECOND / 2);
+    ck_assert(index_pieces > 100 && index_pieces < 150);
+    stand_pass(stand, WIRE_SECOND);
+    ck_assert_uint_eq(index_pieces, 0);
 }
 
 /* A follower that applies more than its checkpoints keep up with could never make one again. Where one finds no room all

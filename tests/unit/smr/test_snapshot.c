@@ -509,6 +509,27 @@ TEST(test_snapshot_waits_for_room)
     install_and_compare();
 }
 
+/* Else its state and log might be needed once the sender loses its disk. Of the cases only the first is safe. */
+TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_one, 0, 5)
+{
+    const uint8_t voters[] = {3, 3, 3, 5, 0}; /* 0: they are changing */
+    const struct snapshot_state old = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1};
+    snapshot_fill(&own, &old);
+    if (_i == 1)
+        end_server(2);
+    if (_i == 2)
+        give(2, old);
+    smr_memory_base_set_full(own, true);
+    for (int second = 0; second < 20; second++) {
+        stand_feed(fetcher, FROM(ACCEPTOR, 0, FETCH,
+                                 .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .voters = voters[_i]}));
+        carry_on(CARRIED_MAX);
+        stand_pass(fetcher, WIRE_SECOND);
+    }
+    ck_assert_uint_ge(counters()->stages_full, 2);
+    ck_assert(smr_memory_base_is_discarded(own) == (_i == 0));
+}
+
 /* Whose it is, and that nothing of it is there yet. */
 TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
 {

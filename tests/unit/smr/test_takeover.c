@@ -131,6 +131,7 @@ TEST(test_applier_says_when_writes_need_not_wait_any_more)
         &config, smr_applier_new(&config, counting_machine_new_on(&own)), (struct smr_log){0});
     for (wire_slot slot = 1; slot <= 4; slot++)
         feed_chosen(applier, slot);
+    ck_assert_uint_gt(stand_find(applier, WIRE_MESSAGE_PRESSURE)->pressure.gap, 0);
     ck_assert(stand_find(applier, WIRE_MESSAGE_PRESSURE)->pressure.on);
     stand_feed(applier, FROM(CHECKPOINTER, 0, CHECKPOINTED, .checkpointed = {.slot = 2}));
     stand_settle(applier);
