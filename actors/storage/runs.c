@@ -99,6 +99,49 @@ int runs_open(struct runs *self, MDB_txn *txn, MDB_dbi tree, MDB_dbi meta)
 
 /* --- one key ----------------------------------------------------------------------------------- */
 
+/* A run's list is too large to be verified for each read. */
+static bool is_sound(struct span stored_key, struct span record)
+{
+    if (stored_key.size <= RUNS_NUMBER_BYTES)
+        return stored_key.size == RUNS_NUMBER_BYTES;
+    return record.size >= HASH_BYTES &&
+           smr_pair_hash(without_number(stored_key),
+                         span_of(record.data + HASH_BYTES, record.size - HASH_BYTES)) ==
+               wire_get_u64(record.data);
+}
+
+/* Behind a run comes the next one's list, or an unfinished run. */
+static bool may_follow(const struct runs *self, uint32_t run, struct span stored_key)
+{
+    uint32_t found = runs_number_of(stored_key);
+    return found == run ||
+           (found == run + 1 && (found == self->end || stored_key.size == RUNS_NUMBER_BYTES));
+}
+
+/* A search for a damaged key ends beside its record, and a damaged index leads to keys that are out
+ * of order. So a run lacks a key only if both neighbours are sound. Else an older value would pass
+ * for the newest. */
+static int find_in_run(const struct runs *self, MDB_cursor *cursor, struct span stored_key,
+                       MDB_val *record)
+{
+    uint32_t run = runs_number_of(stored_key);
+    MDB_val key = database_val(stored_key);
+    int code = mdb_cursor_get(cursor, &key, record, MDB_SET_RANGE);
+    int order = code == 0 ? span_compare(database_span(key), stored_key) : 1;
+    if (order == 0 || (code != 0 && code != MDB_NOTFOUND))
+        return code;
+    if (code == 0 && (order < 0 || !may_follow(self, run, database_span(key)) ||
+                      !is_sound(database_span(key), database_span(*record))))
+        return MDB_CORRUPTED;
+    code = mdb_cursor_get(cursor, &key, record, code == 0 ? MDB_PREV : MDB_LAST);
+    if (code != 0)
+        return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
+    bool precedes = runs_number_of(database_span(key)) == run &&
+                    span_compare(database_span(key), stored_key) < 0;
+    return precedes && is_sound(database_span(key), database_span(*record)) ? MDB_NOTFOUND
+                                                                            : MDB_CORRUPTED;
+}
+
 int runs_get(const struct runs *self, MDB_txn *txn, uint64_t candidates, struct span key,
              MDB_val *record)
 {
@@ -108,8 +151,12 @@ int runs_get(const struct runs *self, MDB_txn *txn, uint64_t candidates, struct 
     for (uint32_t run = self->end; candidates != 0 && run-- > self->first;) {
         if ((candidates & runs_bit(run)) == 0)
             continue;
-        MDB_val stored_key = database_val(runs_key(run, key, room));
-        int code = mdb_get(txn, self->table, &stored_key, record);
+        MDB_cursor *cursor;
+        int code = mdb_cursor_open(txn, self->table, &cursor);
+        if (code != 0)
+            return code;
+        code = find_in_run(self, cursor, runs_key(run, key, room), record);
+        mdb_cursor_close(cursor);
         if (code != MDB_NOTFOUND)
             return code;
     }

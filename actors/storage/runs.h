@@ -66,7 +66,8 @@ uint32_t runs_number_of(struct span stored_key);
 /* Returns the key that the checksum of a record in the table covers. */
 struct span runs_hashed_key(struct span stored_key);
 
-/* Finds a key's record, as mdb_get does. candidates: the set of runs that may have the key. */
+/* Finds a key's record, as mdb_get does. candidates: the set of runs that may have the key.
+ * MDB_CORRUPTED: damage may hide it in one of them. */
 int runs_get(const struct runs *self, MDB_txn *txn, uint64_t candidates, struct span key,
              MDB_val *record);
 

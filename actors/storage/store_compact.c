@@ -53,6 +53,8 @@ wire_time store_compact(void *store, wire_time now)
     struct store *self = store;
     if (self->cut_bytes == 0)
         return WIRE_NEVER;
+    if (!self->is_changing)
+        store_allocate_ahead(self); /* the disk may have room for that again */
     MDB_dbi tables[] = {self->tables.log, self->tables.meta};
     struct compaction_file file = {.directory = self->path,
                                    .env = &self->tables.env,

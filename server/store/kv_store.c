@@ -9,7 +9,7 @@ enum {
     /* What a change counts at the least: LMDB copies the page that it is in, of 4 KB, keeps that memory for ever, and
      * from 131,071 pages on loses some each time (up to 0.9.24), which is more than WIRE_UNSAVED_BYTES_MAX lets in. */
     CHANGE_BYTES_MIN = 1536,
-    SKIPPED_MAX = 256 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
+    SKIPPED_MAX = 128 * 1024, /* deletes that scans pass in about the time of a small checkpoint */
 };
 
 void kv_store_init(struct kv_store *self, const struct smr_base *base)

@@ -82,4 +82,8 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
      "denied->snapshot == PROBE && denied->newest >= self->from", "denied->snapshot == PROBE", "unit-smr"),
     ("discard: never", FETCH,
      "        make_room(self);\n", "", "unit-smr"),
+    ("runs: damaged key before a miss is ignored", "actors/storage/runs.c",
+     "precedes && is_sound(database_span(key), database_span(*record))", "true", "unit-runs"),
+    ("runs: damaged key behind a miss is ignored", "actors/storage/runs.c",
+     "!is_sound(database_span(key), database_span(*record))", "false", "unit-runs"),
 ]

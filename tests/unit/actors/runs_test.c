@@ -446,6 +446,30 @@ TEST_LOOP(test_scan_or_merge_that_meets_a_damaged_key_ends_the_process, 0, 6)
                      WIRE_EXIT_STORAGE);
 }
 
+static void open_and_get(void *number)
+{
+    char key[WIRE_KEY_BYTES_MAX];
+    state_open();
+    struct buf *value = state.base->ops->get(state.lmdb, state_key(*(unsigned *)number, key));
+    buf_unref(&value);
+}
+
+/* Else the read would find the older value in the tree. The key becomes lower or higher, and is in
+ * the middle or at the end of the run. In the last case the run's number is damaged. */
+TEST_LOOP(test_read_of_a_key_that_is_damaged_in_a_run_ends_the_process, 0, 5)
+{
+    char key[WIRE_KEY_BYTES_MAX];
+    uint8_t room[WIRE_KEY_BYTES_MAX];
+    unsigned number = _i < 2 ? MODEL_KEYS / 2 : MODEL_KEYS - FEW;
+    state_fill(1, VALUE_BYTES);
+    change(0, MODEL_KEYS, FEW, false);
+    base_close(&state.lmdb);
+    ck_assert_int_eq(capture_run(open_and_get, &number).status, 0);
+    state_flip(runs_key(0, state_key(number, key), room), RUNS_NUMBER_BYTES - (_i == 4),
+               _i % 2 == 1 || _i == 4 ? 4 : 1);
+    ck_assert_int_eq(capture_run(open_and_get, &number).status, WIRE_EXIT_STORAGE);
+}
+
 /* The damaged key looks like an older copy of its neighbour, whose newest value is in the next
  * run. */
 TEST(test_merge_verifies_the_records_that_it_only_deletes)
