@@ -120,6 +120,7 @@ static uint64_t reserve(void *base, uint64_t bytes)
     struct base *self = base;
     const struct base_room_file file = base_sizes(self);
     uint64_t steps = base_room_to_reserve(bytes, &file) / RESERVE_STEP_BYTES + 1;
+    atomic_store(&self->kept_bytes, 2 * bytes);
     pthread_mutex_lock(&self->read_lock);
     uint64_t reserved = database_reserve(self->env, steps * RESERVE_STEP_BYTES, STORE_LOW_BYTES);
     pthread_mutex_unlock(&self->read_lock);

@@ -2,7 +2,7 @@
  *
  * A step moves some keys: it puts the newest record of each into the tree, and deletes the key from
  * all runs. So no step changes what a reader sees, a crash loses only the step under way, and a
- * merge needs disk space for one step. The steps go through the keys in order and then begin again.
+ * merge needs no space for a copy. The steps go through the keys in order and then begin again.
  * A run is empty after one such pass, in which each page of the tree was written at most once.
  *
  * Each new run adds a debt of bytes to be merged. Steps pay it in the background, and the next
@@ -171,11 +171,14 @@ static void drop_empty_runs(struct base *self)
     self->code = code == MDB_NOTFOUND ? 0 : code;
 }
 
-/* A step is smaller where space is short. The pages that it frees make room for later ones. */
+/* A step is smaller where space is short. New keys split pages, so a merge may take more than it
+ * frees, and must leave the next checkpoint and the logs their space. */
 static void write_step(struct base *self)
 {
     MDB_txn *reader;
-    uint64_t bytes_max = base_room_left(&self->room, self->env) / 4;
+    uint64_t left = base_room_left(&self->room, self->env);
+    uint64_t kept = atomic_load(&self->kept_bytes) + STORE_RESERVE_BYTES;
+    uint64_t bytes_max = (left - smaller(left, kept)) / 4;
     if (self->code == 0 && bytes_max < STEP_BYTES_MIN)
         self->code = ENOSPC;
     if (self->code != 0 || (self->code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &reader)) != 0)

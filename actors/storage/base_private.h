@@ -55,6 +55,7 @@ struct base {
     enum table target;             /* the table of pairs it changes */
     int code;                      /* that transaction's first error */
     struct base_room room;         /* the disk space that it needs */
+    _Atomic uint64_t kept_bytes;   /* that the next checkpoint is expected to write */
     atomic_bool full;              /* the last one failed for lack of space */
     atomic_uint fillings;          /* how often `full` became true */
     atomic_bool viewed;            /* a view is open */

@@ -106,13 +106,24 @@ static struct span open_visited(const struct base *self, MDB_txn *txn, const str
     return base_open_record(self, at->key, database_span(at->record));
 }
 
+/* A small record is verified all the same, since damage may have made its key one that is skipped. */
+static bool is_skipped(const struct base *self, const struct start *start,
+                       const struct runs_source *at, void *context)
+{
+    if (start->skip == NULL || !start->skip(context, at->key))
+        return false;
+    if (at->record.mv_size < self->interface.page_bytes / 2)
+        base_open_record(self, at->key, database_span(at->record));
+    return true;
+}
+
 static void scan(const struct base *self, MDB_txn *txn, struct start start, smr_base_visit *visit,
                  void *context)
 {
     struct runs_cursor cursor;
     int code = runs_cursor_open(&cursor, start.runs, txn, start.from, start.after);
     const struct runs_source *at = &cursor.heap[0];
-    while (code == 0 && ((start.skip != NULL && start.skip(context, at->key)) ||
+    while (code == 0 && (is_skipped(self, &start, at, context) ||
                          visit(context, at->key, open_visited(self, txn, &start, at))))
         code = runs_cursor_next(&cursor);
     if (code != 0 && code != MDB_NOTFOUND)

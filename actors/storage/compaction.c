@@ -361,6 +361,7 @@ bool compaction_replace(struct compaction *self, const struct compaction_file *f
     assert(self->copy != NULL && !has_changed_keys(self) && self->behind_bytes == 0);
     int code = complete(self, file);
     close_copy(self);
+    database_trim_making(file->directory);
     if (code == 0) {
         crash_at(CRASH_COMPACT_COPIED);
         code = database_take_place(file->directory);

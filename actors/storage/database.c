@@ -96,6 +96,15 @@ bool database_is_making(const char *directory)
     return path_of(directory, MAKING "/data.mdb", made) && access(made, F_OK) == 0;
 }
 
+void database_trim_making(const char *directory)
+{
+    char made[PATH_MAX];
+    struct stat status;
+    if (path_of(directory, MAKING "/data.mdb", made) && stat(made, &status) == 0 &&
+        truncate(made, status.st_size) != 0)
+        wire_say("'%s' keeps the space that it has reserved: %s", made, strerror(errno));
+}
+
 int database_clear_making(const char *directory, char making[PATH_MAX])
 {
     char made[PATH_MAX];

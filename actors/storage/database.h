@@ -77,6 +77,8 @@ int database_clear_making(const char *directory, char making[PATH_MAX]);
 int database_open_making(const char *directory, size_t map_bytes, MDB_env **env);
 /* Whether such a file is there, and so has not replaced the old one. */
 bool database_is_making(const char *directory);
+/* Gives back the space that such a file has reserved and not used. It must be closed. */
+void database_trim_making(const char *directory);
 /* Removes what a process left there that died in between. */
 void database_drop_making(const char *directory);
 int database_take_place(const char *directory);

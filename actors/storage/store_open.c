@@ -640,6 +640,7 @@ static enum wire_error open_on_disk(struct opening *self)
         error = count_start(self);
     if (error == WIRE_OK && store->damage == NULL)
         store_allocate_ahead(store);
+    atomic_store(&store->format, store->identity.format);
     return error;
 }
 

@@ -219,10 +219,11 @@ void api_take_request(struct api *self, wire_time now, const struct wire_message
         api_read(self, now, tag, m->payload, out);
 }
 
-static bool needs_other_leader(const struct api *self, wire_time now, const struct wire_message *m)
+static bool is_judged(const struct api *self, wire_time now, const struct wire_message *m,
+                      enum wire_status status)
 {
     const struct api_request request = request_of(self, m);
-    return judge(self, now, &request) == WIRE_STATUS_NOT_LEADER;
+    return judge(self, now, &request) == status;
 }
 
 void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
@@ -234,12 +235,14 @@ void api_receive_request(struct api *self, wire_time now, const struct wire_mess
         return;
     if (!asks)
         smr_lone_hear(&self->lone, now, &m->client, self->open_count);
-    bool waits =
-        (self->vacant || asks) && needs_other_leader(self, now, m) && api_wait(self, now, m);
+    bool waits = (self->vacant || asks) && is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) &&
+                 api_wait(self, now, m);
     if (waits)
         return;
-    if (m->request.kind == WIRE_CALL_WRITE && api_slows_writes(self, now))
-        api_slow_write(self, now, m, out);
-    else
+    bool is_slowed = m->request.kind == WIRE_CALL_WRITE && api_slows_writes(self, now) &&
+                     is_judged(self, now, m, WIRE_STATUS_OK);
+    if (!is_slowed)
         api_take_request(self, now, m, out);
+    else if (!api_join(self, now, m, out))
+        api_slow_write(self, now, m, out);
 }

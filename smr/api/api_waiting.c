@@ -91,8 +91,7 @@ void api_end_waiting(struct api *self, wire_time now, bool late, struct smr_out 
 
 bool api_slows_writes(const struct api *self, wire_time now)
 {
-    return self->leading && !self->leaving && self->gap > 0 && now < self->gap_until &&
-           now >= self->pressed_until;
+    return self->leading && !self->leaving && self->gap > 0 && now < self->gap_until;
 }
 
 void api_slow_write(struct api *self, wire_time now, const struct wire_message *m,

@@ -1,8 +1,8 @@
 /* Takes the digests that replicas compare (smr/keeper/compare.c).
  *
  * Digests are comparable only if they are of the same slot. So the log decides when to take one:
- * after each empty command, and after a batch whose checksum draws the lot, which happens about
- * once in a second of log time. Such a slot also ends an interval of the running hash of the log.
+ * after each empty command, and after some batches, which their checksums select: about one
+ * in a second of log time. Such a slot also ends an interval of the running hash of the log.
  * An idle replica takes a digest of its last slot, where its peers rest, too. */
 #include "smr/applier/applier_state.h"
 

@@ -40,7 +40,7 @@ void cluster_settle(struct keeper *self, wire_time now, struct smr_out *out)
     learner_ask_if_wanting(self, now, out);
 }
 
-/* A majority has elected a leader, so whoever meets a strange one is the odd one out. */
+/* A majority has elected a leader, so a manager that meets another cluster's leader must end. */
 static void meet_stranger(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     if (m->type == WIRE_MESSAGE_HEARTBEAT)

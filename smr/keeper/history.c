@@ -108,7 +108,7 @@ struct wire_compare_body history_of(const struct keeper *self, wire_replica peer
 }
 
 /* Each new process asks for features, and is reminded before it gets the answer. So is a process
- * of another start at each word: that reaches a copy at an address to which nobody connects. */
+ * of another start, after each of its messages: that reaches a copy to which nobody connects. */
 void history_remind(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica peer = m->sender.replica;

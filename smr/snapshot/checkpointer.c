@@ -62,9 +62,10 @@ static void receive_install(struct checkpointer *self, wire_time now,
             smr_fetch_drop(&self->fetch);
         return;
     }
+    enum wire_error outcome = install(self, now, slot, out);
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_INSTALLED, WIRE_ROLE_APPLIER);
     m->installed.slot = slot;
-    m->installed.outcome = (uint8_t)install(self, now, slot, out);
+    m->installed.outcome = (uint8_t)outcome;
 }
 
 /* What holds before and after every step. */

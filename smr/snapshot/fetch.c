@@ -405,13 +405,9 @@ static void rest_or_ask(struct smr_fetch *self, wire_time now, struct smr_out *o
     self->deadline = now;
 }
 
-/* The next piece, or if there was no room for the last ones, what is durable again in a while. */
-static void go_on(struct smr_fetch *self, wire_time now, enum wire_error error, struct smr_out *out)
+/* Asks the other peers whether they have a newer state, too. */
+static void note_no_room(struct smr_fetch *self, struct smr_out *out)
 {
-    if (error == WIRE_OK) {
-        rest_or_ask(self, now, out);
-        return;
-    }
     if (!self->full_said)
         smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; this replica "
                      "discards its old state once a majority without it has a newer one");
@@ -420,6 +416,16 @@ static void go_on(struct smr_fetch *self, wire_time now, enum wire_error error, 
     self->offers = 1u << self->peer;
     if (self->needs_room)
         probe_others(self, out);
+}
+
+/* The next piece, or if there was no room for the last ones, what is durable again in a while. */
+static void go_on(struct smr_fetch *self, wire_time now, enum wire_error error, struct smr_out *out)
+{
+    if (error == WIRE_OK) {
+        rest_or_ask(self, now, out);
+        return;
+    }
+    note_no_room(self, out);
     self->state = SMR_FETCH_RESTING;
     self->deadline = now + WIRE_SECOND;
 }
@@ -517,6 +523,8 @@ void smr_fetch_wake(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     if (now < self->deadline)
         return;
+    if (now < self->wanted_until)
+        make_room(self);
     if (self->state == SMR_FETCH_WHOLE) {
         ask_applier(self, now, out);
     } else if (now >= self->wanted_until) {
@@ -528,7 +536,6 @@ void smr_fetch_wake(struct smr_fetch *self, wire_time now, struct smr_out *out)
     } else if (self->state == SMR_FETCH_PACING) {
         rest(self, now, out);
     } else {
-        make_room(self);
         ask_somebody(self, now, out);
     }
 }
@@ -552,6 +559,7 @@ enum wire_error smr_fetch_install(struct smr_fetch *self, wire_time now, struct 
     if (error != WIRE_OK) {
         self->offered = false; /* the applier goes on, so what it asked before then does not count */
         self->counters->stages_full++;
+        note_no_room(self, out);
         return error;
     }
     self->counters->snapshots_installed++;

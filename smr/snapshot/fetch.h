@@ -70,7 +70,7 @@ struct smr_fetch {
     bool offered;               /* whole: the applier was asked since an install last found no room */
     size_t staged_bytes;        /* in it */
     bool full_said;             /* people were told that there is no room, and nothing was stored since */
-    bool needs_room;            /* resting because there is none; `offers` has who has a newer state */
+    bool needs_room;            /* the last try found none; `offers` has who has a newer state */
     struct wire_writer image;   /* as far as it has come; of a whole one, all */
 
     wire_time begun;            /* this fetch: when */

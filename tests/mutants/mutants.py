@@ -1055,7 +1055,7 @@ MUTANTS = [
     ("check known by its first key only", "server/machine/kv_machine.c",
      "    if (!wire_kv_has_one_key(call->op))\n", "    if (call->op == WIRE_KV_SCAN)\n", "chains"),
     ("sweep that goes on in another state where it was", "server/machine/kv_sweep.c",
-     "    wire_writer_clear(&self->walked);\n    self->is_full = false;\n", "    self->is_full = false;\n", "unit-kv"),
+     "    wire_writer_clear(&self->walked);\n", "", "unit-kv"),
     ("new life without a new version", "server/machine/kv_check.c",
      "        plan->head.version = version;\n",
      "        if (effect->kind != WIRE_EFFECT_LIVE)\n            plan->head.version = version;\n", "unit-kv"),

@@ -12,6 +12,10 @@
 #include "tests/unit/support/test.h"
 
 #define MB ((uint64_t)1 << 20)
+/* Many small cases, so that a mutant's hint names few tests. */
+#define RUNS_CASE(name)                                                                            \
+    TEST_CASE("runs", name, .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,     \
+              .tags = "disk")
 
 enum {
     VALUE_BYTES = 1000,
@@ -51,10 +55,9 @@ static void add_cold_data(unsigned count)
     state.written_bytes = state.largest_bytes = 0;
 }
 
-TEST_CASE("runs", "runs", .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,
-          .tags = "disk");
-
 /* --- where changes go ------------------------------------------------------------------------- */
+
+RUNS_CASE("placing");
 
 TEST(test_directory_that_older_programs_open_gets_no_run)
 {
@@ -98,6 +101,8 @@ TEST(test_dense_changes_beyond_their_budget_go_into_a_run)
 
 /* --- merges ----------------------------------------------------------------------------------- */
 
+RUNS_CASE("merging");
+
 /* The background gets no turn here. All runs have the same keys, and the cold data stay as they
  * are. */
 TEST(test_checkpoints_keep_the_runs_few_by_themselves)
@@ -133,6 +138,8 @@ TEST(test_checkpoint_merges_first_when_all_places_are_taken)
     state_assert_view(view, &before);
     state_assert_after_restart();
 }
+
+RUNS_CASE("merge_steps");
 
 TEST(test_runs_are_merged_while_they_are_large_beside_the_tree)
 {
@@ -179,6 +186,8 @@ TEST(test_deletes_from_many_runs_take_small_transactions)
     ck_assert_uint_le(state.largest_bytes, 3 * MB / 2);
     ck_assert_msg(state.lmdb->run_seeks > 8000, "that cost brings no merge nearer");
 }
+
+RUNS_CASE("interruptions");
 
 TEST(test_snapshot_replaces_the_runs_only_when_it_is_installed)
 {
@@ -232,6 +241,8 @@ TEST_LOOP(test_runs_survive_a_crash_amid_a_checkpoint_or_a_merge, 0, 6)
 
 /* --- small disks ------------------------------------------------------------------------------ */
 
+RUNS_CASE("space");
+
 static struct model all_new(unsigned every)
 {
     struct model next = state.model;
@@ -274,6 +285,10 @@ static void save_in_reserved_space(void *context)
     ck_assert_uint_ge(base_free_bytes(state.lmdb), STORE_LOW_BYTES - MB);
     state_leave_free(0);
     ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
+    for (int i = 0; i < STEPS; i++)
+        state_step();
+    ck_assert_msg(state.lmdb->merge.moved_bytes == 0, "a merge has used the checkpoint's space");
+    state.base->ops->compaction->reserve(state.lmdb, 0);
     state_merge_all();
     state_assert();
     base_close(&state.lmdb);
@@ -314,7 +329,7 @@ static void merge_on_a_small_disk(void *context)
     for (int i = 0; i < 5; i++)
         change((unsigned)i, MODEL_KEYS, FEW, false);
     uint64_t before = state.lmdb->run_bytes;
-    state_leave_free(2 * MB);
+    state_leave_free(STORE_RESERVE_BYTES + 2 * MB);
     for (int i = 0; i < STEPS; i++)
         state_step();
     ck_assert_uint_lt(state.lmdb->run_bytes, 2 * before / 3);
@@ -322,7 +337,7 @@ static void merge_on_a_small_disk(void *context)
     base_close(&state.lmdb);
 }
 
-/* The merge needs far less space than the state has. */
+/* Beside the space of the logs, the merge needs far less than the state has. */
 TEST(test_runs_shrink_on_a_disk_that_fills_up)
 {
     small_disk_run(merge_on_a_small_disk, NULL);
@@ -360,6 +375,8 @@ TEST(test_runs_are_read_while_they_are_written_and_merged)
 }
 
 /* --- damage ----------------------------------------------------------------------------------- */
+
+RUNS_CASE("damaged_runs");
 
 static void open_and_read(void *context)
 {
@@ -419,6 +436,20 @@ static void open_and_scan(void *context)
     state.base->ops->scan(state.base->self, span_text(""), false, skip, NULL);
 }
 
+static bool is_any(void *context, struct span key)
+{
+    (void)context;
+    (void)key;
+    return true;
+}
+
+static void open_and_skip(void *context)
+{
+    (void)context;
+    state_open();
+    state.base->ops->scan_except(state.lmdb, span_text(""), false, is_any, skip, NULL);
+}
+
 static void open_and_merge(void *context)
 {
     (void)context;
@@ -428,8 +459,9 @@ static void open_and_merge(void *context)
 
 /* Else a scan would go on with older values in place of the rest of the run, and a merge would put
  * the value under another key. The bits are in the run's number, and in the key. */
-TEST_LOOP(test_scan_or_merge_that_meets_a_damaged_key_ends_the_process, 0, 6)
+TEST_LOOP(test_scan_or_merge_that_meets_a_damaged_key_ends_the_process, 0, 9)
 {
+    void (*const ways[])(void *) = {open_and_scan, open_and_skip, open_and_merge};
     static const struct {
         size_t at;
         uint8_t bits;
@@ -440,10 +472,9 @@ TEST_LOOP(test_scan_or_merge_that_meets_a_damaged_key_ends_the_process, 0, 6)
     change(0, MODEL_KEYS, FEW, false);
     base_close(&state.lmdb);
     ck_assert_int_eq(capture_run(open_and_scan, NULL).status, 0);
-    state_flip(runs_key(0, state_key(MODEL_KEYS / 2, key), room), flips[_i / 2].at,
-               flips[_i / 2].bits);
-    ck_assert_int_eq(capture_run(_i % 2 == 0 ? open_and_scan : open_and_merge, NULL).status,
-                     WIRE_EXIT_STORAGE);
+    state_flip(runs_key(0, state_key(MODEL_KEYS / 2, key), room), flips[_i / 3].at,
+               flips[_i / 3].bits);
+    ck_assert_int_eq(capture_run(ways[_i % 3], NULL).status, WIRE_EXIT_STORAGE);
 }
 
 static void open_and_get(void *number)
@@ -470,22 +501,20 @@ TEST_LOOP(test_read_of_a_key_that_is_damaged_in_a_run_ends_the_process, 0, 5)
     ck_assert_int_eq(capture_run(open_and_get, &number).status, WIRE_EXIT_STORAGE);
 }
 
-/* The damaged key looks like an older copy of its neighbour, whose newest value is in the next
- * run. */
+/* The second run has a newer value of the key. */
 TEST(test_merge_verifies_the_records_that_it_only_deletes)
 {
-    char key[WIRE_KEY_BYTES_MAX];
-    uint8_t room[WIRE_KEY_BYTES_MAX];
+    char value[MODEL_LARGE_BYTES];
     state_fill(1, VALUE_BYTES);
     change(0, MODEL_KEYS, FEW, false);
-    change(1, MODEL_KEYS, FEW, false);
+    struct span older = state_value(state.model.versions[MODEL_KEYS / 2], value);
+    change(0, MODEL_KEYS, FEW, false);
     base_close(&state.lmdb);
-    state_flip(runs_key(0, state_key(MODEL_KEYS / 2, key), room), RUNS_NUMBER_BYTES + 5, 1);
+    state_flip(older, 0, 1);
     ck_assert_int_eq(capture_run(open_and_merge, NULL).status, WIRE_EXIT_STORAGE);
 }
 
-TEST_CASE("runs", "leftovers", .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,
-          .tags = "disk");
+RUNS_CASE("leftovers");
 
 /* The view keeps the finished copy from replacing the old file. */
 TEST(test_compacted_copy_follows_runs_merges_and_an_unfinished_run)

@@ -530,6 +530,18 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
     ck_assert(smr_memory_base_is_discarded(own) == (_i == 0));
 }
 
+TEST(test_old_state_makes_room_for_an_image_that_does_not_fit)
+{
+    snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .voters = 3}));
+    assert_staged(SLOT);
+    smr_memory_base_set_full(own, true);
+    install(SLOT, true);
+    ck_assert_int_eq(carry_on(CARRIED_MAX)->type, WIRE_MESSAGE_INSTALLED);
+    stand_pass(fetcher, 2 * WIRE_SECOND);
+    ck_assert(smr_memory_base_is_discarded(own));
+}
+
 /* Whose it is, and that nothing of it is there yet. */
 TEST(test_snapshot_whose_first_stage_finds_no_room_begins_anew)
 {
