@@ -5,7 +5,7 @@
  *                            meta     "image"   -> [hash u64][image]
  *                                     "current" -> [hash u64]["kv2"]; without it kv is
  *                                     "mark"    -> [hash u64][mark of what is staged]
- *                            runs     recent checkpoints of a large state (actors/storage/runs.h)
+ *                            runs     recent checkpoints of a large state (actors/storage/runs/runs.h)
  *
  * One of the two tables of pairs is the base; in the other one a snapshot is staged. To install it is to
  * change one word, in the transaction that also writes its image; the table that was the base is emptied

@@ -1,4 +1,4 @@
-/* Merges the runs (actors/storage/runs.h) into the tree, within the same file.
+/* Merges the runs (actors/storage/runs/runs.h) into the tree, within the same file.
  *
  * A step moves some keys: it puts the newest record of each into the tree, and deletes the key from
  * all runs. So no step changes what a reader sees, a crash loses only the step under way, and a
@@ -12,7 +12,7 @@
 
 #include "actors/os/crash.h"
 #include "actors/storage/base_private.h"
-#include "actors/storage/page_meter.h"
+#include "actors/storage/runs/page_meter.h"
 #include "wire/base/hash.h"
 
 enum {

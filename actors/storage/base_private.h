@@ -12,8 +12,8 @@
 #include "actors/storage/base_room.h"
 #include "actors/storage/compaction.h"
 #include "actors/storage/database.h"
-#include "actors/storage/run_filter.h"
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/run_filter.h"
+#include "actors/storage/runs/runs.h"
 
 enum {
     BASE_TABLES = 4,

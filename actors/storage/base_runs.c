@@ -1,4 +1,4 @@
-/* Writes an announced checkpoint: each change goes into a run (actors/storage/runs.h) or into the
+/* Writes an announced checkpoint: each change goes into a run (actors/storage/runs/runs.h) or into the
  * tree, whichever writes less.
  *
  * A run is written in short transactions, so that the log's flushes never wait behind much of it.
@@ -9,7 +9,7 @@
 
 #include "actors/os/crash.h"
 #include "actors/storage/base_private.h"
-#include "actors/storage/page_meter.h"
+#include "actors/storage/runs/page_meter.h"
 #include "wire/base/hash.h"
 
 enum {

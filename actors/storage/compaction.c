@@ -10,7 +10,7 @@
 #include "actors/os/crash.h"
 #include "actors/os/disk.h"
 #include "actors/os/random.h"
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/runs.h"
 #include "actors/storage/store.h"
 #include "actors/os/thread.h"
 #include "wire/cli/say.h"

@@ -1,13 +1,13 @@
 /* state/data.mdb: the last checkpoint, i.e. pairs and an image, each with a hash (actors/storage/base.h).
  * Which of two tables holds the pairs a record says; in the other one a snapshot may have been on
- * its way. Runs may lie above that table (actors/storage/runs.h). */
+ * its way. Runs may lie above that table (actors/storage/runs/runs.h). */
 #include <inttypes.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
 #include "actors/storage/base.h"
 #include "actors/storage/database.h"
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/runs.h"
 #include "client/cli/line.h"
 #include "server/store/kv_value.h"
 #include "smr/applier/image.h"

@@ -41,7 +41,7 @@
 /* The identity record has this one from before the directory holds anything that programs of commit 3015e02 do not know,
  * such as a note of a feature above bit 7. They refuse the directory and change nothing in it. */
 #define WIRE_RECORD_FORMAT_LIFE_CYCLE 7
-/* Likewise, and the state may have runs (actors/storage/runs.h). A note of such a feature brings this one. */
+/* Likewise, and the state may have runs (actors/storage/runs/runs.h). A note of such a feature brings this one. */
 #define WIRE_RECORD_FORMAT_RUNS 8
 /* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one. */
 #define WIRE_RECORD_FORMAT_LARGE_PARTS 9

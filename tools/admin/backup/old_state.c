@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "actors/storage/database.h"
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/runs.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
 #include "wire/base/hash.h"

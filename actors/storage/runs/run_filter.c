@@ -1,8 +1,8 @@
-#include "actors/storage/run_filter.h"
+#include "actors/storage/runs/run_filter.h"
 
 #include <stdatomic.h>
 
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/runs.h"
 #include "wire/base/buf.h"
 
 /* With 22,000 keys in a run, one key in 4,000 that is not in the run passes its filter. */

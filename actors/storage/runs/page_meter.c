@@ -1,4 +1,4 @@
-#include "actors/storage/page_meter.h"
+#include "actors/storage/runs/page_meter.h"
 
 #include "actors/storage/database.h"
 

@@ -1,4 +1,4 @@
-/* Tells which runs (actors/storage/runs.h) may have a key, so that a read searches one of them at
+/* Tells which runs (actors/storage/runs/runs.h) may have a key, so that a read searches one of them at
  * most, mostly.
  *
  * It is a Bloom filter for each run, sliced by bits: cell i holds bit i of all 64 filters. So three

@@ -1,4 +1,4 @@
-#include "actors/storage/runs.h"
+#include "actors/storage/runs/runs.h"
 
 #include <assert.h>
 #include <string.h>
