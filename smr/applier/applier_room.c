@@ -11,7 +11,7 @@
 #define HURRY_SHARE 4
 /* Make a checkpoint for a compaction only if the live data have shrunk by this much. */
 #define SHRUNK_BYTES_MIN ((uint64_t)1024 * 1024)
-#define UNDER_WAY_BYTES ((size_t)2 * WIRE_WINDOW_BYTES)
+#define UNDER_WAY_BYTES (2 * (size_t)WIRE_WINDOW_BYTES)
 #define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
 /* Bounds of the time that a checkpoint is expected to take. */
 #define EXPECTED_MIN (250 * WIRE_MS)

@@ -151,7 +151,7 @@ TEST(test_runs_are_merged_while_they_are_large_beside_the_tree)
     }
     state.largest_bytes = 0;
     state_merge_all();
-    ck_assert_uint_le(state.largest_bytes, 2 * SMALL_STEP_BYTES);
+    ck_assert_uint_le(state.largest_bytes, 2 * (uint64_t)SMALL_STEP_BYTES);
     ck_assert_uint_eq(state.lmdb->run_bytes, 0);
     state_assert();
 }
