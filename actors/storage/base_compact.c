@@ -122,7 +122,8 @@ static uint64_t reserve(void *base, uint64_t bytes)
     uint64_t steps = base_room_to_reserve(bytes, &file) / RESERVE_STEP_BYTES + 1;
     atomic_store(&self->kept_bytes, 2 * bytes);
     pthread_mutex_lock(&self->read_lock);
-    uint64_t reserved = database_reserve(self->env, steps * RESERVE_STEP_BYTES, STORE_LOW_BYTES);
+    uint64_t reserved =
+        database_reserve(self->env, steps * RESERVE_STEP_BYTES, 2 * STORE_LOW_BYTES);
     pthread_mutex_unlock(&self->read_lock);
     return reserved;
 }

@@ -222,7 +222,7 @@ static uint64_t look_for_room(struct store *self)
     self->fits_checkpoint = shared / 2 >= need && shared >= store_last_reserve(self);
     self->room = self->allocated + (shared > need ? shared - need : 0);
     uint64_t spare = store_unused_bytes(self) / 2;
-    atomic_store(&self->spare, spare + self->allocated);
+    atomic_store(&self->spare, spare);
     atomic_store(&self->format, self->identity.format);
     if (disk >= store_last_reserve(self) && disk < UINT64_MAX / 2)
         self->room += spare;
@@ -441,7 +441,8 @@ static uint64_t store_room_to_spare(void *store)
 }
 
 /* After deletions there is room in the state's file, and then the log needs no more than goes on in it while disks are
- * full. Else the state takes of the disk, too. */
+ * full. Else the state takes of the disk, too. Half of what the log has allocated in advance does not count, so
+ * that some of the disk stays free for a start. */
 static bool store_is_low(void *store)
 {
     struct store *self = store;
@@ -450,7 +451,7 @@ static bool store_is_low(void *store)
     uint64_t room = look_for_room(self);
     if (self->state_spare >= spared)
         enough = self->reserve_bytes + spared;
-    self->low = room < enough || !self->fits_checkpoint || self->log_bytes > self->map_bytes / 8 * 7;
+    self->low = room < enough + self->allocated / 2 || !self->fits_checkpoint || self->log_bytes > self->map_bytes / 8 * 7;
     return self->low && !self->is_small;
 }
 

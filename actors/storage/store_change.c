@@ -79,14 +79,14 @@ uint64_t store_unused_bytes(struct store *self)
     return unused;
 }
 
-/* It leaves the disk what the next checkpoint needs, and what the other logs there need. */
+/* It leaves the disk what the next checkpoint needs, and what logs need to take writes. */
 void store_allocate_ahead(struct store *self)
 {
     if (self->is_small)
         database_reserve(self->tables.env, AHEAD_BYTES, 0);
     else if (self->allocates)
         self->allocated = database_reserve(self->tables.env, STORE_LOW_BYTES,
-                                           STORE_LOW_BYTES + self->checkpoint_need);
+                                           2 * STORE_LOW_BYTES + self->checkpoint_need);
 }
 
 /* Updates the notes after the tables have committed the change. A slot that was cut meanwhile is

@@ -157,7 +157,7 @@ def test_managers_on_full_disks_take_orders_and_register_a_new_disk(place: Place
 
 def test_split_is_undone_into_the_space_that_it_freed(place: Place) -> None:
     """The disk alone has too little space for the pairs that come back."""
-    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=110m,mode=700"):
+    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=120m,mode=700"):
         before = fill(cluster, PAIRS, VALUE_BYTES)
         partitioning.change(cluster, 2, "--without_tags")
         moved = figure(cluster, "s1.0", "kv.bytes")

@@ -53,7 +53,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("reserve: checkpoint does not count its space", "actors/storage/base_room.c",
      "    room += database_reserved(env);\n", "", "unit-runs"),
     ("reserve: logs are left nothing", "actors/storage/base_compact.c",
-     "RESERVE_STEP_BYTES, STORE_LOW_BYTES)", "RESERVE_STEP_BYTES, 0)", "unit-runs"),
+     "RESERVE_STEP_BYTES, 2 * STORE_LOW_BYTES)", "RESERVE_STEP_BYTES, 0)", "unit-runs"),
     ("reserve: log has none", "actors/storage/store_change.c",
      "else if (self->allocates)", "else if (false)", "unit-compaction"),
     ("compaction: copy reserves nothing", COMPACTION,

@@ -457,7 +457,7 @@ TEST(test_log_that_was_cut_is_compacted_while_it_takes_commits)
 static void commit_on_a_full_disk(void *context)
 {
     bool is_small = *(const int *)context == 1;
-    small_disk_mount(base_directory, 64 * MB);
+    small_disk_mount(base_directory, 80 * MB);
     open_log(is_small);
     state_leave_free(0);
     ck_assert(stand.log.ops->is_low(stand.log.self) == !is_small);

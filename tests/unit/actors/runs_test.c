@@ -276,13 +276,13 @@ TEST(test_run_that_finds_the_disk_full_leaves_nothing)
 static void save_in_reserved_space(void *context)
 {
     (void)context;
-    small_disk_mount(base_directory, 64 * MB);
+    small_disk_mount(base_directory, 84 * MB);
     state_fill(1, VALUE_BYTES);
     const struct model next = all_new(MANY);
     uint64_t reserved = state.base->ops->compaction->reserve(state.lmdb, state_weigh(&next));
     ck_assert_uint_ge(reserved, 2 * state_weigh(&next));
     ck_assert_uint_lt(state.base->ops->compaction->reserve(state.lmdb, 64 * MB), 44 * MB);
-    ck_assert_uint_ge(base_free_bytes(state.lmdb), STORE_LOW_BYTES - MB);
+    ck_assert_uint_ge(base_free_bytes(state.lmdb), 2 * STORE_LOW_BYTES - MB);
     state_leave_free(0);
     ck_assert_int_eq(state_save(&next, "image"), WIRE_OK);
     for (int i = 0; i < STEPS; i++)

@@ -62,15 +62,13 @@ static uint64_t bytes_to_take(const struct wire_shape *shape, const struct surve
     return bytes;
 }
 
-/* Returns the free bytes of a server's disk (`unknown` if it does not tell) plus the reusable and
- * reserved bytes of its files. */
+/* Returns the free bytes of a server's disk (`unknown` if it does not tell) plus the reusable bytes
+ * in its files. */
 static uint64_t room_of(const struct client_status *server, uint64_t unknown)
 {
     return status_number(server, "disk.free_bytes", unknown) +
            status_number(server, "state.reusable_bytes", 0) +
-           status_number(server, "state.reserved_bytes", 0) +
-           status_number(server, "log.reusable_bytes", 0) +
-           status_number(server, "log.reserved_bytes", 0);
+           status_number(server, "log.reusable_bytes", 0);
 }
 
 /* Returns a problem if a disk is too small. A server that is not started yet passes: its move waits
