@@ -212,7 +212,7 @@ bench-recovery records='10000,1000000' *args:
     @tools/build rel
     @exec tools/bench/recovery "$@"
 
-# measure how long clients wait when a leader is killed, stopped or cut off, and whether leaders that live are replaced
+# measure how long clients wait when a leader is killed, stopped, cut off or slow, and whether healthy leaders are replaced
 [group('5 measure'), no-exit-message]
 bench-failover lives='30' case='' protocol='' rf='' *rest:
     @tools/build rel

@@ -45,6 +45,7 @@ struct node_flags {
     uint64_t checkpoint_mb;  /* --checkpoint_mb */
     uint64_t log_tail_mb;    /* --log_tail_mb */
     struct node_keys_flags keys; /* --keys, --keys_optional */
+    const char *slow_replicas; /* --slow_replicas */
     bool allow_admin;        /* --allow_admin */
     bool accept_data_loss;   /* --accept_data_loss */
 };
@@ -77,6 +78,10 @@ struct node_flags {
      .help = "largest round trip in ms between replicas of a group, if it is above 20; the same for all of them", \
      .number = &(flags).far_ms, \
      .max = NODE_FAR_MS_MAX}, \
+    {.name = "slow_replicas", \
+     .argument = "avoid|keep", \
+     .help = "route around a replica that is far slower than its peers, or only name it (default avoid)", \
+     .text = &(flags).slow_replicas}, \
     {.name = "checkpoint_mb", \
      .argument = "N", \
      .help = "size of the changes in memory that starts a checkpoint", \
@@ -132,6 +137,7 @@ struct node {
     uint64_t log_tail_bytes;                           /* log kept for replicas that are behind */
     enum smr_reads reads;                              /* see smr/config.h */
     bool allow_admin;                                  /* likewise */
+    bool keeps_slow;                                   /* likewise */
     bool has_predecessor;                              /* likewise */
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */

@@ -18,7 +18,7 @@
     X(majority_lost)      /* leaderships that ended because a majority went silent */              \
     X(hand_overs)         /* begun: as ordered, or because the process was ending */              \
     X(preferred)          /* of them for the sake of a preferred replica */                         \
-    X(stalls)             /* of them for a commit of their own that took too long */               \
+    X(stalls)             /* of them because the leader was slow */                                \
     X(full_leaders)       /* of them for a disk of their own without room */                       \
     X(hand_overs_done)    /* of them, those that ended with another leader's first word */        \
     X(successions)        /* campaigns begun because a leader asked for it */                      \

@@ -26,7 +26,7 @@
     X(PREFERRED, "leader", "stepped down: another replica is preferred; ballot %b")               \
     X(ELECTORATE, "leader", "stepped down: the number of replicas changes; ballot %b")            \
     X(ENDING, "leader", "stepped down: this process is ending; ballot %b")                        \
-    X(STALLED, "alarm", "stepped down: its own disk stalls; ballot %b")                           \
+    X(SLOW, "alarm", "stepped down: it is far slower than its peers; ballot %b")                  \
     X(FULL, "alarm", "stepped down: its own disk is full; ballot %b")                             \
     X(SUSPECTS, "suspicion", "hears nothing from the leader of ballot %b")                         \
     X(CAMPAIGNS, "suspicion", "campaigns with ballot %b")                                          \

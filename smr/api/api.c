@@ -90,6 +90,7 @@ static void check(const struct api *self)
 
 static void receive(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out)
 {
+    smr_steps_note(&self->steps, now);
     if (m->client.size > 0) { /* came in on the client port, whatever its head claims */
         receive_from_client(self, now, m, out);
         return;
@@ -139,6 +140,9 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_CHORE:
         api_receive_chore(self, now, m, out);
         api_remind_of_parts(self, now, out);
+        break;
+    case WIRE_MESSAGE_PING:
+        smr_steps_answer(&self->steps, &self->self, m, out);
         break;
     case WIRE_MESSAGE_PRESSURE:
         self->pressed_until = m->pressure.on ? now + WIRE_PRESSURE_MS * WIRE_MS : now;

@@ -6,6 +6,7 @@
 #include "smr/events.h"
 #include "smr/api/lone.h"
 #include "smr/api/quest.h"
+#include "smr/lag/steps.h"
 #include "wire/log/batch.h"
 #include "wire/base/figures.h"
 #include "wire/base/histogram.h"
@@ -215,6 +216,7 @@ struct api {
     struct wire_histogram apply_us; /* from the applier's taking a call to the answer's leaving */
     struct smr_lone lone;           /* whether one client alone is at work */
     struct smr_events events;       /* what happened lately */
+    struct smr_steps steps;         /* of this thread */
     struct smr_counters counters;
 };
 

@@ -19,6 +19,7 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
 {
     assert(message->sender.replica == self->self.replica); /* siblings only */
     self->now = now;
+    smr_steps_note(&self->steps, now);
     if (message->type == WIRE_MESSAGE_CHOSEN) {
         applier_receive_chosen(self, message, out);
     } else if (message->type == WIRE_MESSAGE_CHECKPOINTED) {
@@ -37,6 +38,8 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
         applier_park(self, message);
     } else if (message->type == WIRE_MESSAGE_TAKEN) {
         applier_make_room(self, message->taken.given, out);
+    } else if (message->type == WIRE_MESSAGE_PING) {
+        smr_steps_answer(&self->steps, &self->self, message, out);
     } else {
         assert(message->type == WIRE_MESSAGE_READ_AT);
         applier_receive_read(self, message, out);

@@ -7,6 +7,7 @@
 #include "smr/events.h"
 #include "smr/applier/pause.h"
 #include "smr/applier/session.h"
+#include "smr/lag/steps.h"
 #include "wire/log/batch.h"
 #include "wire/base/histogram.h"
 
@@ -124,6 +125,7 @@ struct applier {
     struct wire_histogram learn_us;      /* stage of a call: from chosen to here */
     struct wire_histogram checkpoint_us; /* from freezing a state to its being durable */
     struct smr_events events;            /* what happened lately */
+    struct smr_steps steps;              /* of this thread */
     struct smr_counters counters;
 };
 

@@ -215,6 +215,7 @@ static void check(const struct forwarder *self)
 
 static void receive(struct forwarder *self, wire_time now, const struct wire_message *m, struct smr_out *out)
 {
+    smr_steps_note(&self->lag.steps, now);
     switch (m->type) {
     case WIRE_MESSAGE_SUBMIT:
         receive_submit(self, now, m, out);
@@ -236,7 +237,9 @@ static void receive(struct forwarder *self, wire_time now, const struct wire_mes
     }
     if (!smr_peers_admit(&self->peers, &m->sender, &self->counters))
         return;
-    if (m->sender.role == WIRE_ROLE_ACCEPTOR)
+    if (m->type == WIRE_MESSAGE_PONG)
+        smr_lag_receive(&self->lag, now, m);
+    else if (m->sender.role == WIRE_ROLE_ACCEPTOR)
         receive_from_keeper(self, now, m, out);
     else
         self->counters.senseless_messages++;
@@ -321,11 +324,14 @@ static void greet(struct forwarder *self, wire_time now, struct smr_out *out)
 static void forwarder_wake(void *role, wire_time now, struct smr_out *out)
 {
     struct forwarder *self = role;
+    smr_steps_note(&self->lag.steps, now);
     if (!self->attached) {
         forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
         self->tick = now + self->timing.resend;
         return;
     }
+    if (now >= self->lag.tick_at)
+        smr_lag_wake(&self->lag, now, self->replica_count, self->owed_bytes, out);
     if (now >= self->pulse_deadline) {
         chain_epoch_pulse(self, now, out);
         greet(self, now, out);
@@ -348,7 +354,7 @@ static bool waits_for_something(const struct forwarder *self)
 static wire_time forwarder_deadline(const void *role)
 {
     const struct forwarder *self = role;
-    wire_time pulse = self->attached ? self->pulse_deadline : WIRE_NEVER;
+    wire_time pulse = self->attached ? wire_time_min(self->pulse_deadline, self->lag.tick_at) : WIRE_NEVER;
     return waits_for_something(self) && self->tick < pulse ? self->tick : pulse;
 }
 
@@ -396,6 +402,7 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
                        self->last > self->taken ? self->last - self->taken : 0);
     wire_figure_number(out, "chain.unacknowledged_slots", self->last - self->acked);
     wire_figure_number(out, "chain.owed_bytes", self->owed_bytes);
+    smr_lag_figures(&self->lag, out);
     smr_counters_figures(&self->counters, "proposer", out);
 }
 
@@ -437,6 +444,7 @@ struct smr_role smr_forwarder_new(const struct smr_config *config,
     self->ask_deadline = WIRE_NEVER;
     smr_batcher_init(&self->batcher, &config->self, &self->counters);
     self->ask_round = smr_life(&config->self) << 32; /* answers to an earlier life may still come */
+    smr_lag_init(&self->lag, config, &self->self);
     smr_peers_init(&self->peers, config);
     return (struct smr_role){.ops = &forwarder_ops, .self = self};
 }

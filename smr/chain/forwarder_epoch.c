@@ -25,17 +25,17 @@ static uint64_t pulse_flags(const struct forwarder *self, wire_time now, bool lo
         return WIRE_PULSE_WHOLE;
     bool near = self->state == FORWARDER_OUTSIDE && self->fenced && self->fit && !chain_plan_is_surplus(self) &&
                 self->tail_heard && self->own_chosen + WIRE_WINDOW_SLOTS >= self->tail_acked;
-    return near ? WIRE_PULSE_READY : 0;
+    return near && !self->gives_way ? WIRE_PULSE_READY : 0;
 }
 
 /* A member whose disk takes nothing, or that lost what it held, or the state that this led to, gives no sign
- * of life, and is cut out if another one holds everything. Nor does one that the chain is to do without. */
+ * of life, and is cut out if another one holds everything. Nor does one that the chain is to do without, or that is slow. */
 static bool is_lost(struct forwarder *self, wire_time now)
 {
     bool member = self->state >= FORWARDER_ADOPTING;
     bool stuck = member && now - self->keeper_heard >= SMR_CHAIN_LEASE_MAX;
     self->counters.stuck_silences += stuck;
-    return stuck || (member && (self->broken || !self->fit || chain_plan_lets_go(self)));
+    return stuck || (member && (self->broken || !self->fit || chain_plan_lets_go(self) || self->gives_way));
 }
 
 bool chain_epoch_is_lost(const struct forwarder *self)
@@ -128,9 +128,24 @@ static uint64_t ended(const struct forwarder *self, wire_time now)
     return now - self->refused_at < smr_lease_granted(SMR_CHAIN_LEASE_MAX) ? members & self->refusing : 0;
 }
 
+/* Returns true if this replica is slow, and a majority of the seats are members without it. A member counts only those that
+ * hold everything and are not slow, so that two slow members cannot both rely on each other. */
+static bool should_give_way(const struct forwarder *self, wire_time now)
+{
+    unsigned well = smr_lag_well_bits(&self->lag, now), others = 0;
+    for (int i = 0; i < self->view.count; i++) {
+        const struct wire_chain_member *member = &self->view.members[i];
+        others += self->place < 0 || (member->whole && (well >> member->replica & 1) != 0);
+    }
+    return smr_lag_gives_way(&self->lag) && others >= smr_quorum(self->replica_count);
+}
+
+/* A slow member asks for no lease, and names itself among the ended. So the managers remove it as soon as its last lease is
+ * over. Unlike LEAVING, that is safe also if the member changes its mind. */
 void chain_epoch_pulse(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    uint64_t dead = ended(self, now);
+    self->gives_way = should_give_way(self, now);
+    uint64_t dead = ended(self, now) | (uint64_t)(self->gives_way && self->place >= 0) << self->self.replica;
     bool soon = self->leaving_since != 0 || dead != 0;
     self->pulse_at = now;
     self->pulse_deadline = now + (soon ? FORWARDER_SOON_PULSE : SMR_CHAIN_PULSE);

@@ -63,7 +63,7 @@ bool chain_reads_are_served(const struct forwarder *self, wire_time now)
 
 bool chain_reads_are_taken(const struct forwarder *self, wire_time now)
 {
-    return is_current(self) && chain_epoch_holds_lease(self, now - READS_WAIT);
+    return is_current(self) && !self->gives_way && chain_epoch_holds_lease(self, now - READS_WAIT);
 }
 
 /* Sends a read on to the applier; takes over the reference to its body. */

@@ -4,6 +4,7 @@
 
 #include "smr/calls.h"
 #include "smr/chain/forwarder.h"
+#include "smr/lag/lag.h"
 #include "smr/peers.h"
 #include "wire/cluster/chain.h"
 
@@ -59,6 +60,8 @@ struct forwarder {
     bool full;                         /* the own disk has no room for more */
     wire_time leaving_since;           /* this process ends: no read is answered any more; 0: it does not */
     bool gave_up;                      /* ... and nobody cuts this replica out */
+    struct smr_lag lag;                /* whether this replica is slow */
+    bool gives_way;                    /* it is, and the chain can do without it */
     wire_slot own_chosen;              /* acknowledged and durable at the own keeper */
 
     struct wire_chain view;            /* newest known */

@@ -5,6 +5,8 @@
 
 #include "smr/events.h"
 #include "smr/keeper/keeper.h"
+#include "smr/lag/steps.h"
+#include "smr/lag/waits.h"
 #include "smr/peers.h"
 #include "wire/log/entry.h"
 #include "wire/base/random.h"
@@ -120,6 +122,14 @@ struct history {
     struct peer_history peers[WIRE_REPLICA_COUNT_MAX]; /* by replica */
 };
 
+/* What pings.c keeps. */
+struct pings {
+    struct smr_steps steps;    /* of this thread */
+    size_t put_bytes;          /* of the slots that the next commit holds */
+    struct smr_mean commits;   /* how long they took since the own proposer's last PING */
+    struct wire_ping_body own; /* that PING; at 0: there was none */
+};
+
 struct keeper {
     struct wire_sender self;      /* how it signs as an acceptor */
     struct wire_sender learner;   /* how it signs as a learner */
@@ -217,6 +227,7 @@ struct keeper {
     uint64_t features_used;       /* in the group, as the applier said last */
     struct peer_program programs[WIRE_REPLICA_COUNT_MAX]; /* by replica */
     struct comparison comparison; /* with the peers' data */
+    struct pings pings;           /* how slow this replica is */
     struct history history;       /* of the own disk and the peers' */
     bool has_predecessor;         /* as in smr_config, until a voter has answered */
     wire_slot replays_to;         /* a manager cannot tell its cluster before it has applied this slot; 0: it can */
@@ -343,6 +354,13 @@ void compare_receive_digest(struct keeper *self, const struct wire_message *m, s
 void compare_receive_question(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void compare_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void compare_figures(const struct keeper *self, struct wire_writer *out);
+
+/* --- pings.c --- */
+
+/* A commit has ended. Call it before durable_puts is raised. */
+void pings_note_commit(struct keeper *self, wire_time now);
+/* PING of the own proposer or of a peer's. */
+void pings_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 
 /* --- history.c --- */
 

@@ -111,6 +111,7 @@ void keeper_store(struct keeper *self, const struct smr_log_entry *entry, struct
     smr_out_put_slot(out, entry);
     struct smr_log_entry kept = *entry;
     buf_ref(kept.batch);
+    self->pings.put_bytes += entry->batch->size;
     cache(self, kept, ++self->puts)->put_at = self->now;
     self->put_this_round = true;
     self->slots_this_round++;

@@ -1,5 +1,5 @@
 /* Handing leadership over on purpose (Ongaro's thesis, 3.10), because an operator orders it or prefers another replica,
- * the process is about to end, its disk is in trouble, or the electorate changes. Nobody waits for a silence: clients notice a pause of some
+ * the process is about to end, the replica is slow, its disk is full, or the electorate changes. Nobody waits for a silence: clients notice a pause of some
  * round trips.
  *
  *   probing    leading as ever. Which acceptors answer a heartbeat sent from now on, and are ready?
@@ -20,6 +20,8 @@
  * by stopping: the leader leads on, unless it must go; then it goes without a successor, and the others
  * notice its silence. */
 #include "smr/proposer/proposer_state.h"
+
+#define TROUBLE_RETRY WIRE_SECOND /* between two attempts of a leader that is slow or full */
 
 struct hand_over hand_over_none(void)
 {
@@ -154,9 +156,10 @@ static void send_succeed(struct proposer *self, struct smr_out *out)
     m->succeed.chosen = self->chosen;
 }
 
-/* The wanted one if it is among them, else one with room on its disk, and one that released clients know. Of several the
- * next in turn, so that a replica which goes down after the other does not lead again at once. */
-static wire_replica pick(const struct proposer *self, unsigned bits)
+/* The wanted one if it is among them, else one with room on its disk, one that is not slow, and one that released clients
+ * know. Of several a slow leader takes the fastest. Any other takes the next in turn, so that a replica which goes down after
+ * the other does not lead again at once. */
+static wire_replica pick(const struct proposer *self, wire_time now, unsigned bits)
 {
     assert((bits & proposer_seat_bits(self->replica_count)) != 0);
     wire_replica i = self->self.replica;
@@ -167,8 +170,13 @@ static wire_replica pick(const struct proposer *self, unsigned bits)
         roomy |= (unsigned)!self->acceptors[k].full << k;
     if ((bits & roomy) != 0)
         bits &= roomy;
+    if ((bits & ~self->avoided) != 0)
+        bits &= ~self->avoided;
     if ((bits & proposer_seat_bits(self->plan.founders)) != 0)
         bits &= proposer_seat_bits(self->plan.founders);
+    wire_replica fastest = smr_lag_fastest(&self->lag, now, bits);
+    if (self->hand.why == WIRE_LOSS_SLOW && fastest != WIRE_NO_REPLICA)
+        return fastest;
     do {
         i = (wire_replica)((i + 1) % self->replica_count);
     } while ((bits >> i & 1) == 0);
@@ -181,15 +189,15 @@ static void tell_successor(struct proposer *self, wire_time now, struct smr_out 
     if (!could_elect(self, self->hand.released) || fit == 0)
         return;
     self->hand.step = HAND_OVER_WAITING;
-    self->hand.successor = pick(self, fit);
+    self->hand.successor = pick(self, now, fit);
     if (self->hand.successor == self->self.replica) {
         proposer_become_following(self, now, out);
         election_begin(self, now, out);
         return;
     }
-    /* The own acceptor, which would hear of the new leader, cannot speak while its disk stalls. */
-    self->hand.deadline = now + (self->hand.why == WIRE_LOSS_STALLED ? self->timing.ask / 4
-                                                                     : 2 * self->timing.ask);
+    /* A slow replica hears of the new leader late, and not at all while its disk stalls. */
+    self->hand.deadline = now + (self->hand.why == WIRE_LOSS_SLOW ? self->timing.ask / 4
+                                                                  : 2 * self->timing.ask);
     self->resend_deadline = now + self->timing.resend;
     send_succeed(self, out);
 }
@@ -312,10 +320,13 @@ void hand_over_receive_order(struct proposer *self, wire_time now, const struct 
     n->admin_done.outcome = (uint8_t)refusal;
 }
 
-void hand_over_for_disk(struct proposer *self, wire_time now, enum wire_loss why,
-                        struct smr_out *out)
+void hand_over_for_trouble(struct proposer *self, wire_time now, enum wire_loss why,
+                           struct smr_out *out)
 {
-    self->counters.stalls += why == WIRE_LOSS_STALLED;
+    if (self->hand.step != HAND_OVER_NONE || now < self->next_hand_over || electorate_is_alone(self))
+        return;
+    self->next_hand_over = now + TROUBLE_RETRY;
+    self->counters.stalls += why == WIRE_LOSS_SLOW;
     self->counters.full_leaders += why == WIRE_LOSS_FULL;
     begin(self, now, (struct hand_over){.why = why, .wanted = WIRE_NO_REPLICA}, out);
 }

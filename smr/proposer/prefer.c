@@ -1,8 +1,8 @@
 /* A preferred leader, as an operator ordered it: a replica near the clients, for example.
  *
  * Any other leader checks with each heartbeat whether the preferred replica could take over. It
- * hands over once that has been true without a break for timing.prefer_ready. So a flapping replica
- * never gets the leadership. Failover is as quick as ever, since any replica may lead meanwhile.
+ * hands over once that has been true without a break for timing.prefer_ready. So a flapping or slow
+ * replica never gets the leadership. Failover is as quick as ever, since any replica may lead meanwhile.
  *
  * Each change of leaders makes clients wait for a moment. So the preference causes none within
  * timing.prefer_rest of the last attempt, or of the last change of leaders. Every replica hears of
@@ -34,7 +34,8 @@ void prefer_begin(struct proposer *self, wire_time now)
 /* A replica that is silent for only a moment still counts as up. */
 static bool could_lead(const struct proposer *self, wire_time now, wire_replica i)
 {
-    return now - self->acceptors[i].acked < self->timing.step_down && hand_over_suits(self, i);
+    return now - self->acceptors[i].acked < self->timing.step_down && hand_over_suits(self, i) &&
+           (self->avoided >> i & 1) == 0;
 }
 
 void prefer_watch(struct proposer *self, wire_time now, struct smr_out *out)

@@ -25,7 +25,7 @@
  * Files, by where the input comes from: proposer.c the role and its states; births.c which votes count at all;
  * evidence.c leaders whose process has ended; election.c; leading.c; rounds.c its speed tricks; reads.c;
  * spread.c reads at followers; handover.c; prefer.c a preferred leader; electorate.c and plan.c another number of
- * replicas; distance.c replicas that are far away; disk.c the own disk. */
+ * replicas; distance.c replicas that are far away; disk.c disks without room; slow.c slow replicas. */
 #ifndef MADKV_SMR_PROPOSER_PROPOSER_H
 #define MADKV_SMR_PROPOSER_PROPOSER_H
 

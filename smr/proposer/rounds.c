@@ -119,7 +119,7 @@ bool rounds_hold_own_back(struct proposer *self, wire_time now, const struct pro
                           struct smr_out *out)
 {
     if (self->electorate.voters == 1 || self->timing.own_vote == 0 || p->commands > 1 ||
-        now < self->tricks.eager_until) {
+        self->avoided != 0 || now < self->tricks.eager_until) {
         if (self->tricks.own_due != WIRE_NEVER)
             ask_own_vote(self, now, out); /* Raft gives no vote behind a gap */
         return false;

@@ -37,7 +37,8 @@ bool spread_reads_here(const struct proposer *self, wire_time now)
 {
     return self->spreads && self->state == PROPOSER_FOLLOWING && self->fit && !self->leaving &&
            now >= self->spread_rest && !ballot_is_none(self->leader) &&
-           self->leader.replica != self->self.replica && !evidence_holds(self, now);
+           self->leader.replica != self->self.replica && !evidence_holds(self, now) &&
+           !smr_lag_gives_way(&self->lag);
 }
 
 void spread_ask(struct proposer *self, wire_time now, struct smr_out *out)

@@ -408,8 +408,8 @@ def test_stalled_disk_of_the_leader_moves_the_leadership(place):
         cluster.leader("s0", other_than=victim)
         load.wait(CALLS)
         gap_s = load.longest_gap_s(stalled_ns)
-        require("its disk stalls" in cluster.log(victim), f"{victim} did not say why")
-        require("its disk stalls" in figure(cluster, victim, "proposer.last_loss"),
+        require(" for its disk, " in cluster.log(victim), f"{victim} did not say why")
+        require("far slower than its peers" in figure(cluster, victim, "proposer.last_loss"),
                 f"STATUS of {victim} does not say why")
         disks.tell(victim)
         say(f"longest time without an answer: {gap_s:.2f} s")

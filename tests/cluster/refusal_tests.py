@@ -84,7 +84,7 @@ def test_wrong_flags_are_told_with_what_was_given(place):
         (SERVER, server, "log_format", "xml"),
         (SERVER, server, "peer_sockets", "zmq"), (MANAGER, manager, "peer_sockets", "mixed"),
         (SERVER, server, "spin_us", "10001"), (MANAGER, manager, "spin_us", "-1"),
-        (SERVER, server, "far_ms", "301"), (MANAGER, manager, "far_ms", "80ms"),
+        (SERVER, server, "slow_replicas", "off"), (SERVER, server, "far_ms", "301"), (MANAGER, manager, "far_ms", "80ms"),
     ]
     for program, flags, name, given in cases:
         run(program, changed(flags, **{name: given})).refused(EXIT_USAGE, "--" + name, given)

@@ -378,6 +378,7 @@ static void draw(struct sim *sim)
     sim_weather_draw(sim);
     sim_workload_draw(sim);
     sim->weather.diverges = sim_only_fault == NULL && sim_draws(sim, 60);
+    sim_slow_draw(sim);
     sim_features_restrict(sim);
 }
 

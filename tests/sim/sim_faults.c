@@ -39,7 +39,7 @@
  *     orderly end                    end_leader, end_anybody             SIGTERM: cluster hand-over
  *     pause, suspend                 pause_replica: its clock goes on    SIGSTOP: cluster failover;
  *                                                                          chaos pause; torment
- *     slow replica                   slow_replica; sim_node steps        -
+ *     slow replica                   slow_replica; sim_slow              cluster slow; chaos slow
  *     late start                     workload.absent                     restarts: cluster failover
  *     some that never return         workload.bare_majority; sim_rest    cluster outage
  *     clock drift                    weather.drift                       -
@@ -85,6 +85,7 @@ enum {
     FAULT_HEAL,    /* the end of all faults */
     FAULT_DOOM,    /* more disks than may be are wiped at once */
     FAULT_WATCH,   /* after it: has every group a leader? */
+    FAULT_SLOW,    /* does a group route around its slow machine */
     FAULT_STAGE,   /* the next scene of a staged failure */
 };
 
@@ -272,6 +273,10 @@ static void pause_replica(struct sim *sim)
 static void slow_replica(struct sim *sim)
 {
     struct sim_node *node = any_node(sim);
+    if (sim->weather.timing.ping != 0 && sim_chance(sim, 700)) {
+        sim_slow_strike(sim, sim_chance(sim, 500) ? some_leader(sim) : node, sim->now + up_to(sim, 12 * WIRE_SECOND));
+        return;
+    }
     node->slowness = 10 + (unsigned)sim_below(sim, 91);
     node->slow_until = sim->now + up_to(sim, 8 * WIRE_SECOND);
     sim->happenings->slow_replicas++;
@@ -678,13 +683,15 @@ static void strike(struct sim *sim)
 void sim_faults_begin(struct sim *sim)
 {
     sim->faults_end = (5 + up_to(sim, sim->admin.changes_partitions ? 30 : 15)) * WIRE_SECOND;
-    if (sim_only_fault != NULL)
+    if (sim_only_fault != NULL || sim->weather.slow_only)
         sim->faults_end = 12 * WIRE_SECOND;
     sim->deadline = sim->faults_end + 40 * WIRE_SECOND;
     schedule_fault(sim, sim->faults_end, FAULT_HEAL, -1);
     if (sim->weather.kinds != 0)
         schedule_fault(sim, sim_only_fault != NULL ? 3 * WIRE_SECOND : up_to(sim, sim->weather.fault_gap), FAULT_STRIKE,
                        -1);
+    if (sim->weather.slow_only)
+        schedule_fault(sim, 0, FAULT_SLOW, -1);
     if (sim->weather.replay > 0)
         schedule_fault(sim, 0, FAULT_REPLAY, -1);
     if (sim->weather.wipes > 0 && sim_only_fault == NULL &&
@@ -776,6 +783,12 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         break;
     case FAULT_HEAL:
         heal(sim);
+        break;
+    case FAULT_SLOW:
+        if (sim->now >= sim->faults_end)
+            break;
+        sim_slow_look(sim);
+        schedule_fault(sim, 100 * WIRE_MS, FAULT_SLOW, -1);
         break;
     case FAULT_STAGE:
         sim_stage_next(sim);

@@ -67,6 +67,7 @@ static const struct feature features[] = {
     FIELD("slow_commits", weather.stall, "some commits take up to a second"),
     FIELD("long_saves", weather.long_saves, "some checkpoints take many seconds"),
     FIELD("hiccups", weather.hiccups, "threads wait for a processor"),
+    FIELD("pings", weather.timing.ping, "replicas find out whether they are slow, and give way"),
     FIELD("drift", weather.drift, "clocks drift"),
     FIELD("wipes", weather.wipes, "replicas restart on empty disks"),
     FIELD("short_reigns", weather.short_reigns, "new leaders are cut off at once"),

@@ -41,6 +41,8 @@ struct sim_happenings {
     X(stalled_commits)                                                                             \
     X(stalled_leaders_replaced)                                                                    \
     X(low_disks)                                                                                   \
+    X(slow_groups)                                                                                 \
+    X(slow_ones_in_the_way)                                                                        \
     X(stall_lives)                                                                                 \
     X(lives_ended_while_full)                                                                      \
     X(slow_disk_lives)                                                                             \

@@ -134,6 +134,8 @@ bool sim_version_is_founder(const struct sim *sim, struct sim_node *node)
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node)
 {
     struct smr_timing timing = sim->weather.timing;
+    if (node->old)
+        timing.ping = 0;
     if (sim->weather.own_leases == 0)
         return timing;
     timing.lease = sim_lease_draw(sim);

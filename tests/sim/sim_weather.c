@@ -215,6 +215,7 @@ static void draw_stalls(struct sim *sim)
     w->stalls_only = true;
     w->kinds = sim_kinds_stalls;
     w->fault_gap = 4 * WIRE_SECOND;
+    w->old = 0; /* an older program gives its peers nothing to compare with */
     draw_quiet(sim);
     w->commit_max = 10 * WIRE_MS;
     work->calls_min = 250;
@@ -250,6 +251,17 @@ static void draw_calm(struct sim *sim)
     work->swaps = false;
     work->peeks_only = true;
     work->calls_min = 100;
+}
+
+/* Nothing goes wrong but that a part of a machine is slow (sim_slow.h). */
+static void draw_slow_machine(struct sim *sim)
+{
+    draw_calm(sim);
+    sim->weather.slow_only = true;
+    sim->weather.amid_fetch = 0;
+    sim->workload.peeks_only = false;
+    sim->workload.key_count = 30;
+    sim->workload.calls_min = 250;
 }
 
 /* Nothing goes wrong but that leaders die, one after the other. */
@@ -397,6 +409,8 @@ void sim_workload_draw(struct sim *sim)
         sim_far_move(sim);
     else if (shape >= 680 && shape < 700)
         draw_calm(sim);
+    else if (shape >= 700 && shape < 780)
+        draw_slow_machine(sim);
     else
         draw_mixture(sim);
     work->bare_majority = sim_draws(sim, 200);

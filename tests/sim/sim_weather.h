@@ -39,6 +39,7 @@ struct sim_weather {
     bool short_reigns;    /* leaders are cut off from some replicas as soon as they lead */
     bool deaths_only;     /* likewise: leaders die, and another one must lead soon */
     bool fills_only;      /* likewise: disks fill up, and what frees room must go on */
+    bool slow_only;       /* likewise: a machine is slow, and its group must route around it */
     bool old_directories; /* an older version has made all directories of the founding */
     bool short_own_waits; /* movers renew their copies early */
     wire_time fault_gap;  /* between faults, on average */

@@ -91,10 +91,19 @@ def redis(servers: Results, caption: str) -> str:
                   for server, label in (("madkv", "madkv-redis, three replicas"), ("redis", STORES["redis"]))), caption)
 
 
+FAULTS = {"kill": "killed", "cut": "cut off", "pause200": "pauses for 200 ms of 250",
+          "pause50": "for 50 ms of 250", "flush50": "flushes 50 ms longer", "link50": "is 50 ms further away"}
+
+
 def failover(waits: Results, caption: str) -> str:
-    return table(["protocol", "its process is killed", "its machine is cut off"],
-                 ([label, *(f"{waits[protocol][case]['median_ms']:,.0f} ({waits[protocol][case]['most_ms']:,.0f})"
-                            for case in ("kill", "cut"))] for protocol, label in PROTOCOLS.items()), caption)
+    def cell(found: Results | None) -> str:
+        if found is None:
+            return "not measured"
+        median, most = ("never" if found[key] is None else f"{found[key]:,.0f}" for key in ("median_ms", "most_ms"))
+        return median if median == "never" else f"{median} ({most})"
+    return table(["the leader", *FAULTS.values()],
+                 ([PROTOCOLS.get(name, name), *(cell(row.get(case)) for case in FAULTS)]
+                  for name, row in waits.items()), caption)
 
 
 # --- the plot: a panel of bars for each workload and number of clients. Sizes are in pixels.

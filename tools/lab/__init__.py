@@ -7,6 +7,7 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
                       this module of the lab, so it imports no other
         network       an address for each node, with links that can be cut or slowed
         disks         disks that fail, stall, and lose what was not synced
+        slowness      processes that pause in a rhythm, and links with a delay
         partitioning  another number of partitions, as an operator orders it
         orders, zmtp  messages to a node, written by hand
     What must hold

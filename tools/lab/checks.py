@@ -250,11 +250,11 @@ def stalls_noted(cluster: local.Cluster) -> Iterator[set[str]]:
 
 
 def require_still_leads(cluster: local.Cluster, leader: str, stalled: set[str], text: str) -> None:
-    """Unless a busy machine is to blame: the leader's disk stalled, or a process of its group did.
+    """Unless a busy machine is to blame: it made the leader slow, or stalled a process of its group.
     `stalled`: of a `stalls_noted` that has ended."""
     group = leader.partition(".")[0]
     is_excused = any(name.startswith(group + ".") for name in stalled)
-    require(cluster.leader(group) == leader or is_excused or "its disk stalls" in cluster.log(leader),
+    require(cluster.leader(group) == leader or is_excused or "this replica is slow" in cluster.log(leader),
             f"{text}; {leader} said:\n{cluster.log(leader)[-1000:]}")
 
 

@@ -22,6 +22,7 @@ acknowledgements of the other, and soon both are silent. With `payload_only` the
 payload pass, so that one direction is cut and the other goes on as if nothing had happened.
 """
 
+import contextlib
 import ctypes
 import json
 import os
@@ -164,6 +165,26 @@ class Network:
         told = _run(*self.inside(name, ["tc", "-s", "-j", "qdisc", "show", "dev", "eth0"]))
         _run(*self.inside(name, ["tc", "qdisc", "del", "dev", "eth0", "root"]))
         return sum(entry.get("overlimits", 0) for entry in json.loads(told))
+
+    @contextlib.contextmanager
+    def detour(self, name):
+        """Gives two links: the bridge's end of the node's own, and a spare one that leads to the bridge."""
+        spare = f"spare{self._index[name]}"
+        _run("ip", "link", "add", spare, "up", "type", "veth", "peer", "name", spare + "b")
+        _run("ip", "link", "set", spare + "b", "master", BRIDGE, "up")
+        try:
+            yield f"veth{self._index[name]}", spare
+        finally:
+            _run("ip", "link", "del", spare)
+
+    @contextlib.contextmanager
+    def detached(self, name):
+        """The node's link is off the bridge meanwhile."""
+        _run("ip", "link", "set", f"veth{self._index[name]}", "nomaster")
+        try:
+            yield
+        finally:
+            _run("ip", "link", "set", f"veth{self._index[name]}", "master", BRIDGE)
 
     def dropped(self, name):
         """{hook: packets dropped} at node `name` since it was cut."""

@@ -10,10 +10,12 @@ import time
 from lab import network
 from lab.checks import followers, hold, require
 from lab.scene import CALLS_AFTER_FAULT
+from lab.slowness import throttled
 
 CALLS_DURING = 400        # that each fault has to be lived through with
 CUT_S = 3.0               # the shortest cut: longer than an election and the client's patience
 PAUSE_S = 3.0
+SLOW_PAUSE_S, SLOW_WORK_S = 0.4, 0.1   # far longer than a busy machine holds up the others; shorter than any timeout
 NEW_CLIENTS = 10
 ROLLING_PAUSE_S = 1.0     # that a client may be made to wait while nodes are restarted in good order
 CHAIN_ROLLING_PAUSE_S = 2.0   # of a chain, which has to learn of two epochs: less than a lease, for that is given up
@@ -92,6 +94,24 @@ def plan_pause(scene):
         for victim in victims:
             scene.cluster.resume(victim)
         scene.heal()
+
+
+def plan_slow(scene):
+    """The leaders of a partition and of the managers stand still most of the time, but never for long."""
+    for number in range(scene.rounds(3)):
+        for group in (scene.partitions[number % len(scene.partitions)], "m"):
+            victim = scene.cluster.leader(group)
+            scene.note_faults()
+            with throttled(scene.cluster.pid(victim), SLOW_PAUSE_S, SLOW_WORK_S):
+                scene.tell(f"{victim}, leader of {group} according to STATUS, runs only {SLOW_WORK_S:g} s "
+                           f"in {SLOW_PAUSE_S + SLOW_WORK_S:g}")
+                scene.cluster.leader(group, other_than=victim)
+                scene.tell(scene.cluster.wait_for(f"named as slow ({victim})", lambda status, victim=victim: "".join(
+                    notice["text"] for notice in status["notices"] if notice["node"] == victim)))
+                scene.go_on(CALLS_DURING)
+        scene.cluster.wait_for("without slow replicas", lambda status: not status["notices"])
+        scene.heal()
+    scene.go_on(CALLS_DURING)
 
 
 def cut_for_a_while(scene, name, others, directions, payload_only=False, successor=None):
@@ -253,6 +273,6 @@ def plan_storm(scene):
 
 
 PLANS = {"leader": plan_leader, "followers": plan_followers, "rolling": plan_rolling,
-         "pause": plan_pause, "partition": plan_partition, "oneway": plan_oneway,
+         "pause": plan_pause, "slow": plan_slow, "partition": plan_partition, "oneway": plan_oneway,
          "managers": plan_managers, "unmanaged": plan_unmanaged, "storm": plan_storm}
 CUTTING = {"partition", "oneway", "unmanaged"}   # these need a network of their own

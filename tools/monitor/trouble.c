@@ -13,8 +13,7 @@
 #include "wire/log/feature.h"
 
 enum {
-    STALL_US = 1000000, /* a leader whose own disk takes longer for a commit hands over, if others
-                           can lead */
+    STALL_US = 1000000, /* a leader that waits so long for its own disk is named */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
     STALLED_MS = 60000, /* an order that makes no progress for so long is a problem */
@@ -314,8 +313,20 @@ static bool replica_is_damaged(const struct subject *of, char text[PICTURE_REASO
 
 static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
+    bool is_slow = picture_figure(of->replica, "slow.wait_us").known;
     return of->replica->in_chain && !of->replica->whole && of->replica->votes &&
-           say(text, "%s is catching up to rejoin its chain", of->name);
+           say(text, "%s is %s its chain", of->name,
+               is_slow ? "too slow to be in" : "catching up to rejoin");
+}
+
+static bool replica_is_slow(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char wait[WORDS_BYTES], words[WORDS_BYTES];
+    struct span part;
+    return picture_text(of->replica, "slow.part", &part) &&
+           say(text, "%s is slow: it waits %s for its %s, far longer than its peers", of->name,
+               words_us(wait, picture_figure(of->replica, "slow.wait_us")),
+               words_safe(words, sizeof words, part));
 }
 
 /* Though both are up. */

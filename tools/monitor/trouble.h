@@ -84,6 +84,8 @@
 #define NOTICES(X)                                                                                 \
     X(WAS_DIVERGED, "was_diverged", true, replica_kept_diverged_files,                             \
       "check its memory and disk; then remove the folder `diverged` in its directory")             \
+    X(SLOW, "slow", true, replica_is_slow,                                                         \
+      "check its machine; if it is only far away, give all nodes --far_ms")                        \
     X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \
       "finish the upgrade: replace its program, and restart it")                                   \
     X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \

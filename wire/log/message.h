@@ -405,6 +405,18 @@ struct wire_generations {
 #define WIRE_COMPARED_FIELDS(F)                                                                    \
     WIRE_DIGEST_FIELDS(F) F(flag, votes) F(u64, serial) F(ballot, promised) F(slot, chosen)
 
+/* --- slow replicas (smr/lag/lag.h) ---------------------------------------------------------------- */
+/* What a replica says of itself: how many microseconds each of its parts waits, whether it is slow, and whether a thread
+ * of it stood still lately. */
+#define WIRE_LAG_FIELDS(F) F(u64, threads) F(u64, disk) F(u64, network) F(flag, is_slow) F(flag, has_paused)
+/* "Answer at once." From a proposer to its siblings and to its peers' acceptors. at: the sender's clock. Only the own
+ * acceptor is told the rest. */
+#define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
+/* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
+ * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From a peer:
+ * what its proposer said last. */
+#define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
+
 /*  (NAME, name, has payload) */
 #define WIRE_MESSAGES(M)                                                                           \
     M(ASK, ask, false)                                                                             \
@@ -493,7 +505,9 @@ struct wire_generations {
     M(PLAN, plan, false)                                                                           \
     M(DIGEST, digest, false)                                                                       \
     M(COMPARE, compare, false)                                                                     \
-    M(COMPARED, compared, false)
+    M(COMPARED, compared, false)                                                                   \
+    M(PING, ping, false)                                                                           \
+    M(PONG, pong, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -601,7 +615,7 @@ enum wire_status {
     X(DISK, "a newer disk of this replica is known")                                               \
     X(ORDER, "ordered to hand over")                                                               \
     X(ENDING, "this process is ending")                                                            \
-    X(STALLED, "its disk stalls: a commit takes too long")                                         \
+    X(SLOW, "it is far slower than its peers")                                                     \
     X(FULL, "its disk is full, and those of others are not")                                       \
     X(PREFERRED, "another replica is preferred")                                                   \
     X(ELECTORATE, "the number of replicas changes")

@@ -472,6 +472,24 @@ TEST(test_versions_that_differ_are_a_notice_everywhere)
     wire_writer_free(&out);
 }
 
+TEST(test_slow_replica_is_named_with_its_slow_part)
+{
+    struct wire_writer out = {0};
+    wire_figure_text(&canned.answers[S02].figures, "slow.part", "disk");
+    wire_figure_number(&canned.answers[S02].figures, "slow.wait_us", 52000);
+    wire_figure_number(&canned.answers[S02].figures, "wait_us.disk", 52000);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert(picture->healthy);
+    render_text(picture, false, NULL, &out);
+    assert_has(&out, "\ns0.2 is slow: it waits 52 ms for its disk, far longer than its peers\n");
+    render_metrics(picture, &out);
+    assert_has(&out, "\nmadkv_notice{group=\"s0\",node=\"s0.2\",notice=\"slow\"} 1\n");
+    render_metrics(picture, &out);
+    assert_has(&out, "\nmadkv_disk_wait_seconds{group=\"s0\",node=\"s0.2\"} 0.052\n");
+    picture_free(&picture);
+    wire_writer_free(&out);
+}
+
 TEST_LOOP(test_lists_may_differ_while_a_new_one_is_copied, 0, 2)
 {
     miss_list();

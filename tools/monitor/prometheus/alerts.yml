@@ -92,8 +92,15 @@ groups:
         annotations:
           summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
 
+      - alert: MadkvReplicaSlow
+        expr: madkv_notice{notice="slow"} == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }} is far slower than its peers: `madkv-monitor --once` says which part"
+
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice{notice!="was_diverged"} == 1
+        expr: madkv_notice{notice!~"was_diverged|slow"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:

@@ -49,13 +49,17 @@ static int draw_groups(const struct view *view, int top, int bottom)
     return end < bottom ? end : bottom;
 }
 
-/* What is wrong though every replica is simply up. Of what is wrong with groups the headline and their table tell. */
+/* What is wrong or slow though every replica is simply up. Of what is wrong with groups the headline and their table tell. */
 static int draw_hidden_trouble(const struct view *view, int row, int bottom)
 {
     const struct picture *picture = watch_picture(view->watch);
     for (size_t i = 0; i < picture->trouble_count && row < bottom; i++) {
         if (picture->troubles[i].of_replica)
             grid_put(view->grid, row++, 0, GRID_WARN, picture->troubles[i].text);
+    }
+    for (size_t i = 0; i < picture->notice_count && row < bottom; i++) {
+        if (picture->notices[i].kind == NOTICE_SLOW)
+            grid_put(view->grid, row++, 0, GRID_WARN, picture->notices[i].text);
     }
     return row;
 }

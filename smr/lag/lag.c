@@ -1,0 +1,301 @@
+#include "smr/lag/lag.h"
+
+#include <inttypes.h>
+
+#include "wire/base/figures.h"
+
+#define LAG_MIN (25 * WIRE_MS)   /* a shorter wait is never evidence */
+#define PAUSE_MIN (15 * WIRE_MS) /* after such a pause the whole group looks more closely */
+#define FRESH (1500 * WIRE_MS)   /* a peer's answer to an older PING says nothing about it now */
+#define SLOW_PEER_WAITS (250 * WIRE_MS) /* at least, while it is held to be slow */
+#define HOLD_MIN (2 * WIRE_SECOND)
+#define FORGIVEN_AFTER (600 * WIRE_SECOND) /* a relapse after so long counts as a first time */
+
+enum {
+    LAG_SLICES = 4,  /* a wait is evidence if so many slices reach it ... */
+    PEAK_SLICES = 2, /* ... but a peer's wait excuses it if so many do: chance favours the excuse */
+    FACTOR = 4,      /* a replica becomes slow if it waits so many times as long as its peers ... */
+    STAY_FACTOR = 2, /* ... and stays slow down to this, compared with any one of them */
+    HOLD_GROWTH = 4, /* of the hold time, with each relapse */
+    SPARSE_TICKS = 2,       /* in one timing.ping ... */
+    CLOSE_TICKS = 12,       /* ... or so many, while the group looks closely */
+    LINK_BYTES_PER_US = 10, /* a healthy link carries at least so many */
+};
+
+static const char *const part_names[SMR_LAG_PARTS] = {"threads", "disk", "network"};
+static const enum wire_role siblings[] = {WIRE_ROLE_API, WIRE_ROLE_APPLIER, WIRE_ROLE_ACCEPTOR};
+
+void smr_lag_init(struct smr_lag *lag, const struct smr_config *config,
+                  const struct wire_sender *self)
+{
+    *lag = (struct smr_lag){.self = self,
+                            .timing = config->timing,
+                            .reacts = !config->keeps_slow,
+                            .random.state = config->seed,
+                            .tick_at = config->timing.ping == 0 ? WIRE_NEVER : 0};
+}
+
+/* --- peers ------------------------------------------------------------------------------------ */
+
+static unsigned fresh_bits(const struct smr_lag *self, wire_time now)
+{
+    unsigned bits = 0;
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+        wire_time at = self->peers[i].pinged_at;
+        bits |= (unsigned)(at != 0 && now - at < FRESH) << i;
+    }
+    return bits;
+}
+
+unsigned smr_lag_well_bits(const struct smr_lag *self, wire_time now)
+{
+    unsigned bits = fresh_bits(self, now);
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        bits &= ~((unsigned)self->peers[i].is_slow << i);
+    return bits;
+}
+
+unsigned smr_lag_avoided_bits(const struct smr_lag *self, wire_time now)
+{
+    return self->reacts ? fresh_bits(self, now) & ~smr_lag_well_bits(self, now) : 0;
+}
+
+wire_replica smr_lag_fastest(const struct smr_lag *self, wire_time now, unsigned bits)
+{
+    wire_replica found = WIRE_NO_REPLICA;
+    wire_time least = WIRE_NEVER;
+    bits &= fresh_bits(self, now);
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+        const wire_time *peaks = self->peers[i].peaks;
+        wire_time sum = peaks[SMR_LAG_THREADS] + peaks[SMR_LAG_DISK] + peaks[SMR_LAG_NETWORK];
+        if ((bits >> i & 1) != 0 && sum < least) {
+            least = sum;
+            found = i;
+        }
+    }
+    return found;
+}
+
+/* --- answers ---------------------------------------------------------------------------------- */
+
+static wire_time wait_of(uint64_t said)
+{
+    return said > (uint64_t)SMR_WAITS_MAX ? SMR_WAITS_MAX : (wire_time)said;
+}
+
+static void receive_from_sibling(struct smr_lag *self, wire_time now, const struct wire_message *m)
+{
+    self->owed_since[m->sender.role] = 0;
+    smr_waits_add(&self->threads, now, wait_of(m->pong.waited));
+    if (m->sender.role != WIRE_ROLE_ACCEPTOR)
+        return;
+    self->pingable = (unsigned)m->pong.pingable;
+    if (m->pong.commit != 0)
+        smr_waits_add(&self->disk, now, wait_of(m->pong.commit));
+}
+
+/* Ignores an answer that comes twice or out of order, or that is for another life's clock. */
+static void receive_from_peer(struct smr_lag *self, wire_time now, const struct wire_message *m)
+{
+    struct smr_lag_peer *peer = &self->peers[m->sender.replica];
+    if (m->pong.at <= (uint64_t)peer->pinged_at || m->pong.at > (uint64_t)now)
+        return;
+    peer->pinged_at = (wire_time)m->pong.at;
+    smr_waits_add(&peer->trips, now, wire_time_max(now - peer->pinged_at - self->allowance, 0));
+    peer->peaks[SMR_LAG_THREADS] = wait_of(m->pong.threads);
+    peer->peaks[SMR_LAG_DISK] = wait_of(m->pong.disk);
+    peer->peaks[SMR_LAG_NETWORK] = wait_of(m->pong.network);
+    peer->is_slow = m->pong.is_slow;
+    peer->has_paused = m->pong.has_paused;
+}
+
+void smr_lag_receive(struct smr_lag *self, wire_time now, const struct wire_message *m)
+{
+    assert(m->type == WIRE_MESSAGE_PONG && m->sender.replica < WIRE_REPLICA_COUNT_MAX);
+    if (m->sender.replica == self->self->replica)
+        receive_from_sibling(self, now, m);
+    else
+        receive_from_peer(self, now, m);
+}
+
+/* --- measuring -------------------------------------------------------------------------------- */
+
+static wire_time owed_for(const struct smr_lag *self, wire_time now, enum wire_role role)
+{
+    return self->owed_since[role] == 0 ? 0 : now - self->owed_since[role];
+}
+
+wire_time smr_lag_commit_outstanding(const struct smr_lag *self, wire_time now)
+{
+    return owed_for(self, now, WIRE_ROLE_ACCEPTOR);
+}
+
+/* A sibling that is stuck cannot say so. The time in which this thread stood still is not the
+ * sibling's fault. */
+static void note_silences(struct smr_lag *self, wire_time now, wire_time stood_still)
+{
+    for (size_t i = 0; i < sizeof siblings / sizeof siblings[0]; i++) {
+        enum wire_role role = siblings[i];
+        if (self->owed_since[role] != 0)
+            self->owed_since[role] += stood_still;
+        if (owed_for(self, now, role) >= SMR_WAITS_SLICE)
+            smr_waits_add(role == WIRE_ROLE_ACCEPTOR ? &self->disk : &self->threads, now,
+                          owed_for(self, now, role));
+    }
+}
+
+/* Returns the round trip within which this replica reaches a majority, in `slices` slices.
+ * Returns `otherwise` if it reaches none. */
+static wire_time trip_to_majority(const struct smr_lag *self, wire_time now, uint8_t voters,
+                                  unsigned slices, wire_time otherwise)
+{
+    wire_time trips[WIRE_REPLICA_COUNT_MAX];
+    unsigned fresh = fresh_bits(self, now), count = 0, needed = smr_quorum(voters) - 1;
+    for (wire_replica i = 0; i < voters; i++) {
+        if ((fresh >> i & 1) != 0)
+            trips[count++] = smr_waits_reached(&self->peers[i].trips, now, slices);
+    }
+    return count < needed ? otherwise : smr_time_of_rank(trips, count, count - needed + 1);
+}
+
+/* A disk that had nothing to commit lately is taken to be as it was last. */
+static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
+{
+    self->lags[SMR_LAG_THREADS] = smr_waits_reached(&self->threads, now, LAG_SLICES);
+    self->lags[SMR_LAG_DISK] = smr_waits_reached(&self->disk, now, LAG_SLICES);
+    self->lags[SMR_LAG_NETWORK] = trip_to_majority(self, now, voters, LAG_SLICES, 0);
+    self->peaks[SMR_LAG_THREADS] = smr_waits_reached(&self->threads, now, PEAK_SLICES);
+    self->peaks[SMR_LAG_DISK] = wire_time_max(smr_waits_reached(&self->disk, now, PEAK_SLICES),
+                                              smr_waits_newest(&self->disk));
+    self->peaks[SMR_LAG_NETWORK] = trip_to_majority(self, now, voters, PEAK_SLICES, SMR_WAITS_MAX);
+    self->has_paused = smr_waits_reached(&self->threads, now, 1) >= PAUSE_MIN;
+}
+
+/* --- judging ---------------------------------------------------------------------------------- */
+
+static bool lags_behind(const struct smr_lag *self, wire_time now, uint8_t voters,
+                        enum smr_lag_part part)
+{
+    unsigned fresh = fresh_bits(self, now), faster = 0;
+    wire_time lag = self->lags[part], bar = lag / (self->is_slow ? STAY_FACTOR : FACTOR);
+    for (wire_replica i = 0; i < voters; i++) {
+        const struct smr_lag_peer *peer = &self->peers[i];
+        wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
+        faster += (fresh >> i & 1) != 0 && peak <= bar;
+    }
+    return lag >= LAG_MIN && faster >= (self->is_slow ? 1 : smr_quorum(voters));
+}
+
+static void become_slow(struct smr_lag *self, wire_time now, struct smr_out *out)
+{
+    bool relapses = self->hold != 0 && now - self->slow_until < FORGIVEN_AFTER;
+    self->hold =
+        wire_time_min(relapses ? HOLD_GROWTH * self->hold : HOLD_MIN, self->timing.hold_max);
+    self->is_slow = true;
+    self->count++;
+    smr_out_warn(
+        out, "this replica is slow: it waits %" PRId64 " ms for its %s, far longer than its peers",
+        self->lag / WIRE_MS, part_names[self->part]);
+}
+
+static void judge(struct smr_lag *self, wire_time now, uint8_t voters, struct smr_out *out)
+{
+    enum smr_lag_part part = SMR_LAG_THREADS;
+    while (part < SMR_LAG_PARTS && !lags_behind(self, now, voters, part))
+        part++;
+    if (part < SMR_LAG_PARTS) {
+        self->part = part;
+        self->lag = self->lags[part];
+        if (!self->is_slow)
+            become_slow(self, now, out);
+        self->slow_until = now + self->hold;
+    } else if (self->is_slow && now >= self->slow_until) {
+        self->is_slow = false;
+        smr_out_say(out, false, "this replica keeps up with its peers again");
+    }
+}
+
+/* --- asking ----------------------------------------------------------------------------------- */
+
+/* Only the own acceptor needs what this replica says of itself: it tells the peers that ask. */
+static void ping(struct smr_lag *self, wire_time now, enum wire_role role, wire_replica replica,
+                 struct smr_out *out)
+{
+    struct wire_message *m =
+        smr_out_send(out, SMR_SEND, self->self, WIRE_MESSAGE_PING, role, replica);
+    m->ping.at = (uint64_t)now;
+    if (role != WIRE_ROLE_ACCEPTOR || replica != self->self->replica)
+        return;
+    m->ping.threads = (uint64_t)self->peaks[SMR_LAG_THREADS];
+    m->ping.disk = (uint64_t)self->peaks[SMR_LAG_DISK];
+    m->ping.network = (uint64_t)self->peaks[SMR_LAG_NETWORK];
+    m->ping.is_slow = self->is_slow;
+    m->ping.has_paused = self->has_paused;
+}
+
+/* A sibling that owes an answer is asked again only once a round, in case the PING was refused. */
+static void ping_siblings(struct smr_lag *self, wire_time now, bool is_round, struct smr_out *out)
+{
+    for (size_t i = 0; i < sizeof siblings / sizeof siblings[0]; i++) {
+        wire_time *owed_since = &self->owed_since[siblings[i]];
+        if (*owed_since == 0 || is_round)
+            ping(self, now, siblings[i], self->self->replica, out);
+        if (*owed_since == 0)
+            *owed_since = now;
+    }
+}
+
+/* Sparse ticks keep an idle replica cheap, but miss most short pauses. So all replicas tick densely
+ * while any of them has paused lately: then they are compared by equal measurements. */
+static bool looks_closely(const struct smr_lag *self, wire_time now)
+{
+    unsigned fresh = fresh_bits(self, now);
+    bool any = self->has_paused;
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        any = any || ((fresh >> i & 1) != 0 && self->peers[i].has_paused);
+    return any;
+}
+
+static wire_time draw_around(struct smr_lag *self, wire_time mean)
+{
+    return mean - mean / 4 + (wire_time)wire_random_below(&self->random, (uint64_t)mean / 2);
+}
+
+bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t sending_bytes,
+                  struct smr_out *out)
+{
+    assert(now >= self->tick_at);
+    bool was_slow = self->is_slow, is_round = now >= self->round_at;
+    wire_time stood_still = self->tick_at == 0 ? 0 : smr_steps_waited(&self->steps, self->tick_at);
+    smr_waits_add(&self->threads, now, stood_still);
+    note_silences(self, now, stood_still);
+    if (is_round) {
+        measure(self, now, voters);
+        judge(self, now, voters, out);
+        self->round_at = now + draw_around(self, self->timing.ping);
+        self->allowance = self->timing.far + (wire_time)sending_bytes / LINK_BYTES_PER_US;
+        for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+            if ((self->pingable >> i & 1) != 0)
+                ping(self, now, WIRE_ROLE_ACCEPTOR, i, out);
+        }
+    }
+    bool is_close = looks_closely(self, now);
+    if (is_round || is_close)
+        ping_siblings(self, now, is_round, out);
+    wire_time gap = draw_around(self, self->timing.ping / (is_close ? CLOSE_TICKS : SPARSE_TICKS));
+    self->tick_at = wire_time_min(now + gap, self->round_at);
+    return self->is_slow != was_slow;
+}
+
+void smr_lag_figures(const struct smr_lag *self, struct wire_writer *out)
+{
+    if (self->timing.ping == 0)
+        return;
+    for (enum smr_lag_part part = SMR_LAG_THREADS; part < SMR_LAG_PARTS; part++)
+        wire_figure_number_of(out, "wait_us", part_names[part], (uint64_t)self->lags[part]);
+    wire_figure_number(out, "slow.count", self->count);
+    if (!self->is_slow)
+        return;
+    wire_figure_text(out, "slow.part", part_names[self->part]);
+    wire_figure_number(out, "slow.wait_us", (uint64_t)self->lag);
+}

@@ -1,0 +1,472 @@
+/* Slow replicas: when a replica finds itself slow, and what a leader, a follower and a member of a
+ * chain do then. The simulator's sim_slow.c runs whole groups. */
+#include "smr/chain/forwarder.h"
+#include "smr/lag/lag.h"
+#include "smr/paxos/proposer.h"
+#include "tests/unit/smr/chain/members.h"
+#include "tests/unit/smr/fixture.h"
+#include "tests/unit/smr/paxos/campaign.h"
+#include "tests/unit/support/test.h"
+
+enum { REPLICAS = 3, ANSWERS_MAX = 64 };
+#define STEP (10 * WIRE_MS)
+#define QUICK WIRE_MS
+#define SLOW (50 * WIRE_MS)
+#define EVIDENCE (SMR_WAITS_SLICES * SMR_WAITS_SLICE) /* how long a wait is remembered */
+
+/* What the role's siblings, peers and managers answer. */
+static struct {
+    wire_time commit;                      /* of the own disk */
+    bool is_stuck;                         /* the own acceptor answers nothing */
+    wire_time trip;                        /* to each peer and back */
+    struct wire_pong_body peers[REPLICAS]; /* what each says of itself */
+    unsigned silent;                       /* bit per peer that answers nothing */
+    struct wire_chain chain;               /* the managers' view */
+} world;
+
+/* What the role has sent last. */
+static struct {
+    wire_replica successor;          /* WIRE_NO_REPLICA: it has told none */
+    struct wire_leadership_body api; /* to its API */
+    struct wire_chain_call pulse;    /* to the managers, of itself ... */
+    uint64_t ended;                  /* ... and of members that have ended */
+} sent;
+
+static struct wire_message pong_to(const struct smr_effect *ping)
+{
+    struct wire_message m = {.type = WIRE_MESSAGE_PONG,
+                             .sender = stand_sender(ping->to, ping->to_replica),
+                             .pong = world.peers[ping->to_replica]};
+    m.pong.at = ping->message.ping.at - (ping->to_replica == 0 ? 0 : (uint64_t)world.trip);
+    m.pong.commit = (uint64_t)world.commit;
+    m.pong.pingable = (1U << REPLICAS) - 2;
+    return m;
+}
+
+static struct wire_message view_for(const struct wire_message *pulse)
+{
+    struct wire_chain_call call;
+    struct wire_writer out = {0};
+    ck_assert_int_eq(wire_chain_call_decode(buf_span(pulse->payload), &call), WIRE_OK);
+    sent.ended = call.flags == WIRE_PULSE_ENDED ? call.reached : 0;
+    if (call.flags != WIRE_PULSE_ENDED)
+        sent.pulse = call;
+    wire_chain_answer_encode(
+        &(struct wire_chain_answer){.term = 1, .birth = call.birth, .chain = world.chain}, &out);
+    struct buf *view = wire_writer_take(&out);
+    wire_writer_free(&out);
+    return FROM(COURIER, 0, VIEW, .view = {.number = pulse->pulse.number}, .payload = view);
+}
+
+/* Returns a message of type NONE if the effect needs no answer. */
+static struct wire_message answer_to(const struct smr_effect *effect)
+{
+    const struct wire_message *m = &effect->message;
+    wire_replica to = effect->to_replica;
+    if (!smr_is_send(effect->kind) || (world.silent >> to & 1) != 0 ||
+        (world.is_stuck && to == 0 && effect->to == WIRE_ROLE_ACCEPTOR))
+        return (struct wire_message){0};
+    switch (m->type) {
+    case WIRE_MESSAGE_PING:
+        return pong_to(effect);
+    case WIRE_MESSAGE_HEARTBEAT:
+        return FROM(
+            ACCEPTOR, to, HEARTBEAT_ACK,
+            .heartbeat_ack = {m->heartbeat.ballot, m->heartbeat.round, .chosen = 1, .ready = true});
+    case WIRE_MESSAGE_LEASE_OVER:
+        return FROM(API, 0, LEASE_OVER, .lease_over = m->lease_over);
+    case WIRE_MESSAGE_RELEASE:
+        return FROM(ACCEPTOR, to, RELEASED, .released = {m->release.ballot, .chosen = 1});
+    case WIRE_MESSAGE_ATTACH:
+        return FROM(ACCEPTOR, 0, HEARD, .heard = {.leader = sent.api.ballot, .fit = true});
+    case WIRE_MESSAGE_PREPARE:
+        return FROM(ACCEPTOR, 0, PROMISE,
+                    .promise = {m->prepare.ballot, m->prepare.from, .last = true},
+                    .payload = no_bytes());
+    case WIRE_MESSAGE_TAIL_ASK:
+        return FROM(ACCEPTOR, 0, TAIL_TELL, .tail_tell = {m->tail_ask.ballot, .from = to});
+    case WIRE_MESSAGE_PULSE:
+        return view_for(m);
+    case WIRE_MESSAGE_SUCCEED:
+        sent.successor = to;
+        break;
+    case WIRE_MESSAGE_LEADERSHIP:
+        sent.api = m->leadership;
+        break;
+    default:
+        break;
+    }
+    return (struct wire_message){0};
+}
+
+/* Peers answer before the own acceptor, so that any of them can succeed a leader. */
+static void live(wire_time time)
+{
+    for (wire_time end = stand->now + time; stand->now < end;) {
+        struct wire_message answers[ANSWERS_MAX];
+        size_t count = 0;
+        stand_pass(stand, STEP);
+        for (size_t i = stand->seen; i < stand->out.count; i++) {
+            ck_assert_uint_lt(count, ANSWERS_MAX);
+            answers[count] = answer_to(&stand->out.effects[i]);
+            count += answers[count].type != WIRE_MESSAGE_NONE;
+        }
+        stand_forget(stand);
+        while (count > 0)
+            stand_feed(stand, answers[--count]);
+        stand_settle(stand);
+    }
+}
+
+static bool is_slow(void)
+{
+    return stand_figure(stand, "slow.wait_us") != 0;
+}
+
+/* Returns how long it took. */
+static wire_time live_until_slow_is(bool wanted)
+{
+    wire_time began = stand->now;
+    while (is_slow() != wanted) {
+        ck_assert_int_lt(stand->now - began, 400 * WIRE_SECOND);
+        live(STEP);
+    }
+    return stand->now - began;
+}
+
+static struct smr_config config_of(enum smr_reads reads)
+{
+    struct smr_config config = stand_config(REPLICAS);
+    config.reads = reads;
+    config.timing.ping = SMR_PING;
+    world.commit = QUICK;
+    world.is_stuck = false;
+    world.trip = world.silent = 0;
+    for (size_t i = 0; i < REPLICAS; i++)
+        world.peers[i] = (struct wire_pong_body){.disk = QUICK};
+    memset(&sent, 0, sizeof sent);
+    sent.successor = WIRE_NO_REPLICA;
+    return config;
+}
+
+/* --- the judgement ---------------------------------------------------------------------------- */
+
+static void follow(const struct smr_config *config)
+{
+    stand = stand_new(config, smr_paxos_proposer_new(config), (struct smr_log){0});
+    campaign_heard(stand, BALLOT(1, 1), 1);
+    live(WIRE_SECOND);
+}
+
+static void setup_follower(void)
+{
+    const struct smr_config config = config_of(SMR_READS_SPREAD);
+    follow(&config);
+}
+
+TEST_CASE("lag", "judgement", .setup = setup_follower, .teardown = teardown_stand);
+
+TEST(test_follower_with_a_slow_disk_answers_no_reads_until_it_has_recovered)
+{
+    ck_assert(sent.api.reads);
+    world.commit = SLOW;
+    wire_time took = live_until_slow_is(true);
+    ck_assert(took > WIRE_SECOND && took < 3 * WIRE_SECOND);
+    ck_assert(!sent.api.reads);
+    world.commit = QUICK;
+    live_until_slow_is(false);
+    ck_assert(sent.api.reads);
+}
+
+TEST(test_replica_is_not_slow_unless_a_majority_is_far_faster)
+{
+    world.commit = SLOW;
+    world.peers[1].disk = SLOW / 3;
+    live(2 * EVIDENCE);
+    world.silent = 1U << 2;
+    live(EVIDENCE);
+    world.peers[1].disk = QUICK;
+    live(2 * EVIDENCE);
+    ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
+    world.silent = 0;
+    ck_assert_int_lt(live_until_slow_is(true), WIRE_SECOND);
+}
+
+TEST(test_short_waits_are_no_evidence_however_fast_the_peers_are)
+{
+    world.commit = 20 * WIRE_MS;
+    live(2 * EVIDENCE);
+    ck_assert(!is_slow());
+}
+
+TEST(test_one_long_pause_of_the_process_is_no_evidence)
+{
+    stand_until(stand, WIRE_MESSAGE_PING); /* siblings owe an answer ... */
+    stand->now += 3 * WIRE_SECOND;         /* ... while all threads stand still */
+    stand->role.ops->wake(stand->role.self, stand->now, &stand->out);
+    ck_assert_uint_eq(stand_figure(stand, "wait_us.disk"), 0);
+    world.is_stuck = true;
+    live(SMR_WAITS_SLICE / 2);
+    world.is_stuck = false;
+    live(EVIDENCE);
+    ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
+}
+
+TEST(test_slow_replica_stays_slow_while_one_peer_is_clearly_faster)
+{
+    world.commit = SLOW;
+    live_until_slow_is(true);
+    world.silent = 1U << 2;
+    world.peers[1].disk = SLOW / 3;
+    live(3 * EVIDENCE);
+    ck_assert(is_slow());
+    world.peers[1].disk = SLOW;
+    live_until_slow_is(false);
+}
+
+static wire_time relapse(void)
+{
+    world.commit = SLOW;
+    live_until_slow_is(true);
+    world.commit = QUICK;
+    return live_until_slow_is(false);
+}
+
+TEST(test_each_relapse_takes_longer_to_forgive_up_to_a_limit)
+{
+    static const wire_time holds_s[] = {2, 8, 32, 128, 300, 300};
+    for (size_t i = 0; i < sizeof holds_s / sizeof holds_s[0]; i++) {
+        wire_time beyond = relapse() - holds_s[i] * WIRE_SECOND;
+        ck_assert(beyond > 0 && beyond <= EVIDENCE);
+    }
+    live(600 * WIRE_SECOND);
+    ck_assert_int_lt(relapse(), 2 * WIRE_SECOND + EVIDENCE);
+}
+
+TEST(test_peer_that_is_held_to_be_slow_is_faster_only_than_a_stuck_replica)
+{
+    world.peers[1].is_slow = true;
+    world.commit = 4 * SLOW;
+    live(2 * EVIDENCE);
+    ck_assert(!is_slow());
+    world.is_stuck = true;
+    ck_assert_int_lt(live_until_slow_is(true), 4 * WIRE_SECOND);
+}
+
+TEST_LOOP(test_distance_that_the_operator_has_named_is_not_slowness, 0, 2)
+{
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.timing.far = _i * SLOW;
+    stand_free(stand);
+    follow(&config);
+    world.trip = SLOW;
+    live(EVIDENCE);
+    ck_assert(is_slow() == (_i == 0));
+}
+
+TEST(test_late_answers_and_those_for_another_clock_are_ignored)
+{
+    for (int i = 0; i < SMR_WAITS_SLICES; i++) {
+        live(SMR_WAITS_SLICE);
+        for (wire_replica peer = 1; peer < REPLICAS; peer++) {
+            stand_feed(stand, FROM(ACCEPTOR, peer, PONG,
+                                   .pong = {.at = (uint64_t)(stand->now - WIRE_SECOND)}));
+            stand_feed(stand, FROM(ACCEPTOR, peer, PONG, .pong = {.at = UINT64_MAX / 4}));
+        }
+    }
+    ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
+    world.trip = SLOW;
+    live_until_slow_is(true);
+}
+
+TEST(test_one_slow_commit_among_many_hardly_counts_but_a_stall_does)
+{
+    struct smr_mean mean = {0};
+    for (int i = 0; i < 400; i++)
+        smr_mean_add(&mean, WIRE_MS);
+    smr_mean_add(&mean, 30 * WIRE_MS);
+    ck_assert_int_eq(smr_mean_value(&mean) / WIRE_MS, 3);
+    smr_mean_add(&mean, 200 * WIRE_MS);
+    ck_assert_int_eq(smr_mean_value(&mean) / WIRE_MS, 65);
+}
+
+TEST(test_thread_that_works_off_a_long_queue_has_not_stood_still)
+{
+    struct smr_steps steps = {0};
+    for (wire_time now = WIRE_SECOND; now <= 2 * WIRE_SECOND; now += QUICK)
+        smr_steps_note(&steps, now);
+    ck_assert_int_eq(smr_steps_waited(&steps, WIRE_SECOND), 0);
+    smr_steps_note(&steps, 2 * WIRE_SECOND + SLOW);
+    ck_assert_int_eq(smr_steps_waited(&steps, WIRE_SECOND), SLOW);
+    ck_assert_int_eq(smr_steps_waited(&steps, 2 * WIRE_SECOND + QUICK), SLOW - QUICK);
+}
+
+/* --- the keeper ------------------------------------------------------------------------------- */
+
+static void setup_acceptor(void)
+{
+    stand = stand_acceptor(REPLICAS);
+}
+
+static const struct wire_pong_body *pinged_by(wire_replica from)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM(PROPOSER, from, PING, .ping = {.at = (uint64_t)stand->now, .disk = 7}));
+    return &stand_find(stand, WIRE_MESSAGE_PONG)->pong;
+}
+
+TEST_CASE("lag", "keeper", .setup = setup_acceptor, .teardown = teardown_stand);
+
+TEST_LOOP(test_commit_is_timed_and_its_size_is_excused, 0, 2)
+{
+    size_t bytes = _i == 0 ? 1 : 1000000;
+    stand_feed(stand, FROM(PROPOSER, 1, ACCEPT, .accept = {BALLOT(1, 1), .slot = 1},
+                           .payload = batch_of_size(bytes)));
+    stand_settle(stand);
+    stand->now += SLOW;
+    stand_commit(stand);
+    ck_assert_uint_eq((pinged_by(0)->commit + WIRE_MS / 2) / WIRE_MS, _i == 0 ? 50 : 30);
+    ck_assert_uint_eq(pinged_by(0)->commit, 0);
+}
+
+TEST(test_peers_hear_what_the_proposer_has_measured_or_that_it_is_stuck)
+{
+    ck_assert_uint_eq(pinged_by(0)->pingable, 0); /* their programs may not know PING */
+    ck_assert_uint_eq(pinged_by(1)->disk, 7);
+    ck_assert_uint_eq(pinged_by(1)->threads, 0);
+    stand->now += WIRE_SECOND;
+    ck_assert_uint_eq(pinged_by(1)->threads, WIRE_SECOND);
+}
+
+/* --- a leader --------------------------------------------------------------------------------- */
+
+static void lead(const struct smr_config *config)
+{
+    stand = stand_new(config, smr_paxos_proposer_new(config), (struct smr_log){0});
+    stand_forget(stand);
+    campaign_open(stand, 0, 0); /* meanwhile nobody answered its pings */
+    live(EVIDENCE + WIRE_SECOND);
+}
+
+TEST_CASE("lag", "leader", .teardown = teardown_stand);
+
+TEST_LOOP(test_slow_leader_hands_over_to_the_fastest_follower, 1, REPLICAS)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.peers[REPLICAS - _i].threads = 5 * WIRE_MS;
+    world.commit = SLOW;
+    live(3 * WIRE_SECOND);
+    ck_assert_uint_eq(sent.successor, _i);
+    ck_assert_int_eq(sent.api.why, WIRE_LOSS_SLOW);
+}
+
+/* Its own acceptor cannot tell it who leads, so clients are sent to the one that it has told. */
+TEST(test_leader_whose_disk_stalls_hands_over_and_leaves_no_call_waiting)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.is_stuck = true;
+    live(WIRE_SECOND);
+    ck_assert_uint_gt(stand_figure(stand, "proposer.commit_outstanding_us"), WIRE_SECOND / 2);
+    ck_assert(smr_proposer_holds_lease(stand->role, stand->now));
+    live(WIRE_SECOND + SMR_PING);
+    ck_assert(!sent.api.leading && !sent.api.answering);
+    ck_assert_uint_eq(sent.api.ballot.replica, sent.successor);
+    ck_assert_uint_eq(smr_proposer_counters(stand->role)->stalls, 1);
+}
+
+TEST(test_leader_that_is_to_keep_slow_replicas_only_names_itself)
+{
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.keeps_slow = true;
+    lead(&config);
+    world.commit = SLOW;
+    live(2 * EVIDENCE);
+    ck_assert(is_slow() && smr_proposer_leads(stand->role));
+}
+
+TEST(test_preferred_replica_leads_only_once_it_has_recovered)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.peers[2].is_slow = true;
+    live(WIRE_SECOND);
+    stand_feed(stand, FROM(APPLIER, 0, PREFERRED, .preferred = {.replica = 2}));
+    live(2 * config.timing.prefer_rest);
+    world.peers[2].is_slow = false;
+    live(config.timing.prefer_ready - WIRE_SECOND);
+    ck_assert(smr_proposer_leads(stand->role));
+    live(2 * WIRE_SECOND);
+    ck_assert_uint_eq(sent.successor, 2);
+}
+
+TEST_LOOP(test_leader_that_ends_passes_a_slow_follower_over, 1, REPLICAS)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.peers[REPLICAS - _i].is_slow = true;
+    live(WIRE_SECOND);
+    stand->role.ops->leave(stand->role.self, stand->now, &stand->out);
+    live(WIRE_SECOND / 2);
+    ck_assert_uint_eq(sent.successor, _i);
+}
+
+/* --- a chain ---------------------------------------------------------------------------------- */
+
+/* The managers begin an epoch with the replicas in `bits`, the highest first. */
+static void set_members(unsigned bits)
+{
+    world.chain = (struct wire_chain){.epoch = world.chain.epoch + 1};
+    for (int i = REPLICAS - 1; i >= 0; i--) {
+        if ((bits >> i & 1) != 0)
+            world.chain.members[world.chain.count++] = (struct wire_chain_member){
+                (wire_replica)i, stand->config.self.birth, .since = 1, .whole = true};
+    }
+    live(WIRE_SECOND);
+}
+
+static void setup_tail(void)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    stand = stand_new(&config, members_forwarder(&config), (struct smr_log){0});
+    world.chain.epoch = 0;
+    set_members(0x7);
+    world.commit = SLOW;
+}
+
+static bool asks_to_be_removed(void)
+{
+    live(2 * SMR_CHAIN_PULSE);
+    ck_assert((sent.pulse.flags == WIRE_PULSE_LOST) == (sent.ended == 1));
+    return sent.ended == 1;
+}
+
+TEST_CASE("lag", "chain", .setup = setup_tail, .teardown = teardown_stand);
+
+TEST(test_slow_member_asks_for_no_lease_and_returns_when_it_keeps_up)
+{
+    ck_assert(sent.api.reads && !asks_to_be_removed());
+    live_until_slow_is(true);
+    ck_assert(asks_to_be_removed() && !sent.api.reads);
+    set_members(0x6);
+    ck_assert_uint_eq(sent.pulse.flags, 0);
+    world.commit = QUICK;
+    live_until_slow_is(false);
+    live(WIRE_SECOND);
+    ck_assert_uint_eq(sent.pulse.flags, WIRE_PULSE_READY);
+}
+
+TEST(test_slow_replica_stays_or_returns_if_its_chain_would_lack_a_majority)
+{
+    live_until_slow_is(true);
+    world.peers[1].is_slow = true;
+    live(WIRE_SECOND);
+    ck_assert(is_slow() && !asks_to_be_removed());
+    world.peers[1].is_slow = false;
+    set_members(0x3);
+    ck_assert(is_slow() && !asks_to_be_removed() && sent.api.reads);
+    set_members(0x2);
+    ck_assert(is_slow());
+    ck_assert_uint_eq(sent.pulse.flags, WIRE_PULSE_READY);
+}
