@@ -173,17 +173,25 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
 
 /* --- judging ---------------------------------------------------------------------------------- */
 
+/* A peer that waits as long in another part would serve no better. And threads also wait for an
+ * overloaded disk, so that may be the same trouble. */
+static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *peer,
+                      enum smr_lag_part part)
+{
+    wire_time lag = self->lags[part];
+    wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
+    if (self->is_slow)
+        return peak <= lag / STAY_FACTOR;
+    return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag;
+}
+
 static bool lags_behind(const struct smr_lag *self, wire_time now, uint8_t voters,
                         enum smr_lag_part part)
 {
     unsigned fresh = fresh_bits(self, now), faster = 0;
-    wire_time lag = self->lags[part], bar = lag / (self->is_slow ? STAY_FACTOR : FACTOR);
-    for (wire_replica i = 0; i < voters; i++) {
-        const struct smr_lag_peer *peer = &self->peers[i];
-        wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
-        faster += (fresh >> i & 1) != 0 && peak <= bar;
-    }
-    return lag >= LAG_MIN && faster >= (self->is_slow ? 1 : smr_quorum(voters));
+    for (wire_replica i = 0; i < voters; i++)
+        faster += (fresh >> i & 1) != 0 && is_faster(self, &self->peers[i], part);
+    return self->lags[part] >= LAG_MIN && faster >= (self->is_slow ? 1 : smr_quorum(voters));
 }
 
 static void become_slow(struct smr_lag *self, wire_time now, struct smr_out *out)
@@ -267,7 +275,8 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
     assert(now >= self->tick_at);
     bool was_slow = self->is_slow, is_round = now >= self->round_at;
     wire_time stood_still = self->tick_at == 0 ? 0 : smr_steps_waited(&self->steps, self->tick_at);
-    smr_waits_add(&self->threads, now, stood_still);
+    /* No work makes this thread wait long, whereas an overloaded applier or disk may now and then. */
+    smr_waits_add_across(&self->threads, now, stood_still);
     note_silences(self, now, stood_still);
     if (is_round) {
         measure(self, now, voters);

@@ -34,8 +34,13 @@ void smr_waits_add(struct smr_waits *self, wire_time now, wire_time wait)
         self->slices[index_of(gone)] = (struct smr_mean){0};
     self->newest = number;
     smr_mean_add(&self->slices[index_of(number)], wait);
+}
+
+void smr_waits_add_across(struct smr_waits *self, wire_time now, wire_time wait)
+{
+    smr_waits_add(self, now, wait);
     if (wait >= SMR_WAITS_SLICE)
-        smr_mean_add(&self->slices[index_of(number - 1)], wait);
+        smr_mean_add(&self->slices[index_of(self->newest - 1)], wait);
 }
 
 wire_time smr_waits_reached(const struct smr_waits *self, wire_time now, unsigned count)

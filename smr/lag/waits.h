@@ -28,9 +28,11 @@ struct smr_waits {
     int64_t newest;                           /* number of the slice with the newest wait */
 };
 
-/* Adds a wait that lasted until `now`. One that is longer than a slice counts in two slices and no
- * more, so that a single pause is no evidence. */
+/* Adds a wait that lasted until `now` to the present slice. */
 void smr_waits_add(struct smr_waits *self, wire_time now, wire_time wait);
+/* Likewise, and also to the slice before if the wait is longer than a slice. So two long waits
+ * weigh as much as four short ones. */
+void smr_waits_add_across(struct smr_waits *self, wire_time now, wire_time wait);
 /* Returns the value that `count` of the recent slices reach; count: 1 to SMR_WAITS_SLICES. */
 wire_time smr_waits_reached(const struct smr_waits *self, wire_time now, unsigned count);
 /* Returns the value of the slice with the newest wait, however old that is. */

@@ -4,9 +4,11 @@ LAG, PINGS, EPOCH = "smr/lag/lag.c", "smr/keeper/pings.c", "smr/chain/forwarder_
 SLOW, HAND, UNIT = "smr/proposer/slow.c", "smr/proposer/handover.c", "unit-smr"
 
 SLOW_MUTANTS = [
-    ("slow: peers are not compared with", LAG, " && peak <= bar;", ";"),
+    ("slow: peers are not compared with", LAG, " && is_faster(self, &self->peers[i], part)", ""),
+    ("slow: a peer's other parts do not matter", LAG,
+     " && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag", "", UNIT),
     ("slow: one faster peer is enough", LAG, "(self->is_slow ? 1 : smr_quorum(voters))", "1", UNIT),
-    ("slow: any wait is evidence", LAG, "lag >= LAG_MIN && ", "", UNIT),
+    ("slow: any wait is evidence", LAG, "self->lags[part] >= LAG_MIN && ", "", UNIT),
     ("slow: a silent peer is fast", LAG, "at != 0 && now - at < FRESH", "at != 0", UNIT),
     ("slow: relapses are forgiven at once", LAG, "relapses ? HOLD_GROWTH * self->hold : HOLD_MIN", "HOLD_MIN", UNIT),
     ("slow: a held peer is fast", LAG, "peer->is_slow ? SLOW_PEER_WAITS : 0", "0", UNIT),

@@ -183,9 +183,11 @@ TEST(test_replica_is_not_slow_unless_a_majority_is_far_faster)
     world.commit = SLOW;
     world.peers[1].disk = SLOW / 3;
     live(2 * EVIDENCE);
+    world.peers[1] = (struct wire_pong_body){.threads = SLOW};
+    live(EVIDENCE);
     world.silent = 1U << 2;
     live(EVIDENCE);
-    world.peers[1].disk = QUICK;
+    world.peers[1].threads = 0;
     live(2 * EVIDENCE);
     ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
     world.silent = 0;
@@ -199,17 +201,23 @@ TEST(test_short_waits_are_no_evidence_however_fast_the_peers_are)
     ck_assert(!is_slow());
 }
 
-TEST(test_one_long_pause_of_the_process_is_no_evidence)
+static void pause_process(wire_time time)
 {
     stand_until(stand, WIRE_MESSAGE_PING); /* siblings owe an answer ... */
-    stand->now += 3 * WIRE_SECOND;         /* ... while all threads stand still */
+    stand->now += time;                    /* ... while all threads stand still */
     stand->role.ops->wake(stand->role.self, stand->now, &stand->out);
-    ck_assert_uint_eq(stand_figure(stand, "wait_us.disk"), 0);
-    world.is_stuck = true;
-    live(SMR_WAITS_SLICE / 2);
-    world.is_stuck = false;
+}
+
+TEST(test_one_long_pause_of_the_process_is_no_evidence_but_two_are)
+{
+    pause_process(3 * WIRE_SECOND);
     live(EVIDENCE);
     ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
+    for (int i = 0; i < 2; i++) {
+        pause_process(WIRE_SECOND);
+        live(WIRE_SECOND);
+    }
+    ck_assert(is_slow());
 }
 
 TEST(test_slow_replica_stays_slow_while_one_peer_is_clearly_faster)
@@ -370,7 +378,7 @@ TEST(test_leader_whose_disk_stalls_hands_over_and_leaves_no_call_waiting)
     live(WIRE_SECOND);
     ck_assert_uint_gt(stand_figure(stand, "proposer.commit_outstanding_us"), WIRE_SECOND / 2);
     ck_assert(smr_proposer_holds_lease(stand->role, stand->now));
-    live(WIRE_SECOND + SMR_PING);
+    live(3 * WIRE_SECOND / 2);
     ck_assert(!sent.api.leading && !sent.api.answering);
     ck_assert_uint_eq(sent.api.ballot.replica, sent.successor);
     ck_assert_uint_eq(smr_proposer_counters(stand->role)->stalls, 1);
