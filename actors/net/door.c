@@ -70,6 +70,8 @@ static struct wire_client id_of(const struct door_client *client)
     if (client->is_named)
         return client->zmtp.identity;
     struct wire_client id = {.size = ID_BYTES, .right = (uint8_t)client->right};
+    memcpy(id.prefix, client->prefix, sizeof id.prefix);
+    id.salt = client->salt;
     wire_put_u32(id.bytes, client->place + 1); /* as all ids: the first bytes are not all zero */
     wire_put_u64(id.bytes + 4, client->number);
     return id;

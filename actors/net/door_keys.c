@@ -2,22 +2,23 @@
 
 #include "actors/net/socket.h"
 #include "actors/net/warden.h"
+#include "actors/os/random.h"
 #include "wire/base/figures.h"
 #include "wire/net/zmtp_keys.h"
 
 static bool find_right(const struct door_keys *self, const struct wire_key *key,
-                       enum wire_right *right)
+                       struct wire_listed *listed)
 {
     if (!wire_keys_are_own(self->own, key))
-        return self->key_list != NULL && key_list_find(self->key_list, key, right);
-    *right = WIRE_RIGHT_NODE;
+        return self->key_list != NULL && key_list_find(self->key_list, key, listed);
+    *listed = (struct wire_listed){.right = WIRE_RIGHT_NODE};
     return true;
 }
 
 static bool admit(void *self, const struct wire_key *key)
 {
-    enum wire_right right;
-    return find_right(self, key, &right);
+    struct wire_listed listed;
+    return find_right(self, key, &listed);
 }
 
 void door_keys_greet(struct door_keys *self, struct door_client *client)
@@ -30,11 +31,20 @@ void door_keys_greet(struct door_keys *self, struct door_client *client)
 
 bool door_keys_judge(struct door_keys *self, struct door_client *client)
 {
-    if (client->zmtp.keys == NULL || client->zmtp.stage != ZMTP_OPEN ||
-        find_right(self, zmtp_keys_client(&client->zmtp), &client->right))
+    struct wire_listed listed;
+    if (client->zmtp.keys == NULL || client->zmtp.stage != ZMTP_OPEN)
         return true;
-    self->revoked++;
-    return false;
+    bool is_new = client->right == WIRE_RIGHT_KEYLESS;
+    if (!find_right(self, zmtp_keys_client(&client->zmtp), &listed) ||
+        (!is_new && strcmp(listed.prefix, client->prefix) != 0)) {
+        self->revoked++;
+        return false;
+    }
+    client->right = listed.right;
+    memcpy(client->prefix, listed.prefix, sizeof client->prefix);
+    if (is_new)
+        client->salt = random_u64();
+    return true;
 }
 
 bool door_keys_have_changed(struct door_keys *self, wire_time now)

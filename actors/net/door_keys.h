@@ -30,7 +30,8 @@ static inline bool door_keys_shakes_hands(const struct door_client *client)
     return client->zmtp.keys != NULL && client->zmtp.stage != ZMTP_OPEN;
 }
 /* Gives an open connection the right that the current list has for its key. Returns false if the
- * connection must be closed. */
+ * connection must be closed: its key is not listed, or has another prefix now, which its waiting
+ * watches would outlast. */
 bool door_keys_judge(struct door_keys *self, struct door_client *client);
 /* True once for each new list. */
 bool door_keys_have_changed(struct door_keys *self, wire_time now);

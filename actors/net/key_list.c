@@ -31,8 +31,9 @@ static uint64_t hash_of(const struct wire_list *list)
     uint64_t sum = 0;
     for (size_t i = 0; i < list->count; i++) {
         const struct wire_listed *client = &list->clients[i];
-        sum +=
+        uint64_t hash =
             wire_hash_seeded(span_of(client->key.bytes, sizeof client->key.bytes), client->right);
+        sum += client->prefix[0] == '\0' ? hash : wire_hash_seeded(span_text(client->prefix), hash);
     }
     return sum % (UINT64_C(1) << HASH_BITS);
 }
@@ -105,12 +106,12 @@ uint64_t key_list_version(const struct key_list *self)
     return self->version;
 }
 
-bool key_list_find(struct key_list *self, const struct wire_key *key, enum wire_right *right)
+bool key_list_find(struct key_list *self, const struct wire_key *key, struct wire_listed *client)
 {
     pthread_mutex_lock(&self->lock);
     const struct wire_listed *found = wire_list_find(&self->list, key);
     if (found != NULL)
-        *right = found->right;
+        *client = *found;
     pthread_mutex_unlock(&self->lock);
     return found != NULL;
 }
@@ -128,4 +129,5 @@ void key_list_figures(struct key_list *self, struct wire_writer *out)
         wire_figure_number(out, "keys.list_changed_ms",
                            (uint64_t)((clock_now() - changed_at) / WIRE_MS));
     wire_figure_number(out, "keys.list_is_bad", self->is_bad);
+    wire_figure_number(out, "keys.knows_prefixes", 1);
 }

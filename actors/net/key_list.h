@@ -19,9 +19,10 @@ void key_list_reload(struct key_list *self);
 /* Counts up when another list comes into force. */
 uint64_t key_list_version(const struct key_list *self);
 /* False: the key is not listed. */
-bool key_list_find(struct key_list *self, const struct wire_key *key, enum wire_right *right);
-/* Appends keys.listed and keys.list_is_bad; keys.list_hash, which is equal in nodes that admit the
- * same clients; and, once the list has changed, keys.list_changed_ms, the time since then. */
+bool key_list_find(struct key_list *self, const struct wire_key *key, struct wire_listed *client);
+/* Appends keys.listed, keys.list_is_bad and keys.knows_prefixes; keys.list_hash, which is equal in
+ * nodes that admit the same clients; and, once the list has changed, keys.list_changed_ms, the time
+ * since then. */
 void key_list_figures(struct key_list *self, struct wire_writer *out);
 
 #endif

@@ -15,6 +15,7 @@
 #include "server/machine/kv_turn.h"
 #include "server/store/kv_value.h"
 #include "server/machine/kv_waiters.h"
+#include "wire/auth/prefix.h"
 #include "wire/log/feature.h"
 #include "wire/base/figures.h"
 #include "wire/base/hash.h"
@@ -639,6 +640,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .conduct_needs = WIRE_FEATURE_DEALS,
         .operations = measured,
         .describe = kv_describe,
+        .covers = wire_prefix_covers_kv,
         .reach = kv_reach,
         .divide = kv_divide,
         .summarize = kv_summarize,

@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stdlib.h>
+#include "wire/auth/prefix.h"
 #include "wire/base/figures.h"
 #include "wire/base/hash.h"
 #include "wire/log/feature.h"
@@ -263,7 +264,7 @@ void kv_deals_figures(const struct kv_deals *self, uint64_t now_ms, struct wire_
         keys += part->deal.home == oldest->deal.home ? count_keys(part) : 0;
     }
     show_key(oldest, key);
-    wire_figure_text(out, "deals.oldest_key", key);
+    wire_figure_text(out, WIRE_PREFIX_HIDDEN_FIGURE, key);
     wire_figure_number(out, "deals.oldest_home", oldest->deal.home);
     wire_figure_number(out, "deals.oldest_home_keys", keys);
 }

@@ -73,7 +73,7 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_NOT_LEADER; /* also from the leader: the reply's header names it */
     if (!fits_batch(m) || !body_fits(request))
         return WIRE_STATUS_MALFORMED;
-    if (!api_allows(request))
+    if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
     bool here = self->leading ||
                 (self->reads_here && m->request.kind == WIRE_CALL_READ && !self->reads_through_log);
@@ -129,10 +129,13 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
                         const struct api_request *request, struct smr_out *out)
 {
     const struct wire_message *m = request->message;
+    /* The salt keeps a client from computing others' session ids from its own. With such an id it
+     * could fetch their answers. */
+    uint64_t opener = self->opener + m->client.salt;
     struct wire_command command = {
         .kind = (enum wire_call_kind)m->request.kind,
         .tag = tag,
-        .session = m->request.kind == WIRE_CALL_OPEN ? self->opener : m->request.session,
+        .session = m->request.kind == WIRE_CALL_OPEN ? opener : m->request.session,
         .number = m->request.number,
         .lowest = m->request.lowest,
         .body = buf_span(m->payload),
@@ -202,8 +205,7 @@ void api_take_request(struct api *self, wire_time now, const struct wire_message
     if (status == WIRE_STATUS_OK && request.reach == SMR_REACH_OTHERS)
         status = api_judge_conduct(self, now, m, &conducted, out);
     if (status != WIRE_STATUS_OK || api_rations_pause(self, now, m)) {
-        self->counters.requests_refused++;
-        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);
+        api_refuse(self, m, status, out);
         return;
     }
     uint64_t tag = api_open_call(self, now, &request);

@@ -4,13 +4,32 @@
 
 #define PAUSE_TIME (WIRE_PAUSE_MS * WIRE_MS)
 
-bool api_allows(const struct api_request *request)
+static bool is_covered(const struct api *self, const struct wire_message *m,
+                       struct wire_writer *denial)
+{
+    return m->client.prefix[0] == '\0' || !api_has_body(m) || self->machine->covers == NULL ||
+           self->machine->covers(&m->client, buf_span(m->payload), denial);
+}
+
+bool api_allows(const struct api *self, const struct api_request *request)
 {
     const struct wire_message *m = request->message;
     enum wire_right has = (enum wire_right)m->client.right;
     enum wire_right needs = request->traits.right == 0 ? WIRE_RIGHT_NODE : request->traits.right;
     return wire_right_allows(has, wire_right_of_kind((enum wire_call_kind)m->request.kind)) &&
-           (!api_has_body(m) || wire_right_allows(has, needs));
+           (!api_has_body(m) || wire_right_allows(has, needs)) && is_covered(self, m, NULL);
+}
+
+void api_refuse(struct api *self, const struct wire_message *m, enum wire_status status,
+                struct smr_out *out)
+{
+    struct api_answer answer = {.status = status};
+    wire_writer_clear(&self->scratch);
+    if (status == WIRE_STATUS_DENIED && !is_covered(self, m, &self->scratch))
+        answer.payload = wire_writer_take(&self->scratch);
+    self->counters.requests_refused++;
+    api_reply(self, &m->client, m->request.tag, &answer, out);
+    buf_unref(&answer.payload);
 }
 
 bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m)

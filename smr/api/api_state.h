@@ -278,7 +278,10 @@ void api_doubt_own(struct api *self, wire_time now);
 /* --- api_rights.c ----------------------------------------------------------------------------- */
 
 /* Returns true if the client's key allows a well-formed REQUEST. */
-bool api_allows(const struct api_request *request);
+bool api_allows(const struct api *self, const struct api_request *request);
+/* Answers a REQUEST that is not handed on. A denial by a prefix carries its reason. */
+void api_refuse(struct api *self, const struct wire_message *m, enum wire_status status,
+                struct smr_out *out);
 /* Returns true for a PAUSE from a client without a key, if the group was paused too much lately. */
 bool api_rations_pause(const struct api *self, wire_time now, const struct wire_message *m);
 /* Charges or refunds the time of a pause. Call it with a RESULT before its call is answered. */

@@ -1,5 +1,6 @@
 /* STATUS: what the actors of a replica say about themselves, put together for a client. */
 #include "smr/api/api_state.h"
+#include "wire/auth/prefix.h"
 #include "wire/base/version.h"
 
 enum {
@@ -119,6 +120,20 @@ static bool works_long(uint8_t role)
     return role == WIRE_ROLE_CHECKPOINTER || role == WIRE_ROLE_STREAMER;
 }
 
+static void add_figures(struct status_ask *ask, struct span figures)
+{
+    struct wire_reader in = wire_reader_of(figures);
+    struct wire_figure figure;
+    if (ask->client.prefix[0] == '\0') {
+        wire_write_raw(&ask->text, figures);
+        return;
+    }
+    for (const uint8_t *begin = in.at; wire_figure_next(&in, &figure); begin = in.at) {
+        if (!span_equal(figure.name, span_text(WIRE_PREFIX_HIDDEN_FIGURE)))
+            wire_write_raw(&ask->text, span_of(begin, (size_t)(in.at - begin)));
+    }
+}
+
 void api_status_answer(struct api *self, wire_time now, const struct wire_message *m,
                        struct smr_out *out)
 {
@@ -126,7 +141,7 @@ void api_status_answer(struct api *self, wire_time now, const struct wire_messag
         struct status_ask *ask = &self->asks[i];
         if (!ask->open || ask->tag != m->status.tag)
             continue;
-        wire_write_raw(&ask->text, buf_span(m->payload));
+        add_figures(ask, buf_span(m->payload));
         ask->answers++;
         ask->long_answers += works_long(m->sender.role);
         if (ask->answers == sibling_count(self))

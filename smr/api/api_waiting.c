@@ -106,9 +106,7 @@ void api_slow_write(struct api *self, wire_time now, const struct wire_message *
         self->last_turn = turn;
         self->counters.writes_slowed++;
     } else {
-        self->counters.requests_refused++;
-        api_reply(self, &m->client, m->request.tag,
-                  &(struct api_answer){.status = WIRE_STATUS_BUSY}, out);
+        api_refuse(self, m, WIRE_STATUS_BUSY, out);
     }
 }
 

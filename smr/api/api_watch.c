@@ -129,8 +129,12 @@ static enum wire_status judge(const struct api *self, const struct wire_message 
 {
     if (!api_means_us(self, m))
         return WIRE_STATUS_WRONG_GROUP;
-    if (self->machine->describe(buf_span(m->payload)).kind != SMR_BODY_QUERY)
+    const struct api_request request = {.message = m,
+                                        .traits = self->machine->describe(buf_span(m->payload))};
+    if (request.traits.kind != SMR_BODY_QUERY)
         return WIRE_STATUS_MALFORMED;
+    if (!api_allows(self, &request))
+        return WIRE_STATUS_DENIED;
     if (!self->leading && !self->reads_here)
         return WIRE_STATUS_NOT_LEADER;
     bool has_room = index != NO_SEAT || self->watches.count < WIRE_API_WATCHES_MAX;
@@ -142,10 +146,9 @@ bool api_take_watch(struct api *self, const struct wire_message *m, struct smr_o
     if (m->request.kind != WIRE_CALL_READ || !smr_is_watch(self->machine, buf_span(m->payload)))
         return false;
     uint32_t index = find_parked(&self->watches, m);
-    struct api_answer refusal = {.status = judge(self, m, index)};
-    if (refusal.status != WIRE_STATUS_OK) {
-        self->counters.requests_refused++;
-        api_reply(self, &m->client, m->request.tag, &refusal, out);
+    enum wire_status status = judge(self, m, index);
+    if (status != WIRE_STATUS_OK) {
+        api_refuse(self, m, status, out);
         return true;
     }
     if (index == NO_SEAT)

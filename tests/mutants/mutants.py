@@ -313,10 +313,7 @@ MUTANTS = [
      "        applier_drop(self, command);\n        return WIRE_STATUS_GONE;\n",
      "        return run_machine(self, moment, command->body, answer);\n", "unit-smr"),
     ("refused call handed on", "smr/api/api_requests.c",
-     "        self->counters.requests_refused++;\n"
-     "        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);\n        return;\n",
-     "        self->counters.requests_refused++;\n"
-     "        api_reply(self, &m->client, m->request.tag, &(struct api_answer){.status = status}, out);\n", "unit-smr"),
+     "        api_refuse(self, m, status, out);\n        return;\n", "        api_refuse(self, m, status, out);\n", "unit-smr"),
     ("full cache drops the slot it was asked for", "smr/keeper/slots.c",
      "    *entry = &cache(self, read, 0)->entry;\n    return WIRE_OK;\n",
      "    *entry = &cache(self, read, 0)->entry;\n    evict(self, cached);\n    return WIRE_OK;\n",

@@ -4,15 +4,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "wire/auth/prefix.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
+#include "wire/cli/words.h"
 
 #define SECRET "madkv-secret-"
 #define PUBLIC "madkv-public-"
 #define CLUSTER "madkv-cluster-"
+#define PREFIXED "#!prefix "
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
-enum { WORDS_MAX = 4 }; /* of a line: one more than any line may have */
+enum { WORDS_MAX = 5 }; /* of a line: one more than any line may have */
 
 static_assert(WIRE_KEYS_KEY_BYTES == crypto_box_PUBLICKEYBYTES, "keys are libsodium's");
 
@@ -118,7 +121,7 @@ static struct span without_mark(struct span text)
     return has_prefix(text, "\xef\xbb\xbf") ? span_of(text.data + 3, text.size - 3) : text;
 }
 
-/* Takes a line off `text`, which is not empty. Returns how many words stand before its comment. */
+/* Takes a line off `text`. Returns how many words stand before its comment. */
 static size_t take_line(struct span *text, struct span words[WORDS_MAX])
 {
     const uint8_t *at = text->data, *newline = memchr(at, '\n', text->size);
@@ -259,16 +262,20 @@ static bool note_last(size_t *cells, size_t size, const struct wire_list *list,
     return true;
 }
 
-static const char *parse_listed(const struct span *words, size_t count, struct wire_list *list,
-                                struct seen *seen)
+/* prefix: no bytes if the client has none. */
+static const char *parse_listed(struct span prefix, const struct span *words, size_t count,
+                                struct wire_list *list, struct seen *seen)
 {
     struct wire_listed client = {0};
-    if (has_prefix(words[count - 1], SECRET))
+    if (count > 0 && has_prefix(words[count - 1], SECRET))
         return "holds a secret key, expected a public one; remove the line";
     if (count != 3 || !wire_list_name_ok(words[0]) || !parse_key(words[2], PUBLIC, &client.key))
         return "is not a name, a right and a whole public key; copy the list again";
     if (!wire_right_parse(words[1], &client.right))
         return "has an unknown right, expected read, write or admin";
+    if (prefix.size > 0 && (!wire_prefix_ok(prefix) || client.right == WIRE_RIGHT_ADMIN))
+        return "has a prefix that `madkv-admin keys add` refuses; copy the list again";
+    memcpy(client.prefix, prefix.data, prefix.size);
     memcpy(client.name, words[0].data, words[0].size);
     wire_list_add(list, &client);
     if (!note_last(seen->names, seen->size, list, name_of) ||
@@ -289,13 +296,17 @@ const char *wire_list_parse(struct span text, struct wire_list *list, size_t *li
     seen.keys = wire_calloc(seen.size, sizeof *seen.keys);
     *line = 0;
     for (text = without_mark(text); text.size > 0 && problem == NULL; ++*line) {
+        size_t skip = has_prefix(text, PREFIXED) ? strlen(PREFIXED) : 0;
+        text = span_of(text.data + skip, text.size - skip);
         size_t count = take_line(&text, words);
         if (count > 0 && has_ended)
             problem = "follows the line `end`; move it before that line";
+        else if (count > 0 && skip > 0)
+            problem = parse_listed(words[0], words + 1, count - 1, &found, &seen);
         else if (count == 1 && span_equal(words[0], span_text("end")))
             has_ended = true;
         else if (count > 0)
-            problem = parse_listed(words, count, &found, &seen);
+            problem = parse_listed(span_text(""), words, count, &found, &seen);
     }
     free(seen.names);
     free(seen.keys);
@@ -316,6 +327,8 @@ void wire_list_print(const struct wire_list *list, struct wire_writer *out)
     wire_write_raw(out, span_text("# The clients of a MadKV cluster: name, right, public key.\n"));
     for (size_t i = 0; i < list->count; i++) {
         const struct wire_listed *client = &list->clients[i];
+        if (client->prefix[0] != '\0')
+            wire_write_format(out, PREFIXED "%s ", client->prefix);
         snprintf(line, sizeof line, "%-15s %-5s %s\n", client->name, wire_right_text(client->right),
                  wire_key_text(&client->key, key));
         wire_write_raw(out, span_text(line));

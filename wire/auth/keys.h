@@ -5,10 +5,14 @@
  *     NAME.key      madkv-secret-…     one client's pair
  *                   madkv-cluster-…    the cluster's public key; during a rotation both
  *     clients       NAME RIGHT madkv-public-…     a line for each client
+ *                   #!prefix PREFIX NAME RIGHT madkv-public-…     or this one, if it has a prefix
  *                   end                           shows that the list is whole
  *
  * A key is 32 bytes of Curve25519 in base64url; `#` begins a comment. No problem that is reported
- * here quotes a file, because the quoted line could hold a secret. */
+ * here quotes a file, because the quoted line could hold a secret.
+ *
+ * Programs that know no prefixes take a line with one for a comment. So they refuse that client, and
+ * follow the rest of the list. */
 #ifndef MADKV_WIRE_KEYS_H
 #define MADKV_WIRE_KEYS_H
 
@@ -79,6 +83,7 @@ struct wire_listed {
     char name[WIRE_KEYS_NAME_BYTES]; /* see wire_list_name_ok */
     enum wire_right right;           /* READ, WRITE or ADMIN */
     struct wire_key key;             /* public */
+    char prefix[WIRE_PREFIX_BYTES];  /* see wire_prefix_ok; empty: none, as always with ADMIN */
 };
 
 /* The content of `clients`. Zero-initialised is empty. */

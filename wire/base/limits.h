@@ -148,6 +148,7 @@
 #define WIRE_BRIEF_CLIENTS_MAX 16 /* ... than fit beside them take turns: so many at a time, ... */
 #define WIRE_BRIEF_TIME (100 * WIRE_MS) /* ... each until it says nothing for so long, and another one comes */
 #define WIRE_CLIENT_ID_BYTES_MAX 32 /* routing id of a client; longer: dropped and counted */
+#define WIRE_PREFIX_BYTES 64 /* of the prefix of a client's right, with its NUL; longer: the list of clients is refused */
 
 static_assert(WIRE_SWEEP_KEYS_MAX * (WIRE_KEY_BYTES_MAX + 3) < WIRE_COMMAND_BYTES_MAX, "a SWEEP of the longest keys fits");
 static_assert(WIRE_COMMAND_BYTES_MAX + 4096 < WIRE_BATCH_BYTES_MAX, "a batch holds any command");

@@ -533,6 +533,8 @@ struct wire_client {
     uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
     uint8_t right;                           /* enum wire_right of the connection's key */
     bool is_held_back;                       /* by the door's gate: this call has to come again */
+    char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
+    uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
 };
 
 struct wire_message {

@@ -163,14 +163,18 @@ TEST(test_no_cut_list_is_taken)
     struct wire_list list = {0}, read = {0};
     struct wire_writer text = {0};
     size_t line;
-    wire_list_add(&list, &(struct wire_listed){"one", WIRE_RIGHT_READ, client->ways[0].own.public});
-    wire_list_add(&list, &(struct wire_listed){"two", WIRE_RIGHT_ADMIN, cluster->ways[0].cluster});
+    wire_list_add(
+        &list, &(struct wire_listed){"one", WIRE_RIGHT_READ, client->ways[0].own.public, "one/"});
+    wire_list_add(&list,
+                  &(struct wire_listed){"two", WIRE_RIGHT_ADMIN, cluster->ways[0].cluster, ""});
     wire_list_print(&list, &text);
     for (size_t size = 0; size + 1 < text.size; size++)
         ck_assert_msg(wire_list_parse(span_of(text.data, size), &read, &line) != NULL, "%zu bytes",
                       size);
     ck_assert_ptr_null(wire_list_parse(wire_writer_span(&text), &read, &line));
     ck_assert_int_eq(wire_list_find(&read, &cluster->ways[0].cluster)->right, WIRE_RIGHT_ADMIN);
+    ck_assert_str_eq(read.clients[0].prefix, "one/");
+    ck_assert_str_eq(read.clients[1].prefix, "");
     wire_list_free(&list);
     wire_list_free(&read);
     wire_writer_free(&text);

@@ -29,7 +29,8 @@ static void *sockets[16]; /* of the context, which does not end while one is ope
 static size_t socket_count;
 static struct warden *warden;
 static struct wire_writer scratch;
-static int last_right; /* of the last message at the door; -1: none came */
+static int last_right;                 /* of the last message at the door; -1: none came */
+static struct wire_client last_client; /* that message's sender */
 
 /* The list has `listed` with that right; KEYLESS: it is empty. */
 static void write_list(enum wire_right right)
@@ -82,6 +83,7 @@ static void serve(int *rounds)
     poll(&(struct pollfd){.fd = door_descriptor(door), .events = POLLIN}, 1, ROUND_MS);
     while (door_receive(door, &message) == FRAMES_MESSAGE) {
         last_right = message.client.right;
+        last_client = message.client;
         door_send(door, &message.client, &message, &scratch);
         wire_message_clear(&message);
     }
@@ -182,6 +184,19 @@ TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
     void *dealer = connected(new_dealer(NULL), address);
     ck_assert_int_eq(echo(dealer, 1), WIRE_RIGHT_KEYLESS);
     ck_assert_uint_eq(figure_of("clients.without_key"), 1);
+}
+
+TEST(test_connection_has_its_own_salt_and_ends_with_its_prefix)
+{
+    struct wire_listed client = {"app", WIRE_RIGHT_READ, listed->ways[0].own.public, "app/"};
+    echo(connected(new_dealer(listed), address), 1);
+    uint64_t salt = last_client.salt;
+    ck_assert(key_files_write_list(path, &(struct wire_list){&client, 1}, problem));
+    key_list_reload(key_list);
+    echo(connected(new_dealer(listed), address), 1);
+    ck_assert_str_eq(last_client.prefix, "app/");
+    ck_assert_uint_ne(last_client.salt, salt);
+    ck_assert_uint_eq(figure_of("clients.closed_as_revoked"), 1);
 }
 
 TEST(test_open_connection_follows_the_list)
