@@ -278,7 +278,8 @@ enum madkv_outcome leases_explain(struct madkv *kv, const struct lease *lease)
     const struct client_done done = {.op = lease->outcome == CLIENT_UNKNOWN ? WIRE_KV_CHECK
                                                                             : WIRE_KV_LOOK,
                                      .outcome = lease->outcome,
-                                     .reason = lease->reason};
+                                     .reason = lease->reason,
+                                     .result = lease->denial};
     if (!lease->is_late)
         return handle_explain(kv, &done);
     kv->reason = CLIENT_REASON_NONE;

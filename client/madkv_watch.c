@@ -55,10 +55,12 @@ static bool drop_results(struct madkv *kv, uint64_t watch)
     size_t kept = 0;
     bool failed = false;
     for (size_t i = 0; i < kv->ended_count; i++) {
-        if (kv->ended[i].call != watch)
+        if (kv->ended[i].call != watch) {
             kv->ended[kept++] = kv->ended[i];
-        else
-            failed = failed || kv->ended[i].outcome != CLIENT_OK;
+            continue;
+        }
+        failed = failed || kv->ended[i].outcome != CLIENT_OK;
+        buf_unref(&kv->ended[i].result);
     }
     kv->ended_count = kept;
     return failed;

@@ -126,6 +126,7 @@ enum client_outcome {
     X(BAD_ANSWER, "the answer is malformed")                                                       \
     X(TOO_LARGE, "the result is too large")                                                        \
     X(DENIED, "this client's key lacks the right for the call")                                    \
+    X(PREFIX, "the prefix of this client's right does not cover the call")                         \
     X(KEY, "the service refuses this client's key, or requires one")                               \
     X(CLOSED, "the client was closed")
 
@@ -147,7 +148,8 @@ struct client_done {
     struct span value;           /* OK, GET and SWAP where found: the value; CHECK and LOOK: the answer
                                   * (wire/kv/check.h); points into result */
     struct buf *result;          /* OK: the bytes of value, of SCAN the pairs; one reference, owned;
-                                  * of an ask NULL if the answer has no bytes */
+                                  * of an ask NULL if the answer has no bytes. With the reason PREFIX: the
+                                  * server's sentence, for client_reason_explain */
 };
 
 enum client_effect_kind {
@@ -303,6 +305,8 @@ const struct client_counters *client_core_counters(const struct client_core *cor
 
 const char *client_outcome_text(enum client_outcome outcome);
 const char *client_reason_text(enum client_reason reason);
+/* Likewise, but it prefers the server's sentence. result: of the call's end, or NULL; the text lives as long. */
+const char *client_reason_explain(enum client_reason reason, const struct buf *result);
 const char *client_trouble_text(enum client_trouble trouble);
 
 /* The pairs of a SCAN's result, in byte order, without repeats: open a reader on buf_span(result)

@@ -1,12 +1,46 @@
 /* Calls that the client's key does not allow. Sending them again cannot help, so they fail. */
 #include "client/core/core_watch_inside.h"
 
-void denied_request(struct client_core *core, struct group *group, struct request *request)
+#include "wire/cli/text.h"
+
+const char *client_reason_explain(enum client_reason reason, const struct buf *result)
+{
+    return reason == CLIENT_REASON_PREFIX && result != NULL ? (const char *)result->data
+                                                            : client_reason_text(reason);
+}
+
+/* The server's sentence as a string that a terminal may get. */
+static struct buf *sentence_of(struct span why)
+{
+    uint8_t *text;
+    struct buf *sentence = buf_new(why.size + 1, &text);
+    memcpy(text, why.data, why.size);
+    wire_text_hide_controls((char *)text, why.size);
+    text[why.size] = '\0';
+    return sentence;
+}
+
+static void fail(struct client_core *core, struct request *request, struct span why)
+{
+    enum client_reason reason = why.size > 0 ? CLIENT_REASON_PREFIX : CLIENT_REASON_DENIED;
+    size_t end = core->out->count; /* the first effect of either failure is its DONE */
+    if (request->watch != NULL) {
+        watch_fail(core, request->watch, reason);
+    } else {
+        request_hold(core, request);
+        call_fail(core, request->call, reason);
+    }
+    assert(core->out->effects[end].kind == CLIENT_DONE);
+    if (why.size > 0)
+        core->out->effects[end].done.result = sentence_of(why);
+}
+
+void denied_request(struct client_core *core, struct group *group, struct request *request,
+                    struct span why)
 {
     group_well(group);
     if (request->purpose != REQUEST_FOR_OPEN) {
-        request_hold(core, request);
-        call_fail(core, request->call, CLIENT_REASON_DENIED);
+        fail(core, request, why);
         return;
     }
     request_free(core, &group->opening);

@@ -446,8 +446,9 @@ void scan_stop(struct client_core *core, struct call *call);
 
 /* --- core_denied.c ---------------------------------------------------------------------------- */
 
-/* The group answered DENIED to the last send of an OPEN, or of a request with a call. */
-void denied_request(struct client_core *core, struct group *group, struct request *request);
+/* The group answered DENIED to the last send of an OPEN, or of a request with a call or a watch. why: the reply's
+ * payload, which only a denial by a prefix has. */
+void denied_request(struct client_core *core, struct group *group, struct request *request, struct span why);
 /* See client_core_shut_out. */
 void denied_group(struct client_core *core, uint32_t group);
 

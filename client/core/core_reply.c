@@ -301,8 +301,9 @@ void reply_handle(struct client_core *core, struct request *request, wire_replic
         on_gone(core, &answer);
     } else if (status == WIRE_STATUS_STALE) {
         on_stale(core, &answer);
-    } else if (status == WIRE_STATUS_DENIED && (request->call != NULL || request->purpose == REQUEST_FOR_OPEN)) {
-        denied_request(core, answer.group, request);
+    } else if (status == WIRE_STATUS_DENIED &&
+               (request->call != NULL || request->watch != NULL || request->purpose == REQUEST_FOR_OPEN)) {
+        denied_request(core, answer.group, request, payload_of(&answer));
     } else {
         on_misfit(core, &answer);
     }

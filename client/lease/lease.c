@@ -106,6 +106,7 @@ struct lease *lease_new(const struct lease_config *config, wire_time now)
 void lease_destroy(struct lease **self)
 {
     wire_writer_free(&(*self)->value);
+    buf_unref(&(*self)->denial);
     free(*self);
     *self = NULL;
 }
@@ -461,6 +462,8 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
         return;
     self->outcome = done->outcome;
     self->reason = done->reason;
+    buf_unref(&self->denial);
+    self->denial = buf_ref(done->result);
     if (self->blocker[0] != '\0' && now >= wait_end(self))
         fail_late(self, now);
     else

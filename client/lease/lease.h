@@ -69,6 +69,7 @@ struct lease {
     bool is_late;                /* of FAILED: others kept the lock; else the next two say why */
     enum client_outcome outcome; /* of the call that failed */
     enum client_reason reason;   /* likewise */
+    struct buf *denial;          /* likewise: its result, for client_reason_explain; owned */
     struct queue_key watched;    /* a waiter wants lease_wake when this key is absent */
     char blocker[LEASE_HOLDER_BYTES_MAX + 1]; /* printable: whom it waits for; empty: unknown */
 

@@ -39,7 +39,7 @@ static enum wire_error ask_managers(const char *const *addresses, size_t count, 
         error = WIRE_OK;
     } else if (done.reason == CLIENT_REASON_KEY) {
         snprintf(refusal, sizeof refusal, "%s", client_net_refusal(net));
-    } else if (done.reason == CLIENT_REASON_DENIED) {
+    } else if (done.reason == CLIENT_REASON_DENIED || done.reason == CLIENT_REASON_PREFIX) {
         snprintf(refusal, sizeof refusal, "%s", wire_admin_outcome_text(WIRE_ADMIN_DENIED));
     } else if (done.reason != CLIENT_REASON_TIMEOUT && done.reason != CLIENT_REASON_NO_ROOM) {
         error = WIRE_MALFORMED;

@@ -189,7 +189,7 @@ static bool changes(const struct execution *self)
 
 void execution_answer_failure(const struct execution *self, const struct resp_answer *answer)
 {
-    const char *why = client_reason_text(self->reason);
+    const char *why = client_reason_explain(self->reason, self->denial);
     if (self->fault != NULL)
         resp_write_error(answer, "%s", self->fault);
     else if (self->outcome == CLIENT_UNKNOWN && changes(self))
@@ -202,7 +202,8 @@ void execution_answer_failure(const struct execution *self, const struct resp_an
             answer,
             "CROSSSLOT nothing was changed: the keys belong to different partitions, and such a "
             "command takes keys of one");
-    else if (self->reason == CLIENT_REASON_DENIED || self->reason == CLIENT_REASON_KEY)
+    else if (self->reason == CLIENT_REASON_DENIED || self->reason == CLIENT_REASON_PREFIX ||
+             self->reason == CLIENT_REASON_KEY)
         resp_write_error(answer, "NOPERM nothing was changed: madkv-redis's --key_file: %s", why);
     else
         resp_write_error(answer, "TRYAGAIN nothing was %s: %s", changes(self) ? "changed" : "read",

@@ -174,6 +174,7 @@ struct execution {
     bool has_happened; /* EXEC did: its answer is that of its commands */
     enum client_outcome outcome; /* the worst of the parts' */
     enum client_reason reason;   /* of that one */
+    struct buf *denial;          /* its result, for client_reason_explain; owned */
     struct buf **kept;           /* what values point into */
     uint32_t kept_count;         /* how many */
     size_t kept_bytes;           /* of them */

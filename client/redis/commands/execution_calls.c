@@ -265,6 +265,8 @@ void execution_take(struct client_done *done)
     if (done->outcome > self->outcome && done->reason != CLIENT_REASON_NO_WATCH) {
         self->outcome = done->outcome;
         self->reason = done->reason;
+        buf_unref(&self->denial);
+        self->denial = buf_ref(done->result);
     }
     if (self->round == EXECUTION_LIST) {
         execution_take_page(self, done);

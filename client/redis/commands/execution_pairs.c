@@ -215,6 +215,7 @@ void execution_free(struct execution **self_p)
     execution_drop_kept(self);
     execution_drop_named(self);
     lacks_free(&self->lacks);
+    buf_unref(&self->denial);
     for (size_t i = 0; i < self->said_count && self->members == NULL; i++)
         statement_free(&self->said[i]);
     free(self->members);

@@ -70,7 +70,9 @@ bool execution_step_walk(struct execution *self, const struct execution_place *p
                          const struct resp_answer *answer)
 {
     bool was_moved = self->reason == CLIENT_REASON_APART && self->partitions != place->partitions;
-    if (self->fault != NULL || (self->outcome != CLIENT_OK && !was_moved)) {
+    /* Libraries send INFO when they connect, so it answers without its count of the databases. */
+    bool skips_count = self->reason == CLIENT_REASON_PREFIX && self->said[0]->command->talk != NULL;
+    if (self->fault != NULL || (self->outcome != CLIENT_OK && !was_moved && !skips_count)) {
         execution_answer_failure(self, answer);
         return true;
     }
@@ -78,7 +80,7 @@ bool execution_step_walk(struct execution *self, const struct execution_place *p
         remove_keys(self, place);
         return false;
     }
-    if (walk_is_over(self->walk)) {
+    if (skips_count || walk_is_over(self->walk)) {
         const struct run run = {.session = self->session, .said = self->said[0], .answer = answer};
         if (run.said->command->talk != NULL)
             run.said->command->talk(&run);

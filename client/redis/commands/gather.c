@@ -199,8 +199,9 @@ bool gather_take(struct gather *self, const struct execution_place *place, struc
     if (!is_gathered || is_one_key(part))
         return false;
     bool is_old = done->reason == CLIENT_REASON_OLDER;
-    bool is_again = done->outcome == CLIENT_OK ? !has_values(self, done, &items)
-                                               : is_old || done->reason == CLIENT_REASON_APART;
+    bool blames_a_key = done->reason == CLIENT_REASON_APART || done->reason == CLIENT_REASON_PREFIX;
+    bool is_again =
+        done->outcome == CLIENT_OK ? !has_values(self, done, &items) : is_old || blames_a_key;
     if (is_old)
         self->alone_until = place->now + OLD_TIME;
     while (part != NULL) {

@@ -74,7 +74,9 @@ bool session_has_watch(struct session *self, const struct resp_answer *answer)
         self->awaits_watch = true;
     else
         resp_write_error(answer, "%s cannot watch the keys of all partitions: %s",
-                         self->no_watch == CLIENT_REASON_TIMEOUT ? "TRYAGAIN" : "ERR",
+                         self->no_watch == CLIENT_REASON_TIMEOUT  ? "TRYAGAIN"
+                         : self->no_watch == CLIENT_REASON_PREFIX ? "NOPERM"
+                                                                  : "ERR",
                          client_reason_text(self->no_watch));
     return false;
 }

@@ -278,6 +278,10 @@ static void take_answer(struct engine *self, const struct client_done *done)
         wire_say_die(WIRE_EXIT_USAGE,
                      "engine %s: the key in --key_file may only read; expected one that may write",
                      self->settings->name);
+    if (done->reason == CLIENT_REASON_PREFIX)
+        wire_say_die(WIRE_EXIT_USAGE, "engine %s: %s; expected a --key_file that covers '%s/'",
+                     self->settings->name, client_reason_explain(done->reason, done->result),
+                     self->settings->name);
     role_take_answer(self->role, self->now, done);
     relay_take_answer(self->relay, self->now, done);
     uplink_take_answer(self->uplink, self->now, done);

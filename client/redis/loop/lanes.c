@@ -113,8 +113,10 @@ static bool end_history(struct lane *lane, struct client_done *done)
     struct client_event event;
     struct wire_writer place = {0};
     bool is_current = false;
-    if (!client_core_has_watch(core, done->call))
+    if (!client_core_has_watch(core, done->call)) {
+        buf_unref(&done->result);
         return false;
+    }
     done->found = false;
     while (done->outcome == CLIENT_OK && client_core_next_event(core, done->call, &event)) {
         is_current |= event.kind == CLIENT_EVENT_CURRENT;
@@ -126,7 +128,8 @@ static bool end_history(struct lane *lane, struct client_done *done)
     }
     client_core_place(core, done->call, &place);
     client_core_unwatch(core, done->call);
-    done->result = wire_writer_take(&place);
+    if (done->result == NULL) /* else it explains a denial */
+        done->result = wire_writer_take(&place);
     done->value = buf_span(done->result);
     wire_writer_free(&place);
     return true;

@@ -164,8 +164,9 @@ static void finish_member(struct loop *self, struct execution *member, struct sp
  * runs by itself. `error` is the answer of all, unless it is empty. */
 static void finish_joined(struct loop *self, struct execution *joined, struct span error)
 {
-    bool has_ended =
-        joined->fault == NULL || (joined->said_count == 1 && !execution_has_unnamed(joined));
+    bool is_denied = joined->outcome == CLIENT_FAILED && joined->reason == CLIENT_REASON_PREFIX;
+    bool has_ended = (joined->fault == NULL && !is_denied) ||
+                     (joined->said_count == 1 && !execution_has_unnamed(joined));
     if (!has_ended)
         script_lines_part(self->lines, joined);
     for (size_t i = 0; i < joined->said_count; i++) {
@@ -352,6 +353,7 @@ static void take_done(void *loop, struct client_done *done)
     struct loop *self = loop;
     if (done->op == WIRE_KV_WATCH && done->context == NULL) {
         loop_take_news(self, done);
+        buf_unref(&done->result);
         return;
     }
     if (done->context == NULL) { /* the first one */

@@ -104,7 +104,7 @@ static size_t count_ends(struct world *world)
     for (size_t i = 0; i < count; i++) {
         const struct client_done *done = &world->dones[i];
         ck_assert_int_eq(done->outcome == CLIENT_OK, done->reason == CLIENT_REASON_NONE);
-        ck_assert_int_eq(done->outcome == CLIENT_OK, done->result != NULL);
+        ck_assert_int_eq(done->outcome == CLIENT_OK || done->reason == CLIENT_REASON_PREFIX, done->result != NULL);
         ck_assert(done->outcome != CLIENT_UNKNOWN || !wire_kv_is_read(done->op));
         buf_unref(&world->dones[i].result);
     }

@@ -37,7 +37,7 @@ bool transfer_wait(struct transfer *self)
     return self->done.outcome == CLIENT_OK ||
            transfer_fail(self, WIRE_EXIT_FAILED,
                          "a call to the cluster failed (%s); mend that, and repeat the command",
-                         client_reason_text(self->done.reason));
+                         client_reason_explain(self->done.reason, self->done.result));
 }
 
 struct calls_answer transfer_call(struct transfer *self)
