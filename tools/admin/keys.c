@@ -12,14 +12,20 @@
 #include "tools/admin/keys_nodes.h"
 #include "wire/cli/json.h"
 #include "wire/auth/key_files.h"
+#include "wire/auth/prefix.h"
 #include "wire/cli/say.h"
 
-static bool finishes; /* --finish */
+static bool finishes;      /* --finish */
+static const char *prefix; /* --prefix; NULL: not given */
 
 static const struct wire_flag flags[] = {
     {.name = "finish",
      .help = "keys rotate: drop the old pair, once no node or client uses it",
      .on = &finishes},
+    {.name = "prefix",
+     .argument = "PREFIX",
+     .help = "keys add: the right covers only keys that begin with this",
+     .text = &prefix},
 };
 
 /* A directory of keys, which this process has locked. */
@@ -111,6 +117,23 @@ static void write_client(struct ring *self, const char *name, struct wire_keys *
     write_keys(self, name, client);
 }
 
+/* Makes the directory's admin.key the default for questions to the nodes. */
+static void use_admin_key(const struct ring *self)
+{
+    static char own[PATH_MAX];
+    if (client_key_file == NULL)
+        client_key_file = path_of(self, "admin", ".key", own);
+}
+
+/* `write`, or `write billing/`. The text lasts until the next call. */
+static const char *right_text(const struct wire_listed *client)
+{
+    static char text[sizeof "keyless " + WIRE_PREFIX_BYTES];
+    snprintf(text, sizeof text, "%s%s%s", wire_right_text(client->right),
+             client->prefix[0] == '\0' ? "" : " ", client->prefix);
+    return text;
+}
+
 static int __attribute__((format(printf, 2, 3)))
 tell(const struct ring *self, const char *format, ...)
 {
@@ -146,6 +169,7 @@ static bool add_client(struct ring *self, const char *name, enum wire_right righ
         wire_key_pair_make(&keys->ways[0].own);
     write_client(self, name, keys);
     snprintf(client.name, sizeof client.name, "%s", name);
+    snprintf(client.prefix, sizeof client.prefix, "%s", prefix == NULL ? "" : prefix);
     client.key = keys->ways[0].own.public;
     if (listed != NULL)
         *listed = client;
@@ -192,6 +216,23 @@ static int run_new(struct ring *self, char **arguments)
         self->directory);
 }
 
+/* A forgotten --prefix must not give a client the whole store. */
+static void judge_prefix(const struct ring *self, const char *name, enum wire_right right)
+{
+    const struct wire_program *program = self->admin->program;
+    const struct wire_listed *listed = wire_list_find_name(&self->list, name);
+    if (prefix == NULL && listed != NULL && listed->prefix[0] != '\0')
+        wire_flags_fail(program, "prefix", NULL,
+                        "one, since %s has the prefix '%s'; for the whole store, remove %s first",
+                        name, listed->prefix, name);
+    if (prefix != NULL && !wire_prefix_ok(span_text(prefix)))
+        wire_flags_fail(program, "prefix", prefix,
+                        "1 to %d visible ASCII characters, without # and not beginning with ~",
+                        WIRE_PREFIX_BYTES - 1);
+    if (prefix != NULL && right == WIRE_RIGHT_ADMIN)
+        wire_flags_fail(program, NULL, "admin", "read or write, the rights that take a --prefix");
+}
+
 static int run_add(struct ring *self, char **arguments)
 {
     const char *name = arguments[0];
@@ -203,10 +244,14 @@ static int run_add(struct ring *self, char **arguments)
     if (!wire_right_parse(span_text(arguments[1]), &right))
         wire_flags_fail(self->admin->program, NULL, arguments[1], "a right: read, write or admin");
     load(self);
+    judge_prefix(self, name, right);
+    use_admin_key(self);
+    if (prefix != NULL && self->admin->managers.count > 0 && !keys_nodes_know_prefixes(self->admin))
+        return WIRE_EXIT_FAILED;
     bool keeps = add_client(self, name, right);
     return tell(self, "%s %s/%s.key, with the right %s; copy %s/clients to the nodes",
-                keeps ? "kept" : "made", self->directory, name, wire_right_text(right),
-                self->directory);
+                keeps ? "kept" : "made", self->directory, name,
+                right_text(wire_list_find_name(&self->list, name)), self->directory);
 }
 
 static int run_remove(struct ring *self, char **arguments)
@@ -247,12 +292,10 @@ static void rewrite_clients(struct ring *self)
 
 static int finish_rotation(struct ring *self)
 {
-    static char own[PATH_MAX];
     if (self->cluster->count == 1)
         return tell(self, "%s/cluster.key has one pair, so no rotation is under way",
                     self->directory);
-    if (client_key_file == NULL)
-        client_key_file = path_of(self, "admin", ".key", own);
+    use_admin_key(self);
     if (!keys_nodes_have_rotated(self->admin, &self->cluster->ways[0].cluster))
         return WIRE_EXIT_FAILED;
     self->cluster->count = 1;
@@ -292,9 +335,9 @@ static int run_list(struct ring *self, char **arguments)
     json_open(&json, '{');
     for (size_t i = 0; i < self->list.count; i++) {
         const struct wire_listed *client = &self->list.clients[i];
-        json_text_member(&json, client->name, wire_right_text(client->right));
+        json_text_member(&json, client->name, right_text(client));
         if (!self->admin->json)
-            printf("%s %s\n", client->name, wire_right_text(client->right));
+            printf("%s %s\n", client->name, right_text(client));
     }
     json_close(&json, '}');
     if (self->admin->json)
@@ -329,6 +372,9 @@ static int run(const struct admin *admin, int count, char **arguments)
         if (finishes && actions[i].run != run_rotate)
             wire_flags_fail(admin->program, "finish", arguments[0],
                             "rotate, the action with this flag");
+        if (prefix != NULL && actions[i].run != run_add)
+            wire_flags_fail(admin->program, "prefix", arguments[0],
+                            "add, the action with this flag");
         key_files_forbid_dumps();
         int status = actions[i].run(&ring, arguments + 2);
         wire_keys_free(&ring.cluster);
