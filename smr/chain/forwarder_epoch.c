@@ -129,7 +129,8 @@ static uint64_t ended(const struct forwarder *self, wire_time now)
 }
 
 /* Returns true if this replica is slow, and a majority of the seats are members without it. A member counts only those that
- * hold everything and are not slow, so that two slow members cannot both rely on each other. */
+ * hold everything and are not slow, so that two slow members cannot both rely on each other. A change of the chain's length
+ * ends only once all seats are members. */
 static bool should_give_way(const struct forwarder *self, wire_time now)
 {
     unsigned well = smr_lag_well_bits(&self->lag, now), others = 0;
@@ -137,7 +138,8 @@ static bool should_give_way(const struct forwarder *self, wire_time now)
         const struct wire_chain_member *member = &self->view.members[i];
         others += self->place < 0 || (member->whole && (well >> member->replica & 1) != 0);
     }
-    return smr_lag_gives_way(&self->lag) && others >= smr_quorum(self->replica_count);
+    bool resizes = self->plan.wish != 0 && (self->plan.wish != self->plan.electorate.voters || self->plan.wish != self->plan.seats);
+    return smr_lag_gives_way(&self->lag) && !resizes && others >= smr_quorum(self->replica_count);
 }
 
 /* A slow member asks for no lease, and names itself among the ended. So the managers remove it as soon as its last lease is

@@ -16,7 +16,7 @@
  * dropped before any acceptor is free to help another, and the successor campaigns only when a majority
  * is. An acceptor lets go of the lease of one ballot, so a RELEASE that comes late or twice is harmless.
  *
- * Each step has its time, so that all of it takes two seconds at most. Up to draining nothing is lost
+ * Each step has its time, so that all of it takes two seconds at most, unless the network is slow. Up to draining nothing is lost
  * by stopping: the leader leads on, unless it must go; then it goes without a successor, and the others
  * notice its silence. */
 #include "smr/proposer/proposer_state.h"
@@ -92,6 +92,13 @@ static bool somebody_is_fit(const struct proposer *self)
 
 /* --- steps ----------------------------------------------------------------------------------------- */
 
+/* A step takes a round trip, and that may be the very thing that is slow. */
+static wire_time step_time(const struct proposer *self)
+{
+    wire_time trip = self->hand.why == WIRE_LOSS_SLOW ? self->lag.lags[SMR_LAG_NETWORK] : 0;
+    return self->timing.ask + wire_time_min(trip, self->timing.step_down);
+}
+
 static void begin(struct proposer *self, wire_time now, struct hand_over hand, struct smr_out *out)
 {
     assert(self->state == PROPOSER_LEADING && self->hand.step == HAND_OVER_NONE);
@@ -100,7 +107,7 @@ static void begin(struct proposer *self, wire_time now, struct hand_over hand, s
     self->hand.step = HAND_OVER_PROBING;
     self->hand.successor = WIRE_NO_REPLICA;
     self->hand.began = now;
-    self->hand.deadline = now + self->timing.ask;
+    self->hand.deadline = now + step_time(self);
     leading_heartbeat(self, now, out);
 }
 
@@ -108,7 +115,7 @@ static void drain(struct proposer *self, wire_time now)
 {
     assert(self->hand.step == HAND_OVER_PROBING);
     self->hand.step = HAND_OVER_DRAINING;
-    self->hand.deadline = now + self->timing.ask;
+    self->hand.deadline = now + step_time(self);
 }
 
 static void send_release(struct proposer *self, wire_replica to, struct smr_out *out)
@@ -142,7 +149,7 @@ static void release(struct proposer *self, wire_time now, struct smr_out *out)
     self->heartbeat_deadline = WIRE_NEVER;
     self->hand.step = HAND_OVER_RELEASING;
     self->hand.unleased = false;
-    self->hand.deadline = now + self->timing.ask;
+    self->hand.deadline = now + step_time(self);
     hand_over_resend(self, now, out);
 }
 
@@ -157,9 +164,8 @@ static void send_succeed(struct proposer *self, struct smr_out *out)
 }
 
 /* The wanted one if it is among them, else one with room on its disk, one that is not slow, and one that released clients
- * know. Of several a slow leader takes the fastest. Any other takes the next in turn, so that a replica which goes down after
- * the other does not lead again at once. */
-static wire_replica pick(const struct proposer *self, wire_time now, unsigned bits)
+ * know. Of several the next in turn, so that a replica which goes down after the other does not lead again at once. */
+static wire_replica pick(const struct proposer *self, unsigned bits)
 {
     assert((bits & proposer_seat_bits(self->replica_count)) != 0);
     wire_replica i = self->self.replica;
@@ -174,9 +180,6 @@ static wire_replica pick(const struct proposer *self, wire_time now, unsigned bi
         bits &= ~self->avoided;
     if ((bits & proposer_seat_bits(self->plan.founders)) != 0)
         bits &= proposer_seat_bits(self->plan.founders);
-    wire_replica fastest = smr_lag_fastest(&self->lag, now, bits);
-    if (self->hand.why == WIRE_LOSS_SLOW && fastest != WIRE_NO_REPLICA)
-        return fastest;
     do {
         i = (wire_replica)((i + 1) % self->replica_count);
     } while ((bits >> i & 1) == 0);
@@ -189,7 +192,7 @@ static void tell_successor(struct proposer *self, wire_time now, struct smr_out 
     if (!could_elect(self, self->hand.released) || fit == 0)
         return;
     self->hand.step = HAND_OVER_WAITING;
-    self->hand.successor = pick(self, now, fit);
+    self->hand.successor = pick(self, fit);
     if (self->hand.successor == self->self.replica) {
         proposer_become_following(self, now, out);
         election_begin(self, now, out);
@@ -320,7 +323,7 @@ void hand_over_receive_order(struct proposer *self, wire_time now, const struct 
     n->admin_done.outcome = (uint8_t)refusal;
 }
 
-void hand_over_for_trouble(struct proposer *self, wire_time now, enum wire_loss why,
+void hand_over_for_trouble(struct proposer *self, wire_time now, enum wire_loss why, wire_replica wanted,
                            struct smr_out *out)
 {
     if (self->hand.step != HAND_OVER_NONE || now < self->next_hand_over || electorate_is_alone(self))
@@ -328,7 +331,7 @@ void hand_over_for_trouble(struct proposer *self, wire_time now, enum wire_loss 
     self->next_hand_over = now + TROUBLE_RETRY;
     self->counters.stalls += why == WIRE_LOSS_SLOW;
     self->counters.full_leaders += why == WIRE_LOSS_FULL;
-    begin(self, now, (struct hand_over){.why = why, .wanted = WIRE_NO_REPLICA}, out);
+    begin(self, now, (struct hand_over){.why = why, .wanted = wanted}, out);
 }
 
 void hand_over_to(struct proposer *self, wire_time now, wire_replica wanted, struct smr_out *out)

@@ -5,6 +5,20 @@
  * lack of another (handover.c, prefer.c), and does not wait for its vote (rounds.c). */
 #include "smr/proposer/proposer_state.h"
 
+/* Only a follower that is not slow may succeed, or slow replicas would pass the leadership around.
+ * Released clients know only the seats that the group was founded with. */
+static void give_way(struct proposer *self, wire_time now, struct smr_out *out)
+{
+    unsigned bits = smr_lag_well_bits(&self->lag, now) & proposer_seat_bits(self->known.voters);
+    for (wire_replica i = 0; i < self->known.voters; i++)
+        bits &= ~((unsigned)!hand_over_suits(self, i) << i);
+    if ((bits & proposer_seat_bits(self->plan.founders)) != 0)
+        bits &= proposer_seat_bits(self->plan.founders);
+    if (bits != 0)
+        hand_over_for_trouble(self, now, WIRE_LOSS_SLOW, smr_lag_fastest(&self->lag, now, bits),
+                              out);
+}
+
 void slow_wake(struct proposer *self, wire_time now, struct smr_out *out)
 {
     bool leads = self->state == PROPOSER_LEADING;
@@ -14,5 +28,5 @@ void slow_wake(struct proposer *self, wire_time now, struct smr_out *out)
     if (has_changed && self->state == PROPOSER_FOLLOWING && self->spreads)
         proposer_tell_api(self, now, true, out);
     if (leads && smr_lag_gives_way(&self->lag))
-        hand_over_for_trouble(self, now, WIRE_LOSS_SLOW, out);
+        give_way(self, now, out);
 }

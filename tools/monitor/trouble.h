@@ -60,7 +60,8 @@
       "start the others of its group: it fetches their state")                                     \
     X(DAMAGED, "damaged", true, replica_is_damaged,                                                \
       "start the others of its group; then check its disk")                                        \
-    X(CATCHES_UP, "catches_up", true, replica_is_outside_chain, "wait: it rejoins by itself")      \
+    X(CATCHES_UP, "catches_up", true, replica_is_outside_chain,                                    \
+      "wait: it rejoins by itself, unless it is slow")                                             \
     X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \
       "check the network between the two; its log says more")                                      \
     X(BEHIND, "behind", true, replica_is_behind,                                                   \

@@ -4,7 +4,7 @@
 /* exported Run, roundOf */
 "use strict";
 
-const HEARTBEATS = new Set(["heartbeat", "heartbeat_ack", "greet", "greeted"]);
+const HEARTBEATS = new Set(["ping", "pong", "heartbeat", "heartbeat_ack", "greet", "greeted"]);
 // Messages about a slot, and their field that names it.
 const SLOT_FIELDS = new Map([["accept", "slot"], ["accepted", "slot"], ["append", "slot"], ["appended", "slot"], ["choose", "chosen"]]);
 const NONE = Object.freeze([]); // shared, because most messages serve no call

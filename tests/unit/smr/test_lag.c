@@ -384,6 +384,30 @@ TEST(test_leader_whose_disk_stalls_hands_over_and_leaves_no_call_waiting)
     ck_assert_uint_eq(smr_proposer_counters(stand->role)->stalls, 1);
 }
 
+TEST(test_slow_leader_stays_while_its_followers_are_slow_too)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.peers[1].is_slow = world.peers[2].is_slow = true;
+    world.commit = 2 * WIRE_SECOND;
+    live(2 * EVIDENCE);
+    ck_assert(is_slow() && smr_proposer_leads(stand->role));
+}
+
+/* A step of a hand-over usually gets less time than this round trip takes. */
+TEST(test_leader_behind_a_very_slow_link_waits_for_the_answers_to_its_hand_over)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.trip = config.timing.ask + SLOW;
+    live_until_slow_is(true);
+    world.silent = 0x6;
+    live(world.trip - STEP);
+    world.silent = 0;
+    live(2 * config.timing.heartbeat);
+    ck_assert_uint_ne(sent.successor, WIRE_NO_REPLICA);
+}
+
 TEST(test_leader_that_is_to_keep_slow_replicas_only_names_itself)
 {
     struct smr_config config = config_of(SMR_READS_LEASE);
@@ -463,6 +487,14 @@ TEST(test_slow_member_asks_for_no_lease_and_returns_when_it_keeps_up)
     live_until_slow_is(false);
     live(WIRE_SECOND);
     ck_assert_uint_eq(sent.pulse.flags, WIRE_PULSE_READY);
+}
+
+TEST(test_slow_member_stays_while_its_chain_changes_its_length)
+{
+    live_until_slow_is(true);
+    stand_feed(stand, FROM(COURIER, 0, PLAN,
+                           .plan = {.newest.voters = REPLICAS, .wish = 1, .seats = REPLICAS}));
+    ck_assert(!asks_to_be_removed());
 }
 
 TEST(test_slow_replica_stays_or_returns_if_its_chain_would_lack_a_majority)
