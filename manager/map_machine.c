@@ -5,6 +5,7 @@
 #include "manager/electorates.h"
 #include "manager/errands.h"
 #include "manager/lifecycle.h"
+#include "manager/notes.h"
 #include "manager/old_calls.h"
 #include "manager/restores.h"
 #include "manager/seats.h"
@@ -20,6 +21,7 @@ struct map_machine {
     struct shape shape;        /* the state */
     struct chains chains;      /* likewise; none for servers that need no oracle */
     struct wire_restore_lock restore; /* likewise */
+    struct wire_notes notes;   /* likewise */
     struct old_calls old_calls; /* this process has answered; no part of the state */
     struct wire_map flags;     /* what the command line said; no part of the state */
     bool compares;             /* flags were given */
@@ -185,6 +187,7 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
 
 static enum smr_body map_classify(struct span body)
 {
+    struct wire_note_call of_note;
     struct wire_restore_call of_restore;
     struct wire_map_call call;
     struct wire_chain_call of_chain;
@@ -197,6 +200,8 @@ static enum smr_body map_classify(struct span body)
         return is_shape_query(of_shape) ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_restore_call_decode(body, &of_restore) == WIRE_OK)
         return of_restore.op == WIRE_RESTORE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
+    if (wire_note_call_decode(body, &of_note) == WIRE_OK)
+        return of_note.op == WIRE_NOTE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return of_seat.op == WIRE_SEAT_LIST ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)
@@ -224,6 +229,7 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
 /* The features without which a command in the log changes nothing. */
 static uint64_t needed_to_apply(struct span body)
 {
+    struct wire_note_call of_note;
     struct wire_restore_call of_restore;
     struct wire_seat_call call;
     struct wire_electorate_call of_electorate;
@@ -236,6 +242,8 @@ static uint64_t needed_to_apply(struct span body)
         return is_shape_query(of_shape) ? 0 : WIRE_FEATURE_SHAPE;
     if (wire_restore_call_decode(body, &of_restore) == WIRE_OK)
         return of_restore.op == WIRE_RESTORE_ASK ? 0 : WIRE_FEATURE_RESTORE;
+    if (wire_note_call_decode(body, &of_note) == WIRE_OK)
+        return of_note.op == WIRE_NOTE_ASK ? 0 : WIRE_FEATURE_NOTES;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
     return moves ? WIRE_FEATURE_SEATS : 0;
 }
@@ -301,6 +309,7 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
     struct wire_shape_call of_shape;
     struct wire_electorate_call of_electorate;
     struct wire_restore_call of_restore;
+    struct wire_note_call of_note;
     if (moment != NULL && (needed_to_apply(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK) {
@@ -320,6 +329,14 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
         struct wire_restore_answer answered = restores_run(&machine->restore, &machine->shape.all, &of_restore);
         machine->changes += of_restore.op != WIRE_RESTORE_ASK;
         wire_restore_answer_encode(&answered, answer);
+        return WIRE_STATUS_OK;
+    }
+    if (wire_note_call_decode(body, &of_note) == WIRE_OK) {
+        if (moment != NULL && of_note.op != WIRE_NOTE_ASK) {
+            notes_run(&machine->notes, &of_note, moment->log_time_ms);
+            machine->changes++;
+        }
+        wire_notes_encode(&machine->notes, answer);
         return WIRE_STATUS_OK;
     }
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK) {
@@ -366,6 +383,7 @@ static uint64_t map_digest(const void *self)
     struct wire_writer text = {0};
     struct wire_map founded = shape_founded_map(&machine->shape);
     wire_map_answer_encode(WIRE_MAP_OK, &founded, &text);
+    notes_encode(&machine->notes, &text);
     restores_encode(&machine->restore, &text);
     chains_encode(&machine->chains, &text);
     shape_encode(&machine->shape, &text);
@@ -394,6 +412,7 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.moving", wire_shape_is_moving(all));
     if (machine->restore.backup != 0)
         wire_figure_number(out, "map.restoring", 1);
+    wire_figure_number(out, "map.backup_time_s", machine->notes.backup_time_s);
     old_calls_figures(&machine->old_calls, out);
     lifecycle_figures(&machine->shape, out);
     if (machine->chains.count > 0)
@@ -428,6 +447,7 @@ static void map_freeze(void *self, struct wire_writer *part)
     struct wire_map founded = shape_founded_map(&machine->shape);
     machine->changes = 0;
     wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
+    notes_encode(&machine->notes, part);
     restores_encode(&machine->restore, part);
     wire_write_bin(part, wire_writer_span(&map));
     chains_encode(&machine->chains, part);
@@ -453,6 +473,7 @@ struct part {
     struct shape shape;   /* as in the machine */
     struct chains chains; /* likewise */
     struct wire_restore_lock restore; /* likewise */
+    struct wire_notes notes; /* likewise */
 };
 
 static void free_part(struct part *part)
@@ -466,10 +487,11 @@ static bool read_part(struct span bytes, struct part *part)
 {
     enum wire_map_verdict verdict;
     struct wire_reader in = wire_reader_of(bytes);
+    struct wire_notes notes = wire_notes_read(&in);
     struct wire_restore_lock restore = restores_read(&in);
     struct span text = wire_read_bin(&in, bytes.size);
     struct wire_map founded = {0};
-    *part = (struct part){.restore = restore};
+    *part = (struct part){.restore = restore, .notes = notes};
     bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
     shape_found(&part->shape, &founded, false);
     sound = sound && shape_decode(&part->shape, &in);
@@ -490,6 +512,7 @@ static bool map_restore(void *self, struct span bytes)
     machine->shape = part.shape;
     machine->chains = part.chains;
     machine->restore = part.restore;
+    machine->notes = part.notes;
     machine->changes = 0;
     compare_with_flags(machine); /* a snapshot may stand in for the FOUND that would have */
     tell_moves(machine);
@@ -510,7 +533,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
-                    WIRE_FEATURE_RESTORE,
+                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_NOTES,
         .describe = map_describe,
         .summarize = map_summarize,
         .apply = map_apply,

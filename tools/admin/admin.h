@@ -34,6 +34,7 @@ extern const struct admin_command admin_check;
 extern const struct admin_command admin_checkpoint;
 extern const struct admin_command admin_dump;
 extern const struct admin_command admin_keys;
+extern const struct admin_command admin_lease;
 extern const struct admin_command admin_partitions;
 extern const struct admin_command admin_prefer;
 extern const struct admin_command admin_prune;

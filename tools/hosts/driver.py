@@ -17,6 +17,7 @@ from survey import Site, Survey, admin_command
 PATIENCE_S = 90.0       # for a wait in which nothing advances
 HOSTS_AGAIN_S = 3.0     # between two looks at the hosts, while waiting for nodes
 FOLLOW_AGAIN_S = 10.0   # likewise, while a change of size goes on
+STALLED_LOOKS = 3       # of those, in a row: the monitor calls a change stalled after 60 s without progress
 PAUSE_S = (0.05, 1.0)   # between two looks at the nodes: at first, and at most
 TELL_AGAIN_S = 10.0     # between two lines about one wait, where no terminal shows it
 TRIES = 3               # of one step: the managers refuse an order while a server is late
@@ -72,6 +73,8 @@ class Driver:
         self.started: set[tuple[str, str]] = set()   # name and login of the nodes that should run since
         self.followed: set[str] = set()              # changes that madkv-admin has called done since the last order
         self.report: Callable[[str], None] = lambda line: None   # is told what a host has done
+        # Is called before each step but a wait, if the managers answer. Returns true if the view may be out of date.
+        self.before_change: Callable[[], bool] = lambda: False
 
     def goal(self, view: View) -> Goal:
         return self.site.goal(view.places if self.survey.places else {}, view.cluster)
@@ -89,6 +92,9 @@ class Driver:
             self.remember(view)
             if step.kind in WAITS:
                 view = self._wait(step, view)
+                continue
+            if view.cluster and self.before_change():
+                view = self.survey.take()
                 continue
             for name, place in step.nodes.items():
                 if step.kind in (Kind.START, Kind.FOUND) and (name, place.login) in self.started:
@@ -110,7 +116,8 @@ class Driver:
         state = dataclasses.replace(self.site.state)
         state.logins = list(self.site.logins if is_done else dict.fromkeys([*view.machines, *view.unreachable]))
         if view.cluster:
-            state = State(True, view.cluster.identity, view.cluster.founding, view.places, state.logins)
+            state = State(True, view.cluster.identity, view.cluster.founding, view.places, state.logins,
+                          state.file_hash)
         if state != self.site.state:
             self.site.remember(state)
 
@@ -229,14 +236,21 @@ class Driver:
         return ""
 
     def _follow(self, what: str, number: int) -> str:
-        """madkv-admin shows the progress. It would wait for ever for a server that has ended, so the hosts are
-        watched meanwhile."""
+        """madkv-admin shows the progress. It would wait for ever for a server that has ended or is cut off, so
+        the hosts and the nodes are watched meanwhile."""
         sys.stdout.flush()
         command = lab.with_parent(admin_command(self.survey.manager_addrs, what, str(number)))
         with subprocess.Popen(command, stdin=subprocess.DEVNULL) as watcher:
             try:
+                looks = 0
                 while not has_ended(watcher, FOLLOW_AGAIN_S):
                     view = self.survey.take()
+                    stalls = [problem["text"] for problem in self.survey.picture.get("problems", [])
+                              if problem["problem"] in ("order_stalls", "stopped", "unseen")]
+                    looks = looks + 1 if stalls else 0
+                    if looks >= STALLED_LOOKS:
+                        raise Failure(f"gave up waiting for the change of {what}: {stalls[0]}; the order stands, and "
+                                      "the cluster goes on with it once the cause is gone")
                     step = planner.next_step(self.goal(view), view)
                     if step and step.kind in (Kind.START, Kind.REPLACE):
                         return f"a node ended during the change; next: {step}"

@@ -20,6 +20,7 @@ from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step,
 from hosts import Hosts, Usage, command_text
 from lab import cluster as lab
 from layout import Places, Setup, addresses, group_of, in_order, managers_of, servers_of, size_text
+from lease import Lease
 from ssh_site import Purpose, SshSite, key_texts, lines_of, printable
 from survey import Survey
 
@@ -147,9 +148,12 @@ def command_apply(call: Call) -> int:
     if site.purpose.founds_anew:
         call.hosts.founded = None
     driver, consent = Driver(site), Consent(call)
-    with alone(call.hosts):
+    with alone(call.hosts), Lease(driver.survey, call.hosts.path, call.warn) as lease:
+        driver.before_change = lease.hold
         view = first_view(driver, "nothing was changed")
         steps = consent.show(driver.goal(view), view)
+        if view.cluster and any(step.effects for step in steps):
+            lease.warn_of_other_file()
         if "dry_run" in call.flags:
             if not steps:
                 say("Nothing to do" + (f", but the cluster is not healthy: {view.problem}" if view.problem else "."))

@@ -22,6 +22,7 @@ class State:
     founding: Founding | None = None
     places: Places = dataclasses.field(default_factory=dict)
     logins: list[str] = dataclasses.field(default_factory=list)   # of all hosts on which a node may run
+    file_hash: int = 0                # of the file of hosts when it last took the managers' lease (lease.py)
 
 
 def path_of(hosts_path: str) -> str:
@@ -31,7 +32,8 @@ def path_of(hosts_path: str) -> str:
 def _decode(saved: dict[str, Any]) -> State:
     founding = saved["founding"] and Founding(**saved["founding"])
     places = {name: Place(**place) for name, place in saved["places"].items()}
-    return State(saved["was_founded"], saved["identity"], founding, places, list(saved["logins"]))
+    return State(saved["was_founded"], saved["identity"], founding, places, list(saved["logins"]),
+                 saved.get("file_hash", 0))
 
 
 def load(hosts_path: str) -> State:

@@ -19,8 +19,11 @@ static uint64_t submit(void *reader, const struct client_call *call)
 /* Returns false if the call in flight fails, or takes too long. Else done->result is the caller's. */
 static bool wait_for(struct reader *reader, struct client_done *done)
 {
-    return client_net_wait(reader->net, reader->deadline, done) == CLIENT_NET_DONE &&
-           done->outcome == CLIENT_OK;
+    if (client_net_wait(reader->net, reader->deadline, done) != CLIENT_NET_DONE)
+        return false;
+    if (done->outcome != CLIENT_OK)
+        buf_unref(&done->result); /* a refusal may carry its reason */
+    return done->outcome == CLIENT_OK;
 }
 
 /* Finds the engine whose keys follow *from, and moves *from behind them. */

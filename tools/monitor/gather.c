@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <time.h>
 
 #include "client/net/clock.h"
 #include "tools/monitor/compare.h"
@@ -209,6 +210,7 @@ static struct picture *take_picture(struct gather *self)
         .server_rf = self->server_rf,
         .cluster = self->cluster,
         .map_problem = self->map_problem,
+        .time_s = (uint64_t)time(NULL),
     };
     ask_all(self, &plan, answers);
     if (anybody_moved(self, answers))

@@ -433,6 +433,18 @@ static void find_unseen(struct picture *self, const struct picture_plan *plan)
 
 /* --- lifetime ------------------------------------------------------------------------------ */
 
+/* The host that made the backup has another clock, which may be ahead. */
+static void find_backup(struct picture *self, uint64_t now_s)
+{
+    const struct picture_group *managers = picture_group(self, WIRE_GROUP_MANAGERS);
+    if (managers == NULL)
+        return;
+    struct picture_number made = picture_figure(picture_best(managers), "map.backup_time_s");
+    self->notes_backups = made.known;
+    if (made.value != 0)
+        self->backup_age_s = (struct picture_number){.known = true, .value = now_s > made.value ? now_s - made.value : 0};
+}
+
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers)
 {
     assert(plan->manager_count <= WIRE_REPLICA_COUNT_MAX);
@@ -461,6 +473,7 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
         self->up_count += self->groups[g].up_count;
     }
     find_unseen(self, plan);
+    find_backup(self, plan->time_s);
     trouble_find(self);
     return self;
 }

@@ -125,6 +125,8 @@ struct picture {
     bool is_unseen;                    /* no node has answered yet: the addresses may be wrong */
     bool servers_known;                /* else the managers gave no map, and servers may be missing */
     const char *map_problem;           /* why they gave none; NULL: they did, or there are none */
+    bool notes_backups;                /* the managers can tell when the last complete one was made */
+    struct picture_number backup_age_s; /* how long ago that was; unknown: they know of none */
     size_t partition_count;            /* groups of servers */
     unsigned replica_count;            /* seats in use, of all groups */
     unsigned up_count;                 /* replicas that are UP, likewise */
@@ -142,6 +144,7 @@ struct picture_plan {
     uint8_t server_rf;      /* 0: no map says it, so that the servers' answers must */
     uint64_t cluster;       /* as the map says; 0: there is none */
     const char *map_problem; /* why the managers gave no map; NULL: they did, or there are none */
+    uint64_t time_s;         /* now, in seconds since 1970 */
 };
 
 /* Puts it together. answers: one per address of the plan; both are only looked at. */

@@ -2,6 +2,7 @@
 
 #include "wire/cluster/chain.h"
 #include "wire/log/electorate.h"
+#include "wire/cluster/note.h"
 #include "wire/cluster/restore.h"
 #include "wire/cluster/shape.h"
 #include "wire/kv/kv.h"
@@ -153,6 +154,7 @@ static enum wire_right right_of_restore(enum wire_restore_op op)
 enum wire_right wire_right_of_map(struct span body)
 {
     struct wire_restore_call of_restore;
+    struct wire_note_call of_note;
     struct wire_electorate_call of_electorate;
     struct wire_seat_call of_seat;
     struct wire_chain_call of_chain;
@@ -164,6 +166,8 @@ enum wire_right wire_right_of_map(struct span body)
         return right_of_electorate(of_electorate.op);
     if (wire_restore_call_decode(body, &of_restore) == WIRE_OK)
         return right_of_restore(of_restore.op);
+    if (wire_note_call_decode(body, &of_note) == WIRE_OK)
+        return of_note.op == WIRE_NOTE_ASK ? WIRE_RIGHT_READ : WIRE_RIGHT_ADMIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return right_of_seat(of_seat.op);
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)

@@ -472,6 +472,19 @@ TEST(test_versions_that_differ_are_a_notice_everywhere)
     wire_writer_free(&out);
 }
 
+TEST_LOOP(test_backup_from_a_clock_that_is_ahead_is_not_old, 0, 2)
+{
+    struct wire_writer out = {0};
+    wire_figure_number(&canned.answers[M0].figures, "map.backup_time_s", 1000);
+    canned.plan.time_s = _i == 0 ? 990 : 1000 + 7200;
+    struct picture *picture = canned_picture(&canned);
+    render_metrics(picture, &out);
+    assert_has(&out,
+               _i == 0 ? "\nmadkv_backup_age_seconds 0\n" : "\nmadkv_backup_age_seconds 7200\n");
+    picture_free(&picture);
+    wire_writer_free(&out);
+}
+
 TEST(test_slow_replica_is_named_with_its_slow_part)
 {
     struct wire_writer out = {0};

@@ -7,6 +7,7 @@
 #include "smr/applier/session.h"
 #include "tests/unit/support/moves.h"
 #include "tests/unit/support/seeds.h"
+#include "tests/unit/support/notes.h"
 #include "tests/unit/support/plans.h"
 #include "tests/unit/support/restores.h"
 #include "tests/unit/support/shapes.h"

@@ -38,6 +38,8 @@
     X(plan)                                                                                        \
     X(restore_call)                                                                                \
     X(restore_answer)                                                                              \
+    X(note_call)                                                                                   \
+    X(notes)                                                                                       \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

@@ -9,6 +9,7 @@
 #include "tools/admin/backup/consistent_cut.h"
 #include "tools/admin/backup/backup_dir.h"
 #include "tools/admin/backup/summary.h"
+#include "tools/admin/notes.h"
 #include "wire/base/error.h"
 
 static uint64_t rate_mb = CONSISTENT_CUT_RATE_MB;
@@ -53,6 +54,8 @@ static int run(const struct admin *admin, int count, char **arguments)
         status = back_up(admin, cut, &shape, &place);
         archive_close(&place);
     }
+    if (status == WIRE_EXIT_OK && !archive_is_partial(&cut->archive))
+        notes_tell_backup(admin, cut->archive.time_s);
     if (status == WIRE_EXIT_OK)
         summary_print(admin, "backed up into", arguments[0], &cut->archive, client_clock() - begun);
     free(cut);

@@ -92,6 +92,20 @@ groups:
         annotations:
           summary: "{{ $labels.group }} {{ $labels.node }}: {{ $labels.problem }}: `madkv-monitor --once` says what to do"
 
+      # For nightly backups. Remove both rules if this cluster needs none.
+      - alert: MadkvBackupOld
+        expr: madkv_backup_age_seconds > 26 * 3600
+        labels: {severity: ticket}
+        annotations:
+          summary: "the last complete backup is {{ $value | humanizeDuration }} old: read the log of madkv-backup.service"
+
+      - alert: MadkvNoBackup
+        expr: madkv_healthy unless madkv_backup_age_seconds
+        for: 26h
+        labels: {severity: ticket}
+        annotations:
+          summary: "the managers know of no complete backup: enable madkv-backup.timer on one host"
+
       - alert: MadkvReplicaSlow
         expr: madkv_notice{notice="slow"} == 1
         for: 5m

@@ -127,6 +127,8 @@ void render_json(const struct picture *picture, struct wire_writer *out)
     for (size_t i = 0; i < picture->notice_count; i++)
         write_trouble(&json, "notice", &picture->notices[i]);
     json_close(&json, ']');
+    if (picture->notes_backups)
+        json_known_member(&json, "backup_age_s", picture->backup_age_s.known, picture->backup_age_s.value);
     if (picture->engine_count > 0)
         write_engines(&json, picture);
     json_close(&json, '}');

@@ -371,6 +371,9 @@ void render_metrics(const struct picture *picture, struct wire_writer *out)
     add_troubles("problem", picture->troubles, picture->trouble_count, out);
     add_head(out, "madkv_notice", "gauge", "1: this is worth knowing, as madkv-monitor --once explains.");
     add_troubles("notice", picture->notices, picture->notice_count, out);
+    add_head(out, "madkv_backup_age_seconds", "gauge", "Since the last complete backup; no sample without one.");
+    if (picture->backup_age_s.known)
+        add_sample(out, "madkv_backup_age_seconds", "", (double)picture->backup_age_s.value);
     add_groups(picture, out);
     add_replicas(picture, out);
     add_latencies(picture, out);

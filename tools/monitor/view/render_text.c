@@ -326,12 +326,23 @@ static void add_notices(struct page *page, const struct picture *picture)
     }
 }
 
+static void add_backup(struct page *page, const struct picture *picture)
+{
+    char age[WORDS_BYTES];
+    if (picture->backup_age_s.known)
+        wire_write_format(page->out, "the last complete backup is %s old\n",
+                          words_age(age, picture->backup_age_s.value * 1000));
+    else if (picture->notes_backups)
+        wire_write_format(page->out, "the managers know of no complete backup\n");
+}
+
 void render_text(const struct picture *picture, bool colour, const char *log_dir,
                  struct wire_writer *out)
 {
     struct page page = {.out = out, .colour = colour};
     add_verdict(&page, picture);
     add_size(&page, picture);
+    add_backup(&page, picture);
     add_changes(&page, picture);
     wire_write_format(out, "\n");
     add_group_heads(&page);

@@ -1,0 +1,61 @@
+"""Several operators work on one cluster, and its backups are watched."""
+
+import json
+import os
+import re
+import shutil
+
+import pytest
+
+from harness import EXIT_FAILED, EXIT_USAGE, in_own_network, run
+from machines import Machines
+from lab import cluster as local
+from lab.checks import Place, at_work, require
+from lab.processes import execute
+
+
+def test_status_and_metrics_have_the_age_of_the_last_complete_backup(place: Place) -> None:
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        managers = ["--manager_addrs", cluster.manager_addrs]
+        require("no complete backup" in run("madkv-admin", ["status", *managers]).succeeded(), "a backup is shown")
+        run("madkv-admin", ["backup", os.path.join(cluster.log_path("m.0"), "none"), *managers])
+        require(cluster.wait_healthy()["backup_age_s"] is None, "a backup that failed is noted")
+        run("madkv-admin", ["backup", place.path("backup"), *managers]).succeeded()
+        cluster.kill("m.0")
+        cluster.restart("m.0")
+        require(0 <= cluster.wait_healthy()["backup_age_s"] < 600, "the backup is not noted")
+        said = run("madkv-admin", ["status", *managers]).succeeded()
+        require(re.search(r"^the last complete backup is \d+\w+ old$", said, re.M), said)
+        for words, named in ((["keep", "ann"], "take or free"), (["take"], "a holder's name"),
+                             (["take", "a" * 256], "1 to 255")):
+            run("madkv-admin", ["lease", *words, *managers]).refused(EXIT_USAGE, named)
+
+
+@pytest.mark.slow
+@in_own_network
+def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> None:
+    with Machines(place, "ab") as machines:
+        def lease(*words: str) -> str:
+            return execute([local.program_path("madkv-admin"), "lease", *words, "--manager_addrs",
+                            machines.manager_addrs("a")]).succeeded()
+        machines.settings += "keys = none\n"
+        machines.apply("a", 1, "a")
+        first, second = machines.file, place.path("second.hosts")
+        require(first in lease() and json.loads(lease("--json"))["until_ms"] == 0, lease())
+        for ending in ("", ".state"):
+            shutil.copy(first + ending, second + ending)
+
+        machines.file = second
+        machines.describe("abb", 1, "a")
+        lease("take", "ann@laptop")
+        with at_work(lambda: lease("take", "ann@laptop"), 1):
+            said = machines.run("apply", "--yes", status=EXIT_FAILED)
+        require("another apply is at work, by ann@laptop" in said and machines.nodes_on("b") == 0, said)
+        require("if that apply was killed" in machines.apply("abb", 1, "a"), "it did not wait for the lease")
+
+        machines.file = first
+        said = machines.run("apply", "--dry_run")
+        require(re.search(f"{second} .* has applied another file since", said), said)
+        machines.file = second
+        machines.describe("a", 1, "a")
+        require("another file" not in machines.run("apply", "--dry_run"), "it warns of its own earlier file")

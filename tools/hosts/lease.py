@@ -1,0 +1,127 @@
+"""The managers' lease, by which one `apply` at a time changes a cluster, from whatever machine it runs.
+
+A thread renews the lease, and so does each step, right before it begins. The managers also
+keep a hash of the holder's file. So an `apply` can tell that another file has changed the cluster since.
+"""
+
+import contextlib
+import dataclasses
+import getpass
+import hashlib
+import json
+import os
+import socket
+import subprocess
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+from facts import Failure
+from survey import Survey, admin_command
+
+RENEW_S = 5.0          # the lease lasts 30 s
+OUTWAIT_S = 0.9        # between two tries; each moves the managers' log time on by at most a second
+TRIES = 3              # of a call: the managers may be electing a leader
+HOLDER_SIZE_MAX = 255  # as madkv-admin takes it
+HASH_BYTES = 6
+
+
+def hash_of(data: bytes) -> int:
+    return int.from_bytes(hashlib.sha256(data).digest()[:HASH_BYTES], "big")
+
+
+def holder_of(path: str) -> str:
+    """The same for exactly those commands that `alone` keeps apart, so a killed one can be repeated at once. Two
+    machines may have the same name, so the text ends with a hash."""
+    path = os.path.realpath(path)
+    with open("/proc/sys/kernel/random/boot_id", "rb") as boot:
+        place = hash_of(boot.read() + os.fsencode(os.readlink("/proc/self/ns/net") + path))
+    try:
+        user = getpass.getuser()
+    except (KeyError, OSError):
+        user = str(os.getuid())
+    ending = f" ({place:012x})"
+    return ascii(f"{user}@{socket.gethostname()}:{path}")[1:-1][:HOLDER_SIZE_MAX - len(ending)] + ending
+
+
+class Lease(contextlib.AbstractContextManager["Lease"]):
+    """Is taken at the first `hold`, and freed when the block ends."""
+
+    def __init__(self, survey: Survey, path: str, warn: Callable[[str], None]) -> None:
+        self._survey, self._warn = survey, warn
+        self._holder = holder_of(path)
+        with open(path, "rb") as file:
+            self._file_hash = hash_of(file.read())
+        self._turn = 0            # in which this command has the lease; 0: it has not taken it
+        self._is_offered = True   # false for the rest of the command, so that an upgrade can still be taken back
+        self._ends = threading.Event()
+        self._renewer = threading.Thread(target=self._renew, daemon=True)
+
+    def _call(self, *words: str) -> dict[str, Any]:
+        """The answer has `problem`, too: what madkv-admin said on stderr."""
+        for _ in range(TRIES):
+            done = subprocess.run(admin_command(self._survey.manager_addrs, "lease", *words, "--json"),
+                                  stdin=subprocess.DEVNULL, capture_output=True, text=True, check=False)
+            problem = done.stderr.strip().partition(": ")[2]
+            if done.stdout:
+                return {**json.loads(done.stdout), "problem": problem}
+        raise Failure(f"cannot ask the managers for their lease: {problem}")
+
+    def _take(self) -> dict[str, Any]:
+        return self._call("take", self._holder, "--file_hash", str(self._file_hash))
+
+    def warn_of_other_file(self) -> None:
+        """Warns unless the cluster was last changed by this file, as it is now or was at its last `apply`."""
+        said = self._call()
+        is_other = said.get("holder") not in (None, self._holder)
+        if is_other and said["file_hash"] not in (self._file_hash, self._survey.site.state.file_hash):
+            self._warn(f"warning: {said['holder']} has applied another file since; this plan may undo its changes")
+
+    def hold(self) -> bool:
+        """Takes or renews the lease, or raises Failure. Returns true if it has just taken it: views from before may
+        show another command's work half done."""
+        if not self._is_offered:
+            return False
+        said = self._take()
+        if not said["is_offered"]:
+            self._is_offered = False
+            self._warn(f"warning: nothing keeps a second apply out: {said['problem']}")
+            return False
+        if said["holder"] != self._holder:
+            said = self._outwait(said)
+        if self._turn not in (0, said["turn"]):
+            raise Failure("this command lost its lease, and another apply has run meanwhile; repeat it")
+        if self._turn != 0:
+            return False
+        self._turn = said["turn"]
+        self._renewer.start()
+        site = self._survey.site
+        site.remember(dataclasses.replace(site.state, file_hash=self._file_hash))
+        return True
+
+    def _outwait(self, first: dict[str, Any]) -> dict[str, Any]:
+        """Returns the answer that gives this command the lease. Raises Failure once the holder shows that it lives."""
+        self._warn(f"{first['holder']} has the lease; if that apply was killed, the lease ends within 30 s")
+        while True:
+            time.sleep(OUTWAIT_S)
+            is_alive = self._call().get("until_ms") != first["until_ms"]
+            if not is_alive and (said := self._take()).get("holder") == self._holder:
+                return said
+            if is_alive:
+                raise Failure(f"another apply is at work, by {first['holder']}; repeat this when it has ended")
+
+    def _renew(self) -> None:
+        """The next step finds out if a renewal has failed."""
+        while not self._ends.wait(RENEW_S):
+            with contextlib.suppress(Failure):
+                if self._take().get("turn") != self._turn:
+                    return
+
+    def __exit__(self, *_: object) -> None:
+        """A lease that cannot be freed ends by itself."""
+        self._ends.set()
+        if self._turn != 0:
+            self._renewer.join()
+            with contextlib.suppress(Failure):
+                self._call("free", self._holder)
