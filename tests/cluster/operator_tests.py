@@ -51,7 +51,8 @@ def test_one_apply_runs_at_a_time_and_tells_of_another_file(place: Place) -> Non
         with at_work(lambda: lease("take", "ann@laptop"), 1):
             said = machines.run("apply", "--yes", status=EXIT_FAILED)
         require("another apply is at work, by ann@laptop" in said and machines.nodes_on("b") == 0, said)
-        require("if that apply was killed" in machines.apply("abb", 1, "a"), "it did not wait for the lease")
+        said = machines.run("apply", "--yes")
+        require("if that apply was killed" in said and "Done: " in said, said)
 
         machines.file = first
         said = machines.run("apply", "--dry_run")

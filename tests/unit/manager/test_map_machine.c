@@ -325,7 +325,7 @@ TEST(test_map_machine_figures_follow_the_map)
                     {"map.partitions", 2},
                     {"map.servers_registered", 1},
                     {"map.orders", 0},
-                    {"map.moving", 0},
+                    {"map.moving", 0}, {"map.backup_time_s", 0},
                     {"map.old_calls", 0},
                     {"map.old_calls_hour", 0}};
     struct conflicts seen = {0};
