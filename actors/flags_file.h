@@ -2,7 +2,7 @@
  * only --backer_path (wire_flags_write, in the envelope of actors/os/small_file.h).
  *
  * A command line that has all required flags takes nothing from it. So leaving out a switch such as
- * --keys_optional turns it off, as for a node without a directory. Thread: `main`. */
+ * --allow_admin turns it off, as for a node without a directory. Thread: `main`. */
 #ifndef MADKV_ACTORS_FLAGS_FILE_H
 #define MADKV_ACTORS_FLAGS_FILE_H
 

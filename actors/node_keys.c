@@ -2,10 +2,12 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <strings.h>
 #include <unistd.h>
 
+#include "actors/os/small_file.h"
 #include "wire/auth/key_files.h"
 #include "wire/cli/say.h"
 
@@ -19,14 +21,48 @@ static const char *absolute_path(const char *path)
     return is_made ? absolute : path;
 }
 
-void node_keys_load(struct node_keys *self, const struct wire_program *program,
-                    struct node_keys_flags *flags)
+/* Returns NULL, or why the file cannot be read. Leaves *access empty if there is none. */
+static const char *read_access(const char *backer_path, struct wire_access *access)
+{
+    struct wire_writer bytes = {0};
+    if (backer_path == NULL || faccessat(AT_FDCWD, backer_path, X_OK, 0) != 0)
+        return NULL; /* the store makes the directory, or says what is wrong with it */
+    enum wire_error error = small_file_read(backer_path, KEY_LIST_FILE, &bytes);
+    if (error == WIRE_OK)
+        error = wire_access_decode(wire_writer_span(&bytes), access);
+    const char *problem =
+        error == WIRE_OK || error == WIRE_NOT_FOUND ? NULL : small_file_problem(error);
+    wire_writer_free(&bytes);
+    return problem;
+}
+
+/* A file that cannot be read may have required credentials, and removed keys. */
+static void recall_access(struct node_keys *self, const char *backer_path)
+{
+    struct wire_access access = {0};
+    const char *problem = read_access(backer_path, &access);
+    if (self->own == NULL && problem != NULL)
+        wire_say_die(WIRE_EXIT_STORAGE,
+                     "backer_path '%s': the file '" KEY_LIST_FILE "' cannot be read (%s); start "
+                     "this node with --keys, or remove the file if the cluster has no credentials",
+                     backer_path, problem);
+    if (self->own == NULL && access.is_required)
+        wire_say_die(WIRE_EXIT_USAGE,
+                     "--keys is missing, and the cluster of '%s' requires credentials; give it the "
+                     "directory with cluster.key and clients",
+                     backer_path);
+    if (problem != NULL)
+        wire_warn("backer_path '%s': the file '" KEY_LIST_FILE "' cannot be read (%s); this node "
+                  "admits no client until it has the managers' list",
+                  backer_path, problem);
+    if (self->own != NULL)
+        key_list_recall(self->key_list, backer_path, problem == NULL ? &access : NULL);
+    wire_access_free(&access);
+}
+
+static void read_files(struct node_keys *self, struct node_keys_flags *flags)
 {
     char path[PATH_MAX], problem[WIRE_KEYS_PROBLEM_BYTES];
-    if (flags->directory == NULL && flags->is_optional)
-        wire_flags_fail(program, "keys", NULL, "a directory of keys, which --keys_optional needs");
-    if (flags->directory == NULL)
-        return;
     key_files_forbid_dumps();
     if (!key_files_credential(KEY_FILES_CLUSTER, path))
         snprintf(path, sizeof path, "%s/" KEY_FILES_CLUSTER, flags->directory);
@@ -39,10 +75,35 @@ void node_keys_load(struct node_keys *self, const struct wire_program *program,
     flags->directory = absolute_path(flags->directory);
 }
 
+void node_keys_load(struct node_keys *self, const struct wire_program *program,
+                    struct node_keys_flags *flags, const char *backer_path)
+{
+    if (flags->directory == NULL && flags->is_optional)
+        wire_flags_fail(program, "keys", NULL, "a directory of keys, which --keys_optional needs");
+    if (flags->directory != NULL)
+        read_files(self, flags);
+    recall_access(self, backer_path);
+}
+
+static void put_access(void *key_list, const struct wire_access *access)
+{
+    key_list_follow(key_list, access);
+}
+
+struct wire_access_store node_keys_store(const struct node_keys *self)
+{
+    return (struct wire_access_store){self->own == NULL ? NULL : put_access, self->key_list};
+}
+
 void node_keys_start(struct node_keys *self, void *context)
 {
     if (self->own == NULL)
         return;
+    if (self->own->is_optional && key_list_is_required(self->key_list)) {
+        wire_warn("--keys_optional has no effect, since this cluster requires credentials; "
+                  "`madkv-admin keys mode optional` allows it");
+        self->own->is_optional = false;
+    }
     self->warden = warden_start(context, self->own, self->key_list);
     if (self->warden == NULL)
         wire_say_die(WIRE_EXIT_FAILED, "cannot start the thread that checks keys: %s",

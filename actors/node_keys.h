@@ -22,7 +22,7 @@ struct node_keys_flags {
     {                                                                                              \
         .name = "keys_optional",                                                                   \
         .help = "admit clients without a key, too, while a running cluster gets or loses keys",    \
-        .on = &(flags).is_optional                                                                 \
+        .is_unstored = true, .on = &(flags).is_optional                                            \
     }
 
 /* Zero: the node has none. */
@@ -34,10 +34,15 @@ struct node_keys {
 
 /* Reads the files, and makes the cluster's key that of every connection of this process. systemd's
  * credential cluster.key takes the place of the one in the directory. Makes flags->directory
- * absolute, since the next start may have another working directory. */
+ * absolute, since the next start may have another working directory.
+ *
+ * backer_path: where the node stores the access list (wire/auth/access.h); NULL: nowhere. Ends the
+ * process if that list requires credentials, and the flags name none. */
 void node_keys_load(struct node_keys *self, const struct wire_program *program,
-                    struct node_keys_flags *flags);
-/* Before the node listens. */
+                    struct node_keys_flags *flags, const char *backer_path);
+/* Where the roles put the access list. */
+struct wire_access_store node_keys_store(const struct node_keys *self);
+/* Before the node listens. Drops --keys_optional if the access list requires credentials. */
 void node_keys_start(struct node_keys *self, void *context);
 /* Warns if clients without a key can reach one of these addresses; `peers` may be NULL. */
 void node_keys_warn(const struct node_keys *self, const char *clients, const char *peers);

@@ -341,6 +341,7 @@ int main(int argc, char **argv)
                                    .moved = note_move,
                                    .shaped = stored_put_shape,
                                    .context = &node.replica_count,
+                                   .access = node_keys_store(&node.keys),
                                    .base = node_base(&node)};
     if (!settings.trust_new_disks)
         node.gate = lookout_new(node.listen.text);

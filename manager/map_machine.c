@@ -1,6 +1,7 @@
 #include "manager/map_machine.h"
 
 #include <stdlib.h>
+#include "manager/access.h"
 #include "manager/chains.h"
 #include "manager/electorates.h"
 #include "manager/errands.h"
@@ -19,6 +20,7 @@ enum {
 
 struct map_machine {
     struct shape shape;        /* the state */
+    struct wire_access access; /* likewise */
     struct chains chains;      /* likewise; none for servers that need no oracle */
     struct wire_restore_lock restore; /* likewise */
     struct wire_notes notes;   /* likewise */
@@ -30,6 +32,7 @@ struct map_machine {
     map_moved_fn *moved;       /* or NULL */
     map_shaped_fn *shaped;     /* or NULL */
     void *context;             /* of those */
+    struct wire_access_store store; /* for the access list */
     const struct smr_base *base; /* where checkpoints go; NULL: nowhere */
     uint64_t changes;          /* applied since the last freeze */
 };
@@ -77,6 +80,12 @@ static void tell_shape(const struct map_machine *self)
         return;
     shape_show(&self->shape, &shown);
     self->shaped(self->context, &shown);
+}
+
+static void tell_access(const struct map_machine *self)
+{
+    if (self->store.put != NULL)
+        self->store.put(self->store.context, &self->access);
 }
 
 /* The moved seats that released programs know; wire_seats_free them. */
@@ -193,7 +202,10 @@ static enum smr_body map_classify(struct span body)
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
     struct wire_electorate_call of_electorate;
+    struct wire_access_call of_access;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (wire_access_call_decode(body, &of_access) == WIRE_OK)
+        return of_access.op == WIRE_ACCESS_GET ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (of_shape != WIRE_SHAPE_OPS)
@@ -233,7 +245,10 @@ static uint64_t needed_to_apply(struct span body)
     struct wire_restore_call of_restore;
     struct wire_seat_call call;
     struct wire_electorate_call of_electorate;
+    struct wire_access_call of_access;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
+    if (wire_access_call_decode(body, &of_access) == WIRE_OK)
+        return of_access.op == WIRE_ACCESS_GET ? 0 : WIRE_FEATURE_ACCESS;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? 0 : WIRE_FEATURE_SHAPE;
     if (of_shape == WIRE_SHAPE_FENCED)
@@ -298,12 +313,24 @@ static void run_chain_call(struct map_machine *self, const struct wire_chain_cal
     wire_chain_answer_encode(&answered, answer);
 }
 
+static enum wire_status run_access_call(struct map_machine *self, const struct wire_access_call *call,
+                                        struct wire_writer *answer)
+{
+    enum wire_status status = access_run(&self->access, self->shape.all.map.cluster, call, answer);
+    if (call->op == WIRE_ACCESS_PUT) {
+        self->changes++;
+        tell_access(self);
+    }
+    return status;
+}
+
 /* moment: NULL of a query. */
 static enum wire_status run_body(void *self, const struct smr_moment *moment, struct span body,
                                  struct wire_writer *answer)
 {
     struct map_machine *machine = self;
     struct wire_map_call call;
+    struct wire_access_call of_access;
     struct wire_chain_call of_chain;
     struct wire_seat_call of_seat;
     struct wire_shape_call of_shape;
@@ -343,6 +370,8 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
         run_seat_call(machine, &of_seat, answer);
         return WIRE_STATUS_OK;
     }
+    if (wire_access_call_decode(body, &of_access) == WIRE_OK)
+        return run_access_call(machine, &of_access, answer);
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK) {
         run_chain_call(machine, &of_chain, answer);
         return WIRE_STATUS_OK;
@@ -387,6 +416,7 @@ static uint64_t map_digest(const void *self)
     restores_encode(&machine->restore, &text);
     chains_encode(&machine->chains, &text);
     shape_encode(&machine->shape, &text);
+    access_encode(&machine->access, &text);
     wire_map_free(&founded);
     uint64_t hash = wire_hash(wire_writer_span(&text));
     wire_writer_free(&text);
@@ -429,6 +459,7 @@ static void map_destroy(void *self)
     shape_free(&machine->shape);
     wire_map_free(&machine->flags);
     chains_free(&machine->chains);
+    wire_access_free(&machine->access);
     free(machine);
 }
 
@@ -446,6 +477,7 @@ static void map_freeze(void *self, struct wire_writer *part)
     struct wire_writer map = {0};
     struct wire_map founded = shape_founded_map(&machine->shape);
     machine->changes = 0;
+    access_encode(&machine->access, part);
     wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
     notes_encode(&machine->notes, part);
     restores_encode(&machine->restore, part);
@@ -471,6 +503,7 @@ static void map_thaw(void *self)
 /* Of a checkpoint. */
 struct part {
     struct shape shape;   /* as in the machine */
+    struct wire_access access; /* likewise */
     struct chains chains; /* likewise */
     struct wire_restore_lock restore; /* likewise */
     struct wire_notes notes; /* likewise */
@@ -480,6 +513,7 @@ static void free_part(struct part *part)
 {
     shape_free(&part->shape);
     chains_free(&part->chains);
+    wire_access_free(&part->access);
 }
 
 /* False: it is no part of such a machine, and nothing was allocated. */
@@ -487,11 +521,12 @@ static bool read_part(struct span bytes, struct part *part)
 {
     enum wire_map_verdict verdict;
     struct wire_reader in = wire_reader_of(bytes);
+    struct wire_access access = access_read(&in);
     struct wire_notes notes = wire_notes_read(&in);
     struct wire_restore_lock restore = restores_read(&in);
     struct span text = wire_read_bin(&in, bytes.size);
     struct wire_map founded = {0};
-    *part = (struct part){.restore = restore, .notes = notes};
+    *part = (struct part){.access = access, .restore = restore, .notes = notes};
     bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
     shape_found(&part->shape, &founded, false);
     sound = sound && shape_decode(&part->shape, &in);
@@ -507,9 +542,10 @@ static bool map_restore(void *self, struct span bytes)
     struct part part;
     if (!read_part(bytes, &part))
         return false;
-    struct part old = {.shape = machine->shape, .chains = machine->chains};
+    struct part old = {.shape = machine->shape, .access = machine->access, .chains = machine->chains};
     free_part(&old);
     machine->shape = part.shape;
+    machine->access = part.access;
     machine->chains = part.chains;
     machine->restore = part.restore;
     machine->notes = part.notes;
@@ -517,6 +553,7 @@ static bool map_restore(void *self, struct span bytes)
     compare_with_flags(machine); /* a snapshot may stand in for the FOUND that would have */
     tell_moves(machine);
     tell_shape(machine);
+    tell_access(machine);
     return true;
 }
 
@@ -533,7 +570,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
-                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_NOTES,
+                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES,
         .describe = map_describe,
         .summarize = map_summarize,
         .apply = map_apply,
@@ -555,6 +592,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
         self->moved = flags->moved;
         self->shaped = flags->shaped;
         self->context = flags->context;
+        self->store = flags->access;
         self->base = flags->base;
     }
     if (self->compares)
@@ -572,6 +610,12 @@ const struct shape *map_machine_shape(struct smr_machine machine)
 {
     assert(machine.ops->apply == map_apply);
     return &((const struct map_machine *)machine.self)->shape;
+}
+
+const struct wire_access *map_machine_access(struct smr_machine machine)
+{
+    assert(machine.ops->apply == map_apply);
+    return &((const struct map_machine *)machine.self)->access;
 }
 
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition)

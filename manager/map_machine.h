@@ -19,6 +19,7 @@
 #define MADKV_MANAGER_MAP_MACHINE_H
 
 #include "smr/machine.h"
+#include "wire/auth/access.h"
 #include "wire/cluster/chain.h"
 #include "wire/cluster/map.h"
 #include "wire/cluster/shape.h"
@@ -44,6 +45,7 @@ struct map_flags {
     map_moved_fn *moved;        /* likewise */
     map_shaped_fn *shaped;      /* likewise */
     void *context;              /* handed to them */
+    struct wire_access_store access; /* gets the access list after each order and restart */
     const struct smr_base *base; /* where checkpoints go, must outlive the machine; NULL: nowhere */
 };
 
@@ -52,6 +54,8 @@ const struct wire_map *map_machine_map(struct smr_machine machine);
 /* Likewise all of its shape (manager/shape.h). */
 struct shape;
 const struct shape *map_machine_shape(struct smr_machine machine);
+/* Likewise its access list. */
+const struct wire_access *map_machine_access(struct smr_machine machine);
 /* The chain of a partition as the machine has it now; NULL: none. For the simulator. */
 const struct wire_chain *map_machine_chain(struct smr_machine machine, uint32_t partition);
 

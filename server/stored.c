@@ -12,6 +12,7 @@ enum {
     STATUS_MS = 500, /* timeout for the managers' STATUS, which names the others */
     AGAIN_MS = 200,  /* between tries: managers of a new cluster may not have met yet */
     TRIES = 10,
+    ACCESS_MS = 2000, /* timeout for the access list */
 };
 
 static struct {
@@ -20,6 +21,7 @@ static struct {
     const char *given[WIRE_REPLICA_COUNT_MAX]; /* --manager_addrs */
     size_t given_count;                        /* 0: node->managers is still --manager_addrs */
     struct client_managers list;               /* node->managers points into it after that */
+    struct access_poll access;                 /* until the conductor takes it */
 } stored;
 
 static void note_moves(const struct wire_seats *seats)
@@ -97,6 +99,24 @@ static void order_managers(struct node *node)
     }
 }
 
+/* A key may have been removed while this server was down. A new disk has stored no list, so it
+ * waits for the managers' one. */
+static void fetch_access(struct node *node)
+{
+    const struct wire_identity *identity = node_identity(node);
+    struct wire_writer body = {0}, answer = {0};
+    stored.access =
+        (struct access_poll){.store = node_keys_store(&node->keys), .cluster = identity->cluster};
+    if (stored.access.store.put == NULL || node->is_unmanaged)
+        return;
+    access_poll_encode(&stored.access, &body);
+    if (client_ask(node->managers, node->manager_count, WIRE_CALL_READ, wire_writer_span(&body),
+                   identity->start == 1 ? -1 : ACCESS_MS, &answer) == WIRE_OK)
+        access_poll_take(&stored.access, wire_writer_span(&answer));
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+}
+
 /* --- the conductor ---------------------------------------------------------------------------- */
 
 /* Stores a new topology, and passes moved addresses to the courier and the peer links
@@ -125,6 +145,7 @@ static struct smr_role make_conductor(const struct smr_config *config, const cha
     if (stored.topology.shape.map.cluster != 0)
         node_put_topology(stored.node, &stored.topology);
     conductor_restore(conductor, &store, &stored.topology);
+    conductor_poll_access(conductor, &stored.access);
     wire_topology_free(&stored.topology);
     return conductor;
 }
@@ -134,6 +155,7 @@ void stored_hand_over(struct node *node)
     note_moves(&stored.topology.managers);
     note_moves(&stored.topology.shape.seats);
     order_managers(node);
+    fetch_access(node);
     stored.node = node;
     node->conductor = make_conductor;
 }

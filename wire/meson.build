@@ -1,5 +1,5 @@
 wire_sources = files( # by name, as the fuzzer compiles them once more with instruments of its own
-  'auth/key_files.c', 'auth/keys.c', 'auth/prefix.c', 'auth/rights.c',
+  'auth/access.c', 'auth/key_files.c', 'auth/keys.c', 'auth/prefix.c', 'auth/rights.c',
   'base/address.c', 'base/buf.c', 'base/codec.c', 'base/error.c', 'base/figures.c', 'base/hash.c', 'base/histogram.c',
   'base/pack.c', 'base/slots.c', 'base/version.c',
   'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/say.c', 'cli/text.c', 'cli/words.c',

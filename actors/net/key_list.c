@@ -5,37 +5,40 @@
 #include <stdlib.h>
 
 #include "actors/os/clock.h"
+#include "actors/os/small_file.h"
 #include "wire/base/figures.h"
-#include "wire/base/hash.h"
 #include "wire/auth/key_files.h"
 #include "wire/cli/say.h"
 
-enum { HASH_BITS = 48 };
-
 struct key_list {
     char path[PATH_MAX];                /* of the file */
-    struct wire_writer text;            /* of the list in force; the reading thread's own */
+    const char *directory;              /* for the access list; NULL: none */
+    struct wire_writer text;            /* of `file`; the reading thread's own */
     char said[WIRE_KEYS_PROBLEM_BYTES]; /* what is wrong with the file, or empty; likewise */
-    pthread_mutex_t lock;               /* of `list`, `hash` and `changed_at` */
+    int store_error;                    /* errno of the last write of the access list; likewise */
+    pthread_mutex_t lock;               /* of the next seven */
+    struct wire_list file;              /* the last good one */
+    struct wire_access access;          /* the newest one */
+    bool is_unknown;                    /* the stored access list was unreadable, and none came */
+    bool is_unstored;                   /* `access` is still to be written */
     struct wire_list list;              /* in force */
     uint64_t hash;                      /* of its keys and rights */
     wire_time changed_at;               /* when it replaced another list; 0: it is the first */
     atomic_uint_fast64_t version;       /* counts the lists that came into force */
+    atomic_uint_fast64_t stored;        /* version of the access list in the directory */
     atomic_bool is_bad;                 /* the file is not a valid list now */
 };
 
-/* Hashes keys and rights only: names, comments and the order of lines admit no client. Cuts the
- * upper bits, since readers of JSON round larger numbers. */
-static uint64_t hash_of(const struct wire_list *list)
+/* The caller holds the lock. */
+static void merge(struct key_list *self)
 {
-    uint64_t sum = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct wire_listed *client = &list->clients[i];
-        uint64_t hash =
-            wire_hash_seeded(span_of(client->key.bytes, sizeof client->key.bytes), client->right);
-        sum += client->prefix[0] == '\0' ? hash : wire_hash_seeded(span_text(client->prefix), hash);
-    }
-    return sum % (UINT64_C(1) << HASH_BITS);
+    const uint64_t before = self->hash;
+    wire_list_free(&self->list);
+    if (!self->is_unknown)
+        self->list = wire_access_merge(&self->access, &self->file);
+    self->hash = wire_list_hash(&self->list);
+    if (self->version++ > 0 && self->hash != before)
+        self->changed_at = clock_now();
 }
 
 static bool take_text(struct key_list *self, struct span text, char *problem)
@@ -48,12 +51,12 @@ static bool take_text(struct key_list *self, struct span text, char *problem)
     wire_writer_clear(&self->text);
     wire_write_raw(&self->text, text);
     pthread_mutex_lock(&self->lock);
-    wire_list_free(&self->list);
-    self->list = list;
-    self->hash = hash_of(&list);
-    self->changed_at = self->version == 0 ? 0 : clock_now();
+    wire_list_free(&self->file);
+    self->file = list;
+    merge(self);
     pthread_mutex_unlock(&self->lock);
-    self->version++;
+    if (self->version > 1)
+        wire_say("--keys: '%s' is in force; clients listed: %zu", self->path, list.count);
     return true;
 }
 
@@ -83,6 +86,8 @@ void key_list_close(struct key_list **key_list)
     if (self == NULL)
         return;
     wire_list_free(&self->list);
+    wire_list_free(&self->file);
+    wire_access_free(&self->access);
     wire_writer_free(&self->text);
     pthread_mutex_destroy(&self->lock);
     free(self);
@@ -91,14 +96,76 @@ void key_list_close(struct key_list **key_list)
 void key_list_reload(struct key_list *self)
 {
     char problem[WIRE_KEYS_PROBLEM_BYTES] = "";
-    uint64_t before = self->version;
+    const uint64_t before = self->version;
     bool is_good = load(self, problem);
     if (!is_good && strcmp(problem, self->said) != 0)
         wire_warn("--keys: %s; the list from before stays in force", problem);
-    if (is_good && (self->version != before || self->is_bad))
-        wire_say("--keys: '%s' is in force; clients listed: %zu", self->path, self->list.count);
+    if (is_good && self->is_bad && self->version == before)
+        wire_say("--keys: '%s' is in force again", self->path);
     memcpy(self->said, problem, sizeof self->said);
     self->is_bad = !is_good;
+}
+
+void key_list_follow(struct key_list *self, const struct wire_access *access)
+{
+    pthread_mutex_lock(&self->lock);
+    if (wire_access_is_newer(access, &self->access)) {
+        wire_access_free(&self->access);
+        self->access = (struct wire_access){.cluster = access->cluster,
+                                            .version = access->version,
+                                            .is_required = access->is_required};
+        for (size_t i = 0; i < access->count; i++)
+            wire_access_add(&self->access, &access->entries[i]);
+        self->is_unknown = false;
+        self->is_unstored = true;
+        merge(self);
+    }
+    pthread_mutex_unlock(&self->lock);
+}
+
+/* The list is written once more, since a start may empty the directory. */
+void key_list_recall(struct key_list *self, const char *directory, const struct wire_access *stored)
+{
+    self->directory = directory;
+    self->is_unknown = stored == NULL;
+    if (stored == NULL)
+        merge(self);
+    else
+        key_list_follow(self, stored);
+    self->changed_at = 0;
+}
+
+bool key_list_store(struct key_list *self)
+{
+    struct wire_writer bytes = {0};
+    pthread_mutex_lock(&self->lock);
+    const struct wire_access head = self->access;
+    if (self->is_unstored || self->store_error != 0)
+        wire_access_encode(&self->access, &bytes);
+    self->is_unstored = false;
+    pthread_mutex_unlock(&self->lock);
+    if (bytes.size == 0)
+        return false;
+    int error = 0;
+    if (self->directory != NULL)
+        error = small_file_write(self->directory, KEY_LIST_FILE, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+    if (error != 0 && self->store_error == 0)
+        wire_warn("backer_path '%s': the file '" KEY_LIST_FILE "' cannot be written: %s; the new "
+                  "list of clients holds only until this node ends",
+                  self->directory, strerror(error));
+    self->store_error = error;
+    if (error == 0)
+        self->stored = head.version;
+    return error == 0 && self->directory != NULL && head.is_required;
+}
+
+bool key_list_is_required(struct key_list *self)
+{
+    pthread_mutex_lock(&self->lock);
+    bool is_required = self->access.is_required || self->is_unknown;
+    pthread_mutex_unlock(&self->lock);
+    return is_required;
 }
 
 uint64_t key_list_version(const struct key_list *self)
@@ -130,4 +197,5 @@ void key_list_figures(struct key_list *self, struct wire_writer *out)
                            (uint64_t)((clock_now() - changed_at) / WIRE_MS));
     wire_figure_number(out, "keys.list_is_bad", self->is_bad);
     wire_figure_number(out, "keys.knows_prefixes", 1);
+    wire_figure_number(out, "keys.version", self->stored);
 }

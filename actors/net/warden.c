@@ -6,6 +6,7 @@
 #include <zmq.h>
 
 #include "actors/os/clock.h"
+#include "actors/os/process.h"
 #include "actors/os/thread.h"
 #include "wire/cli/say.h"
 
@@ -107,6 +108,16 @@ static void answer(struct warden *self, const struct question *question)
         warden_say_refused(&self->gate, question->frames[ADDRESS]);
 }
 
+/* Only a start closes the ports to clients without a key, and it relies on the stored list. */
+static void look_at_list(const struct warden *self)
+{
+    key_list_reload(self->key_list);
+    if (key_list_store(self->key_list) && self->keys->is_optional) {
+        wire_warn("this cluster requires credentials; starting again without --keys_optional");
+        process_start_again();
+    }
+}
+
 /* The socket stays bound while the context lives: without a handler libzmq would admit any key. */
 static void *run(void *argument)
 {
@@ -118,7 +129,7 @@ static void *run(void *argument)
         if (receive(self, &question))
             answer(self, &question);
         if (clock_now() >= due) {
-            key_list_reload(self->key_list);
+            look_at_list(self);
             due = clock_now() + WARDEN_LOOK_MS * WIRE_MS / 2;
         }
     }

@@ -17,8 +17,8 @@ static wire_time timeout_of(const struct conductor *self, const struct rpc *rpc,
     return self->command_time + (rpc->waits ? CALL_TIME : 0);
 }
 
-/* Returns true if the client core can take an RPC and still has room for the mover and the
- * probe. */
+/* Returns true if the client core can take an RPC and still has room for the mover, the probe
+ * and the poll of the access list. */
 static bool has_place(const struct conductor *self)
 {
     return client_core_unfinished(self->caller.core) < self->rpcs_max;
@@ -59,6 +59,8 @@ bool conductor_has_moved(const struct client_done *done)
 static void hear(struct conductor *self, const struct client_done *done)
 {
     if (mover_hear(self->mover, self->now, done) || probe_hear(&self->probe, self->now, done))
+        return;
+    if (access_poll_hear(&self->access, self->now, done))
         return;
     struct rpc *rpc = done->context;
     assert(rpc->open);
@@ -266,6 +268,7 @@ static void pump(struct conductor *self)
     }
     known_pump(self);
     probe_pump(&self->probe, self->now);
+    access_poll_pump(&self->access, &self->caller, self->now);
     mover_pump(self->mover, self->now);
     while (caller_next(&self->caller, &done, self->out)) {
         hear(self, &done);
@@ -375,6 +378,8 @@ static wire_time conductor_deadline(const void *role)
     deadline = known_deadline(self) < deadline ? known_deadline(self) : deadline;
     deadline = mover_deadline(self->mover) < deadline ? mover_deadline(self->mover) : deadline;
     deadline = probe_deadline(&self->probe) < deadline ? probe_deadline(&self->probe) : deadline;
+    if (access_poll_deadline(&self->access) < deadline)
+        deadline = access_poll_deadline(&self->access);
     TAILQ_FOREACH(request, &self->requests, link)
     {
         if (request->deal == NULL && request->due < deadline)
@@ -448,7 +453,7 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
     self->self.role = WIRE_ROLE_CONDUCTOR;
     self->requests_max = CALLS_MAX;
     self->deals_max = DEALS_MAX;
-    self->rpcs_max = CLIENT_CALLS_MAX - MOVER_CALLS_MAX - 1;
+    self->rpcs_max = CLIENT_CALLS_MAX - MOVER_CALLS_MAX - 2;
     self->partition = config->self.group;
     self->number = wire_deal_first_number(config->self.incarnation);
     wire_table_found(&self->founded, config->conducts);
@@ -482,6 +487,12 @@ void conductor_restore(struct smr_role conductor, const struct topology_store *s
     struct conductor *self = conductor.self;
     assert(conductor.ops == &conductor_ops);
     topology_restore(&self->topology, self->caller.core, store, stored);
+}
+
+void conductor_poll_access(struct smr_role conductor, const struct access_poll *poll)
+{
+    assert(conductor.ops == &conductor_ops);
+    ((struct conductor *)conductor.self)->access = *poll;
 }
 
 const char *conductor_address(struct smr_role conductor, struct client_endpoint endpoint)

@@ -38,6 +38,7 @@
 #define MADKV_SERVER_CONDUCTOR_H
 
 #include "client/core/core.h"
+#include "server/coordinator/access_poll.h"
 #include "server/coordinator/topology.h"
 #include "smr/config.h"
 #include "smr/role.h"
@@ -49,6 +50,9 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
 /* Before the first event: see topology_restore. */
 void conductor_restore(struct smr_role conductor, const struct topology_store *store,
                        struct wire_topology *stored);
+
+/* Before the first event, in a server with keys: goes on with that poll. */
+void conductor_poll_access(struct smr_role conductor, const struct access_poll *poll);
 
 /* Returns an endpoint's address, or NULL. It is valid until the next event. */
 const char *conductor_address(struct smr_role conductor, struct client_endpoint endpoint);

@@ -139,6 +139,7 @@ struct conductor {
     bool owns_nothing;         /* its partition has no hash slots */
     struct mover *mover;       /* shares the caller */
     struct probe probe;        /* likewise */
+    struct access_poll access; /* likewise */
     struct caller caller;      /* sends RPCs to all groups, the own one included */
     struct topology topology;  /* stores what the caller learns of the cluster */
     struct wire_random random; /* for pauses */

@@ -154,9 +154,9 @@ def test_stored_flags_keep_keys_and_switches_until_a_whole_command_line_drops_th
 
         shown([*whole, "--keys_optional", "--accept_data_loss", "--history_mb", "7"], place.directory)
         said = shown(["--backer_path", directory, "--reads", "log"], "/")
-        for words in (f"--keys {keys}", " --keys_optional", "--history_mb 7", "--reads log"):
+        for words in (f"--keys {keys}", "--history_mb 7", "--reads log"):
             require(words in said, f"no '{words}' in: {said}")
-        require("--accept_data_loss" not in said, said)
+        require("--accept_data_loss" not in said and "optional" not in said, said)
         shown(whole, place.directory)
         said = shown(["--backer_path", directory], "/")
         require(f"--keys {keys}" in said and "optional" not in said and "--reads" not in said, said)

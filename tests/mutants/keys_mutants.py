@@ -52,3 +52,16 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
     ("pauses are not rationed", "smr/api/api_requests.c", " || api_rations_pause(self, now, m)", ""),
     ("short pause is charged in full", "smr/api/api_rights.c", "pauses->repaid_at -= ", "pauses->repaid_at -= 0 * "),
 ]]
+
+KEYS_MUTANTS += [("access: " + name, *rest) for name, *rest in [
+    ("order brings a removed key back", "manager/access.c", "if (entry->is_removed || (listed", "if ((listed",
+     "unit-manager"),
+    ("late order counts", "manager/access.c", "seen != access->version || ", "", "unit-manager"),
+    ("file brings a removed key back", "wire/auth/access.c", "(entry->is_removed || entry->version > known)",
+     "entry->version > known", "unit-manager"),
+    ("old file undoes an order", "wire/auth/access.c", "file->cluster == access->cluster ? file->version : 0",
+     "access->version", "simulator"),
+    ("checkpoint lacks the list", "manager/map_machine.c", "    access_encode(&machine->access, part);\n", "",
+     "unit-manager"),
+    ("server asks only once", "server/coordinator/access_poll.c", "    self->is_open = false;\n", "", "simulator"),
+]]

@@ -253,6 +253,8 @@ static const char *lag_of(const struct sim *sim, const struct sim_node *node)
         return "does not vote";
     if (group->protocol == WIRE_PROTOCOL_CHAIN && !sim_chain_is_whole(sim, group))
         return "is in a chain that is not whole";
+    if (sim_access_is_behind(sim, node))
+        return "has an old access list";
     if (smr_applier_applied(node->roles.applier) != group->agreement.applied && node->group != WIRE_GROUP_MANAGERS)
         return "has not applied all slots"; /* servers never cease to ask managers, perhaps through the log */
     return NULL;

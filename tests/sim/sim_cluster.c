@@ -235,6 +235,7 @@ void sim_cluster_follow(struct sim *sim, const struct sim_node *manager)
     if (state->all.map.cluster == 0)
         return;
     read_shape(sim, state);
+    sim_access_follow(sim, manager);
     for (uint32_t i = 0; i < wire_map_partition_count(&state->all.map); i++) {
         follow_partition(sim, state, i);
         const struct wire_chain *chain = map_machine_chain(manager->machine, i);

@@ -24,6 +24,7 @@ struct sim_directory {
     struct smr_log log;            /* a crash loses only its queued writes */
     struct smr_base base;          /* survives crashes but for a checkpoint in the making */
     struct wire_writer topology;   /* stored last, encoded; empty: none */
+    uint64_t access_version;       /* of the stored access list */
 
     struct sim_disk disk; /* as its puts have it */
     bool damaged;         /* a record of the log is, so it may be unable to vote */

@@ -194,6 +194,7 @@ struct sim_happenings {
     X(seats_switched_off)                                                                          \
     X(seats_let_in_again)                                                                          \
     /* starts and addresses */                                                                     \
+    X(keys_removed)                                                                                \
     X(guests)                                                                                      \
     X(starts_refused)                                                                              \
     X(starts_without_managers)                                                                     \

@@ -307,6 +307,7 @@ static void give_orders(struct sim *sim)
     bool is_healed = sim->now >= sim->faults_end;
     if (self->replaces && !is_healed && sim_chance(sim, 25))
         replace_machine(sim);
+    sim_access_order(sim);
     if (shape->has_tags)
         sim_features_note("tags");
     else if (self->wants_tags && !is_healed && sim_chance(sim, 20))

@@ -83,9 +83,12 @@ static void add_conductor(struct sim *sim, struct sim_node *node, const struct s
 {
     const struct topology_store store = {
         .put = store_topology, .restart = start_again, .context = node};
+    const struct access_poll poll = {.store = sim_access_store(sim, node),
+                                     .cluster = config->self.cluster};
     struct wire_topology stored = sim_roles_stored_topology(sim, node);
     node->conductor = conductor_new(config, sim_first_addresses, sim->admin.managers);
     conductor_restore(node->conductor, &store, &stored);
+    conductor_poll_access(node->conductor, &poll);
     wire_topology_free(&stored);
     if (sim->weather.transactions_max > 0)
         conductor_bound(node->conductor, sim->weather.transactions_max);
@@ -117,8 +120,9 @@ static void make_manager(struct sim *sim, struct sim_node *node, struct smr_conf
 {
     const struct sim_cluster_group *first = &sim->groups[1];
     config->opening = wire_writer_span(&sim->opening);
-    node->machine = map_machine_new(
-        &(struct map_flags){.base = &node->dir.base, .manager_count = sim->admin.managers});
+    node->machine = map_machine_new(&(struct map_flags){.access = sim_access_store(sim, node),
+                                                        .base = &node->dir.base,
+                                                        .manager_count = sim->admin.managers});
     if (sim->admin.has_old_managers)
         sim_version_downgrade_manager(&node->machine);
     if (!sim->chain)

@@ -1,5 +1,6 @@
 #include "wire/auth/keys.h"
 
+#include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,9 +14,13 @@
 #define PUBLIC "madkv-public-"
 #define CLUSTER "madkv-cluster-"
 #define PREFIXED "#!prefix "
+#define VERSIONED "#!version "
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
-enum { WORDS_MAX = 5 }; /* of a line: one more than any line may have */
+enum {
+    WORDS_MAX = 5,  /* of a line: one more than any line may have */
+    HASH_BITS = 48, /* readers of JSON round larger numbers */
+};
 
 static_assert(WIRE_KEYS_KEY_BYTES == crypto_box_PUBLICKEYBYTES, "keys are libsodium's");
 
@@ -230,6 +235,12 @@ bool wire_list_name_ok(struct span name)
            !span_equal(name, span_text("cluster"));
 }
 
+bool wire_listed_equal(const struct wire_listed *one, const struct wire_listed *other)
+{
+    return wire_key_equal(&one->key, &other->key) && one->right == other->right &&
+           strcmp(one->name, other->name) == 0 && strcmp(one->prefix, other->prefix) == 0;
+}
+
 /* Finds repeated names and keys: two hash tables with linear probing, at most half full. A cell
  * holds a client's index in the list plus one, or 0. */
 struct seen {
@@ -284,6 +295,25 @@ static const char *parse_listed(struct span prefix, const struct span *words, si
     return NULL;
 }
 
+static bool parse_number(struct span word, int base, uint64_t *number)
+{
+    char text[sizeof "0123456789abcdef"] = "", *end;
+    memcpy(text, word.data, word.size < sizeof text ? word.size : 0);
+    *number = strtoull(text, &end, base);
+    return end == text + word.size;
+}
+
+/* Takes the line off `text`. */
+static const char *parse_version(struct span *text, struct wire_list *list)
+{
+    struct span words[WORDS_MAX];
+    *text = span_of(text->data + strlen("#!"), text->size - strlen("#!"));
+    bool is_good = take_line(text, words) == 3 && parse_number(words[1], 16, &list->cluster) &&
+                   parse_number(words[2], 10, &list->version) &&
+                   list->version <= WIRE_LIST_VERSION_MAX;
+    return is_good ? NULL : "is not a cluster and a version; copy the list again";
+}
+
 const char *wire_list_parse(struct span text, struct wire_list *list, size_t *line)
 {
     struct wire_list found = {0};
@@ -296,6 +326,10 @@ const char *wire_list_parse(struct span text, struct wire_list *list, size_t *li
     seen.keys = wire_calloc(seen.size, sizeof *seen.keys);
     *line = 0;
     for (text = without_mark(text); text.size > 0 && problem == NULL; ++*line) {
+        if (has_prefix(text, VERSIONED)) {
+            problem = parse_version(&text, &found);
+            continue;
+        }
         size_t skip = has_prefix(text, PREFIXED) ? strlen(PREFIXED) : 0;
         text = span_of(text.data + skip, text.size - skip);
         size_t count = take_line(&text, words);
@@ -325,6 +359,9 @@ void wire_list_print(const struct wire_list *list, struct wire_writer *out)
 {
     char line[WIRE_KEYS_NAME_BYTES + 2 * WIRE_KEYS_TEXT_BYTES], key[WIRE_KEYS_TEXT_BYTES];
     wire_write_raw(out, span_text("# The clients of a MadKV cluster: name, right, public key.\n"));
+    if (list->version != 0)
+        wire_write_format(out, VERSIONED "%016" PRIx64 " %" PRIu64 "\n", list->cluster,
+                          list->version);
     for (size_t i = 0; i < list->count; i++) {
         const struct wire_listed *client = &list->clients[i];
         if (client->prefix[0] != '\0')
@@ -359,6 +396,17 @@ struct wire_listed *wire_list_find_name(const struct wire_list *list, const char
             return &list->clients[i];
     }
     return NULL;
+}
+
+uint64_t wire_list_hash(const struct wire_list *list)
+{
+    uint64_t sum = 0;
+    for (size_t i = 0; i < list->count; i++) {
+        const struct wire_listed *client = &list->clients[i];
+        uint64_t hash = wire_hash_seeded(key_of(client), client->right);
+        sum += client->prefix[0] == '\0' ? hash : wire_hash_seeded(span_text(client->prefix), hash);
+    }
+    return sum % (UINT64_C(1) << HASH_BITS);
 }
 
 void wire_list_free(struct wire_list *list)

@@ -6,13 +6,14 @@
  *                   madkv-cluster-…    the cluster's public key; during a rotation both
  *     clients       NAME RIGHT madkv-public-…     a line for each client
  *                   #!prefix PREFIX NAME RIGHT madkv-public-…     or this one, if it has a prefix
+ *                   #!version CLUSTER NUMBER      of the access list that it was made from
  *                   end                           shows that the list is whole
  *
  * A key is 32 bytes of Curve25519 in base64url; `#` begins a comment. No problem that is reported
  * here quotes a file, because the quoted line could hold a secret.
  *
- * Programs that know no prefixes take a line with one for a comment. So they refuse that client, and
- * follow the rest of the list. */
+ * Programs that know no prefixes or versions take these lines for comments. So they refuse a client
+ * with a prefix, and follow the rest of the list. */
 #ifndef MADKV_WIRE_KEYS_H
 #define MADKV_WIRE_KEYS_H
 
@@ -90,7 +91,12 @@ struct wire_listed {
 struct wire_list {
     struct wire_listed *clients; /* in the file's order; owned */
     size_t count;                /* how many */
+    uint64_t cluster, version;   /* of the access list that it was made from; 0: of none */
 };
+
+#define WIRE_LIST_VERSION_MAX UINT32_MAX
+
+bool wire_listed_equal(const struct wire_listed *one, const struct wire_listed *other);
 
 /* Returns true if the name can be a file's name: letters, digits, `-` and `_`, and not
  * `cluster`. */
@@ -103,6 +109,8 @@ void wire_list_add(struct wire_list *list, const struct wire_listed *client);
 /* NULL: the list has no such client. */
 const struct wire_listed *wire_list_find(const struct wire_list *list, const struct wire_key *key);
 struct wire_listed *wire_list_find_name(const struct wire_list *list, const char *name);
+/* Equal for lists that admit the same keys with the same rights. */
+uint64_t wire_list_hash(const struct wire_list *list);
 void wire_list_free(struct wire_list *list);
 
 #endif

@@ -1,5 +1,6 @@
 #include "wire/auth/rights.h"
 
+#include "wire/auth/access.h"
 #include "wire/cluster/chain.h"
 #include "wire/log/electorate.h"
 #include "wire/cluster/note.h"
@@ -151,8 +152,21 @@ static enum wire_right right_of_restore(enum wire_restore_op op)
     return WIRE_RIGHT_NODE;
 }
 
+static enum wire_right right_of_access(enum wire_access_op op)
+{
+    switch (op) {
+    case WIRE_ACCESS_GET:
+    case WIRE_ACCESS_PUT:
+        return WIRE_RIGHT_ADMIN;
+    case WIRE_ACCESS_OPS:
+        break;
+    }
+    return WIRE_RIGHT_NODE;
+}
+
 enum wire_right wire_right_of_map(struct span body)
 {
+    struct wire_access_call of_access;
     struct wire_restore_call of_restore;
     struct wire_note_call of_note;
     struct wire_electorate_call of_electorate;
@@ -168,6 +182,8 @@ enum wire_right wire_right_of_map(struct span body)
         return right_of_restore(of_restore.op);
     if (wire_note_call_decode(body, &of_note) == WIRE_OK)
         return of_note.op == WIRE_NOTE_ASK ? WIRE_RIGHT_READ : WIRE_RIGHT_ADMIN;
+    if (wire_access_call_decode(body, &of_access) == WIRE_OK)
+        return right_of_access(of_access.op);
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return right_of_seat(of_seat.op);
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)

@@ -381,7 +381,7 @@ static void recall_flags(const struct wire_program *program, bool *seen)
         const struct wire_flag *flag = find_flag(program, name, strlen(name));
         if (flag == NULL)
             wire_flags_fail(program, NULL, name, "one of its own among the stored flags: they are of another program or version");
-        if (!seen[flag - program->flags])
+        if (!seen[flag - program->flags] && !flag->is_unstored) /* an older version may have stored it */
             take_value(program, flag, value, &seen[flag - program->flags]);
     }
 }

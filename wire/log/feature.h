@@ -28,6 +28,7 @@
       12) /* the managers' lock (wire/cluster/restore.h); FILL with a floor (wire/kv/fill.h) */    \
     X(LARGE_PARTS, 13) /* a prepared part holds all values that one transaction gives a TTL */     \
     X(COMPARE, 14) /* the messages COMPARE and PING (wire/log/message.h); no command needs it */   \
+    X(ACCESS, 15)  /* of managers: the access list (wire/auth/access.h) */                         \
     X(NOTES, 16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */
 
 enum wire_feature {

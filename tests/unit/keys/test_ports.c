@@ -191,7 +191,8 @@ TEST(test_connection_has_its_own_salt_and_ends_with_its_prefix)
     struct wire_listed client = {"app", WIRE_RIGHT_READ, listed->ways[0].own.public, "app/"};
     echo(connected(new_dealer(listed), address), 1);
     uint64_t salt = last_client.salt;
-    ck_assert(key_files_write_list(path, &(struct wire_list){&client, 1}, problem));
+    ck_assert(
+        key_files_write_list(path, &(struct wire_list){.clients = &client, .count = 1}, problem));
     key_list_reload(key_list);
     echo(connected(new_dealer(listed), address), 1);
     ck_assert_str_eq(last_client.prefix, "app/");

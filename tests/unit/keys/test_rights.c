@@ -5,6 +5,7 @@
 #include "wire/cluster/chain.h"
 #include "wire/log/feature.h"
 #include "wire/cluster/map.h"
+#include "wire/auth/access.h"
 #include "wire/cluster/restore.h"
 #include "wire/cluster/shape.h"
 #include "wire/kv/kv.h"
@@ -153,6 +154,10 @@ TEST(test_calls_of_managers_need_their_right)
         wire_restore_call_encode(&(struct wire_restore_call){op, 0, op == WIRE_RESTORE_BEGIN},
                                  &body);
         assert_needs(asks ? R : A, asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
+    }
+    for (enum wire_access_op op = WIRE_ACCESS_GET; op < WIRE_ACCESS_OPS; op++) {
+        wire_access_call_encode(&(struct wire_access_call){.op = op}, &body);
+        assert_needs(A, op == WIRE_ACCESS_GET ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
     wire_seat_call_encode(&(struct wire_seat_call){.op = WIRE_SEAT_LIST}, &body);
     assert_needs(R, WIRE_CALL_READ, &body);

@@ -1,0 +1,31 @@
+/* The operator adds and removes clients (wire/auth/access.h), often from an old file or an old
+ * version. No removed key may return, and in the end every node has the managers' list.
+ *
+ * One seed in 32 does this, without a draw, so the other seeds keep their course. Part of sim.h. */
+#ifndef MADKV_TESTS_SIM_SIM_ACCESS_H
+#define MADKV_TESTS_SIM_SIM_ACCESS_H
+
+#include "wire/auth/access.h"
+
+struct sim;
+struct sim_node;
+
+enum { SIM_ACCESS_VERSIONS = 24 }; /* the operator orders fewer */
+
+/* A set of clients has a bit for each. Zero-initialised: the managers keep no list. */
+struct sim_access {
+    uint64_t version;                      /* the managers' newest */
+    uint64_t listed[SIM_ACCESS_VERSIONS];  /* by version: its clients */
+    uint64_t removed[SIM_ACCESS_VERSIONS]; /* by version: all that it or an earlier one removed */
+};
+
+/* The operator may send an order. */
+void sim_access_order(struct sim *sim);
+/* That manager is the first to have applied its last slot. */
+void sim_access_follow(struct sim *sim, const struct sim_node *manager);
+/* Where that node's roles put the list. */
+struct wire_access_store sim_access_store(struct sim *sim, struct sim_node *node);
+/* Returns true if the node can have the newest list, and has not stored it. */
+bool sim_access_is_behind(const struct sim *sim, const struct sim_node *node);
+
+#endif
