@@ -1,0 +1,116 @@
+"""The list of clients in the managers' log: orders, old copies, nodes that were down, and an upgrade.
+
+The nodes have their own copy of the keys, as on other hosts.
+"""
+
+import contextlib
+import os
+import shutil
+from collections.abc import Iterator
+
+import releases
+from harness import EXIT_FAILED, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, run
+from keys_tests import as_client, call, keys, make_keys, put
+from lab import cluster as local
+from lab.checks import Place, end, figure, require, wait_until
+from lab.load import judged_load
+from lab.processes import read
+
+
+@contextlib.contextmanager
+def cluster_with_copy(place: Place, directory: str, **options: object) -> Iterator[local.Cluster]:
+    """Its nodes have a copy of the directory in `nodes`."""
+    shutil.copytree(directory, place.path("nodes"))
+    flags = ["--keys", place.path("nodes")]
+    with as_client(f"{directory}/admin.key"), place.cluster(
+            managers=1, manager_args=flags, server_args=flags, **options) as cluster:
+        yield cluster
+
+
+def order(cluster: local.Cluster, *words: str) -> str:
+    return str(keys(*words, "--manager_addrs", cluster.manager_addrs).succeeded())
+
+
+def require_refused(cluster: local.Cluster, name: str, key_file: str) -> None:
+    """By that server itself."""
+    run("madkv-client", ["--server_addrs", cluster.topology.address(name), "--key_file", key_file, "get", "k"]
+        ).refused(EXIT_FAILED, "does not list the key")
+
+
+def start(cluster: local.Cluster, name: str, *flags: str) -> None:
+    starts = cluster.log(name).count("listening on")
+    cluster.restart(name, flags)
+    wait_until(f"{name} listens", lambda: cluster.check() or cluster.log(name).count("listening on") > starts)
+
+
+def test_orders_reach_all_nodes_and_no_old_copy_undoes_them(place: Place) -> None:
+    """A node that was down, a colleague's older directory, and a start without managers."""
+    directory, old = make_keys(place), place.path("nodes")
+    with cluster_with_copy(place, directory) as cluster:
+        require("admit it" in order(cluster, "add", directory, "app", "write", "--prefix", "a/"), "not ordered")
+        call(cluster, f"{directory}/app.key", "put", "a/k", "v").succeeded()
+        call(cluster, f"{directory}/app.key", "put", "k", "v").refused(EXIT_FAILED, "the key 'k'")
+        shutil.copytree(directory, place.path("colleague"))
+        end(cluster, "s0.2")
+        order(cluster, "remove", directory, "writer")
+        require_refused(cluster, "s0.0", f"{old}/writer.key")
+        start(cluster, "s0.2")
+        require_refused(cluster, "s0.2", f"{old}/writer.key")
+
+        keys("add", place.path("colleague"), "reader", "write").succeeded()
+        said = order(cluster, "sync", place.path("colleague"))
+        require(said == "cluster: change reader (write)\ndirectory: remove writer\n", said)
+        order(cluster, "add", place.path("colleague"), "writer", "read")
+        require_refused(cluster, "s0.1", f"{old}/writer.key")
+
+        end(cluster, "m.0")
+        end(cluster, "s0.1")
+        start(cluster, "s0.1")
+        require_refused(cluster, "s0.1", f"{old}/writer.key")
+        start(cluster, "m.0")
+        keys("remove", directory, "app").succeeded()
+        put(f"{old}/clients", read(f"{directory}/clients"), 0o644)
+        wait_until("removed by hand", lambda: "does not list the key" in call(
+            cluster, place.path("colleague/app.key"), "get", "a/k").stderr)
+        keys("sync", place.path("colleague"), "--manager_addrs", cluster.manager_addrs).refused(
+            EXIT_UNHEALTHY, "has other clients")
+
+
+def test_node_of_a_closed_cluster_never_starts_open(place: Place) -> None:
+    """Without --keys, with --keys_optional, and with a damaged list; until an order allows it."""
+    directory, optional = make_keys(place), ["--keys", place.path("nodes"), "--keys_optional"]
+    with cluster_with_copy(place, directory, rf=1) as cluster:
+        keys("mode", "closed").refused(EXIT_USAGE, "'closed'", "required or optional")
+        keys("mode", "required", "--manager_addrs", cluster.manager_addrs).refused(EXIT_FAILED, "keys sync")
+        order(cluster, "remove", directory, "writer")
+        end(cluster, "s0.0")
+        run("madkv-server", ["--manager_addrs", cluster.manager_addrs, "--partition_id", "0", "--replica_id", "0",
+                             "--api_listen", cluster.topology.address("s0.0"), "--backer_path",
+                             cluster.data_path("s0.0")]).refused(EXIT_USAGE, "--keys is missing")
+        put(f"{cluster.data_path('s0.0')}/access", "damaged")
+        start(cluster, "s0.0", *optional)
+        require_refused(cluster, "s0.0", place.path("nodes/writer.key"))
+        require(figure(cluster, "s0.0", "keys.optional") == 0, "it admits clients without a key")
+        order(cluster, "mode", "optional")
+        end(cluster, "s0.0")
+        start(cluster, "s0.0", *optional)
+        require(figure(cluster, "s0.0", "keys.optional") == 1, "it is still closed")
+        keys("mode", "required", "--manager_addrs", cluster.manager_addrs).refused(EXIT_FAILED, "s0.0 admits")
+
+
+def test_released_cluster_follows_its_files_until_all_nodes_are_upgraded(place: Place) -> None:
+    """Under load, process by process."""
+    directory = make_keys(place)
+    with cluster_with_copy(place, directory, build=releases.programs(releases.FORMAT_8)) as cluster, \
+            judged_load(place, cluster, clients=2) as load:
+        load.wait(20)
+        for name in cluster.names:
+            done = keys("add", directory, "reader", "read", "--manager_addrs", cluster.manager_addrs)
+            require(done.status == EXIT_OK and "older version" in done.stderr and "copy" in done.stdout, done.stderr)
+            end(cluster, name)
+            cluster.restart(name, build=os.environ["MADKV_BUILD"])
+            cluster.wait_healthy()
+        require(not os.path.exists(f"{cluster.data_path('m.0')}/access"), "the managers keep a list unasked")
+        order(cluster, "add", directory, "writer", "write", "--prefix", "a/")
+        call(cluster, f"{directory}/writer.key", "get", "b").refused(EXIT_FAILED, "the key 'b'")
+        load.wait_each(20)
