@@ -218,6 +218,9 @@ class Host:
             self._set_key_mode(request["mode"])
         return ["has the keys"]
 
+    def clients(self, _: Request) -> str:
+        return read(f"{self.keys}/clients")
+
     def logs(self, request: Request) -> dict[str, str]:
         """The last `lines` lines of each node's log; all if that is 0."""
         return {name: self._log(name, request["lines"]) for name in request["names"]}

@@ -14,11 +14,13 @@ def names_on(setup: Setup, login: str) -> list[str]:
     return [name for name, place in setup.places.items() if place.login == login]
 
 
-def key_lines(hosts: Hosts, directory: str) -> list[str]:
-    """Says how the keys get to a host, if there are any."""
-    if hosts.keys is None or not os.path.isdir(hosts.keys):
+def key_lines(hosts: Hosts, directory: str, by_default: bool = False) -> list[str]:
+    """Says how the keys get to a host, if there are any. by_default: also if the file and its folder have none."""
+    if hosts.keys is None or not (os.path.isdir(hosts.keys) or "keys" in hosts.settings or by_default):
         return []
-    return [f"# first copy cluster.key (mode 0600) and clients (0644) from {hosts.keys} into {directory}"]
+    make = f"# make the keys once, on your machine: madkv-admin keys new {shlex.quote(hosts.keys)}"
+    return [make] * (not os.path.isdir(hosts.keys)) + [
+        f"# first copy cluster.key (mode 0600) and clients (0644) from {hosts.keys} into {directory}"]
 
 
 def just_lines(hosts: Hosts, setup: Setup, login: str) -> list[str]:
@@ -47,15 +49,15 @@ def file_lines(path: str, text: str) -> list[str]:
     return [f"cat >{path} <<'END'", *text.splitlines(), "END"]
 
 
-def systemd_lines(hosts: Hosts, setup: Setup, login: str) -> list[str]:
-    """The files of a host, and the units to enable."""
+def systemd_lines(hosts: Hosts, setup: Setup, login: str, is_new: bool) -> list[str]:
+    """The files of a host, and the units to enable. A new cluster gets keys, as from `apply`."""
     names = names_on(setup, login)
     lines = [f"mkdir -p {Systemd.SETTINGS}"]
     for stem, variables in {"cluster": setup.cluster_variables(),
                             **{name: setup.node_variables(name) for name in names}}.items():
         lines += file_lines(f"{Systemd.SETTINGS}/{stem}.env",
                             "\n".join(f"{name}={value}" for name, value in variables.items()))
-    if keys := key_lines(hosts, f"{Systemd.KEYS} (mode 0755)"):
+    if keys := key_lines(hosts, f"{Systemd.KEYS} (mode 0755)", is_new):
         lines += keys
         for program in PROGRAMS.values():
             folder = f"{Systemd.UNITS}/{program}@.service.d"
@@ -74,8 +76,9 @@ def print_plan(hosts: Hosts, setup: Setup, form: str, clients: list[firewall.Net
         planned = {login: firewall.plan(hosts, places, login, clients, list(leaving.values()))
                    for login in [*hosts.logins, *leaving]}
     else:
-        planned = {login: (just_lines if form == "just" else systemd_lines)(hosts, setup, login)
-                   for login in hosts.logins}
+        is_new = not known and hosts.founded is None
+        planned = {login: just_lines(hosts, setup, login) if form == "just"
+                   else systemd_lines(hosts, setup, login, is_new) for login in hosts.logins}
     print(f"# {size_text(setup.places)} on {len(hosts.logins)} hosts; clients: just p3::client {setup.manager_addrs}")
     if form == "firewall":
         print(firewall.ADVICE)

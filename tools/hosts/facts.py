@@ -39,6 +39,9 @@ class Goal:
     may_change: bool = True          # false: only start nodes
     apply: str = "apply"             # that command, as the operator types it
     founds_anew: bool = False        # the operator has asked for a new cluster
+    keys_line: int = 0               # where the file says `keys = ...`; 0: it does not
+    keys_cluster: str = ""           # whose managers have the list of the operator's directory
+    key_changes: str = ""            # what a copy of that directory changes, by the clients' names
 
 
 @dataclasses.dataclass
@@ -109,7 +112,7 @@ class Kind(enum.Enum):
     """The kinds of steps, each with its sentence."""
 
     MAKE_KEYS = "make the cluster's keys"
-    COPY_KEYS = "copy the keys to {logins}"
+    COPY_KEYS = "copy the keys to {logins}{changes}"
     FOUND = "found a new, empty cluster: {size}"
     START = "start {nodes}"
     STOP = "stop {nodes}, to move it"
@@ -148,12 +151,13 @@ class Step:
     number: int = 0                  # of replicas or partitions
     logins: list[str] = field(default_factory=list)
     detail: str = ""                 # of COPY_KEYS the mode; of RESTART the reason
+    changes: str = ""                # of COPY_KEYS: see Goal.key_changes
 
     def __str__(self) -> str:
         text: str = self.kind.value
         return text.format(nodes=nodes_text(self.nodes), size=size_text(self.nodes), logins=", ".join(self.logins),
                            replicas=counted(self.number, "replica"), partitions=counted(self.number, "partition"),
-                           detail=self.detail)
+                           detail=self.detail, changes=self.changes and f": {self.changes}")
 
     @property
     def effects(self) -> set[tuple[Kind, int, str]]:
@@ -161,4 +165,5 @@ class Step:
         if self.kind in HARMLESS:
             return set()
         subjects = [f"{name} {place.host}" for name, place in self.nodes.items()] + self.logins
+        subjects += [self.changes] * bool(self.changes)
         return {(self.kind, self.number, subject) for subject in subjects or [""]}

@@ -6,7 +6,7 @@ The plan is shown to the operator, and it finds a refusal of a late step before 
 import copy
 
 import planner
-from facts import WAITS, Cluster, Goal, Keys, Kind, Presence, Step, View
+from facts import OPTIONAL, WAITS, Cluster, Goal, Keys, Kind, Presence, Step, View
 from layout import addresses, counted, group_of, managers_of, partition_of, replica_of, servers_of, size_of
 
 NEW_KEYS = Keys("new", "new")
@@ -30,6 +30,10 @@ def warnings(goal: Goal, view: View, steps: list[Step]) -> list[str]:
     restarted = {name for step in steps if step.kind == Kind.RESTART for name in step.nodes}
     if alone := sorted(name for name in restarted if f"{group_of(name)}.1" not in view.places):
         found.append(f"clients wait while {', '.join(alone)} restart, since no other replica stands in")
+    if goal.keys and goal.keys.cluster and not goal.founds_anew and any(step.kind == Kind.FOUND for step in steps):
+        found.append("the directory of keys exists already; if another cluster uses it, its keys open both")
+    if any(machine.key_mode == OPTIONAL for machine in view.machines.values()):
+        found.append("clients without a key are still admitted; restart with `required` to end that")
     for step in steps:
         if step.kind == Kind.REPLICAS and view.cluster and step.number < view.cluster.replicas:
             found.append(f"afterwards a partition survives the loss of {counted(step.number // 2, 'replica')}")

@@ -163,6 +163,7 @@ def command_apply(call: Call) -> int:
             view = view if "yes" in call.flags else driver.survey.take()   # the answer may have taken long
         view = driver.converge(view, consent.announce)
         consent.pass_over(consent.ahead)
+        site.log_first_keys(view.places)
     say(f"{'Done' if consent.taken else 'Nothing to do'}: the cluster is as {call.hosts.path} says, and healthy.")
     if consent.taken:
         say(f"To call it: {client_text(view)}")
@@ -207,6 +208,7 @@ def command_start(call: Call) -> int:
             if pid := view.presence(name).pid:
                 say(f"{place.login}: {name} runs already, process {pid}")
         view = driver.converge(view, lambda *_: None)
+        site.log_first_keys(view.places)
     say(f"up; to call it: {client_text(view)}")
     return 0
 
@@ -293,11 +295,15 @@ def restart_all(site: SshSite, driver: Driver, view: View, mode: str) -> None:
                       "restarted")
     names = in_order(places_of(view, list(view.answering)))
     driver.remember(view)
+    if mode not in ("", REQUIRED):
+        site.order_key_mode(mode, view.places)
     if mode:
         site.require("install_keys", {view.places[name].login: {"mode": mode} for name in names})
     for turn in sorted(set(map(planner.turn_of, names)), reverse=mode == NONE):
         restart_together(driver, view, [name for name in names if planner.turn_of(name) == turn])
     driver.await_answers(names, lambda now: not now.problem)
+    if mode == REQUIRED:
+        site.order_key_mode(mode, view.places)
 
 
 def command_restart(call: Call) -> int:
@@ -365,9 +371,17 @@ def command_status(call: Call) -> int:
 
 
 def command_keys(call: Call) -> int:
-    """Running nodes follow the new list by themselves."""
-    site = SshSite(call.hosts)
-    texts = key_texts(call.words[0] if call.words else call.hosts.keys)
+    """Running nodes follow the new list by themselves, also while the managers are down."""
+    site, unlogged = SshSite(call.hosts), ""
+    directory = call.words[0] if call.words else call.hosts.keys
+    key_texts(directory)
+    site.look(site.logins)
+    try:
+        if changes := site.sync_keys(str(directory), last_places(site)):
+            say(changes)
+    except Failure as failure:
+        unlogged = str(failure).partition("; nothing was changed")[0]
+    texts = key_texts(directory)
     logins = [*site.logins, *(place.login for place in site.state.places.values())]
     answers, problems = site.ask("install_keys", dict.fromkeys(logins, texts))
     for line in lines_of(answers):
@@ -375,6 +389,8 @@ def command_keys(call: Call) -> int:
     if problems:
         raise Failure("; ".join(problems.values()) + "; such a host keeps its old list, with any client that was "
                       "removed; repeat this")
+    if unlogged:
+        call.warn(f"warning: only the hosts have the list, so repeat this later: {unlogged}")
     return 0
 
 

@@ -65,6 +65,10 @@ class Situation:
         line = f":{self.goal.lines[name]}" if name in self.goal.lines else ""
         return Failure(f"{self.goal.path}{line}: {text}" if self.goal.path else text)
 
+    def refuse_keys(self, text: str) -> Failure:
+        line = f":{self.goal.keys_line}" if self.goal.keys_line else ""
+        return Failure(f"{self.goal.path}{line}: {text}")
+
     def step(self, kind: Kind, names: list[str], detail: str = "") -> Step | None:
         """A step for nodes where the cluster has them; None if there are none."""
         return Step(kind, {name: self.view.places[name] for name in names}, detail=detail) if names else None
@@ -181,6 +185,9 @@ class Beginning(Situation):
                               f"`data = {found[0]}`, or found a new, empty cluster with `{self.goal.apply} --found`")
         if self.goal.keys is not None and not self.goal.keys.clients:
             return Step(Kind.MAKE_KEYS)
+        if self.goal.keys_cluster and not self.goal.founds_anew:
+            raise self.refuse_keys(f"the directory of keys is that of cluster {self.goal.keys_cluster}, whose keys "
+                                   "would open the new one, too; name a new directory in a line `keys = ...`")
         mode = NONE if self.goal.keys is None else REQUIRED
         if logins := self.lack_keys(self.wanted_logins(), mode):
             return Step(Kind.COPY_KEYS, logins=logins, detail=mode)
@@ -258,6 +265,13 @@ class Change(Situation):
 
     # -- keys and settings
 
+    def _check_keys_line(self, mode: str) -> None:
+        """Clients must get or lose their keys between two restarts, so no plan can do it."""
+        if self.goal.may_change and self.goal.keys_line and (self.goal.keys is None) != (mode == NONE):
+            has, way = ("no ", "required") if mode == NONE else ("", "none")
+            raise self.refuse_keys(f"the cluster has {has}credentials, against this line; correct it, or restart with "
+                                   f"`optional` and then `{way}`, as tools/keys/README.md says")
+
     def _copy_keys(self) -> Step | None:
         """A host without a node of the cluster gets the mode of the others. All get a new list of clients."""
         old = list(dict.fromkeys(self.view.places[name].login for name in self.members if self.has_data(name)))
@@ -266,6 +280,7 @@ class Change(Situation):
         model = self.view.machines[old[0]]
         new = [login for login in self.wanted_logins() if login not in old]
         due = self.lack_keys(new, model.key_mode)
+        self._check_keys_line(model.key_mode)
         keys = self.goal.keys
         if model.key_mode != NONE and (keys is None or not keys.cluster):
             if due := [login for login in new if (self.view.machines[login].key_mode, self.view.machines[login].keys)
@@ -275,9 +290,9 @@ class Change(Situation):
             if other := [login for login in old if self.view.machines[login].keys.cluster != keys.cluster]:
                 raise self.refuse(f"{other[0]} has another cluster.key than the directory of keys; name the right "
                                   "directory, or after a rotation run the commands `keys` and `restart`")
-            if not due:
-                stale = [login for login in old if self.view.machines[login].keys != keys]
-                return Step(Kind.COPY_KEYS, logins=stale) if stale else None
+            # The managers' list may change the directory's, so new hosts get theirs afterwards.
+            if self.goal.may_change and any(self.view.machines[login].keys != keys for login in old):
+                return Step(Kind.COPY_KEYS, logins=old, changes=self.goal.key_changes)
         return Step(Kind.COPY_KEYS, logins=due, detail=model.key_mode) if due else None
 
     def _configure(self) -> Step | None:

@@ -10,11 +10,12 @@ from collections.abc import Iterable
 from typing import Any
 
 import agent
+import credentials
 import state_file
-from facts import NONE, REQUIRED, Cluster, Failure, Goal, Keys, Kind, Machine, Presence, Step
+from credentials import admin_keys
+from facts import NONE, OPTIONAL, REQUIRED, Cluster, Failure, Goal, Keys, Kind, Machine, Presence, Step
 from hosts import SYSTEMD, Hosts, command_text
-from lab import cluster as lab
-from layout import Places, Setup, host_of
+from layout import Places, Setup, addresses, host_of, managers_of
 from state_file import State
 
 SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5")
@@ -36,13 +37,6 @@ def quote_path(path: str) -> str:
 def printable(text: str) -> str:
     """What a host sends must not steer the terminal."""
     return "".join(letter if letter.isprintable() or letter in "\n\t" else "?" for letter in text)
-
-
-def admin_keys(*words: str) -> None:
-    done = subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
-                          capture_output=True, text=True)
-    if done.returncode != 0:
-        raise Failure(done.stderr.strip().partition(": ")[2])
 
 
 def key_texts(directory: str | None) -> dict[str, str]:
@@ -72,7 +66,7 @@ class Purpose:
     founds_anew: bool = False  # the cluster that the file has described is forgotten
 
 
-class SshSite:
+class SshSite:   # pylint: disable=too-many-instance-attributes
     """A survey.Site."""
 
     def __init__(self, hosts: Hosts, purpose: Purpose = Purpose()) -> None:
@@ -87,9 +81,11 @@ class SshSite:
         self.key_modes: set[str] = set()   # in which nodes run, or ran during this command
         self._prepared: set[str] = set()
         self._key_file = os.environ.get("MADKV_KEY_FILE", "")
+        self._host_keys: dict[str, Keys] = {}   # by login, of the hosts that have data and use keys
+        self._key_changes: dict[Keys, str] = {}   # by the operator's keys; it takes a program to find out
+        self._was_empty: bool | None = None   # no host had data at the first look
 
     def goal(self, known: Places, cluster: Cluster | None = None) -> Goal:
-        del cluster   # the file alone says how large it is to be
         hosts, path = self.hosts, self.hosts.path
         places = hosts.places(known)
         protocol = hosts.settings.get("protocol") or os.environ.get("MADKV_PROTOCOL") or None
@@ -98,7 +94,39 @@ class SshSite:
         return Goal(places, hosts.founding(places, protocol), path,
                     {name: node.line for name, node in hosts.nodes.items()}, hosts.far_ms, protocol,
                     {"on": True, "off": False}.get(hosts.settings.get("key_tags", "")), keys or None, was_founded,
-                    self.purpose.changes, f"{command_text('apply')} {shlex.quote(path)}", self.purpose.founds_anew)
+                    self.purpose.changes, f"{command_text('apply')} {shlex.quote(path)}", self.purpose.founds_anew,
+                    hosts.lines.get("keys", 0), credentials.cluster_of(hosts.keys) if hosts.keys else "",
+                    self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "")
+
+    def _changes_by(self, keys: Keys, known: Places) -> str:
+        theirs = set(self._host_keys.values())
+        if theirs <= {keys} or any(other.cluster != keys.cluster for other in theirs):
+            return ""
+        if keys not in self._key_changes:
+            assert self.hosts.keys is not None
+            self._key_changes[keys] = self.sync_keys(self.hosts.keys, known, is_dry=True)
+        return self._key_changes[keys]
+
+    def sync_keys(self, directory: str, places: Places, is_dry: bool = False) -> str:
+        """See credentials.sync. Does nothing unless the last look found a host that uses keys."""
+        if not self._host_keys:
+            return ""
+        lists, problems = self.ask("clients", {min(self._host_keys): {}})
+        if problems:
+            raise Failure("; ".join(problems.values()))
+        return credentials.sync(directory, addresses(places, managers_of(places)), lists.popitem()[1], is_dry)
+
+    def log_first_keys(self, places: Places) -> None:
+        """If this command has founded the cluster, its managers keep the list of clients from now on."""
+        if self._was_empty and self.hosts.keys is not None:
+            credentials.sync(self.hosts.keys, addresses(places, managers_of(places)), "")
+            self.require("install_keys", dict.fromkeys(self.logins, key_texts(self.hosts.keys)))
+
+    def order_key_mode(self, mode: str, places: Places) -> None:
+        """A cluster that requires keys in its managers' log lets no node start without them."""
+        if mode != REQUIRED or self.hosts.keys and credentials.cluster_of(self.hosts.keys):
+            admin_keys("mode", REQUIRED if mode == REQUIRED else OPTIONAL, "--manager_addrs",
+                       addresses(places, managers_of(places)))
 
     def remember(self, state: State) -> None:
         state_file.save(self.hosts.path, state)
@@ -113,6 +141,11 @@ class SshSite:
         machines = {login: machine_of(said) for login, said in answers.items()}
         self.key_modes |= {machine.key_mode for machine in machines.values()
                            if any(node.pid for node in machine.nodes.values())}
+        holders = {login: machine for login, machine in machines.items()
+                   if any(node.has_data for node in machine.nodes.values())}
+        self._was_empty = not holders if self._was_empty is None else self._was_empty
+        self._host_keys = {login: keys for login, keys in self._host_keys.items() if login not in logins}
+        self._host_keys |= {login: machine.keys for login, machine in holders.items() if machine.key_mode != NONE}
         return {login: machines.get(login) or problems[login] for login in logins}
 
     def choose_key(self) -> None:
@@ -132,6 +165,9 @@ class SshSite:
             admin_keys("new", self.hosts.keys)
             return [f"made keys in {self.hosts.keys}; keep them safe"]
         if step.kind == Kind.COPY_KEYS:
+            if not step.detail:
+                assert self.hosts.keys is not None
+                self.sync_keys(self.hosts.keys, setup.places)
             texts = {} if step.detail == NONE else key_texts(self.hosts.keys)
             return self.require("install_keys", dict.fromkeys(step.logins, {**texts, "mode": step.detail}))
         if step.kind == Kind.CONFIGURE:

@@ -199,6 +199,28 @@ class RefusalTest(unittest.TestCase):
         self.assertEqual(plan(model, THREE), [])
         self.refused(model, places_on("abcde", 2, 5), "d needs the cluster's keys")
 
+    def test_changes_of_clients_are_named_in_the_plan(self):
+        model = founded()
+        model.keys = Keys("key", "shorter list")
+        goal = model.goal(THREE, key_changes="remove app")
+        self.assertEqual(list(map(str, forecast.plan(goal, model.view(goal)))),
+                         ["copy the keys to a, b, c: remove app"])
+
+    def test_keys_of_a_cluster_found_no_second_one(self):
+        model = Model()
+        model.keys = Keys("key", "list")
+        self.refused(model, THREE, "the directory of keys is that of cluster 7", keys_cluster="7")
+
+    def test_line_about_keys_must_be_true(self):
+        model = founded()
+        model.keys = None
+        self.refused(model, THREE, "f:2: the cluster has credentials", keys_line=2)
+        model.keys = Keys("key", "list")
+        for machine in model.machines.values():
+            machine.key_mode = "none"
+        self.refused(model, THREE, "f:2: the cluster has no credentials", keys_line=2)
+        self.assertEqual(plan(model, THREE), [])
+
     def test_start_changes_nothing(self):
         self.refused(founded(), places_on("abcde", 2, 5), "the cluster has 3 replicas, the file 5", may_change=False)
 
