@@ -53,7 +53,8 @@ static void recall_access(struct node_keys *self, const char *backer_path)
                      backer_path);
     if (problem != NULL)
         wire_warn("backer_path '%s': the file '" KEY_LIST_FILE "' cannot be read (%s); this node "
-                  "admits no client until it has the managers' list",
+                  "admits no client until it has the managers' list. If they keep none, remove "
+                  "the file and restart it",
                   backer_path, problem);
     if (self->own != NULL)
         key_list_recall(self->key_list, backer_path, problem == NULL ? &access : NULL);

@@ -114,7 +114,7 @@ static void look_at_list(const struct warden *self)
     key_list_reload(self->key_list);
     if (key_list_store(self->key_list) && self->keys->is_optional) {
         wire_warn("this cluster requires credentials; starting again without --keys_optional");
-        process_start_again();
+        process_ask_to_start_again();
     }
 }
 

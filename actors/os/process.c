@@ -200,12 +200,17 @@ void process_exec(void)
     wire_say_die(WIRE_EXIT_STORAGE, "cannot restart itself: %s; start it again", strerror(errno));
 }
 
-void process_start_again(void)
+void process_ask_to_start_again(void)
 {
     if (!atomic_load(&held))
         process_exec();
     atomic_store(&again, true);
     kill(getpid(), SIGUSR1);
+}
+
+void process_start_again(void)
+{
+    process_ask_to_start_again();
     for (;;)
         pause();
 }

@@ -9,7 +9,7 @@ import shutil
 from collections.abc import Iterator
 
 import releases
-from harness import EXIT_FAILED, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, run
+from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, run
 from keys_tests import as_client, call, keys, make_keys, put
 from lab import cluster as local
 from lab.checks import Place, end, figure, require, wait_until
@@ -74,6 +74,31 @@ def test_orders_reach_all_nodes_and_no_old_copy_undoes_them(place: Place) -> Non
             cluster, place.path("colleague/app.key"), "get", "a/k").stderr)
         keys("sync", place.path("colleague"), "--manager_addrs", cluster.manager_addrs).refused(
             EXIT_UNHEALTHY, "has other clients")
+        said = order(cluster, "sync", place.path("colleague"), "--before", f"{old}/clients")
+        require(said == "cluster: remove app\ndirectory: remove app\n", said)
+
+
+def test_old_directory_neither_revokes_nor_restores_a_key_unasked(place: Place) -> None:
+    """Its list has no version. Then a new directory follows credentials that were given up."""
+    directory, old, fresh = make_keys(place), place.path("old"), place.path("fresh")
+    shutil.copytree(directory, old)
+    with cluster_with_copy(place, directory, rf=1) as cluster:
+        managers = ["--manager_addrs", cluster.manager_addrs]
+        order(cluster, "add", directory, "app", "write")
+        keys("add", old, "app", "read", *managers).refused(EXIT_USAGE, "'app'", "remove the client first")
+        keys("sync", old, *managers).refused(EXIT_IDENTITY, "lacks the key of app")
+        put(f"{old}/clients", "end\n", 0o644)
+        require("cluster:" not in order(cluster, "sync", old), "an empty list has changed the cluster")
+        call(cluster, f"{directory}/app.key", "put", "k", "v").succeeded()
+
+        os.mkdir(fresh, 0o700)
+        shutil.copy(f"{directory}/cluster.key", fresh)
+        keys("new", fresh).succeeded()
+        keys("sync", fresh, *managers).refused(EXIT_IDENTITY, "lacks the key of admin")
+        order(cluster, "mode", "optional")
+        require("cluster: replace the key of admin" in order(cluster, "sync", fresh), "the old list stays")
+        require_refused(cluster, "s0.0", f"{directory}/app.key")
+        call(cluster, f"{fresh}/admin.key", "get", "k").succeeded()
 
 
 def test_node_of_a_closed_cluster_never_starts_open(place: Place) -> None:

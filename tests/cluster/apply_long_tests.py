@@ -79,6 +79,14 @@ def test_apply_restarts_for_a_new_package_and_units_lose_their_keys(place):
         for mode in ("optional", "none"):
             machines.run("restart", mode)
         execute(["madkv-admin", "status", "--manager_addrs", machines.manager_addrs("a")]).succeeded()
+        shutil.rmtree(place.path("keys"))
+        execute(["madkv-admin", "keys", "new", place.path("keys")]).succeeded()
+        machines.run("keys")
+        for mode in ("optional", "required"):
+            machines.run("restart", mode)
+        require("#!version" in machines.shell("a", "cat /etc/madkv/keys/clients"), "the managers lack the new list")
+        execute(["madkv-admin", "status", "--manager_addrs", machines.manager_addrs("a"), "--key_file",
+                 place.path("keys/admin.key")]).succeeded()
 
 
 @in_own_network

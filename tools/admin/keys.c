@@ -39,7 +39,7 @@ static const struct wire_flag flags[] = {
     {.name = "dry_run", .help = "keys sync: only print the changes", .on = &is_dry},
     {.name = "before",
      .argument = "FILE",
-     .help = "keys sync: the nodes' present `clients`, in case the managers keep no list yet",
+     .help = "keys sync: the file `clients` that the nodes have now",
      .text = &before},
 };
 
@@ -48,6 +48,7 @@ struct ring {
     const struct admin *admin;
     const char *directory;
     struct wire_keys *cluster; /* of cluster.key */
+    struct wire_list own;      /* of its file `clients` before this command */
     struct wire_list list;     /* of clients */
     struct wire_list in_force; /* in the cluster before this command, as far as is known */
     struct keys_log log;       /* the managers' list */
@@ -129,7 +130,8 @@ static void load(struct ring *self)
     char path[PATH_MAX];
     lock(self);
     self->cluster = read_keys(self, "cluster", true);
-    self->list = read_list(self, path_of(self, KEY_FILES_LIST, "", path));
+    self->own = read_list(self, path_of(self, KEY_FILES_LIST, "", path));
+    self->list = read_list(self, path);
 }
 
 /* Writes a client's file, with the cluster's public keys as they are now. */
@@ -183,6 +185,40 @@ tell(const struct ring *self, const char *format, ...)
 
 /* --- the managers' list ----------------------------------------------------------------------- */
 
+static void drop_client(struct wire_list *list, struct wire_listed *client)
+{
+    list->count--;
+    memmove(client, client + 1, (size_t)(list->clients + list->count - client) * sizeof *client);
+}
+
+/* Returns true if the cluster has given up its credentials, and this directory is a new one. */
+static bool begins_anew(const struct ring *self)
+{
+    for (size_t i = 0; i < self->own.count; i++) {
+        if (wire_access_find(&self->log.access, &self->own.clients[i].key) != NULL)
+            return false;
+    }
+    return self->own.version == 0 && self->own.count > 0 && !self->log.access.is_required;
+}
+
+/* A client that was removed by a copy to the nodes stays removed. Only a file with a version proves
+ * that: any other may be older than the client. */
+static void follow_nodes_file(struct ring *self)
+{
+    struct wire_list file = read_list(self, before);
+    struct wire_list admitted = wire_access_merge(&self->log.access, &file);
+    const bool proves = file.version != 0 && file.cluster == self->log.access.cluster;
+    for (size_t i = 0; proves && i < self->in_force.count; i++) {
+        const struct wire_listed *client = &self->in_force.clients[i];
+        struct wire_listed *listed = wire_list_find_name(&self->list, client->name);
+        if (listed != NULL && wire_key_equal(&listed->key, &client->key) &&
+            wire_list_find(&admitted, &client->key) == NULL)
+            drop_client(&self->list, listed);
+    }
+    wire_list_free(&admitted);
+    wire_list_free(&file);
+}
+
 /* A directory without a version may be older than any removal, so the managers' list replaces its
  * own. */
 static void take_managers_list(struct ring *self)
@@ -193,11 +229,15 @@ static void take_managers_list(struct ring *self)
                      "'%s/clients' is of cluster %016" PRIx64 ", expected %016" PRIx64 "; for this "
                      "cluster, use a copy of the directory without that file's line `#!version`",
                      self->directory, self->list.cluster, access->cluster);
+    self->in_force = wire_access_clients(access);
+    if (begins_anew(self))
+        return;
     struct wire_list merged = self->list.version == 0 ? wire_access_clients(access)
                                                       : wire_access_merge(access, &self->list);
     wire_list_free(&self->list);
     self->list = merged;
-    self->in_force = wire_access_clients(access);
+    if (before != NULL)
+        follow_nodes_file(self);
 }
 
 /* Speaks with the cluster's own key, since the command may replace admin.key. Returns NULL if the
@@ -280,6 +320,12 @@ static bool add_client(struct ring *self, const char *name, enum wire_right righ
     const struct wire_access_entry *known =
         wire_access_find(&self->log.access, &keys->ways[0].own.public);
     keeps = keeps && (known == NULL || !known->is_removed);
+    /* A new key would revoke the one in use, of which this directory knows nothing. */
+    if (listed != NULL && wire_list_find(&self->own, &listed->key) == NULL &&
+        !wire_key_equal(&listed->key, &keys->ways[0].own.public))
+        wire_flags_fail(self->admin->program, NULL, name,
+                        "a new name, or the directory that made this client's key; to replace that "
+                        "key, remove the client first");
     if (!keeps)
         wire_key_pair_make(&keys->ways[0].own);
     write_client(self, name, keys);
@@ -395,11 +441,8 @@ static int run_remove(struct ring *self, char **arguments)
                         self->directory);
     if (unlink(path_of(self, name, ".key", path)) != 0 && errno != ENOENT)
         wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be removed: %s", path, strerror(errno));
-    if (listed != NULL) {
-        self->list.count--;
-        memmove(listed, listed + 1,
-                (size_t)(self->list.clients + self->list.count - listed) * sizeof *listed);
-    }
+    if (listed != NULL)
+        drop_client(&self->list, listed);
     save_list(self);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
@@ -433,12 +476,12 @@ static void show_changes(const struct ring *self, struct json *json, const char 
     json_close(json, ']');
 }
 
-/* Prints what changes in the cluster and in the directory, whose list was `own`. */
-static void show_sync(const struct ring *self, struct span changes, const struct wire_list *own)
+/* Prints what changes in the cluster and in the directory. */
+static void show_sync(const struct ring *self, struct span changes)
 {
     struct wire_writer taken = {0}, text = {0};
     struct json json = {.out = &text};
-    keys_log_compare(own, &self->list, &taken);
+    keys_log_compare(&self->own, &self->list, &taken);
     json_open(&json, '{');
     show_changes(self, &json, "cluster", changes);
     show_changes(self, &json, "directory", wire_writer_span(&taken));
@@ -447,6 +490,22 @@ static void show_sync(const struct ring *self, struct span changes, const struct
         admin_print_line(&text);
     wire_writer_free(&text);
     wire_writer_free(&taken);
+}
+
+/* A directory without a version may lack a client because it is old, or because the operator has
+ * removed the client. An empty one is neither. */
+static void judge_lacking(const struct ring *self)
+{
+    for (size_t i = 0; self->own.version == 0 && self->own.count > 0 && i < self->list.count; i++) {
+        const struct wire_listed *client = &self->list.clients[i];
+        if (wire_list_find(&self->own, &client->key) == NULL)
+            wire_say_die(
+                WIRE_EXIT_IDENTITY,
+                "'%s/clients' has no line `#!version`, and lacks the key of %s, which the "
+                "cluster admits; remove that client with `keys remove` and the managers' "
+                "addresses, or cut the file down to its line `end` to get the cluster's list",
+                self->directory, client->name);
+    }
 }
 
 /* With --before and no change, the managers do not begin a list: they could not go back to an older
@@ -459,18 +518,18 @@ static int run_sync(struct ring *self, char **arguments)
     require_managers(self);
     load(self);
     const char *unlogged = consult(self, true);
+    judge_lacking(self);
     if (keys_log_compare(&self->in_force, &self->list, &changes) &&
         !keys_nodes_know_prefixes(self->admin))
         wire_say_die(WIRE_EXIT_FAILED, "nothing was changed");
-    struct wire_list own = read_list(self, path_of(self, KEY_FILES_LIST, "", path));
-    show_sync(self, wire_writer_span(&changes), &own);
+    show_sync(self, wire_writer_span(&changes));
     bool is_idle = before != NULL && changes.size == 0 && self->log.access.version == 0;
-    wire_list_free(&own);
     wire_writer_free(&changes);
     if (is_dry || is_idle)
         return WIRE_EXIT_OK;
     if (unlogged != NULL) {
-        wire_say("the managers cannot keep the list yet: %s; copy %s to the nodes", unlogged, path);
+        wire_say("the managers cannot keep the list yet: %s; copy %s to the nodes", unlogged,
+                 path_of(self, KEY_FILES_LIST, "", path));
         return WIRE_EXIT_UNHEALTHY;
     }
     save_list(self);
@@ -631,6 +690,7 @@ static int run(const struct admin *admin, int count, char **arguments)
         key_files_forbid_dumps();
         int status = actions[i].run(&ring, arguments + 2);
         wire_keys_free(&ring.cluster);
+        wire_list_free(&ring.own);
         wire_list_free(&ring.list);
         wire_list_free(&ring.in_force);
         wire_access_free(&ring.log.access);

@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+import sys
 import tempfile
 
 import agent
@@ -12,12 +13,20 @@ from lab import cluster as lab
 EXIT_COPY_NEEDED = 5   # of `keys sync`: a node follows only its file
 
 
+class ManagersSilent(Failure):
+    """The managers did not answer, or did not take the directory's cluster.key."""
+
+
 def admin_keys(*words: str, also_good: int = 0) -> str:
-    """Returns what the program prints."""
+    """Returns what the program prints. The status `also_good` is a warning, unless a copy to the hosts will mend it."""
     done = subprocess.run([lab.program_path("madkv-admin"), "keys", *words], check=False, stdin=subprocess.DEVNULL,
                           capture_output=True, text=True)
+    problem = "; ".join(line.partition(": ")[2] for line in done.stderr.strip().splitlines())
     if done.returncode not in (0, also_good):
-        raise Failure("; ".join(line.partition(": ")[2] for line in done.stderr.strip().splitlines()))
+        reason, is_silent, _ = problem.partition("; nothing was changed. To do without the managers")
+        raise ManagersSilent(reason) if is_silent else Failure(problem)
+    if done.returncode != 0 and "--before" not in words:
+        print(f"warning: {problem.partition('; copy ')[0]}", file=sys.stderr)
     return done.stdout
 
 

@@ -15,6 +15,7 @@ import by_hand
 import firewall
 import forecast
 import planner
+from credentials import ManagersSilent
 from driver import FOLLOWS, Driver
 from facts import KEY_MODES, NONE, REQUIRED, Failure, Goal, Kind, Machine, Step, View
 from hosts import Hosts, Usage, command_text
@@ -379,8 +380,8 @@ def command_keys(call: Call) -> int:
     try:
         if changes := site.sync_keys(str(directory), last_places(site)):
             say(changes)
-    except Failure as failure:
-        unlogged = str(failure).partition("; nothing was changed")[0]
+    except ManagersSilent as failure:
+        unlogged = str(failure)
     texts = key_texts(directory)
     logins = [*site.logins, *(place.login for place in site.state.places.values())]
     answers, problems = site.ask("install_keys", dict.fromkeys(logins, texts))

@@ -111,19 +111,27 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
         """See credentials.sync. Does nothing unless the last look found a host that uses keys."""
         if not self._host_keys:
             return ""
-        lists, problems = self.ask("clients", {min(self._host_keys): {}})
-        if problems:
+        lists, problems = self.ask("clients", dict.fromkeys(self._host_keys, {}))
+        if not lists:
             raise Failure("; ".join(problems.values()))
-        return credentials.sync(directory, addresses(places, managers_of(places)), lists.popitem()[1], is_dry)
+        managers = addresses(places, managers_of(places))
+        said = [credentials.sync(directory, managers, text, is_dry) for text in sorted(set(lists.values()))]
+        return "; ".join(dict.fromkeys(filter(None, said)))
 
     def log_first_keys(self, places: Places) -> None:
         """If this command has founded the cluster, its managers keep the list of clients from now on."""
-        if self._was_empty and self.hosts.keys is not None:
+        if self._was_empty:
+            self._log_keys(places)
+
+    def _log_keys(self, places: Places) -> None:
+        if self.hosts.keys is not None:
             credentials.sync(self.hosts.keys, addresses(places, managers_of(places)), "")
             self.require("install_keys", dict.fromkeys(self.logins, key_texts(self.hosts.keys)))
 
     def order_key_mode(self, mode: str, places: Places) -> None:
         """A cluster that requires keys in its managers' log lets no node start without them."""
+        if mode == REQUIRED and self.hosts.keys and not credentials.cluster_of(self.hosts.keys):
+            self._log_keys(places)
         if mode != REQUIRED or self.hosts.keys and credentials.cluster_of(self.hosts.keys):
             admin_keys("mode", REQUIRED if mode == REQUIRED else OPTIONAL, "--manager_addrs",
                        addresses(places, managers_of(places)))
