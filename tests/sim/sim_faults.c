@@ -785,10 +785,8 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         heal(sim);
         break;
     case FAULT_SLOW:
-        if (sim->now >= sim->faults_end)
-            break;
-        sim_slow_look(sim);
-        schedule_fault(sim, 100 * WIRE_MS, FAULT_SLOW, -1);
+        if (sim_slow_look(sim))
+            schedule_fault(sim, 100 * WIRE_MS, FAULT_SLOW, -1);
         break;
     case FAULT_STAGE:
         sim_stage_next(sim);

@@ -158,14 +158,16 @@ static void judge_victim(const struct sim *sim, const struct sim_node *node)
         sim_fail(sim, "node %d is slow, and its group still waits for it", node->index);
 }
 
-void sim_slow_look(struct sim *sim)
+bool sim_slow_look(struct sim *sim)
 {
     const struct sim_slow_scene *scene = &sim->slow_scene;
+    if (sim->now >= sim->faults_end)
+        return false;
     sim_health_ask(sim); /* so that each group writes, wherever the keys are */
     if (scene->began == 0) {
         if (sim->now >= BEGINS && is_settled(sim))
             begin_scene(sim);
-        return;
+        return true;
     }
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
@@ -177,4 +179,5 @@ void sim_slow_look(struct sim *sim)
     if (count_changes(sim) > scene->allowed)
         sim_fail(sim, "%" PRIu64 " needless changes of leaders or members",
                  count_changes(sim) - scene->allowed);
+    return true;
 }

@@ -41,8 +41,9 @@ struct sim_slow_scene {
 void sim_slow_draw(struct sim *sim);
 /* Makes a part of the node slow until then. */
 void sim_slow_strike(struct sim *sim, struct sim_node *node, wire_time until);
-/* Begins the scene once all groups are led, and then judges it. Call it ten times a second. */
-void sim_slow_look(struct sim *sim);
+/* Begins the scene once all groups are led, and then judges it. Call it ten times a second, until
+ * it returns false. */
+bool sim_slow_look(struct sim *sim);
 
 /* Returns the end of the pause that holds this event up, or 0. */
 wire_time sim_slow_pause_end(const struct sim *sim, const struct sim_node *node,
