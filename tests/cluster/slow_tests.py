@@ -45,7 +45,7 @@ def test_throttled_leaders_of_managers_and_raft_hand_over(place: Place) -> None:
                 wait_named(cluster, victim, "threads")
             load.wait(CALLS)
         for victim in victims.values():
-            require("far slower than its peers" in figure(cluster, victim, "proposer.last_loss"), f"{victim}: no reason")
+            require("far slower than its peers" in figure(cluster, victim, "proposer.last_loss"), "no reason given")
             wait_until("recovered", lambda victim=victim: "keeps up with its peers again" in cluster.log(victim))
 
 

@@ -45,7 +45,7 @@ def holder_of(path: str) -> str:
     return ascii(f"{user}@{socket.gethostname()}:{path}")[1:-1][:HOLDER_SIZE_MAX - len(ending)] + ending
 
 
-class Lease(contextlib.AbstractContextManager["Lease"]):
+class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too-many-instance-attributes
     """Is taken at the first `hold`, and freed when the block ends."""
 
     def __init__(self, survey: Survey, path: str, warn: Callable[[str], None]) -> None:

@@ -276,7 +276,7 @@ TEST(test_late_answers_and_those_for_another_clock_are_ignored)
 {
     for (int i = 0; i < SMR_WAITS_SLICES; i++) {
         live(SMR_WAITS_SLICE);
-        for (wire_replica peer = 1; peer < REPLICAS; peer++) {
+        for (wire_replica peer = 1; peer < (wire_replica)REPLICAS; peer++) {
             stand_feed(stand, FROM(ACCEPTOR, peer, PONG,
                                    .pong = {.at = (uint64_t)(stand->now - WIRE_SECOND)}));
             stand_feed(stand, FROM(ACCEPTOR, peer, PONG, .pong = {.at = UINT64_MAX / 4}));
