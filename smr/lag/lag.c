@@ -174,7 +174,8 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
 /* --- judging ---------------------------------------------------------------------------------- */
 
 /* A peer that waits as long in another part would serve no better. And threads also wait for an
- * overloaded disk, so that may be the same trouble. */
+ * overloaded disk, so that may be the same trouble. A round trip includes the threads' pauses at
+ * both of its ends. */
 static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *peer,
                       enum smr_lag_part part)
 {
@@ -182,7 +183,9 @@ static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *pee
     wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
     if (self->is_slow)
         return peak <= lag / STAY_FACTOR;
-    return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag;
+    wire_time pauses =
+        part == SMR_LAG_NETWORK ? self->peaks[SMR_LAG_THREADS] + peer->peaks[SMR_LAG_THREADS] : 0;
+    return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses;
 }
 
 static bool lags_behind(const struct smr_lag *self, wire_time now, uint8_t voters,

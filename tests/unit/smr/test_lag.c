@@ -128,7 +128,7 @@ static wire_time live_until_slow_is(bool wanted)
 {
     wire_time began = stand->now;
     while (is_slow() != wanted) {
-        ck_assert_int_lt(stand->now - began, 400 * WIRE_SECOND);
+        ck_assert_int_lt(stand->now - began, 40 * WIRE_SECOND);
         live(STEP);
     }
     return stand->now - began;
@@ -242,12 +242,17 @@ static wire_time relapse(void)
 
 TEST(test_each_relapse_takes_longer_to_forgive_up_to_a_limit)
 {
-    static const wire_time holds_s[] = {2, 8, 32, 128, 300, 300};
+    static const wire_time holds_s[] = {2, 8, 20, 20};
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.timing.hold_max = 20 * WIRE_SECOND;
+    stand_free(stand);
+    follow(&config);
     for (size_t i = 0; i < sizeof holds_s / sizeof holds_s[0]; i++) {
         wire_time beyond = relapse() - holds_s[i] * WIRE_SECOND;
         ck_assert(beyond > 0 && beyond <= EVIDENCE);
     }
-    live(600 * WIRE_SECOND);
+    pause_process(600 * WIRE_SECOND);
+    live(EVIDENCE);
     ck_assert_int_lt(relapse(), 2 * WIRE_SECOND + EVIDENCE);
 }
 
@@ -270,6 +275,16 @@ TEST_LOOP(test_distance_that_the_operator_has_named_is_not_slowness, 0, 2)
     world.trip = SLOW;
     live(EVIDENCE);
     ck_assert(is_slow() == (_i == 0));
+}
+
+TEST(test_pauses_of_the_peers_are_not_blamed_on_the_network)
+{
+    world.trip = SLOW;
+    world.peers[1].threads = world.peers[2].threads = SLOW * 2 / 3;
+    live(EVIDENCE);
+    ck_assert(!is_slow());
+    world.peers[1].threads = world.peers[2].threads = SLOW / 5;
+    live_until_slow_is(true);
 }
 
 TEST(test_late_answers_and_those_for_another_clock_are_ignored)
