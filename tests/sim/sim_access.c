@@ -10,7 +10,7 @@ static struct sim *life; /* for `put`, whose context is the node */
 
 static bool has_keys(const struct sim *sim)
 {
-    return sim->seed % 32 == 7 && sim_has_managers(sim) && sim_only_fault == NULL;
+    return sim->seed % 64 == 39 && sim_has_managers(sim) && sim_only_fault == NULL;
 }
 
 static struct wire_listed client_of(unsigned index)

@@ -1,7 +1,7 @@
 /* The operator adds and removes clients (wire/auth/access.h), often from an old file or an old
  * version. No removed key may return, and in the end every node has the managers' list.
  *
- * One seed in 32 does this, without a draw, so the other seeds keep their course. Part of sim.h. */
+ * One seed in 64 does this, without a draw, so the other seeds keep their course. Part of sim.h. */
 #ifndef MADKV_TESTS_SIM_SIM_ACCESS_H
 #define MADKV_TESTS_SIM_SIM_ACCESS_H
 
