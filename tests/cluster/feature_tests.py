@@ -18,6 +18,7 @@ from lab.checks import SANITIZER_ENV, Place, end, figure, judged, kill, require,
 
 FORMAT_6_FEATURES = 0xff   # WIRE_FEATURES_FORMAT_6
 FORMAT_8_FEATURES = 0x15ff   # WIRE_FEATURES_FORMAT_8
+NOTES_FEATURE = 1 << 16   # the managers use it from the first backup on
 
 
 def this_build() -> str:
@@ -53,7 +54,8 @@ def test_new_cluster_has_all_features_though_a_replica_was_never_up(place: Place
             once(flags, "--life", "1000", "put", "ticket", "valid")
             run("madkv-admin", [*flags, "backup", place.path("backup-" + protocol)]).succeeded()
             for name in ("m.0", "s0.1", "s1.1"):
-                wait_features(cluster, name, figure(cluster, name, "api.features_known") & FORMAT_8_FEATURES)
+                used = FORMAT_8_FEATURES | (NOTES_FEATURE if name == "m.0" else 0)
+                wait_features(cluster, name, figure(cluster, name, "api.features_known") & used)
 
 
 @pytest.mark.cases(
