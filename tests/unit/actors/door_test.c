@@ -139,8 +139,9 @@ TEST(test_door_never_uses_an_id_again)
         stand_ask(&stand, dealer, 1, 10);
         stand_take(&stand, &requests[i]);
         for (int j = 0; j < i; j++) {
-            ck_assert(memcmp(&requests[j].client, &requests[i].client, sizeof requests[i].client) !=
-                      0);
+            const struct wire_client *old = &requests[j].client, *client = &requests[i].client;
+            ck_assert(old->size != client->size ||
+                      memcmp(old->bytes, client->bytes, old->size) != 0);
             ck_assert(!stand_answer(&stand, &requests[j], 10));
         }
         ck_assert(stand_answer(&stand, &requests[i], 10));
