@@ -29,7 +29,7 @@ static void answer_own(struct keeper *self, const struct wire_message *m, struct
         n->pong.pingable |= (uint64_t)programs_can_compare(self, peer) << peer;
 }
 
-/* A proposer that has fallen silent is stuck, whatever it said last. */
+/* Reports a silence of the own proposer as a wait of its threads, in place of its last figure. */
 static void answer_peer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     const struct wire_ping_body *own = &self->pings.own;

@@ -21,7 +21,7 @@ from facts import Failure
 from survey import Survey, admin_command
 
 RENEW_S = 5.0          # the lease lasts 30 s
-OUTWAIT_S = 0.9        # between two tries; each moves the managers' log time on by at most a second
+RETRY_S = 0.9          # between two tries; each moves the managers' log time on by at most a second
 TRIES = 3              # of a call: the managers may be electing a leader
 HOLDER_SIZE_MAX = 255  # as madkv-admin takes it
 HASH_BYTES = 6
@@ -89,7 +89,7 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
             self._warn(f"warning: nothing keeps a second apply out: {said['problem']}")
             return False
         if said["holder"] != self._holder:
-            said = self._outwait(said)
+            said = self._wait_for_end(said)
         if self._turn not in (0, said["turn"]):
             raise Failure("this command lost its lease, and another apply has run meanwhile; repeat it")
         if self._turn != 0:
@@ -100,11 +100,11 @@ class Lease(contextlib.AbstractContextManager["Lease"]):   # pylint: disable=too
         site.remember(dataclasses.replace(site.state, file_hash=self._file_hash))
         return True
 
-    def _outwait(self, first: dict[str, Any]) -> dict[str, Any]:
+    def _wait_for_end(self, first: dict[str, Any]) -> dict[str, Any]:
         """Returns the answer that gives this command the lease. Raises Failure once the holder shows that it lives."""
         self._warn(f"{first['holder']} has the lease; if that apply was killed, the lease ends within 30 s")
         while True:
-            time.sleep(OUTWAIT_S)
+            time.sleep(RETRY_S)
             is_alive = self._call().get("until_ms") != first["until_ms"]
             if not is_alive and (said := self._take()).get("holder") == self._holder:
                 return said
