@@ -5,6 +5,8 @@ import os
 import subprocess
 import time
 
+import pytest
+
 from harness import nobody, require_ends_well, run, say
 from nodes import come_back
 from madkv_redis.resp import Speaker, madkv_redis
@@ -23,6 +25,7 @@ def own_programs():
     return {f"{name} {pid}": pid for pid in children(os.getpid()) if (name := program_of(pid)).startswith("madkv-")}
 
 
+@pytest.mark.alone   # beside other tests each wakeup finds cold caches, and costs twice as much
 def test_idle_programs_use_under_2_percent_of_a_core_each(place):
     """3 managers, 2 x 3 servers and clients that stay connected, for five seconds, after some calls. The sentence is
     about a stretch of time, so this is one of the few tests that let one pass."""
@@ -50,6 +53,7 @@ def test_idle_programs_use_under_2_percent_of_a_core_each(place):
         require(not greedy, f"idle programs use more than {100 * limit:.0f} % of a core: {greedy}")
 
 
+@pytest.mark.alone
 def test_sigterm_ends_every_program_under_load(place):
     """With status 0, in time, without a process left in any of their groups."""
     with place.cluster() as cluster:

@@ -1,5 +1,6 @@
 #include "wire/auth/keys.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <sodium.h>
 #include <stdio.h>
@@ -298,7 +299,9 @@ static const char *parse_listed(struct span prefix, const struct span *words, si
 static bool parse_number(struct span word, int base, uint64_t *number)
 {
     char text[sizeof "0123456789abcdef"] = "", *end;
-    memcpy(text, word.data, word.size < sizeof text ? word.size : 0);
+    if (word.size >= sizeof text || !isxdigit(word.data[0]))
+        return false;
+    memcpy(text, word.data, word.size);
     *number = strtoull(text, &end, base);
     return end == text + word.size;
 }
