@@ -8,6 +8,7 @@
 #include "tests/unit/support/moves.h"
 #include "tests/unit/support/seeds.h"
 #include "tests/unit/support/notes.h"
+#include "tests/unit/support/access.h"
 #include "tests/unit/support/plans.h"
 #include "tests/unit/support/restores.h"
 #include "tests/unit/support/shapes.h"

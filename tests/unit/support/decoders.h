@@ -40,6 +40,7 @@
     X(restore_answer)                                                                              \
     X(note_call)                                                                                   \
     X(notes)                                                                                       \
+    X(access)                                                                                      \
     X(map_call)                                                                                    \
     X(seat_call)                                                                                   \
     X(seat_answer)                                                                                 \

@@ -1,0 +1,10 @@
+/* The managers' access list (wire/auth/access.h) among the decoders of decoders.h. */
+#ifndef MADKV_TESTS_ACCESS_H
+#define MADKV_TESTS_ACCESS_H
+
+#include "wire/base/pack.h"
+
+/* As decoder_run. */
+enum wire_error run_access(struct span input);
+
+#endif
