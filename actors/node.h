@@ -118,6 +118,7 @@ typedef struct smr_role node_caller_fn(const struct smr_config *config,
 typedef struct actor_outlet node_outlet_fn(struct smr_role conductor);
 
 struct node {
+    bool (*look_again)(void); /* called on `main` every two seconds until it returns false; may be NULL */
     const struct wire_program *program;                /* for usage errors */
     void *context;                                     /* of ZeroMQ */
     uint32_t group;                                    /* partition, or WIRE_GROUP_MANAGERS */

@@ -34,6 +34,15 @@ const char *topology_file_read(const char *directory, struct wire_topology *topo
     return problem;
 }
 
+int topology_file_write(const char *directory, const struct wire_topology *topology)
+{
+    struct wire_writer bytes = {0};
+    wire_topology_encode(topology, &bytes);
+    int code = small_file_write(directory, NAME, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+    return code;
+}
+
 /* --- the thread ------------------------------------------------------------------------------- */
 
 static void write_out(struct topology_file *self, const struct buf *bytes)

@@ -11,6 +11,8 @@
 /* Reads the file into *topology, which the caller frees. Leaves it empty if the file is missing or
  * cannot be read. Returns why it cannot be read, or else NULL. */
 const char *topology_file_read(const char *directory, struct wire_topology *topology);
+/* Replaces the file at once. Returns 0 or an errno. */
+int topology_file_write(const char *directory, const struct wire_topology *topology);
 
 struct topology_file;
 

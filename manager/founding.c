@@ -5,7 +5,9 @@
 #include "wire/base/hash.h"
 #include "wire/cluster/topology.h"
 
-struct founding founding_of(const struct wire_shape *shape)
+enum { REBUILDS_MAX = 100 }; /* that founding_match tries */
+
+struct founding founding_of(const struct wire_shape *shape, uint8_t managers)
 {
     const uint8_t replicas = shape->founded_replicas;
     struct wire_map map = {.server_rf = replicas,
@@ -17,7 +19,11 @@ struct founding founding_of(const struct wire_shape *shape)
         snprintf(map.servers[i].address, WIRE_ADDRESS_TEXT_MAX, "%s",
                  address == NULL ? "" : address);
     }
-    return (struct founding){.map = map, .has_tags = shape->founded_tags};
+    return (struct founding){.map = map,
+                             .has_tags = shape->founded_tags,
+                             .managers =
+                                 shape->managers.version != 0 ? shape->managers.founders : managers,
+                             .rebuilds = shape->managers.rebuilds};
 }
 
 /* The managers remember only a server's first and last address. So after two moves any address is
@@ -45,9 +51,26 @@ bool founding_fits(const struct founding *flags, const struct wire_shape *shape)
     return fits;
 }
 
-/* Managers that differ in their rule for tags are of different clusters. */
-uint64_t founding_hash(const struct founding *flags, uint8_t manager_count)
+/* Managers that differ in their rule for tags are of different clusters. Managers from before a
+ * rebuild are strangers to the rebuilt ones. */
+uint64_t founding_hash(const struct founding *flags)
 {
-    uint64_t hash = wire_map_topology(manager_count, &flags->map);
+    uint64_t hash = wire_map_topology(flags->managers, &flags->map);
+    if (flags->rebuilds != 0)
+        hash = wire_hash_seeded(span_text("rebuilt"), hash + flags->rebuilds) | 1;
     return flags->has_tags ? wire_hash_seeded(span_text("key_tags"), hash) | 1 : hash;
+}
+
+bool founding_match(struct founding *flags, uint64_t hash)
+{
+    struct founding tried = *flags;
+    for (tried.rebuilds = 0; tried.rebuilds <= REBUILDS_MAX; tried.rebuilds++) {
+        for (tried.managers = 1; tried.managers <= WIRE_REPLICA_COUNT_MAX; tried.managers += 2) {
+            if (founding_hash(&tried) == hash) {
+                *flags = tried;
+                return true;
+            }
+        }
+    }
+    return false;
 }

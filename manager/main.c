@@ -1,5 +1,4 @@
 /* madkv-manager: one replica of the group that keeps the cluster map. */
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -10,11 +9,13 @@
 #include "actors/net/places.h"
 #include "actors/os/process.h"
 #include "actors/os/random.h"
+#include "actors/os/small_file.h"
 #include "client/net/ask.h"
-#include "client/net/clock.h"
 #include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
+#include "manager/predecessor.h"
+#include "manager/rebuild.h"
 #include "manager/stored.h"
 #include "wire/cluster/map.h"
 #include "wire/cli/say.h"
@@ -271,34 +272,28 @@ static void check_start(struct node *node, const struct wire_identity *found)
         check_founders(node, found);
 }
 
-/* Returns the cluster of a server that runs at one of these addresses, or 0. Managers that keep nothing found the same
- * cluster again, which is named by the hash of their flags. */
-static uint64_t find_predecessor(const struct wire_map *map, uint64_t topology)
+/* Returns the command REBUILD that `madkv-admin rebuild` has left in the directory, or NULL. */
+static struct buf *read_rebuild(struct node *node)
 {
-    const wire_time until = client_clock() + 2 * ANSWER_MS * WIRE_MS;
-    for (uint32_t i = 0; i < map->server_count && client_clock() < until; i++) {
-        struct wire_sender there;
-        if (client_who_is(map->servers[i].address, ANSWER_MS, &there) && there.role == WIRE_ROLE_API &&
-            there.group == i / map->server_rf && there.cluster != 0 && there.cluster != topology)
-            return there.cluster;
-    }
-    return 0;
+    struct wire_writer bytes = {0};
+    enum wire_error error =
+        node->backer_path == NULL ? WIRE_NOT_FOUND : small_file_read(node->backer_path, REBUILD_FILE, &bytes);
+    if (error != WIRE_OK && error != WIRE_NOT_FOUND && !node_state(node).admitted)
+        wire_say_die(WIRE_EXIT_STORAGE, "backer_path '%s': the file '" REBUILD_FILE "' cannot be read (%s); copy it again",
+                     node->backer_path, small_file_problem(error));
+    struct buf *command = error == WIRE_OK ? wire_writer_take(&bytes) : NULL;
+    wire_writer_free(&bytes);
+    return command;
 }
 
-/* A manager without data must not found a cluster over the servers of another. */
-static void spare_predecessor(struct node *node, const struct wire_map *map, uint64_t topology)
+/* Once the group has changed, the flags no longer say how many managers vote. */
+static void note_electorate(struct node *node, const struct wire_managers *managers)
 {
-    static const char remedy[] = "if all managers lost their disks, save the servers' data with 'madkv-admin salvage'";
-    uint64_t cluster = find_predecessor(map, topology);
-    node->has_predecessor = cluster != 0;
-    if (cluster != 0 && node->replica_count == 1)
-        wire_say_die(WIRE_EXIT_IDENTITY,
-                     "backer_path '%s' holds no cluster, but the servers run cluster %016" PRIx64
-                     ": start this manager on its own directory; %s",
-                     settings.node.backer_path, cluster, remedy);
-    if (cluster != 0)
-        wire_say("the servers run cluster %016" PRIx64 ", so this manager founds none, and waits for peers that have it; %s",
-                 cluster, remedy);
+    struct wire_hard_state state = node_state(node);
+    if (managers->version == 0 || state.electorate.voters != 0)
+        return;
+    state.electorate = managers->electorate;
+    node_put_state(node, &state);
 }
 
 /* Of chains the managers are the oracle. */
@@ -314,9 +309,10 @@ int main(int argc, char **argv)
     struct founding founding = {.map = take_map(), .has_tags = has_tags()};
     check_tags();
     node_init(&node, &program, WIRE_GROUP_MANAGERS, &settings.node);
+    founding.managers = node.replica_count;
     require_memory(&node, &founding.map);
     node.context = process_begin();
-    stored_resolve_flags(&node, &founding);
+    struct wire_shape shape = stored_resolve_flags(&node, &founding);
     settle_flags(&founding);
     struct wire_map map = founding.map;
     node.protocol = map.protocol == WIRE_PROTOCOL_RAFT ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
@@ -324,29 +320,41 @@ int main(int argc, char **argv)
         oversee_chains(&node, &map);
     node.check = check_start;
 
-    const uint64_t topology = founding_hash(&founding, node.replica_count);
-    const struct wire_identity known = {.topology = topology};
-    struct buf *description = describe(node.replica_count, &map);
+    const struct wire_identity known = {.topology = founding_hash(&founding),
+                                        .keepers = wire_electorate_keepers(&shape.managers.electorate)};
+    struct buf *description = describe(founding.managers, &map);
     node_open(&node, &known, (const char *)description->data);
-    if (!node_state(&node).admitted)
-        spare_predecessor(&node, &map, topology);
+    const uint64_t stamped = node_identity(&node)->topology, topology = stamped != 0 ? stamped : known.topology;
+    if (topology != known.topology && !founding_match(&founding, topology))
+        wire_say_die(WIRE_EXIT_TOPOLOGY, "backer_path '%s' was founded with other flags than %.400s; give those, or another directory",
+                     settings.node.backer_path, (const char *)description->data);
+    struct buf *opening = read_rebuild(&node);
+    if (node_state(&node).admitted)
+        predecessor_check_rebuilds(&node, &founding, &shape);
+    else
+        predecessor_spare(&node, &founding, &shape, opening != NULL && founding.rebuilds != 0);
     node_ensure_birth(&node);
+    note_electorate(&node, &shape.managers);
+    wire_shape_free(&shape);
     /* Alone there is nobody to ask; in a group the acceptor asks the others (smr/keeper/birth.c). */
-    if (node.replica_count == 1 && !node_state(&node).admitted)
+    if (node_is_alone(&node) && !node_state(&node).admitted && !node.has_predecessor)
         node_admit(&node);
 
     const struct map_flags told = {.map = &map,
-                                   .manager_count = node.replica_count,
+                                   .manager_count = founding.managers,
                                    .conflict = end_on_conflict,
                                    .moved = note_move,
                                    .shaped = stored_put_shape,
-                                   .context = &node.replica_count,
+                                   .context = &founding.managers,
                                    .access = node_keys_store(&node.keys),
                                    .base = node_base(&node)};
     if (!settings.trust_new_disks)
         node.gate = lookout_new(node.listen.text);
-    struct buf *opening = founding_call(&node, &map, topology);
-    stored_begin(&node, topology);
+    if (opening == NULL)
+        opening = founding_call(&node, &map, topology);
+    stored_begin(&node, &founding);
+    if (!node_state(&node).admitted && node.replica_count > 1)
+        node.look_again = stored_look_again;
     int status = node_serve(&node, topology, map_machine_new(&told), buf_span(opening));
     stored_end();
     buf_unref(&opening);

@@ -8,6 +8,7 @@
 #include "manager/lifecycle.h"
 #include "manager/notes.h"
 #include "manager/old_calls.h"
+#include "manager/own_group.h"
 #include "manager/restores.h"
 #include "manager/seats.h"
 #include "wire/log/feature.h"
@@ -94,7 +95,8 @@ static struct wire_seats founded_moves(const struct map_machine *self)
     const struct wire_seats *seats = &self->shape.all.seats;
     struct wire_seats moves = {0};
     for (uint32_t i = 0; i < seats->count; i++) {
-        if (shape_is_founded_seat(&self->shape, seats->seats[i].group, seats->seats[i].replica))
+        bool is_retired = seats->seats[i].api[0] == '\0';
+        if (!is_retired && shape_is_founded_seat(&self->shape, seats->seats[i].group, seats->seats[i].replica))
             wire_seats_put(&moves, &seats->seats[i]);
     }
     return moves;
@@ -162,6 +164,8 @@ static struct wire_shape_answer reshape(struct map_machine *self, const struct w
     return answer;
 }
 
+static bool map_restore(void *self, struct span bytes);
+
 static bool is_shape_query(enum wire_shape_op op)
 {
     return op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
@@ -172,6 +176,8 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
     struct wire_shape_answer answer = {.verdict = WIRE_SHAPE_OK};
     struct wire_errand errand;
     struct wire_shape shown;
+    if (call->op == WIRE_SHAPE_REBUILD && !is_founded(self))
+        map_restore(self, call->state);
     self->changes += !is_shape_query(call->op);
     if (!is_founded(self))
         answer.verdict = WIRE_SHAPE_NOT_FOUNDED;
@@ -179,6 +185,8 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
         answer.verdict = WIRE_SHAPE_RESTORING;
     else if (call->op == WIRE_SHAPE_RESHAPE)
         answer = reshape(self, call);
+    else if (call->op == WIRE_SHAPE_MANAGERS)
+        answer = own_group_order(&self->shape, self->manager_count, call);
     else if (call->op == WIRE_SHAPE_TAGS)
         answer.verdict = shape_take_tags(&self->shape);
     else if (wire_shape_op_has_errand(call->op))
@@ -251,6 +259,10 @@ static uint64_t needed_to_apply(struct span body)
         return of_access.op == WIRE_ACCESS_GET ? 0 : WIRE_FEATURE_ACCESS;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? 0 : WIRE_FEATURE_SHAPE;
+    if (of_shape == WIRE_SHAPE_REBUILD)
+        return 0; /* it opens the log of a group that no older program can join */
+    if (of_shape == WIRE_SHAPE_MANAGERS)
+        return WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE | WIRE_FEATURE_MANAGERS;
     if (of_shape == WIRE_SHAPE_FENCED)
         return WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE;
     if (of_shape != WIRE_SHAPE_OPS)
@@ -340,7 +352,9 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
     if (moment != NULL && (needed_to_apply(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK) {
-        struct wire_plan_answer answered = electorates_run(&machine->shape, &of_electorate);
+        struct wire_plan_answer answered = of_electorate.partition == WIRE_GROUP_MANAGERS
+                                               ? own_group_run(&machine->shape, &of_electorate)
+                                               : electorates_run(&machine->shape, &of_electorate);
         machine->changes += of_electorate.op != WIRE_ELECTORATE_ASK;
         wire_plan_answer_encode(&answered, answer);
         return WIRE_STATUS_OK;
@@ -349,6 +363,8 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
         if (moment != NULL && (moment->features & WIRE_FEATURE_LIFE_CYCLE) != 0 && is_founded(machine))
             lifecycle_adopt(&machine->shape);
         run_shape_call(machine, &of_shape, answer);
+        if (of_shape.op == WIRE_SHAPE_MANAGERS)
+            tell_moves(machine);
         wire_shape_call_free(&of_shape);
         return WIRE_STATUS_OK;
     }
@@ -433,7 +449,12 @@ static void map_figures(const void *self, struct wire_writer *out)
     for (uint32_t i = 0; i < map.server_count; i++)
         registered += map.servers[i].birth.generation > all->bygone[i / map.server_rf];
     wire_figure_number(out, "map.cluster", map.cluster);
-    wire_figure_number(out, "map.managers", machine->manager_count);
+    wire_figure_number(out, "map.managers",
+                       all->managers.version == 0 ? machine->manager_count : wire_managers_plan(&all->managers).seats);
+    if (all->managers.version != 0) {
+        wire_figure_number(out, "map.managers_version", all->managers.version);
+        wire_figure_number(out, "map.wished_managers", all->managers.wish);
+    }
     wire_figure_number(out, "map.server_rf", map.server_rf);
     wire_figure_number(out, "map.wished_replicas", all->wished_replicas);
     wire_figure_number(out, "map.partitions", wire_map_partition_count(&map));
@@ -471,21 +492,27 @@ static struct smr_summary map_summarize(const void *self)
     return (struct smr_summary){.unsaved_bytes = machine->changes * CHANGE_BYTES, .cluster = machine->shape.all.map.cluster};
 }
 
+void map_machine_encode(const struct map_state *state, struct wire_writer *part)
+{
+    struct wire_writer map = {0};
+    struct wire_map founded = shape_founded_map(&state->shape);
+    access_encode(&state->access, part);
+    wire_map_answer_encode(founded.cluster != 0 ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
+    notes_encode(&state->notes, part);
+    restores_encode(&state->restore, part);
+    wire_write_bin(part, wire_writer_span(&map));
+    chains_encode(&state->chains, part);
+    shape_encode(&state->shape, part);
+    wire_map_free(&founded);
+    wire_writer_free(&map);
+}
+
 static void map_freeze(void *self, struct wire_writer *part)
 {
     struct map_machine *machine = self;
-    struct wire_writer map = {0};
-    struct wire_map founded = shape_founded_map(&machine->shape);
+    const struct map_state state = {machine->shape, machine->access, machine->chains, machine->restore, machine->notes};
     machine->changes = 0;
-    access_encode(&machine->access, part);
-    wire_map_answer_encode(is_founded(machine) ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
-    notes_encode(&machine->notes, part);
-    restores_encode(&machine->restore, part);
-    wire_write_bin(part, wire_writer_span(&map));
-    chains_encode(&machine->chains, part);
-    shape_encode(&machine->shape, part);
-    wire_map_free(&founded);
-    wire_writer_free(&map);
+    map_machine_encode(&state, part);
 }
 
 static enum wire_error map_save(void *self, struct span image)
@@ -500,16 +527,7 @@ static void map_thaw(void *self)
     (void)self; /* what was frozen stands in the image */
 }
 
-/* Of a checkpoint. */
-struct part {
-    struct shape shape;   /* as in the machine */
-    struct wire_access access; /* likewise */
-    struct chains chains; /* likewise */
-    struct wire_restore_lock restore; /* likewise */
-    struct wire_notes notes; /* likewise */
-};
-
-static void free_part(struct part *part)
+static void free_part(struct map_state *part)
 {
     shape_free(&part->shape);
     chains_free(&part->chains);
@@ -517,7 +535,7 @@ static void free_part(struct part *part)
 }
 
 /* False: it is no part of such a machine, and nothing was allocated. */
-static bool read_part(struct span bytes, struct part *part)
+static bool read_part(struct span bytes, struct map_state *part)
 {
     enum wire_map_verdict verdict;
     struct wire_reader in = wire_reader_of(bytes);
@@ -526,7 +544,7 @@ static bool read_part(struct span bytes, struct part *part)
     struct wire_restore_lock restore = restores_read(&in);
     struct span text = wire_read_bin(&in, bytes.size);
     struct wire_map founded = {0};
-    *part = (struct part){.access = access, .restore = restore, .notes = notes};
+    *part = (struct map_state){.access = access, .restore = restore, .notes = notes};
     bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
     shape_found(&part->shape, &founded, false);
     sound = sound && shape_decode(&part->shape, &in);
@@ -539,10 +557,10 @@ static bool read_part(struct span bytes, struct part *part)
 static bool map_restore(void *self, struct span bytes)
 {
     struct map_machine *machine = self;
-    struct part part;
+    struct map_state part;
     if (!read_part(bytes, &part))
         return false;
-    struct part old = {.shape = machine->shape, .access = machine->access, .chains = machine->chains};
+    struct map_state old = {.shape = machine->shape, .access = machine->access, .chains = machine->chains};
     free_part(&old);
     machine->shape = part.shape;
     machine->access = part.access;
@@ -559,7 +577,7 @@ static bool map_restore(void *self, struct span bytes)
 
 static bool map_fits(struct span bytes, const struct smr_totals *totals)
 {
-    struct part part;
+    struct map_state part;
     if (totals->pairs != 0 || !read_part(bytes, &part))
         return false;
     free_part(&part);
@@ -570,7 +588,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
-                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES,
+                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS,
         .describe = map_describe,
         .summarize = map_summarize,
         .apply = map_apply,

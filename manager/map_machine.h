@@ -18,11 +18,26 @@
 #ifndef MADKV_MANAGER_MAP_MACHINE_H
 #define MADKV_MANAGER_MAP_MACHINE_H
 
+#include "manager/chains.h"
+#include "manager/shape.h"
 #include "smr/machine.h"
 #include "wire/auth/access.h"
 #include "wire/cluster/chain.h"
 #include "wire/cluster/map.h"
-#include "wire/cluster/shape.h"
+#include "wire/cluster/note.h"
+#include "wire/cluster/restore.h"
+
+/* All that the managers replicate. */
+struct map_state {
+    struct shape shape;               /* the topology */
+    struct wire_access access;        /* the clients */
+    struct chains chains;             /* none for servers that need no oracle */
+    struct wire_restore_lock restore; /* held during a restore */
+    struct wire_notes notes;          /* for the operators' tools */
+};
+
+/* Encodes a state as a checkpoint holds it, and as the command REBUILD does. */
+void map_machine_encode(const struct map_state *state, struct wire_writer *part);
 
 /* Called on the applier's thread when a FOUND was applied and the map has another factor or other
  * addresses than the flags. Both are good for the call only. May end the process. */
@@ -40,7 +55,7 @@ typedef void map_shaped_fn(void *context, struct wire_shape *shape);
 /* What this manager was told on its command line. */
 struct map_flags {
     const struct wire_map *map; /* server_rf and addresses; copied; NULL: nothing to compare with */
-    uint8_t manager_count;      /* managers of the group, for the figures */
+    uint8_t manager_count;      /* managers at the founding */
     map_conflict_fn *conflict;  /* NULL: nobody wants to know */
     map_moved_fn *moved;        /* likewise */
     map_shaped_fn *shaped;      /* likewise */
@@ -52,7 +67,6 @@ struct map_flags {
 /* All seats that the machine ever had; cluster 0: not founded. For the simulator. */
 const struct wire_map *map_machine_map(struct smr_machine machine);
 /* Likewise all of its shape (manager/shape.h). */
-struct shape;
 const struct shape *map_machine_shape(struct smr_machine machine);
 /* Likewise its access list. */
 const struct wire_access *map_machine_access(struct smr_machine machine);

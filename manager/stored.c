@@ -3,7 +3,9 @@
 #include <pthread.h>
 
 #include "actors/net/places.h"
+#include "actors/os/process.h"
 #include "client/net/ask.h"
+#include "wire/cli/say.h"
 
 enum {
     ANSWER_MS = 500, /* timeout for another manager */
@@ -13,20 +15,15 @@ enum {
 static struct {
     pthread_mutex_t lock;          /* guards the topology, once actors run */
     struct node *node;             /* this manager */
+    const struct founding *flags;  /* by which it signs */
     struct wire_topology topology; /* the newest */
 } stored = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
 /* --- the flags -------------------------------------------------------------------------------- */
 
-/* Replaces the flags with the founding ones. Returns false if they describe another cluster, or the
- * shape is empty. */
-static bool resolve(struct founding *flags, const struct wire_shape *shape)
+static bool is_described(const struct founding *flags, const struct wire_shape *shape)
 {
-    if (shape->map.cluster == 0 || !founding_fits(flags, shape))
-        return false;
-    wire_map_free(&flags->map);
-    *flags = founding_of(shape);
-    return true;
+    return shape->map.cluster != 0 && founding_fits(flags, shape);
 }
 
 /* Returns the managers named by the first peer that names any. Returns none if a peer was started
@@ -50,33 +47,44 @@ static struct wire_seats ask_peers(const struct node *node, uint64_t hash)
     return managers;
 }
 
-static bool resolve_by_asking(struct founding *flags, const struct wire_seats *managers)
+/* Replaces *shape with the managers' one, if that fits the flags. */
+static void ask_for_shape(const struct founding *flags, const struct wire_seats *managers,
+                          struct wire_shape *shape)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX];
     enum wire_map_verdict verdict;
-    struct wire_shape shape = {0};
+    struct wire_shape answered = {0};
     for (uint32_t i = 0; i < managers->count; i++)
         addresses[i] = managers->seats[i].api;
-    bool is_resolved = managers->count > 1 &&
-                       client_read_shape(addresses, managers->count, false, SHAPE_MS, &verdict,
-                                         &shape) == WIRE_OK &&
-                       resolve(flags, &shape);
-    wire_shape_free(&shape);
-    return is_resolved;
+    bool fits = managers->count > 1 &&
+                client_read_shape(addresses, managers->count, false, SHAPE_MS, &verdict,
+                                  &answered) == WIRE_OK &&
+                is_described(flags, &answered);
+    wire_shape_free(fits ? shape : &answered);
+    if (fits)
+        *shape = answered;
 }
 
-void stored_resolve_flags(const struct node *node, struct founding *flags)
+struct wire_shape stored_resolve_flags(const struct node *node, struct founding *flags)
 {
-    struct wire_topology *topology = &stored.topology;
+    struct wire_topology topology = {0};
     if (node->backer_path == NULL)
-        return;
-    topology_file_read(node->backer_path, topology); /* stored_begin says what is wrong with it */
-    if (!resolve(flags, &topology->shape)) {
-        struct wire_seats named = ask_peers(node, founding_hash(flags, node->replica_count));
-        resolve_by_asking(flags, named.count > 0 ? &named : &topology->managers);
+        return topology.shape;
+    topology_file_read(node->backer_path, &topology); /* stored_begin says what is wrong with it */
+    bool has_size =
+        topology.shape.managers.version != 0 || topology.manager_count == flags->managers;
+    if (!has_size || !is_described(flags, &topology.shape)) {
+        struct wire_seats named = ask_peers(node, founding_hash(flags));
+        wire_shape_free(&topology.shape);
+        ask_for_shape(flags, named.count > 0 ? &named : &topology.managers, &topology.shape);
         wire_seats_free(&named);
     }
-    wire_topology_free(topology);
+    if (topology.shape.map.cluster != 0) {
+        wire_map_free(&flags->map);
+        *flags = founding_of(&topology.shape, flags->managers);
+    }
+    wire_seats_free(&topology.managers);
+    return topology.shape;
 }
 
 /* --- changes ---------------------------------------------------------------------------------- */
@@ -104,7 +112,8 @@ void stored_put_shape(void *context, struct wire_shape *shape)
 {
     struct wire_shape *known = &stored.topology.shape;
     pthread_mutex_lock(&stored.lock);
-    if (shape->map.cluster != known->map.cluster || shape->orders >= known->orders) {
+    if (shape->map.cluster != known->map.cluster ||
+        (shape->orders >= known->orders && shape->managers.version >= known->managers.version)) {
         wire_shape_free(known);
         *known = *shape;
     } else {
@@ -118,27 +127,51 @@ static bool is_of_cluster(const struct wire_topology *topology, uint64_t hash)
 {
     if (topology->shape.map.cluster == 0)
         return false;
-    struct founding founding = founding_of(&topology->shape);
-    bool is_same = founding_hash(&founding, topology->manager_count) == hash;
+    struct founding founding = founding_of(&topology->shape, topology->manager_count);
+    bool is_same = founding_hash(&founding) == hash;
     wire_map_free(&founding.map);
     return is_same;
 }
 
-void stored_begin(struct node *node, uint64_t hash)
+void stored_begin(struct node *node, const struct founding *flags)
 {
     struct wire_topology *topology = &stored.topology;
     struct wire_seat own = {.group = WIRE_GROUP_MANAGERS, .replica = node->replica};
     node_read_topology(node, topology);
-    if (!is_of_cluster(topology, hash))
+    if (!is_of_cluster(topology, founding_hash(flags)))
         wire_topology_free(topology);
     for (uint32_t i = 0; i < topology->managers.count; i++)
         places_put(&topology->managers.seats[i]);
     if (!wire_address_is_any(node->listen.text))
         memcpy(own.api, node->listen.text, sizeof own.api);
     places_put(&own);
-    topology->manager_count = node->replica_count;
+    topology->manager_count = flags->managers;
     stored.node = node;
+    stored.flags = flags;
     places_watch(put_managers, NULL);
+}
+
+bool stored_look_again(void)
+{
+    struct wire_shape shape = {0};
+    pthread_mutex_lock(&stored.lock);
+    bool has_joined = stored.topology.shape.map.cluster != 0;
+    pthread_mutex_unlock(&stored.lock);
+    if (has_joined)
+        return false;
+    struct wire_seats named = ask_peers(stored.node, founding_hash(stored.flags));
+    ask_for_shape(stored.flags, &named, &shape);
+    struct founding found = {0};
+    if (shape.managers.version != 0)
+        found = founding_of(&shape, stored.flags->managers);
+    if (found.managers != 0 && founding_hash(&found) != founding_hash(stored.flags)) {
+        wire_say("the managers have changed since the founding; starting again to join them");
+        process_ask_to_start_again();
+    }
+    wire_map_free(&found.map);
+    wire_shape_free(&shape);
+    wire_seats_free(&named);
+    return true;
 }
 
 void stored_end(void)

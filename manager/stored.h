@@ -11,15 +11,18 @@
 
 /* Call it before the directory is opened. If the flags describe a later state of the cluster,
  * replaces them with the founding flags. Asks the other managers if the directory does not settle
- * that. */
-void stored_resolve_flags(const struct node *node, struct founding *flags);
+ * that. Returns the shape that it went by, which may be empty; the caller frees it. */
+struct wire_shape stored_resolve_flags(const struct node *node, struct founding *flags);
 
 /* Call it last before node_serve. Publishes the other managers' stored addresses, and stores each
- * change from now on. hash: founding_hash of the flags; a topology of another cluster is
- * dropped. */
-void stored_begin(struct node *node, uint64_t hash);
+ * change from now on. Drops a topology that these founding flags do not describe. They must outlive
+ * stored_end. */
+void stored_begin(struct node *node, const struct founding *flags);
 /* A map_shaped_fn: takes the shape. The applier's thread. */
 void stored_put_shape(void *context, struct wire_shape *shape);
+/* For a new manager that could ask no peer at its start, and so may sign with a wrong hash: asks
+ * them now, and starts the process again if so. Returns false once this manager has joined. */
+bool stored_look_again(void);
 /* After node_serve. */
 void stored_end(void);
 

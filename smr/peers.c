@@ -28,7 +28,10 @@ bool smr_peers_admit(struct smr_peers *self, const struct wire_sender *sender,
     /* The own roles are of one process; a new disk is known to the acceptor first. */
     bool own = sender->replica == self->self.replica;
     if (!own && !birth_equal(sender->birth, known->birth)) {
-        if (sender->birth.generation <= known->birth.generation) {
+        /* Two new disks of a manager may take the same generation. Only one of them comes to vote, and the keepers
+         * decide which (smr/keeper/birth.c). */
+        bool is_rival = !self->decides_births && sender->group == WIRE_GROUP_MANAGERS && sender->birth.generation > 1;
+        if (sender->birth.generation + is_rival <= known->birth.generation) {
             counters->old_births++;
             return false;
         }

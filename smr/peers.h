@@ -16,6 +16,7 @@ struct smr_peer {
 };
 
 struct smr_peers {
+    bool decides_births; /* it is the keeper's */
     struct wire_sender self;                       /* whose door it is */
     uint8_t replica_count;                         /* seats that the group may have */
     struct smr_peer known[WIRE_REPLICA_COUNT_MAX]; /* per replica, the own included */

@@ -12,3 +12,13 @@ void smr_plan_take(struct wire_plan *plan, const struct wire_plan_body *told, wi
                                .seats = told->seats,
                                .founders = told->founders};
 }
+
+void smr_plan_tell(const struct wire_sender *self, const struct wire_plan *plan,
+                   struct smr_out *out)
+{
+    struct wire_message *m = smr_out_tell(out, self, WIRE_MESSAGE_PLAN, WIRE_ROLE_PROPOSER);
+    m->plan = (struct wire_plan_body){.newest = plan->electorate,
+                                      .wish = plan->wish,
+                                      .seats = plan->seats,
+                                      .founders = plan->founders};
+}

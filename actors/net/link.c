@@ -112,7 +112,7 @@ bool link_follow(struct link *self, wire_time now)
     if (!self->has_seat || self->places == version)
         return false;
     self->places = version;
-    if (!places_find(self->group, self->replica, self->port, address))
+    if (self->tries_listed || !places_find(self->group, self->replica, self->port, address))
         memcpy(address, self->listed, sizeof address);
     if (strcmp(address, self->dial.address) == 0)
         return false;
@@ -137,6 +137,9 @@ bool link_mislead(struct link *self, wire_time now)
 {
     if (self->misled == 0)
         self->misled = now;
+    if (self->tries_listed)
+        self->places = UINT64_MAX;
+    self->tries_listed = false;
     return link_follow(self, now);
 }
 
@@ -163,6 +166,7 @@ bool link_sent(struct link *self, wire_time now, wire_time patience)
     if (link_follow(self, now))
         return true;
     wire_dial_up(&self->dial);
+    self->was_up = true;
     if (self->unanswered == 0)
         self->unanswered = now;
     bool greets = self->asks && !self->greeted && patience > LINK_GREETING;
@@ -200,9 +204,22 @@ static bool is_given_up(const struct link *self, wire_time now)
            now - met_at >= LINK_RETURN;
 }
 
+/* If all hosts get new addresses, only the flags know them, and only the managers can log them. So a
+ * manager that has never reached a moved peer tries the logged address and the listed one in turn. */
+static void try_other_address(struct link *self, wire_time now)
+{
+    if (!self->has_seat || self->group != WIRE_GROUP_MANAGERS || self->port != PLACES_P2P ||
+        (self->was_up && !self->tries_listed) || self->dial.down_since == 0 ||
+        now - self->dial.down_since < LINK_LOOK)
+        return;
+    self->tries_listed = !self->tries_listed;
+    self->places = UINT64_MAX;
+}
+
 void link_refused(struct link *self, wire_time now)
 {
     char old[WIRE_ENDPOINT_BYTES];
+    try_other_address(self, now);
     self->greeted = false; /* the peer may come back as another version */
     if (!link_follow(self, now) && wire_dial_down(&self->dial, now, old))
         move(self, old);

@@ -65,6 +65,8 @@ struct link {
     uint32_t group;        /* of the replica that it is for */
     wire_replica replica;  /* that replica */
     enum places_port port; /* which of its two addresses */
+    bool was_up;           /* it has taken a message since this process started */
+    bool tries_listed;     /* it ignores the address that overrides the flags */
     bool has_seat;         /* those three are set */
     uint64_t places;       /* the places_version that it last followed */
     wire_time misled;      /* when another node first answered there; 0: none did */

@@ -143,6 +143,16 @@ static void *watch(void *nothing)
                  PROCESS_STOP_SECONDS);
 }
 
+bool process_is_told(int seconds)
+{
+    sigset_t set;
+    stop_signals(&set);
+    int got = sigtimedwait(&set, NULL, &(struct timespec){.tv_sec = seconds});
+    if (got > 0)
+        kill(getpid(), got);
+    return got > 0;
+}
+
 int process_wait(void)
 {
     sigset_t set;

@@ -28,6 +28,8 @@ void process_hold_signals(void);
 /* Waits for one of them and returns which. From then on the process ends within
  * PROCESS_STOP_SECONDS, whatever happens. 0: it is to be started again (process_start_again). */
 int process_wait(void);
+/* Returns true if one of them comes within that time, and leaves it for process_wait. */
+bool process_is_told(int seconds);
 
 /* Starts this program again in this process, with the same arguments and environment: all memory, threads,
  * locks and open files go, as if it had been killed and started by the same parent. */

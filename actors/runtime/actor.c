@@ -154,7 +154,11 @@ static void say_standing(struct actor *self, const struct wire_message *message)
     enum wire_standing standing = (enum wire_standing)message->heard.standing;
     if (standing == self->standing)
         return;
-    if (standing == WIRE_STANDING_ASKING)
+    if (self->self.group == WIRE_GROUP_MANAGERS && self->self.replica >= self->seats)
+        wire_say("learner: %s", standing == WIRE_STANDING_VOTES    ? "ready to become a voter"
+                                : standing == WIRE_STANDING_ASKING ? "this manager joins the group"
+                                                                   : "fetching the managers' state");
+    else if (standing == WIRE_STANDING_ASKING)
         wire_warn("recovering: this replica lost its disk; it asks its peers which votes it may have cast, and "
                   "does not vote before %u of %u have answered",
                   self->seats / 2u + 1, self->seats - (self->self.replica < self->seats));

@@ -57,9 +57,10 @@ static void peer_figures(const struct actor *self, wire_time now, struct wire_wr
 }
 
 /* The acceptor gives them, because it also answers at the port for peers. */
-static void manager_figures(struct wire_writer *out)
+static void manager_figures(const struct actor *self, struct wire_writer *out)
 {
     struct wire_seats managers = places_managers();
+    wire_figure_number(out, "peers.port_is_open", self->reach.p2p_listen != NULL && !self->reach.opens_port);
     for (uint32_t i = 0; i < managers.count; i++)
         wire_topology_figure(&managers.seats[i], out);
     wire_seats_free(&managers);
@@ -89,7 +90,7 @@ static void shell_figures(const struct actor *self, wire_time now, struct wire_w
     if (self->asks_peers)
         peer_figures(self, now, out);
     if (self->self.group == WIRE_GROUP_MANAGERS && self->self.role == WIRE_ROLE_ACCEPTOR)
-        manager_figures(out);
+        manager_figures(self, out);
     wire_histogram_figures(&self->round_us, round_name(name, text), out);
     if (self->door != NULL)
         door_figures(self->door, out);

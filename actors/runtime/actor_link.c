@@ -240,7 +240,8 @@ void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
     assert((unsigned)to < WIRE_ROLE_COUNT && to_replica < WIRE_REPLICA_COUNT_MAX);
     bool is_one = to == WIRE_ROLE_CLIENT || to == WIRE_ROLE_GROUP; /* for all of them */
     struct actor_route *route = &self->routes[to][is_one ? 0 : to_replica];
-    assert(route->handle != NULL || (self->reach.is_elastic && to_replica != self->self.replica));
+    assert(route->handle != NULL || to == WIRE_ROLE_MANAGER ||
+           (self->reach.is_elastic && to_replica != self->self.replica));
     if (route->handle == NULL && !actor_reach_peer(self, to, to_replica))
         route->refused++;
     else if (to == WIRE_ROLE_GROUP)

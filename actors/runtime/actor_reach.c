@@ -47,12 +47,30 @@ bool actor_add_peer(struct actor *self, const struct wire_client *identity, enum
     return handle != NULL;
 }
 
+/* A courier connects to a manager that was added after this process started. */
+static bool reach_manager(struct actor *self, wire_replica manager)
+{
+    char address[WIRE_ADDRESS_TEXT_MAX], problem[SOCKET_PROBLEM_BYTES];
+    if (!places_find(WIRE_GROUP_MANAGERS, manager, PLACES_API, address))
+        return false;
+    void *socket = socket_new_peer(self->peer_sockets.context, NULL, problem);
+    if (socket == NULL) {
+        wire_say_gated(&self->gate, clock_now(), "%s", problem);
+        return false;
+    }
+    actor_add_socket(self, socket, ACTOR_LINK_MANAGER, WIRE_ROLE_MANAGER, manager);
+    actor_connect(self, WIRE_ROLE_MANAGER, manager, address);
+    return true;
+}
+
 bool actor_reach_peer(struct actor *self, enum wire_role role, wire_replica peer)
 {
     char address[WIRE_ADDRESS_TEXT_MAX], problem[SOCKET_PROBLEM_BYTES];
     const struct actor_reach *reach = &self->reach;
     if (self->routes[role][peer].handle != NULL)
         return true;
+    if (role == WIRE_ROLE_MANAGER)
+        return reach_manager(self, peer);
     if (reach->identity.size == 0 || role != reach->there || peer == self->self.replica)
         return false;
     const char *listed = reach->listed[peer];

@@ -39,6 +39,7 @@ enum {
     "this replica on an empty one"
 
 struct opening {
+    bool waits_for_log; /* a manager's founding is checked once its log is read */
     const struct store_config *config; /* what was asked for */
     struct store *store;               /* as far as it got */
     char *problem;                     /* STORE_PROBLEM_BYTES for the line */
@@ -262,6 +263,23 @@ static enum wire_error refuse_topology(struct opening *self, MDB_txn *txn)
     return error;
 }
 
+/* Once its group has changed, a directory takes flags for any size. A manager then checks the hash itself
+ * (manager/founding.h). */
+static enum wire_error check_founding(struct opening *self, MDB_txn *txn, const struct wire_identity *found)
+{
+    const struct wire_identity *self_id = &self->config->self;
+    if (found->keepers != 0)
+        return WIRE_OK;
+    if (found->topology != 0 && self_id->topology != 0 && found->topology != self_id->topology)
+        return refuse_topology(self, txn);
+    if (found->replica_count != self_id->replica_count && self_id->keepers == 0)
+        return refuse(self, WIRE_USAGE,
+                      "backer_path '%s' was founded with %u replicas; the flags say %u; give the "
+                      "same flags or another directory",
+                      self->config->path, found->replica_count, self_id->replica_count);
+    return WIRE_OK;
+}
+
 static enum wire_error check_identity(struct opening *self, MDB_txn *txn,
                                       const struct wire_identity *found)
 {
@@ -272,13 +290,10 @@ static enum wire_error check_identity(struct opening *self, MDB_txn *txn,
         return refuse(self, WIRE_IDENTITY,
                       "backer_path '%s' belongs to %s, this is %s; give it a directory of its own",
                       path, node_name(found, theirs), node_name(self_id, ours));
-    if (found->topology != 0 && self_id->topology != 0 && found->topology != self_id->topology)
-        return refuse_topology(self, txn);
-    if (found->replica_count != self_id->replica_count && found->keepers == 0)
-        return refuse(self, WIRE_USAGE,
-                      "backer_path '%s' was founded with %u replicas; the flags say %u; give the "
-                      "same flags or another directory",
-                      path, found->replica_count, self_id->replica_count);
+    self->waits_for_log = txn != NULL && found->group == WIRE_GROUP_MANAGERS;
+    enum wire_error error = self->waits_for_log ? WIRE_OK : check_founding(self, txn, found);
+    if (error != WIRE_OK)
+        return error;
     if (found->protocol != self_id->protocol)
         return refuse(self, WIRE_IDENTITY,
                       "backer_path '%s' was written with --protocol %s, this is --protocol %s; give "
@@ -436,6 +451,19 @@ static enum wire_error read_log(struct opening *self, MDB_txn *txn)
     return WIRE_OK;
 }
 
+/* A manager that has neither voted nor learned anything may have guessed its cluster's founding wrong, because it reached
+ * no peer. It keeps its birth, which peers may have recorded. */
+static enum wire_error check_managers_founding(struct opening *self, MDB_txn *txn)
+{
+    struct store *store = self->store;
+    if (store_damage(store) != NULL || !store->has_state || store->state.admitted || store->state.chosen != 0 ||
+        !ballot_is_none(store->state.promised) || store->identity.keepers != 0 || self->config->self.topology == 0)
+        return check_founding(self, txn, &store->identity);
+    store->identity.topology = self->config->self.topology;
+    store->identity.replica_count = self->config->self.replica_count;
+    return WIRE_OK;
+}
+
 /* Checks without writing. */
 static enum wire_error look_inside(struct opening *self, unsigned *format)
 {
@@ -448,6 +476,8 @@ static enum wire_error look_inside(struct opening *self, unsigned *format)
         error = read_identity(self, txn, format);
     if (error == WIRE_OK && !self->is_new && *format == WIRE_RECORD_FORMAT)
         error = read_log(self, txn);
+    if (error == WIRE_OK && self->waits_for_log)
+        error = check_managers_founding(self, txn);
     /* Committed, not aborted: only so do the handles of the tables outlive it. */
     if (error == WIRE_OK)
         mdb_txn_commit(txn);

@@ -34,13 +34,20 @@ void seats_fit_group(struct client_core *core)
     group->replica_count = core->list.count;
     group->skipped = 0;
     for (wire_replica i = 0; i < core->list.count && are_known; i++)
-        group->skipped |= (unsigned)(core->list.places[i].number == WIRE_NO_REPLICA) << i;
+        group->skipped |= (unsigned)(core->list.places[i].number >= core->list.total) << i;
+}
+
+void client_core_count_managers(struct client_core *core, uint8_t total)
+{
+    assert(core->keeps_list);
+    client_managers_count(&core->list, total);
+    seats_fit_group(core);
 }
 
 void seats_follow_shape(struct client_core *core)
 {
     const struct client_managers *list = &core->list;
-    client_managers_learn(&core->list, &core->shape.seats, -1);
+    client_managers_follow(&core->list, &core->shape);
     seats_fit_group(core);
     /* The pauses grow, because released managers never name each other. */
     bool is_wanted = core->follows != 0 || list->given_count < SMALLEST_GROUP;

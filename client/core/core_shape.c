@@ -373,7 +373,9 @@ static enum client_trouble judge_shape(const struct client_core *core,
 {
     if (shape->map.cluster == 0)
         return CLIENT_TROUBLE_NOT_FOUNDED;
-    bool is_foreign = core->follows != 0 && shape->map.cluster != core->follows;
+    bool is_foreign =
+        core->follows != 0 && (shape->map.cluster != core->follows ||
+                               shape->managers.rebuilds < core->shape.managers.rebuilds);
     return is_foreign ? CLIENT_TROUBLE_STRANGE : CLIENT_TROUBLE_NONE;
 }
 

@@ -111,26 +111,46 @@ void client_managers_learn(struct client_managers *self, const struct wire_seats
 {
     for (uint32_t i = 0; i < seats->count; i++) {
         const struct wire_seat *seat = &seats->seats[i];
-        if (seat->group == WIRE_GROUP_MANAGERS && seat->api[0] != '\0')
+        bool is_retired = self->version > 0 && seat->replica >= self->total;
+        if (seat->group == WIRE_GROUP_MANAGERS && seat->api[0] != '\0' && !is_retired)
             learn_seat(self, seat, silent_since);
     }
 }
 
-static void set_total(struct client_managers *self, uint64_t total)
+/* Ignores a total that is older than the known one. */
+static void set_total(struct client_managers *self, uint64_t total, uint64_t version)
 {
-    if (total == 0 || total > WIRE_REPLICA_COUNT_MAX || total == self->total)
+    if (total == 0 || total > WIRE_REPLICA_COUNT_MAX || version < self->version)
         return;
+    self->changes += total != self->total;
     self->total = (uint8_t)total;
-    self->changes++;
+    self->version = version;
+}
+
+void client_managers_follow(struct client_managers *self, const struct wire_shape *shape)
+{
+    self->version = shape->managers.version; /* a lower one is that of another cluster */
+    set_total(self, wire_managers_plan(&shape->managers).seats, shape->managers.version);
+    client_managers_learn(self, &shape->seats, -1);
+}
+
+void client_managers_count(struct client_managers *self, uint8_t total)
+{
+    while (self->count < total)
+        set_address(&self->places[self->count++], "");
+    for (wire_replica i = 0; i < total; i++)
+        set_number(self, i, i);
+    set_total(self, total, self->version);
 }
 
 void client_managers_read_status(struct client_managers *self, struct span figures,
                                  wire_time silent_since)
 {
-    struct wire_figure total;
+    struct wire_figure total, version;
     struct wire_seats seats = wire_topology_managers(figures);
     if (wire_figure_find(figures, "map.managers", &total) && !total.is_text)
-        set_total(self, total.number);
+        set_total(self, total.number,
+                  wire_figure_find(figures, "map.managers_version", &version) ? version.number : 0);
     client_managers_learn(self, &seats, silent_since);
     wire_seats_free(&seats);
 }
@@ -138,9 +158,9 @@ void client_managers_read_status(struct client_managers *self, struct span figur
 void client_managers_restore(struct client_managers *self, const struct wire_topology *stored,
                              wire_time silent_since)
 {
-    set_total(self, stored->manager_count);
+    set_total(self, stored->manager_count, stored->shape.managers.version);
     client_managers_learn(self, &stored->managers, silent_since);
-    client_managers_learn(self, &stored->shape.seats, -1);
+    client_managers_follow(self, &stored->shape);
 }
 
 /* --- what is known ---------------------------------------------------------------------------- */
@@ -159,7 +179,7 @@ struct wire_seats client_managers_seats(const struct client_managers *self)
     struct wire_seats seats = {0};
     for (wire_replica i = 0; i < self->count; i++) {
         struct wire_seat seat = {.group = WIRE_GROUP_MANAGERS, .replica = self->places[i].number};
-        if (seat.replica == WIRE_NO_REPLICA)
+        if (seat.replica == WIRE_NO_REPLICA || (self->version > 0 && seat.replica >= self->total))
             continue;
         seat.number = self->moves[seat.replica];
         memcpy(seat.api, self->places[i].address, sizeof seat.api);

@@ -23,8 +23,9 @@ struct client_managers {
     uint8_t count;                                        /* places in use */
     uint8_t given_count;                                  /* addresses that were given */
     uint8_t total;                                        /* managers that exist; 0: not known */
-    uint32_t moves[WIRE_REPLICA_COUNT_MAX];               /* by number: how often it was moved */
-    uint64_t changes;                                     /* counts changes of all but `heard` */
+    uint64_t version;                       /* of that total (wire/cluster/managers.h) */
+    uint32_t moves[WIRE_REPLICA_COUNT_MAX]; /* by number: how often it was moved */
+    uint64_t changes;                       /* counts changes of all but `heard` */
 };
 
 /* count: 1 to WIRE_REPLICA_COUNT_MAX. The addresses are copied. */
@@ -38,12 +39,17 @@ void client_managers_heard(struct client_managers *self, wire_replica place, wir
  * is tried at the named address in any case; -1 turns that off. */
 void client_managers_learn(struct client_managers *self, const struct wire_seats *seats,
                            wire_time silent_since);
+/* Likewise from a shape, which also says how many managers there are. */
+void client_managers_follow(struct client_managers *self, const struct wire_shape *shape);
 /* Likewise from a manager's STATUS. */
 void client_managers_read_status(struct client_managers *self, struct span figures,
                                  wire_time silent_since);
 /* Likewise from a stored topology. */
 void client_managers_restore(struct client_managers *self, const struct wire_topology *stored,
                              wire_time silent_since);
+/* For a list whose places are the managers' numbers: there are so many managers from now on. New
+ * places have no address. */
+void client_managers_count(struct client_managers *self, uint8_t total);
 
 /* Returns the place at which to try that manager, or WIRE_NO_REPLICA. In a complete given list, a
  * place whose number is not known yet is assumed to be in the managers' order. */

@@ -275,6 +275,7 @@ static void pump(struct conductor *self)
         mover_pump(self->mover, self->now);
     }
     topology_look(&self->topology, self->now, self->caller.core, &self->self);
+    topology_tell_courier(&self->topology, self->caller.core, &self->self, self->out);
 }
 
 /* Retries RPCs that failed or could not be sent. */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include "server/coordinator/caller.h"
+#include "smr/plan.h"
 #include "wire/base/figures.h"
 
 #define COURIER_TRY (250 * WIRE_MS) /* then another manager is asked, unless they are far */
@@ -27,12 +28,7 @@ static void pass_plan(struct courier *self, struct span result, struct smr_out *
     if (wire_plan_answer_decode(result, &answer) != WIRE_OK || answer.cluster != self->self.cluster ||
         answer.partition != self->self.group)
         return;
-    struct wire_message *m =
-        smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_PLAN, WIRE_ROLE_PROPOSER, self->self.replica);
-    m->plan = (struct wire_plan_body){.newest = answer.plan.electorate,
-                                      .wish = answer.plan.wish,
-                                      .seats = answer.plan.seats,
-                                      .founders = answer.plan.founders};
+    smr_plan_tell(&self->self, &answer.plan, out);
 }
 
 static void answer(struct courier *self, const struct client_done *done, struct smr_out *out)
@@ -104,6 +100,8 @@ static void courier_receive(void *role, wire_time now, const struct wire_message
         ask(self, now, WIRE_CALL_READ, buf_span(m->payload), m->pulse.number);
     else if (m->type == WIRE_MESSAGE_CONSULT && m->sender.role == WIRE_ROLE_PROPOSER)
         consult(self, now, &m->consult);
+    else if (m->type == WIRE_MESSAGE_PLAN && m->sender.role == WIRE_ROLE_CONDUCTOR)
+        client_core_count_managers(self->caller.core, m->plan.seats);
     else
         caller_receive(&self->caller, now, from, m);
     carry_out(self, out);

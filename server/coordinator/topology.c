@@ -53,6 +53,17 @@ void topology_look(struct topology *self, wire_time now, const struct client_cor
         self->store.restart(self->store.context);
 }
 
+void topology_tell_courier(struct topology *self, const struct client_core *core,
+                           const struct wire_sender *own, struct smr_out *out)
+{
+    const struct wire_shape *shape = client_core_shape(core);
+    uint8_t seats = shape == NULL ? 0 : wire_managers_plan(&shape->managers).seats;
+    if (seats == 0 || seats == self->told_managers)
+        return;
+    self->told_managers = seats;
+    smr_out_tell(out, own, WIRE_MESSAGE_PLAN, WIRE_ROLE_COURIER)->plan.seats = seats;
+}
+
 void topology_figures(const struct topology *self, const struct client_core *core, wire_time now,
                       struct wire_writer *out)
 {
@@ -74,6 +85,7 @@ void topology_figures(const struct topology *self, const struct client_core *cor
     if (shape == NULL)
         return;
     wire_figure_number(out, "topology.orders", shape->orders);
+    wire_figure_number(out, "topology.rebuilds", shape->managers.rebuilds);
     wire_figure_number(out, "topology.partitions", wire_map_partition_count(&shape->map));
     wire_figure_number(out, "topology.hash", wire_topology_hash(shape));
 }

@@ -8,6 +8,7 @@
 #define MADKV_SERVER_TOPOLOGY_H
 
 #include "client/core/core.h"
+#include "smr/out.h"
 
 /* Where changes go. */
 struct topology_store {
@@ -26,6 +27,7 @@ struct topology {
     uint64_t list_changes;       /* likewise of the managers' addresses */
     uint64_t hash;               /* of the encoding that was put last */
     wire_time changed_at;        /* when that was; 0: none was */
+    uint8_t told_managers;       /* their number, as the courier was told last; 0: it was not */
 };
 
 /* Begins with what the last process stored, which may be empty, and takes its shape. */
@@ -36,6 +38,9 @@ bool topology_is_left_over(const struct wire_shape *shape, const struct wire_sen
 /* After each event: puts the topology into the store if it has changed. */
 void topology_look(struct topology *self, wire_time now, const struct client_core *core,
                    const struct wire_sender *own);
+/* Likewise: tells the courier if the number of managers has changed. */
+void topology_tell_courier(struct topology *self, const struct client_core *core,
+                           const struct wire_sender *own, struct smr_out *out);
 
 /* Appends the figures:
  *
@@ -45,6 +50,7 @@ void topology_look(struct topology *self, wire_time now, const struct client_cor
  *     topology.managers            how many managers it has an address of
  *     topology.unchanged_ms        since this process last saw the topology change
  *     topology.orders              as the managers' map.orders; missing without a topology
+ *     topology.rebuilds            likewise: how often the managers were rebuilt
  *     topology.partitions          likewise, as map.partitions
  *     topology.hash                likewise: wire_topology_hash */
 void topology_figures(const struct topology *self, const struct client_core *core, wire_time now,

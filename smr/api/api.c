@@ -131,6 +131,9 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_ELECTORATE:
         self->quest.replica_count = wire_electorate_seats(&m->electorate.known);
         break;
+    case WIRE_MESSAGE_CONSULT:
+        api_receive_consult(self, now, m, out);
+        break;
     case WIRE_MESSAGE_CONDUCTED:
         api_take_conducted(self, now, m, out);
         break;

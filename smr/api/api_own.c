@@ -1,5 +1,8 @@
-/* Commands that no client sends: the machine's chores, ticks of log time, and the overseer's wishes. */
+/* Commands that no client sends: the machine's chores, ticks of log time, the overseer's wishes, and
+ * the steps by which the managers change their own group. */
 #include "smr/api/api_state.h"
+
+#include "smr/plan.h"
 
 static void order_own(struct api *self, wire_time now, uint64_t tag, struct span body,
                       struct smr_out *out)
@@ -57,6 +60,40 @@ void api_finish_wish(struct api *self, wire_time now, const struct api_result *r
         end_wish(self, now, result->status, buf_span(result->payload));
     else
         self->counters.results_unclaimed++;
+}
+
+/* The own state answers ASK, however far it is behind: an old plan is as harmless as a late one. */
+void api_receive_consult(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out)
+{
+    const struct wire_electorate_call call = {.op = (enum wire_electorate_op)m->consult.op,
+                                              .partition = WIRE_GROUP_MANAGERS,
+                                              .electorate = m->consult.about};
+    uint64_t tag = api_tag(API_OWNER_CONSULT, call.op, 0);
+    struct wire_writer body = {0};
+    wire_electorate_call_encode(&call, &body);
+    if (call.op != WIRE_ELECTORATE_ASK && self->leading) {
+        order_own(self, now, tag, wire_writer_span(&body), out);
+    } else if (call.op == WIRE_ELECTORATE_ASK && !self->asks_for_plan) {
+        struct wire_message *read =
+            smr_out_tell(out, &self->self, WIRE_MESSAGE_READ_AT, WIRE_ROLE_APPLIER);
+        read->read_at.tag = tag;
+        read->read_at.until = (uint64_t)WIRE_NEVER; /* whoever leads */
+        read->payload = wire_writer_take(&body);
+        self->asks_for_plan = true;
+    }
+    wire_writer_free(&body);
+}
+
+void api_finish_consult(struct api *self, const struct api_result *result, struct smr_out *out)
+{
+    struct wire_plan_answer answer;
+    if (result->tag >> 32 == WIRE_ELECTORATE_ASK)
+        self->asks_for_plan = false;
+    if (result->status == WIRE_STATUS_OK &&
+        wire_plan_answer_decode(buf_span(result->payload), &answer) == WIRE_OK &&
+        answer.cluster != 0)
+        smr_plan_tell(&self->self, &answer.plan, out);
 }
 
 void api_doubt_own(struct api *self, wire_time now)

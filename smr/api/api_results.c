@@ -10,6 +10,7 @@ enum { FIRST_WATCH = 1 << 24 };
 static const uint32_t first_tags[API_OWNERS] = {
     [API_OWNER_CALL] = 0,
     [API_OWNER_WATCH] = FIRST_WATCH,
+    [API_OWNER_CONSULT] = UINT32_MAX - 5,
     [API_OWNER_HEALTH] = UINT32_MAX - 4,
     [API_OWNER_CONDUCTOR] = UINT32_MAX - 3,
     [API_OWNER_PREFERENCE] = UINT32_MAX - 2,
@@ -97,6 +98,9 @@ static void dispatch(struct api *self, wire_time now, const struct api_result *r
         break;
     case API_OWNER_WATCH:
         finish_watch(self, now, result, out);
+        break;
+    case API_OWNER_CONSULT:
+        api_finish_consult(self, result, out);
         break;
     case API_OWNER_HEALTH:
         api_finish_proof(self, now, result);

@@ -24,6 +24,7 @@ enum { STATUS_ASKS_MAX = 16 }; /* clients waiting for STATUS; more: dropped, the
 enum api_owner {
     API_OWNER_CALL,       /* a client's call (api_calls.c) */
     API_OWNER_WATCH,      /* a client's watch (api_watch.c) */
+    API_OWNER_CONSULT,    /* a manager's call about its own group (api_own.c) */
     API_OWNER_HEALTH,     /* the empty command that proves health (api_health.c) */
     API_OWNER_CONDUCTOR,  /* the conductor's command in no client's name (api_conduct.c) */
     API_OWNER_PREFERENCE, /* the operator's order to prefer a leader (api_prefer.c) */
@@ -178,31 +179,32 @@ struct api {
     struct smr_overseer overseer;          /* ops NULL: none */
     uint32_t wish_number;                  /* counts the overseer's commands; in their tags */
     bool wish_open;                        /* the overseer's last command is under way */
-    bool chore_open;                       /* a chore of the machine is under way */
-    uint32_t conducts;                     /* as configured */
-    struct buf *division;                  /* as the applier told it last; NULL: it has not */
-    wire_time part_told;                   /* when PART was last sent to the conductor */
-    bool pressed_by_disk;                  /* see pressed_until */
-    bool vacant;                           /* the leader has died, and an election is under way */
-    struct wire_ballot leader;             /* newest leader known, none: round 0 */
-    struct waiting waiting;                /* calls that wait for that election */
-    struct waiting slowed;                 /* writes that wait because checkpoints lag */
-    wire_time gap;                         /* between two writes, ... */
-    wire_time gap_until;                   /* ... until then */
-    wire_time last_turn;                   /* of the newest of those writes */
-    struct watches watches;                /* beside the calls below */
-    struct lease lease;                    /* reads need not ask the proposer */
-    struct call *calls;                    /* API_PLACES: open ones and a free list */
-    uint32_t ready_count;                  /* the first so many of them are initialised */
-    uint32_t writes[API_PLACES];           /* by session and number: index of the last such call */
-    uint32_t first_free;                   /* index, or API_PLACES */
-    size_t open_count;                     /* open calls */
-    size_t open_count_max;                 /* quota of calls; cross-group calls have another */
-    size_t cross_count;                    /* open calls that are cross-group */
-    size_t open_bytes;                     /* their bytes */
-    size_t answer_size;                    /* moving average of the size of answers */
-    uint64_t taken;          /* bytes of answers that the applier was told are taken */
-    wire_time pressed_until; /* writes are refused until then */
+    bool asks_for_plan;          /* the applier has not answered a query for a CONSULT yet */
+    bool chore_open;             /* a chore of the machine is under way */
+    uint32_t conducts;           /* as configured */
+    struct buf *division;        /* as the applier told it last; NULL: it has not */
+    wire_time part_told;         /* when PART was last sent to the conductor */
+    bool pressed_by_disk;        /* see pressed_until */
+    bool vacant;                 /* the leader has died, and an election is under way */
+    struct wire_ballot leader;   /* newest leader known, none: round 0 */
+    struct waiting waiting;      /* calls that wait for that election */
+    struct waiting slowed;       /* writes that wait because checkpoints lag */
+    wire_time gap;               /* between two writes, ... */
+    wire_time gap_until;         /* ... until then */
+    wire_time last_turn;         /* of the newest of those writes */
+    struct watches watches;      /* beside the calls below */
+    struct lease lease;          /* reads need not ask the proposer */
+    struct call *calls;          /* API_PLACES: open ones and a free list */
+    uint32_t ready_count;        /* the first so many of them are initialised */
+    uint32_t writes[API_PLACES]; /* by session and number: index of the last such call */
+    uint32_t first_free;         /* index, or API_PLACES */
+    size_t open_count;           /* open calls */
+    size_t open_count_max;       /* quota of calls; cross-group calls have another */
+    size_t cross_count;          /* open calls that are cross-group */
+    size_t open_bytes;           /* their bytes */
+    size_t answer_size;          /* moving average of the size of answers */
+    uint64_t taken;              /* bytes of answers that the applier was told are taken */
+    wire_time pressed_until;     /* writes are refused until then */
     struct status_ask asks[STATUS_ASKS_MAX]; /* STATUS answers being collected */
     uint64_t status_tag;                     /* last used */
     struct health health;                    /* of this leadership */
@@ -272,6 +274,11 @@ void api_receive_chore(struct api *self, wire_time now, const struct wire_messag
 void api_oversee(struct api *self, wire_time now, struct smr_out *out);
 /* Takes the result of the overseer's command. */
 void api_finish_wish(struct api *self, wire_time now, const struct api_result *result);
+/* CONSULT of a manager's proposer. */
+void api_receive_consult(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out);
+/* Takes its result, and passes the plan on to the proposer. */
+void api_finish_consult(struct api *self, const struct api_result *result, struct smr_out *out);
 /* Gives up the commands under way: their results will never come. */
 void api_doubt_own(struct api *self, wire_time now);
 

@@ -39,12 +39,14 @@
  *
  * Where the number of replicas changes, "the others" are the voters of the newest settled electorate. The next one must
  * name the new disk, or be settled itself before anybody is asked: else the old disk may have voted among seats that are
- * not asked.
+ * not asked. A manager always waits until it is settled, and then takes a generation from that electorate's own range, since
+ * the new voters may not have heard of all its earlier disks. So does a manager that joins a group.
  *
  * Answers are collected in memory: a process that dies before it may vote begins anew. */
 #include "smr/keeper/keeper_state.h"
 
 enum { UNSOUGHT_MAX = 10 }; /* looks, some seconds: then people are told why nothing happens */
+enum { GENERATIONS = 1000 }; /* of managers in each electorate: disk 2001 is the first of electorate 2 */
 
 /* The first so many seats are asked. */
 static uint8_t witnesses(const struct keeper *self)
@@ -224,7 +226,15 @@ static bool others_vote(const struct keeper *self)
  * manager is, and that one may be well. */
 static bool may_be_reborn(const struct keeper *self)
 {
-    return others_vote(self) && self->sought;
+    return others_vote(self) && self->sought && self->electorate.before == 0;
+}
+
+/* Returns the highest generation that a new disk of this manager must assume to be taken. */
+static uint32_t generations_taken(const struct keeper *self)
+{
+    if (self->self.group != WIRE_GROUP_MANAGERS)
+        return 0;
+    return self->electorate.number > 0 ? self->electorate.number * GENERATIONS : self->self.replica >= witnesses(self);
 }
 
 static bool anybody_promised(const struct keeper *self)
@@ -280,6 +290,8 @@ void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
 {
     if (self->hard.admitted || !self->loaded || self->has_predecessor)
         return;
+    if (!self->adopted && self->self.birth.generation <= generations_taken(self) && self->other < generations_taken(self))
+        self->other = generations_taken(self);
     if (self->other != 0) {
         if (may_be_reborn(self))
             take_next_birth(self, now, out);

@@ -72,7 +72,9 @@ void electorate_durable(struct keeper *self, wire_time now, struct smr_out *out)
     if (stored_stamp(self) == self->self.stamp)
         return;
     act_by_record(self);
-    if (self->electorate.disks[self->self.replica] > self->self.birth.generation)
+    bool takes_own_birth = self->self.group == WIRE_GROUP_MANAGERS && !self->hard.admitted;
+    if (self->electorate.disks[self->self.replica] > self->self.birth.generation &&
+        !takes_own_birth)
         smr_peers_die_replaced(out);
     self->progress_at = now;
     self->counters.electorates++;
@@ -146,14 +148,16 @@ bool electorate_admits(struct keeper *self, const struct wire_message *m, struct
     return is_known && is_signed && number >= oldest;
 }
 
-/* A new disk that knows an older electorate would ask the wrong seats, or too few. */
+/* A new disk that knows an older electorate would ask the wrong seats, or too few. That of a
+ * manager also waits to hear that a change is settled, and no proposer listens to it yet. */
 bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
-    if (!self->protocol->disks_vote ||
-        wire_electorate_of_stamp(m->sender.stamp) >= self->electorate.number)
-        return true;
-    send_record(self, WIRE_ROLE_LEARNER, m->sender.replica, out);
-    return false;
+    bool is_current = !self->protocol->disks_vote ||
+                      wire_electorate_of_stamp(m->sender.stamp) >= self->electorate.number;
+    bool waits = self->self.group == WIRE_GROUP_MANAGERS && m->sender.stamp < self->self.stamp;
+    if (!is_current || waits)
+        send_record(self, WIRE_ROLE_LEARNER, m->sender.replica, out);
+    return is_current;
 }
 
 void electorate_figures(const struct keeper *self, struct wire_writer *out)

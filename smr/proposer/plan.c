@@ -10,7 +10,9 @@
  *      Only now may other seats be switched off; before, a candidate might still ask them.
  *
  * Each step follows from the plan and from what acceptors say, so any leader goes on where another
- * one stopped. electorate.c says why this is safe. */
+ * one stopped. electorate.c says why this is safe.
+ *
+ * The managers change likewise. Their leader asks its own log, by way of its API. */
 #include "smr/proposer/proposer_state.h"
 
 #include "smr/plan.h"
@@ -95,10 +97,14 @@ static struct wire_electorate next_electorate(const struct proposer *self)
 
 static void consult(struct proposer *self, enum wire_electorate_op op, struct smr_out *out)
 {
+    enum wire_role way =
+        self->self.group == WIRE_GROUP_MANAGERS ? WIRE_ROLE_API : WIRE_ROLE_COURIER;
     struct wire_message *m =
-        proposer_send(self, out, WIRE_MESSAGE_CONSULT, WIRE_ROLE_COURIER, self->self.replica);
+        proposer_send(self, out, WIRE_MESSAGE_CONSULT, way, self->self.replica);
     m->consult.op = (uint8_t)op;
     m->consult.about = op == WIRE_ELECTORATE_BEGIN ? next_electorate(self) : self->known;
+    if (op == WIRE_ELECTORATE_SETTLE) /* manager/own_group.h says why */
+        memcpy(m->consult.about.disks, self->births.of, sizeof m->consult.about.disks);
 }
 
 /* An acceptor reports its progress only when it accepts a slot, and there may be no writes. */

@@ -51,7 +51,7 @@ ELECTORATE_MUTANTS: list[tuple[str, ...]] = [("electorate: " + name, *rest) for 
     ("seat that was down never hears of the change", KEEPER, "m->sender.stamp != self->self.stamp && !has_value",
      "false", "unit-smr"),
     ("new disk asks by an electorate that is over", KEEPER,
-     "wire_electorate_of_stamp(m->sender.stamp) >= self->electorate.number)", "true)", "unit-smr"),
+     "wire_electorate_of_stamp(m->sender.stamp) >= self->electorate.number;", "true;", "unit-smr"),
     ("seats without a vote are witnesses", "smr/keeper/birth.c", "i < witnesses(self); i++)",
      "i < WIRE_REPLICA_COUNT_MAX; i++)", "unit-smr"),
     ("new disk amid a change asks the voters before", "smr/keeper/birth.c", "!self->adopted && may_ask(self) &&",

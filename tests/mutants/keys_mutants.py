@@ -61,7 +61,7 @@ KEYS_MUTANTS += [("access: " + name, *rest) for name, *rest in [
      "entry->version > known", "unit-manager"),
     ("old file undoes an order", "wire/auth/access.c", "file->cluster == access->cluster ? file->version : 0",
      "access->version", "simulator"),
-    ("checkpoint lacks the list", "manager/map_machine.c", "    access_encode(&machine->access, part);\n", "",
+    ("checkpoint lacks the list", "manager/map_machine.c", "    access_encode(&state->access, part);\n", "",
      "unit-manager"),
     ("server asks only once", "server/coordinator/access_poll.c", "    self->is_open = false;\n", "", "simulator"),
 ]]

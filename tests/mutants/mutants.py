@@ -290,7 +290,7 @@ MUTANTS = [
     ("message of an earlier life let in", "smr/peers.c",
      "if (sender->start < known->start) {", "if (false) {", "unit-smr"),
     ("message of an older disk let in", "smr/peers.c",
-     "if (sender->birth.generation <= known->birth.generation) {", "if (false) {", "unit-smr"),
+     "if (sender->birth.generation + is_rival <= known->birth.generation) {", "if (false) {", "unit-smr"),
     ("unfinished promise counted", "smr/proposer/election.c",
      "    if (m->promise.last) {\n", "    if (true) {\n", "unit-smr"),
     ("promise of a log that is cut counted", "smr/proposer/election.c",

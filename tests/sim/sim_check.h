@@ -60,6 +60,7 @@ struct sim_vote *sim_check_count(struct sim *sim, const struct sim_node *node,
 bool sim_check_has_majority(const struct sim *sim, const struct sim_cluster_group *group,
                             const struct sim_vote *vote);
 void sim_check_add_group(struct sim_cluster_group *group);
+void sim_check_free_group(struct sim_cluster_group *group);
 /* A chosen slot is handed to an applier. */
 void sim_check_chosen(struct sim *sim, struct sim_node *node, wire_slot slot, uint64_t checksum);
 /* An applier has finished a step. */

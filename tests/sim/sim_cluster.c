@@ -23,7 +23,9 @@ const char *sim_listed_address(const struct sim *sim, uint32_t group, wire_repli
     if (group != WIRE_GROUP_MANAGERS)
         return wire_shape_address(&sim->shape, group, replica);
     const struct wire_seat *moved = wire_seats_find(&sim->shape.seats, group, replica);
-    return moved == NULL ? sim_first_addresses[replica] : moved->api;
+    if (moved == NULL)
+        return sim_first_addresses[replica];
+    return moved->api[0] == '\0' ? NULL : moved->api;
 }
 
 int sim_host_of(const char *address)
@@ -98,7 +100,7 @@ static struct sim_cluster_group *add_group(struct sim *sim, struct kv_founding f
     group->founding = founding;
     group->protocol = protocol_of(sim, group->group);
     group->first_node = sim->node_count;
-    group->replica_count = is_managers ? voters : sim->admin.replicas_max;
+    group->replica_count = is_managers ? sim_managers_max(sim) : sim->admin.replicas_max;
     group->stage = WIRE_STAGE_SERVING;
     group->plan = (struct wire_plan){.electorate.voters = voters, .wish = voters, .seats = voters};
     group->voters[0] = voters;
@@ -236,6 +238,10 @@ void sim_cluster_follow(struct sim *sim, const struct sim_node *manager)
         return;
     read_shape(sim, state);
     sim_access_follow(sim, manager);
+    if (state->all.managers.version != 0) {
+        const struct wire_plan plan = wire_managers_plan(&state->all.managers);
+        sim_electorates_take(sim, &sim->groups[0], &plan);
+    }
     for (uint32_t i = 0; i < wire_map_partition_count(&state->all.map); i++) {
         follow_partition(sim, state, i);
         const struct wire_chain *chain = map_machine_chain(manager->machine, i);

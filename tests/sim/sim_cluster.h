@@ -6,6 +6,7 @@
 #ifndef MADKV_TESTS_SIM_SIM_CLUSTER_H
 #define MADKV_TESTS_SIM_SIM_CLUSTER_H
 
+#include "client/net/ask.h"
 #include "tests/sim/sim.h"
 
 enum { SIM_HOSTS = 64 };
@@ -101,6 +102,8 @@ void sim_shares_check_point(const struct sim *sim, const wire_slot *point);
 
 /* --- sim_health.c ----------------------------------------------------------------------------- */
 
+/* Returns the figures of a node that serves; of NULL none. The caller frees them. */
+struct client_status sim_health_status(const struct sim *sim, const struct sim_node *node);
 /* Asks each leader for proof of health, as `status` does. */
 void sim_health_ask(struct sim *sim);
 /* Likewise, and orders the node to verify its saved pairs. */

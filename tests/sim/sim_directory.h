@@ -13,8 +13,8 @@ struct sim_node;
 
 /* Which disk a vote came from, and which disks of the others were known there. */
 struct sim_disk {
-    uint8_t generation;              /* of the replica's disk */
-    uint8_t named[SIM_REPLICAS_MAX]; /* by replica: generation known; 0: none */
+    uint32_t generation;              /* of the replica's disk */
+    uint32_t named[SIM_REPLICAS_MAX]; /* by replica: generation known; 0: none */
 };
 
 /* Zero-initialised: there is none. */

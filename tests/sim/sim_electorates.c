@@ -26,7 +26,7 @@ int sim_voters(const struct sim *sim, const struct sim_cluster_group *group, uin
 /* The operator's wish, which the managers may not have yet. */
 static uint8_t wish_for(const struct sim *sim, const struct sim_cluster_group *group)
 {
-    return group->group == WIRE_GROUP_MANAGERS ? sim->admin.managers : sim->admin.replicas;
+    return group->group == WIRE_GROUP_MANAGERS ? sim->admin.wished_managers : sim->admin.replicas;
 }
 
 static bool is_majority(unsigned bits, int voters)
@@ -145,7 +145,7 @@ void sim_electorates_take(struct sim *sim, struct sim_cluster_group *group,
         sim_fail(sim, "electorate %" PRIu32 " has %u voters, and had %u", now->number, now->voters,
                  *voters);
     *voters = now->voters;
-    if (!sim->chain)
+    if (group->protocol != WIRE_PROTOCOL_CHAIN)
         check_step(sim, group, last, next);
     if (is_new || next->seats != last->seats)
         sim_note(sim,
@@ -157,6 +157,7 @@ void sim_electorates_take(struct sim *sim, struct sim_cluster_group *group,
     bool is_amid_faults = is_new && now->before == 0 && sim->now < sim->faults_end;
     sim->happenings->groups_changed += is_amid_faults && !sim->chain;
     sim->happenings->chains_changed += is_amid_faults && sim->chain;
+    sim->happenings->managers_changed += is_amid_faults && group->group == WIRE_GROUP_MANAGERS;
     group->plan = *next;
 }
 

@@ -191,6 +191,9 @@ struct sim_happenings {
     X(leaders_without_votes)                                                                       \
     X(wishes_amid_changes)                                                                         \
     X(changes_struck)                                                                              \
+    X(managers_changed)                                                                            \
+    X(managers_rebuilt)                                                                            \
+    X(chains_rebuilt)                                                                              \
     X(seats_switched_off)                                                                          \
     X(seats_let_in_again)                                                                          \
     /* starts and addresses */                                                                     \

@@ -5,7 +5,7 @@
 #include "tests/sim/sim_cluster.h"
 #include "tools/monitor/picture.h"
 
-static struct client_status status_of(const struct sim *sim, const struct sim_node *node)
+struct client_status sim_health_status(const struct sim *sim, const struct sim_node *node)
 {
     if (node == NULL)
         return (struct client_status){.error = WIRE_FAILED};
@@ -45,7 +45,7 @@ const char *sim_health_trouble(struct sim *sim)
     const char *addresses[SIM_NODES_MAX];
     struct client_status answers[SIM_NODES_MAX] = {0};
     const struct picture_plan plan = {.addresses = addresses,
-                                      .manager_count = sim->admin.managers,
+                                      .manager_count = sim->groups[0].plan.seats,
                                       .server_count = map->server_count,
                                       .server_rf = map->server_rf,
                                       .cluster = map->cluster};
@@ -55,7 +55,7 @@ const char *sim_health_trouble(struct sim *sim)
     for (uint32_t i = 0; i < map->server_count; i++)
         addresses[count++] = map->servers[i].address;
     for (size_t i = 0; i < count; i++)
-        answers[i] = status_of(sim, sim_node_at(sim, sim_host_of(addresses[i])));
+        answers[i] = sim_health_status(sim, sim_node_at(sim, sim_host_of(addresses[i])));
     struct picture *picture = picture_new(&plan, answers);
     bool is_healthy = picture->healthy;
     snprintf(reason, sizeof reason, "%s", picture->reason);
@@ -72,7 +72,7 @@ void sim_health_print(const struct sim *sim, FILE *file)
     for (int i = 0; i < sim->node_count; i++) {
         if (!sim->nodes[i].alive)
             continue;
-        struct client_status status = status_of(sim, &sim->nodes[i]);
+        struct client_status status = sim_health_status(sim, &sim->nodes[i]);
         struct wire_reader in = wire_reader_of(wire_writer_span(&status.figures));
         struct wire_figure figure;
         fprintf(file, "status of %s:", sim->nodes[i].name);

@@ -96,6 +96,7 @@ void sim_operator_draw(struct sim *sim)
     self->strikes = sim_draws(sim, 500) ? 50 + (unsigned)sim_below(sim, 700) : 0;
     self->wishes_left = 16;
     self->next_wish = (wire_time)sim_below(sim, 3 * WIRE_SECOND);
+    sim_managers_draw(sim);
     sim_features_restrict(sim);
     draw_size(sim);
 }
@@ -112,8 +113,10 @@ void sim_operator_begin(struct sim *sim)
     bool has_old = sim->weather.old > 0;
     if (!sim_has_managers(sim))
         return;
+    self->wished_managers = self->managers;
     self->founds_with_tags = self->wants_tags && !has_old && sim_chance(sim, 500);
-    self->has_old_managers = has_old && !self->changes_replicas && sim_chance(sim, 500);
+    self->has_old_managers = has_old && !self->changes_replicas && !self->changes_managers &&
+                             !self->loses_managers && sim_chance(sim, 500);
     if (self->restores)
         self->restore = sim_restore_new(sim);
     /* The real bound has room for all coordinators. Without it they end each other's sessions. */
@@ -223,7 +226,7 @@ const char *sim_operator_awaits(const struct sim *sim)
         return "the restore has not ended";
     if (shape->wished_replicas != self->replicas || shape->wished_partitions != self->partitions)
         return "the managers have not taken the order";
-    for (int i = 1; i < sim->group_count; i++) {
+    for (int i = 0; i < sim->group_count; i++) {
         const struct sim_cluster_group *group = &sim->groups[i];
         if (sim_group_is_in_use(group) && !sim_electorates_are_settled(sim, group))
             return "a group does not have the ordered replicas";
@@ -284,7 +287,8 @@ static void replace_machine(struct sim *sim)
 
 bool sim_operator_upgrades_all(const struct sim_operator *self)
 {
-    return self->changes_replicas || self->changes_partitions || self->restores;
+    return self->changes_replicas || self->changes_partitions || self->restores ||
+           self->changes_managers || self->loses_managers;
 }
 
 /* Returns true if all servers have this version. */
@@ -314,6 +318,7 @@ static void give_orders(struct sim *sim)
         send_order(sim, &(struct wire_shape_call){.op = WIRE_SHAPE_TAGS});
     if (!upgrade(sim))
         return;
+    sim_managers_look(sim);
     if (is_healed)
         take_back(sim);
     else

@@ -16,10 +16,13 @@ struct sim_node;
 struct sim_operator {
     /* What it does in this life: sim_features.c has the words. */
     bool changes_replicas, changes_partitions, replaces, wants_tags, restores;
+    bool changes_managers, loses_managers;
     bool stops_early, leaves_running, reuses_directories, forgets, omits_directory;
     unsigned strikes; /* of a step of a change to meet a fault, per thousand */
 
-    uint8_t managers;        /* 0: one group of servers runs by itself */
+    uint8_t managers;        /* at the founding; 0: one group of servers runs by itself */
+    uint8_t wished_managers; /* it orders so many, or has */
+    bool has_lost_managers;  /* and has not rebuilt them yet */
     uint8_t replicas_max;    /* that it may order */
     uint32_t partitions_max; /* likewise */
     bool founds_with_tags;   /* else it orders them later, if it wants them */
@@ -58,8 +61,19 @@ void sim_operator_strike(struct sim *sim, const struct sim_cluster_group *group)
 
 static inline bool sim_operator_has_work(const struct sim_operator *self)
 {
-    return self->changes_replicas || self->changes_partitions || self->replaces || self->restores;
+    return self->changes_replicas || self->changes_partitions || self->replaces || self->restores ||
+           self->changes_managers || self->loses_managers;
 }
+
+/* --- sim_managers.c --------------------------------------------------------------------------- */
+
+void sim_managers_draw(struct sim *sim);
+/* Returns how many managers the life may come to have. */
+uint8_t sim_managers_max(const struct sim *sim);
+/* A manager's process begins: it completes its directory. */
+void sim_managers_prepare(struct sim *sim, struct sim_node *node);
+/* The operator looks at a founded cluster. */
+void sim_managers_look(struct sim *sim);
 
 /* --- sim_machines.c --------------------------------------------------------------------------- */
 

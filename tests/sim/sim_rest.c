@@ -12,6 +12,18 @@ static bool is_sound(const struct sim_node *node)
            !node->dir.base_lost && sim_node_is_admitted(node);
 }
 
+/* Servers ask the managers whether a change is settled. Managers without a leader have nobody to ask. */
+static bool knows_electorate(const struct sim *sim, const struct sim_node *node)
+{
+    struct wire_hard_state state = {0};
+    wire_slot highest;
+    if (node->group != WIRE_GROUP_MANAGERS || !sim->admin.changes_managers)
+        return true;
+    node->dir.log.ops->load(node->dir.log.self, &state, &highest);
+    return wire_electorate_stamp(&state.electorate) ==
+           wire_electorate_stamp(&sim->groups[0].plan.electorate);
+}
+
 /* Whether the group's other replicas are a majority without this one. */
 static bool can_be_spared(const struct sim *sim, const struct sim_node *node)
 {
@@ -19,9 +31,11 @@ static bool can_be_spared(const struct sim *sim, const struct sim_node *node)
     int others = 0;
     for (int i = 0; i < group->plan.seats; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
-        others += other != node && is_sound(other);
+        others += other != node && is_sound(other) && knows_electorate(sim, other);
     }
-    return !group->doomed && sim_node_is_in_use(sim, node) &&
+    /* Once the managers have changed, a new client knows no other address than m0's. */
+    bool is_only_known = node->index == 0 && sim->shape.managers.version != 0;
+    return !group->doomed && !is_only_known && sim_node_is_in_use(sim, node) &&
            sim_electorates_are_settled(sim, group) && others > group->plan.seats / 2;
 }
 

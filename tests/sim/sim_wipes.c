@@ -87,7 +87,7 @@ void sim_wipe_too_many(struct sim *sim, struct sim_cluster_group *group)
 {
     const struct sim_node *any = &sim->nodes[group->first_node];
     bool is_managed = sim_node_is_managed(sim, any);
-    if (is_managed ? sim->admin.changes_replicas || !sim_group_is_in_use(group) : group->replica_count == 1)
+    if (is_managed ? sim->admin.changes_replicas || !sim_group_is_in_use(group) : group->replica_count == 1 || sim->admin.changes_managers)
         return;
     if (group->protocol == WIRE_PROTOCOL_CHAIN) {
         doom_chain(sim, group);

@@ -25,6 +25,7 @@ struct admin_command {
     const struct wire_flag *flags; /* besides the common flags; NULL: none */
     size_t flag_count;             /* how many */
     bool offline;                  /* needs no cluster, so --manager_addrs may be missing */
+    bool offline_with_argument;    /* likewise, if it is given an argument */
     /* Returns an exit status (wire/base/error.h). Unless that is 0, it has said why on stderr. */
     int (*run)(const struct admin *admin, int count, char **arguments);
 };
@@ -35,9 +36,11 @@ extern const struct admin_command admin_checkpoint;
 extern const struct admin_command admin_dump;
 extern const struct admin_command admin_keys;
 extern const struct admin_command admin_lease;
+extern const struct admin_command admin_managers;
 extern const struct admin_command admin_partitions;
 extern const struct admin_command admin_prefer;
 extern const struct admin_command admin_prune;
+extern const struct admin_command admin_rebuild;
 extern const struct admin_command admin_replace;
 extern const struct admin_command admin_replicas;
 extern const struct admin_command admin_status;

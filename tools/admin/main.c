@@ -18,7 +18,7 @@ static const struct admin_command *const commands[] = {
     &admin_status,   &admin_replace, &admin_transfer,   &admin_prefer,     &admin_backup,
     &admin_check,    &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
     &admin_dump,     &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
-    &admin_topology, &admin_verify,  &admin_lease,
+    &admin_topology, &admin_verify,  &admin_lease,      &admin_managers,   &admin_rebuild,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 
@@ -163,10 +163,11 @@ int main(int argc, char **argv)
     if (count < command->argument_min || count > command->argument_max)
         wire_flags_fail(admin.program, NULL, count == 0 ? NULL : argv[argc - 1], "%s",
                         command->arguments[0] == '\0' ? "no argument" : command->arguments);
-    if (manager_addrs != NULL || !command->offline)
+    bool offline = command->offline || (command->offline_with_argument && count > 0);
+    if (manager_addrs != NULL || !offline)
         client_service_take(&admin.managers, admin.program, manager_addrs, NULL, "address");
     wire_say_as("madkv-admin", NULL);
-    if (!command->offline)
+    if (!offline)
         client_key_take(admin.program);
     signal(SIGPIPE, SIG_IGN); /* a reader that is gone shows as an error of write */
     return command->run(&admin, count, argv + first);

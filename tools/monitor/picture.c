@@ -354,12 +354,29 @@ static uint8_t said_replica_count(const struct client_status *answers, size_t co
     return 0;
 }
 
+/* Returns the answer of the manager that knows the latest change of their number; NULL if none knows one. */
+static const struct client_status *knows_managers_best(const struct client_status *answers, size_t count)
+{
+    const struct client_status *best = NULL;
+    uint64_t newest = 0;
+    for (size_t i = 0; i < count; i++) {
+        uint64_t version =
+            answers[i].error != WIRE_OK ? 0 : find_number(wire_writer_span(&answers[i].figures), "map.managers_version").value;
+        best = version > newest ? &answers[i] : best;
+        newest = version > newest ? version : newest;
+    }
+    return best;
+}
+
 static void add_managers(struct picture *self, const struct picture_plan *plan,
                          const struct client_status *answers)
 {
     struct picture_group *group = &self->groups[self->group_count++];
-    uint8_t said = said_replica_count(answers, plan->manager_count, "proposer.replica_count");
+    const struct client_status *best = knows_managers_best(answers, plan->manager_count);
+    uint8_t said = best != NULL ? said_replica_count(best, 1, "map.managers")
+                                : said_replica_count(answers, plan->manager_count, "proposer.replica_count");
     group->id = WIRE_GROUP_MANAGERS;
+    group->wish = said_replica_count(best, best != NULL, "map.wished_managers");
     group->replica_count = said > plan->manager_count ? said : (uint8_t)plan->manager_count;
     fill_group(group, plan->addresses, answers, plan->manager_count, 0);
 }

@@ -112,12 +112,14 @@ static enum wire_right right_of_shape(enum wire_shape_op op)
     case WIRE_SHAPE_GET:
         return WIRE_RIGHT_READ;
     case WIRE_SHAPE_RESHAPE:
+    case WIRE_SHAPE_MANAGERS:
     case WIRE_SHAPE_TAGS:
         return WIRE_RIGHT_ADMIN;
     case WIRE_SHAPE_ERRAND:
     case WIRE_SHAPE_CLAIM:
     case WIRE_SHAPE_MOVED:
     case WIRE_SHAPE_FENCED:
+    case WIRE_SHAPE_REBUILD:
     case WIRE_SHAPE_OPS:
         break;
     }

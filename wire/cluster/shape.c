@@ -1,5 +1,6 @@
 #include "wire/cluster/shape.h"
 
+#include <assert.h>
 #include <stdlib.h>
 
 #include "wire/base/codec.h"
@@ -111,8 +112,10 @@ static void read_bygone(struct wire_reader *in, struct wire_shape *self)
 void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
 {
     struct wire_writer map = {0};
+    bool has_managers = self->managers.version != 0;
+    assert(self->has_lifecycles || !has_managers);
     wire_map_answer_encode(WIRE_MAP_OK, &self->map, &map);
-    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles);
+    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles + has_managers);
     wire_write_bin(out, wire_writer_span(&map));
     wire_write_uint(out, self->orders);
     wire_write_uint(out, self->founded_replicas);
@@ -131,6 +134,8 @@ void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
     write_bygone(self, out);
     if (self->has_lifecycles)
         wire_lifecycles_write(self->lifecycles, out);
+    if (has_managers)
+        wire_managers_write(&self->managers, out);
     wire_writer_free(&map);
 }
 
@@ -175,7 +180,9 @@ bool wire_shape_read(struct wire_reader *in, struct wire_shape *self)
     self->has_lifecycles = later > 0;
     if (self->has_lifecycles)
         wire_lifecycles_read(in, self->lifecycles);
-    wire_read_skip(in, later - self->has_lifecycles);
+    if (later > 1)
+        self->managers = wire_managers_read(in);
+    wire_read_skip(in, later > 2 ? later - 2 : 0);
     if (in->bad)
         wire_shape_free(self);
     return !in->bad;
@@ -185,8 +192,10 @@ bool wire_shape_read(struct wire_reader *in, struct wire_shape *self)
 
 static uint32_t values_of(enum wire_shape_op op)
 {
-    if (op == WIRE_SHAPE_RESHAPE)
+    if (op == WIRE_SHAPE_RESHAPE || op == WIRE_SHAPE_MANAGERS)
         return RESHAPE_VALUES;
+    if (op == WIRE_SHAPE_REBUILD)
+        return 2;
     if (op == WIRE_SHAPE_MOVED)
         return MOVED_VALUES;
     if (op == WIRE_SHAPE_FENCED)
@@ -207,7 +216,9 @@ static void code_call(struct wire_codec codec, struct wire_shape_call *call)
     uint32_t values = wire_code_any_array(codec, values_of(call->op));
     WIRE_CODE_UINT(codec, call->op, WIRE_SHAPE_OPS - 1);
     WIRE_EXPECT(codec, call->op >= WIRE_SHAPE_GET && values == values_of(call->op));
-    if (call->op == WIRE_SHAPE_RESHAPE) {
+    if (call->op == WIRE_SHAPE_REBUILD)
+        wire_code_bin(codec, &call->state, (size_t)WIRE_COMMAND_BYTES_MAX);
+    if (call->op == WIRE_SHAPE_RESHAPE || call->op == WIRE_SHAPE_MANAGERS) {
         wire_code_u64(codec, &call->orders);
         WIRE_CODE_UINT(codec, call->replicas, UINT8_MAX);
         wire_code_u32(codec, &call->partitions);

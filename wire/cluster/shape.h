@@ -5,6 +5,8 @@
  *     query    [SHAPE]
  *              [ERRAND, cluster, partition, generation]
  *     command  [RESHAPE, orders, replicas, partitions, rate_mb, is fresh, seats]
+ *              [MANAGERS, version, managers, 0, 0, false, seats]
+ *              [REBUILD, bin state]
  *              [TAGS]
  *              [CLAIM, cluster, partition, generation]
  *              [MOVED, cluster, partition, generation, id, is owned]
@@ -24,6 +26,7 @@
 
 #include "wire/kv/deal.h"
 #include "wire/kv/lifecycle.h"
+#include "wire/cluster/managers.h"
 #include "wire/cluster/map.h"
 #include "wire/cluster/seat.h"
 #include "wire/base/slots.h"
@@ -57,6 +60,7 @@ struct wire_shape {
     uint32_t bygone[WIRE_PARTITION_COUNT_MAX];
     bool has_lifecycles; /* false: the managers are of commit 3015e02 or older */
     struct wire_lifecycle lifecycles[WIRE_PARTITION_COUNT_MAX]; /* by partition */
+    struct wire_managers managers; /* their own group; zero unless has_lifecycles */
 };
 
 /* What the managers know about the moves of one partition. */
@@ -80,6 +84,8 @@ enum wire_shape_op {
     WIRE_SHAPE_CLAIM,    /* begins a move if one is due; answers with the errand */
     WIRE_SHAPE_MOVED,    /* ends a move; an id that is not under way changes nothing */
     WIRE_SHAPE_FENCED,   /* the partition has logged fences (wire/kv/lifecycle.h) */
+    WIRE_SHAPE_MANAGERS, /* the operator orders another number of managers; fields as of RESHAPE */
+    WIRE_SHAPE_REBUILD, /* in place of FOUND: the state that the servers knew (manager/rebuild.h) */
     WIRE_SHAPE_OPS
 };
 
@@ -115,6 +121,7 @@ struct wire_shape_call {
     uint64_t id;               /* of MOVED: which move */
     bool is_owned;             /* of MOVED: the target owns the slots; else the source keeps them */
     struct wire_fences fences; /* of FENCED: the answer to its FENCE */
+    struct span state;         /* of REBUILD; points into the encoded call */
 };
 
 struct wire_shape_answer {

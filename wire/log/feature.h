@@ -29,7 +29,9 @@
     X(LARGE_PARTS, 13) /* a prepared part holds all values that one transaction gives a TTL */     \
     X(COMPARE, 14) /* the messages COMPARE and PING (wire/log/message.h); no command needs it */   \
     X(ACCESS, 15)  /* of managers: the access list (wire/auth/access.h) */                         \
-    X(NOTES, 16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */
+    X(NOTES,                                                                                       \
+      16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */      \
+    X(MANAGERS, 17) /* of managers: their number changes (manager/own_group.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),

@@ -22,7 +22,8 @@ static void fail_on_conflict(void *context, const struct wire_map *founded,
 
 static struct smr_machine new_machine(void)
 {
-    const struct map_flags flags = {.map = &founding.map, .conflict = fail_on_conflict};
+    const struct map_flags flags = {
+        .map = &founding.map, .manager_count = 3, .conflict = fail_on_conflict};
     return map_machine_new(&flags);
 }
 

@@ -42,8 +42,8 @@ static bool fits(struct founding flags)
 {
     struct wire_shape shown;
     shape_show(&cluster, &shown);
-    struct founding first = {.map = map_of("ab")}, derived = founding_of(&shown);
-    ck_assert_uint_eq(founding_hash(&derived, 3), founding_hash(&first, 3));
+    struct founding first = {.map = map_of("ab"), .managers = 3}, derived = founding_of(&shown, 3);
+    ck_assert_uint_eq(founding_hash(&derived), founding_hash(&first));
     bool does = founding_fits(&flags, &shown);
     wire_map_free(&first.map);
     wire_map_free(&derived.map);

@@ -79,7 +79,8 @@ TEST(test_shape_needs_its_feature_for_commands_only)
     const struct smr_moment moment = {.slot = 1, .features = WIRE_FEATURE_SEATS};
     found(WIRE_PROTOCOL_MULTIPAXOS, false);
     for (enum wire_shape_op op = WIRE_SHAPE_GET; op < WIRE_SHAPE_OPS; op++) {
-        bool asks = op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
+        /* REBUILD comes before any feature, and changes nothing in a founded cluster. */
+        bool asks = op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND || op == WIRE_SHAPE_REBUILD;
         wire_writer_clear(&body);
         wire_shape_call_encode(&(struct wire_shape_call){.op = op}, &body);
         ck_assert_int_eq(machine.ops->apply(machine.self, &moment, wire_writer_span(&body), &bytes),

@@ -18,11 +18,13 @@ static const struct wire_electorate shrinking = {1, 3, 5, {1, 1, 1, 1, 1}};
 static const struct wire_electorate shrunk = {1, 3, 0, {1, 1, 1, 1, 1}};
 
 static uint32_t stamp;            /* that the others sign with */
+static uint32_t group;            /* of the next acceptor */
 static struct wire_ballot ballot; /* of the proposer's last campaign */
 
 static void feed(struct wire_message message)
 {
     message.sender.stamp = stamp;
+    message.sender.group = stand->config.self.group;
     stand_feed(stand, message);
 }
 
@@ -326,6 +328,8 @@ static void begin_acceptor(const struct wire_electorate *electorate, uint32_t ge
     const struct wire_hard_state state = {.admitted = generation == 1, .electorate = *electorate};
     config.is_elastic = true;
     config.self.birth.generation = generation;
+    config.self.group = group;
+    group = 0;
     log.ops->put_state(log.self, &state);
     log.ops->commit(log.self);
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
@@ -437,6 +441,29 @@ TEST(test_new_disk_that_a_change_does_not_name_waits_for_its_end_and_asks_the_ne
     stand_commit(stand);
     ck_assert(!witness(1) && !witness(2));
     ck_assert(witness(4));
+}
+
+/* The new voters may not know the generation that this manager's last disk took. */
+TEST(test_new_disk_of_a_manager_takes_a_generation_of_the_settled_electorate)
+{
+    group = WIRE_GROUP_MANAGERS;
+    begin_acceptor(&growing, 2);
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(ROUND(1, 1), 1)}));
+    ck_assert(!witness(1) && !witness(2) && !witness(4));
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 2);
+    feed(FROM(PROPOSER, 1, ELECTORATE, .electorate = {.known = grown}));
+    stand_commit(stand);
+    ck_assert(!witness(1) && !witness(2) && !witness(4));
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.generation"), 1001);
+}
+
+TEST(test_new_disk_of_a_manager_is_told_that_the_change_is_settled)
+{
+    group = WIRE_GROUP_MANAGERS;
+    begin_acceptor(&grown, 1);
+    stamp = wire_electorate_stamp(&growing);
+    feed(FROM(LEARNER, 1, BIRTH, .birth = {.admitted = false}));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_ELECTORATE), 1);
 }
 
 TEST(test_disk_ends_that_an_electorate_puts_out_of_date)

@@ -43,6 +43,9 @@ void seed_shape_answer(struct wire_random *random, struct wire_writer *out)
         shape.lifecycles[i] = (struct wire_lifecycle){
             .incarnation = (wire_incarnation)wire_random_below(random, 3),
             .stage = (uint8_t)(1 + wire_random_below(random, WIRE_STAGE_COUNT - 1))};
+    if (shape.has_lifecycles && wire_random_below(random, 2) != 0)
+        shape.managers = (struct wire_managers){
+            .version = 2, .founders = 3, .wish = 5, .electorate = {1, 5, 3, {1, 1, 2}}};
     shape.claims = wire_calloc(1, sizeof *shape.claims);
     shape.claims[0] = (struct wire_migration){.id = 1, .target = 1};
     shape.claim_count = (uint32_t)wire_random_below(random, 2);

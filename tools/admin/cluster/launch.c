@@ -98,7 +98,7 @@ static void add_servers(const struct cluster *cluster, struct wire_writer *out)
 }
 
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
-                           struct wire_writer *out)
+                           const char *directory, struct wire_writer *out)
 {
     if (seat->group == WIRE_GROUP_MANAGERS) {
         wire_write_format(out, "madkv-manager --replica_id %u --man_listen %s", seat->replica,
@@ -115,7 +115,7 @@ const char *launch_command(const struct cluster *cluster, const struct wire_seat
         wire_write_format(out, " --protocol %s", wire_protocol_text(cluster->shape.map.protocol));
     if (wire_keys_default() != NULL)
         wire_write_format(out, " --keys DIRECTORY-OF-KEYS");
-    wire_write_format(out, " --backer_path EMPTY-DIRECTORY");
+    wire_write_format(out, " --backer_path %s-DIRECTORY", directory);
     wire_write_raw(out, span_of("", 1));
     return (const char *)out->data;
 }

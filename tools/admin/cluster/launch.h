@@ -5,8 +5,9 @@
 #include "tools/admin/cluster/seats.h"
 
 /* Writes the command line into an empty writer and returns its text. The seat holds the new
- * addresses. A placeholder in capitals stands for each address that no node knows. */
+ * addresses. A placeholder in capitals stands for each address that no node knows. directory: a word
+ * for that placeholder, such as EMPTY. */
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
-                           struct wire_writer *out);
+                           const char *directory, struct wire_writer *out);
 
 #endif

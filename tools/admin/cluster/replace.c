@@ -10,10 +10,14 @@
 
 enum { LOOK_AGAIN_MS = 500 };
 
-static bool waits; /* --wait */
+static bool waits;     /* --wait */
+static bool with_disk; /* --with_disk */
 
 static const struct wire_flag flags[] = {
     {.name = "wait", .help = "replace: end once the new node votes", .on = &waits},
+    {.name = "with_disk",
+     .help = "replace: the node's directory has moved, too, so it may be alone in its group",
+     .on = &with_disk},
 };
 
 /* --- the addresses ---------------------------------------------------------------------------- */
@@ -24,12 +28,14 @@ static bool is_there(const struct client_status *status, const struct wire_seat 
            status->sender.replica == seat->replica;
 }
 
-/* Returns true if the node still answers at its old address. */
+/* Returns true if the node still answers at its old address. A manager needs no order to start at a
+ * new one, so with --with_disk it may answer there already. */
 static bool is_alive(const struct cluster *cluster, const struct wire_seat *seat)
 {
     struct client_status status = status_ask_once(cluster_address(cluster, seat), STATUS_MS);
     wire_writer_free(&status.figures);
-    return is_there(&status, seat);
+    return is_there(&status, seat) &&
+           !(with_disk && strcmp(cluster_address(cluster, seat), seat->api) == 0);
 }
 
 static bool is_moved_there(const struct cluster *cluster, const struct wire_seat *seat)
@@ -97,7 +103,7 @@ static bool votes(const struct wire_seat *seat, const char *node)
 static const char *replace(const struct admin *admin, const struct cluster *cluster,
                            const struct wire_seat *seat)
 {
-    if (cluster_group_size(cluster, seat->group) == 1)
+    if (cluster_group_size(cluster, seat->group) == 1 && !with_disk)
         return "it is alone in its group, so no other replica has its data: start it on its own "
                "disk, or restore a backup";
     if (is_moved_there(cluster, seat))
@@ -120,7 +126,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     cluster_take_addresses(admin, arguments[1], true, &seat);
     wire_node_text(seat.group, seat.replica, node);
     const char *problem = replace(admin, &cluster, &seat);
-    const char *command = problem == NULL ? launch_command(&cluster, &seat, &text) : NULL;
+    const char *command = problem == NULL ? launch_command(&cluster, &seat, "EMPTY", &text) : NULL;
     if (problem != NULL)
         wire_say("%s at %s is not replaced: %s", node, cluster_address(&cluster, &seat), problem);
     else if (!admin->json)

@@ -22,6 +22,7 @@ struct course {
 struct resize {
     const struct admin *admin; /* the command line */
     uint64_t cluster;          /* the cluster's id */
+    bool of_managers;          /* else of all partitions */
     uint8_t wish;              /* replicas that were ordered */
     uint8_t seats;             /* replicas before the order */
     bool is_overruled;         /* another order replaced this one */
@@ -73,7 +74,7 @@ static void word_done(const struct resize *self, const struct picture_group *gro
 /* Shows the state of a group. Returns true if its change is complete. */
 static bool look_at(struct resize *self, const struct picture_group *group)
 {
-    struct course *course = &self->courses[group->id];
+    struct course *course = &self->courses[self->of_managers ? 0 : group->id];
     char line[LINE_BYTES], name[WIRE_NODE_TEXT_MAX];
     if (course->is_done)
         return true;
@@ -100,15 +101,15 @@ static bool look(struct resize *self, struct gather *gather)
     struct picture *picture = gather_picture(gather);
     bool all_done = picture->servers_known;
     for (size_t i = 0; i < picture->group_count && !self->is_overruled; i++) {
-        if (picture->groups[i].id != WIRE_GROUP_MANAGERS)
+        if ((picture->groups[i].id == WIRE_GROUP_MANAGERS) == self->of_managers)
             all_done = look_at(self, &picture->groups[i]) && all_done;
     }
     picture_free(&picture);
     return all_done && !self->is_overruled;
 }
 
-bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, uint8_t seats,
-                    bool waits)
+bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, bool of_managers,
+                    uint8_t seats, bool waits)
 {
     const struct gather_targets targets = {.managers = admin->managers.addresses,
                                            .manager_count = admin->managers.count};
@@ -116,7 +117,8 @@ bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, u
     struct resize *self = wire_calloc(1, sizeof *self);
     self->admin = admin;
     self->cluster = shape->map.cluster;
-    self->wish = shape->wished_replicas;
+    self->of_managers = of_managers;
+    self->wish = of_managers ? shape->managers.wish : shape->wished_replicas;
     self->seats = seats;
     struct retry retry = {.pause_ms = LOOK_AGAIN_MS};
     bool all_done;
@@ -124,14 +126,16 @@ bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, u
         all_done = look(self, gather);
     } while (!all_done && waits && !self->is_overruled && retry_wait(&retry));
     bool is_overruled = self->is_overruled;
+    const char *command = of_managers ? "managers" : "replicas";
     if (is_overruled)
-        wire_say("another order came meanwhile: the cluster is not to have %u replicas any more",
-                 self->wish);
+        wire_say("another order came meanwhile: the cluster is not to have %u %s any more",
+                 self->wish, command);
     else if (all_done)
-        PROGRESS_TELL(admin, "done", "Each partition has %u replica%s.", self->wish,
-                      self->wish == 1 ? "" : "s");
+        PROGRESS_TELL(admin, "done", "%s has %u %s%s.",
+                      of_managers ? "The cluster" : "Each partition", self->wish,
+                      of_managers ? "manager" : "replica", self->wish == 1 ? "" : "s");
     else
-        progress_leave(admin, "replicas", self->wish);
+        progress_leave(admin, command, self->wish);
     free(self);
     gather_free(&gather);
     return !is_overruled;

@@ -5,10 +5,10 @@
 
 #include "tools/admin/admin.h"
 
-/* Watches until each group has shape->wished_replicas; looks only once unless `waits`. seats:
+/* Watches until the managers, or else all partitions, have the ordered number of replicas; looks only once unless `waits`. seats:
  * replicas in each group before the order. Returns false, and says so, if another order replaces
  * this one. */
-bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, uint8_t seats,
-                    bool waits);
+bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, bool of_managers,
+                    uint8_t seats, bool waits);
 
 #endif

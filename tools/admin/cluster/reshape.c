@@ -14,6 +14,9 @@
 #define RETIRE_TIME (10 * WIRE_SECOND)
 #define RETIRE_AGAIN_MS 500
 
+/* Which nodes a command line names. Lone servers need no address for peers. */
+enum naming { SERVERS, LONE_SERVERS, MANAGERS };
+
 /* --- the command line ------------------------------------------------------------------------- */
 
 uint32_t reshape_take_number(const struct admin *admin, const char *given, uint32_t max,
@@ -26,31 +29,63 @@ uint32_t reshape_take_number(const struct admin *admin, const char *given, uint3
     return (uint32_t)number;
 }
 
-static void take_name(const struct admin *admin, const char *given, struct wire_seat *seat)
+static void take_name(const struct admin *admin, const char *given, bool is_manager,
+                      struct wire_seat *seat)
 {
     char name[WIRE_NODE_TEXT_MAX];
-    for (seat->group = 0; seat->group < WIRE_PARTITION_COUNT_MAX; seat->group++) {
+    for (uint32_t i = 0; i < (is_manager ? 1 : WIRE_PARTITION_COUNT_MAX); i++) {
+        seat->group = is_manager ? WIRE_GROUP_MANAGERS : i;
         for (seat->replica = 0; seat->replica < WIRE_REPLICA_COUNT_MAX; seat->replica++) {
             if (strcasecmp(given, wire_node_text(seat->group, seat->replica, name)) == 0)
                 return;
         }
     }
-    wire_flags_fail(admin->program, NULL, given, "the name of a server, such as s2.0");
+    wire_flags_fail(admin->program, NULL, given, "the name of a %s",
+                    is_manager ? "manager, such as m.3" : "server, such as s2.0");
+}
+
+/* Parses one name and its addresses, of `count` arguments that are left. */
+static void take_seat(const struct admin *admin, int count, char **arguments, enum naming naming,
+                      struct wire_seats *seats)
+{
+    struct wire_seat seat = {0};
+    take_name(admin, arguments[0], naming == MANAGERS, &seat);
+    if (wire_seats_find(seats, seat.group, seat.replica) != NULL)
+        wire_flags_fail(admin->program, NULL, arguments[0], "each %s once",
+                        naming == MANAGERS ? "manager" : "server");
+    if (count == 1)
+        wire_flags_fail(admin->program, NULL, arguments[0], "its addresses behind it: API,P2P");
+    cluster_take_addresses(admin, arguments[1], naming != LONE_SERVERS, &seat);
+    wire_seats_put(seats, &seat);
 }
 
 void reshape_take_seats(const struct admin *admin, int count, char **arguments, bool needs_p2p,
                         struct wire_seats *seats)
 {
-    for (int i = 0; i < count; i += 2) {
-        struct wire_seat seat = {0};
-        take_name(admin, arguments[i], &seat);
-        if (wire_seats_find(seats, seat.group, seat.replica) != NULL)
-            wire_flags_fail(admin->program, NULL, arguments[i], "each server once");
-        if (i + 1 == count)
-            wire_flags_fail(admin->program, NULL, arguments[i], "its addresses behind it: API,P2P");
-        cluster_take_addresses(admin, arguments[i + 1], needs_p2p, &seat);
-        wire_seats_put(seats, &seat);
-    }
+    for (int i = 0; i < count; i += 2)
+        take_seat(admin, count - i, arguments + i, needs_p2p ? SERVERS : LONE_SERVERS, seats);
+}
+
+void reshape_take_managers(const struct admin *admin, int count, char **arguments,
+                           struct wire_seats *seats)
+{
+    for (int i = 0; i < count; i += 2)
+        take_seat(admin, count - i, arguments + i, MANAGERS, seats);
+}
+
+bool reshape_take_p2p(const struct client_status *node, struct wire_seat *seat)
+{
+    char listens[WIRE_ADDRESS_TEXT_MAX];
+    struct span text = status_text(node, "peers.listen");
+    if (text.size >= sizeof listens)
+        return false;
+    snprintf(listens, sizeof listens, "%.*s", (int)text.size, (const char *)text.data);
+    const char *port = strrchr(listens, ':');
+    if (port == NULL)
+        return false;
+    const char *host = wire_address_is_any(listens) ? seat->api : listens;
+    snprintf(seat->p2p, sizeof seat->p2p, "%.*s%s", (int)(strrchr(host, ':') - host), host, port);
+    return true;
 }
 
 /* --- the order -------------------------------------------------------------------------------- */
@@ -58,11 +93,12 @@ void reshape_take_seats(const struct admin *admin, int count, char **arguments, 
 static bool is_that(const struct cluster *cluster, const struct wire_seat *seat,
                     const struct wire_sender *found)
 {
-    return found->cluster == cluster->shape.map.cluster && found->group == seat->group &&
-           found->replica == seat->replica;
+    /* A manager signs with a hash of its flags, not with the cluster's id. */
+    return (seat->group == WIRE_GROUP_MANAGERS || found->cluster == cluster->shape.map.cluster) &&
+           found->group == seat->group && found->replica == seat->replica;
 }
 
-/* Returns true if that server of this cluster answers at its address. */
+/* Returns true if that node of this cluster answers at its address. */
 static bool is_up(const struct cluster *cluster, const struct wire_seat *seat)
 {
     struct wire_sender found;
@@ -120,8 +156,8 @@ static const char *explain(const struct wire_shape_answer *answer, const struct 
         [WIRE_SHAPE_STRANGER] = "the managers have another cluster",
         [WIRE_SHAPE_ILLEGAL] = ("a cluster has 1 to 256 partitions of 1, 3, 5, 7 or 9 replicas, "
                                 "and clients must be able to read its map"),
-        [WIRE_SHAPE_MISSING] = " has no addresses: name each new server, with API,P2P behind it",
-        [WIRE_SHAPE_SURPLUS] = " is no server of a cluster of that size",
+        [WIRE_SHAPE_MISSING] = " has no addresses: name each new node, with API,P2P behind it",
+        [WIRE_SHAPE_SURPLUS] = " is no node of a cluster of that size",
         [WIRE_SHAPE_ELSEWHERE] = " is in use at other addresses; madkv-admin replace moves it",
         [WIRE_SHAPE_TAKEN] = " cannot be there: another node of the cluster has that address",
         [WIRE_SHAPE_UNDER_WAY] = "the number of replicas is changing: wait until that is done",
@@ -177,7 +213,8 @@ const char *reshape_order(const struct admin *admin, struct cluster *cluster,
         problem = check_managers(admin);
     if (problem != NULL)
         return problem;
-    order.orders = cluster->shape.orders;
+    order.orders =
+        call->op == WIRE_SHAPE_MANAGERS ? cluster->shape.managers.version : cluster->shape.orders;
     struct retry retry = {.pause_ms = RETIRE_AGAIN_MS, .deadline = client_clock() + RETIRE_TIME};
     do {
         wire_shape_free(&shape);
@@ -196,7 +233,7 @@ const char *reshape_order(const struct admin *admin, struct cluster *cluster,
 void reshape_print_starts(const struct admin *admin, const struct cluster *cluster,
                           const struct wire_seats *seats)
 {
-    const char *head = "Start these, each on an empty directory. Add other flags that the servers "
+    const char *head = "Start these, each on an empty directory. Add other flags that the nodes "
                        "have, such as --far_ms:\n";
     for (uint32_t i = 0; i < seats->count; i++) {
         const struct wire_seat *seat = &seats->seats[i];
@@ -204,7 +241,7 @@ void reshape_print_starts(const struct admin *admin, const struct cluster *clust
         struct wire_writer text = {0};
         if (is_up(cluster, seat))
             continue;
-        const char *command = launch_command(cluster, seat, &text);
+        const char *command = launch_command(cluster, seat, "EMPTY", &text);
         if (admin->json)
             admin_print_texts("node", wire_node_text(seat->group, seat->replica, node), "command",
                               command, NULL);

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "actors/topology_file.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "wire/cli/say.h"
@@ -15,7 +16,7 @@ static void learn_managers(const struct admin *admin, struct cluster *cluster)
 {
     struct client_managers list;
     client_managers_init(&list, admin->managers.texts, admin->managers.count);
-    client_managers_learn(&list, &cluster->shape.seats, -1);
+    client_managers_follow(&list, &cluster->shape);
     client_find_managers(&list, STATUS_MS);
     cluster->manager_count = list.total;
     for (wire_replica i = 0; i < list.total; i++) {
@@ -39,6 +40,18 @@ bool cluster_learn(const struct admin *admin, struct cluster *cluster)
     }
     learn_managers(admin, cluster);
     return true;
+}
+
+void cluster_read_directory(const char *directory, struct wire_topology *topology)
+{
+    const char *problem = topology_file_read(directory, topology);
+    if (problem != NULL)
+        wire_say_die(WIRE_EXIT_STORAGE, "'%s/topology' cannot be read (%s); take another directory",
+                     directory, problem);
+    if (topology->shape.map.cluster == 0)
+        wire_say_die(WIRE_EXIT_IDENTITY,
+                     "'%s' holds no topology; expected the directory of a node that has served",
+                     directory);
 }
 
 void cluster_free(struct cluster *cluster)

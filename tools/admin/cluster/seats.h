@@ -3,7 +3,7 @@
 #define MADKV_TOOLS_ADMIN_SEATS_H
 
 #include "tools/admin/admin.h"
-#include "wire/cluster/seat.h"
+#include "wire/cluster/topology.h"
 #include "wire/log/message.h"
 
 /* The addresses of all servers and managers. */
@@ -16,6 +16,9 @@ struct cluster {
 
 /* Asks the managers; the caller calls cluster_free. On failure says why and returns false. */
 bool cluster_learn(const struct admin *admin, struct cluster *cluster);
+/* Reads what a node's directory has stored, without the managers. Ends the program if that holds no
+ * shape. The caller calls wire_topology_free. */
+void cluster_read_directory(const char *directory, struct wire_topology *topology);
 void cluster_free(struct cluster *cluster);
 
 /* Parses "s0.1" or "m.2", in any letter case. Ends the program if there is no such seat. */

@@ -31,23 +31,6 @@ static const char *unfit(const struct client_status *server, bool is_to_go)
     return NULL;
 }
 
-/* Copies the server's peer address into the seat; returns false if it has none. If the server
- * listens on all addresses, takes the host from its client address. */
-static bool take_p2p(const struct client_status *server, struct wire_seat *seat)
-{
-    char listens[WIRE_ADDRESS_TEXT_MAX];
-    struct span text = status_text(server, "peers.listen");
-    if (text.size >= sizeof listens)
-        return false;
-    snprintf(listens, sizeof listens, "%.*s", (int)text.size, (const char *)text.data);
-    const char *port = strrchr(listens, ':');
-    if (port == NULL)
-        return false;
-    const char *host = wire_address_is_any(listens) ? seat->api : listens;
-    snprintf(seat->p2p, sizeof seat->p2p, "%.*s%s", (int)(strrchr(host, ':') - host), host, port);
-    return true;
-}
-
 static bool has_port_of(const char *address, const char *other)
 {
     const char *port = strrchr(address, ':');
@@ -62,7 +45,7 @@ static const char *name_lone(const struct wire_shape *shape, uint32_t partition,
     const struct wire_seat *known = wire_seats_find(&shape->seats, partition, 0);
     struct wire_seat seat = {.group = partition};
     memcpy(seat.api, shape->map.servers[partition].address, sizeof seat.api);
-    if (!take_p2p(server, &seat))
+    if (!reshape_take_p2p(server, &seat))
         return "has no port for peers: start it again with --p2p_listen ADDRESS";
     if (wire_seats_find(named, partition, 0) == NULL &&
         (known == NULL || !has_port_of(known->p2p, seat.p2p)))
@@ -97,7 +80,7 @@ static const char *name_returning(const struct wire_shape *shape, const struct s
     struct client_status server = status_ask(address, STATUS_MS);
     bool is_found = server.sender.cluster == shape->map.cluster &&
                     server.sender.group == seat.group && server.sender.replica == seat.replica &&
-                    take_p2p(&server, &seat);
+                    reshape_take_p2p(&server, &seat);
     wire_writer_free(&server.figures);
     if (is_found)
         wire_seats_put(named, &seat);
@@ -181,7 +164,7 @@ static int run(const struct admin *admin, int count, char **arguments)
         reshape_print_starts(admin, &cluster, &call.seats);
     else
         progress_refuse(admin, problem);
-    bool is_done = problem == NULL && replicas_watch(admin, &cluster.shape, seats, !no_wait);
+    bool is_done = problem == NULL && replicas_watch(admin, &cluster.shape, false, seats, !no_wait);
     wire_shape_call_free(&call);
     cluster_free(&cluster);
     return is_done ? WIRE_EXIT_OK : WIRE_EXIT_FAILED;

@@ -1,5 +1,6 @@
 /* madkv-admin topology: what the managers have logged about the cluster. Unlike `status` it asks no
- * server, and its answer is linearizable. tools/hosts plans its steps from it. */
+ * server, and its answer is linearizable. Given a node's directory, it shows what that has stored.
+ * tools/hosts plans its steps from it. */
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -26,7 +27,14 @@ struct topology {
 
 /* --- asking ----------------------------------------------------------------------------------- */
 
-/* A cluster that has had no order is as it was founded; old managers have no plan for it. */
+static bool is_changing(const struct wire_plan *plan)
+{
+    return plan->seats != plan->wish || plan->electorate.voters != plan->wish ||
+           plan->electorate.before != 0;
+}
+
+/* A cluster that has had no order is as it was founded; old managers have no plan for it. A
+ * directory has no plans either, and then `admin` is NULL. */
 static bool learn_partition(const struct admin *admin, const struct wire_shape *shape,
                             struct group *group)
 {
@@ -35,7 +43,7 @@ static bool learn_partition(const struct admin *admin, const struct wire_shape *
     group->stage = shape->has_lifecycles ? wire_stage_text(shape->lifecycles[group->id].stage)
                                          : wire_stage_text(WIRE_STAGE_SERVING);
     group->seats = group->voters = shape->map.server_rf;
-    if (shape->orders == 0)
+    if (shape->orders == 0 || admin == NULL)
         return true;
     if (client_read_plan(admin->managers.texts, admin->managers.count, shape->map.cluster,
                          group->id, ADMIN_MANAGERS_MS, &plan) != WIRE_OK) {
@@ -45,20 +53,21 @@ static bool learn_partition(const struct admin *admin, const struct wire_shape *
     }
     group->seats = is_in_use ? group->seats : plan.seats;
     group->voters = wire_electorate_seats(&plan.electorate);
-    group->changes =
-        is_in_use && (plan.seats != plan.wish || plan.electorate.voters != plan.wish ||
-                      plan.electorate.before != 0 || group->seats != shape->wished_replicas);
+    group->changes = is_in_use && (is_changing(&plan) || group->seats != shape->wished_replicas);
     return true;
 }
 
 static bool learn_groups(const struct admin *admin, struct topology *self)
 {
     const struct wire_shape *shape = &self->cluster.shape;
-    const uint8_t managers = self->cluster.manager_count;
-    self->groups[self->group_count++] = (struct group){.id = WIRE_GROUP_MANAGERS,
-                                                       .stage = wire_stage_text(WIRE_STAGE_SERVING),
-                                                       .seats = managers,
-                                                       .voters = managers};
+    const struct wire_plan plan = wire_managers_plan(&shape->managers);
+    const uint8_t managers = plan.seats != 0 ? plan.seats : self->cluster.manager_count;
+    self->groups[self->group_count++] = (struct group){
+        .id = WIRE_GROUP_MANAGERS,
+        .stage = wire_stage_text(WIRE_STAGE_SERVING),
+        .seats = managers,
+        .voters = plan.seats != 0 ? wire_electorate_seats(&plan.electorate) : managers,
+        .changes = is_changing(&plan)};
     if (managers == 0) {
         wire_say("no manager said how many they are; repeat the command");
         return false;
@@ -73,6 +82,27 @@ static bool learn_groups(const struct admin *admin, struct topology *self)
             return false;
     }
     return true;
+}
+
+static void read_directory(const char *directory, struct cluster *cluster)
+{
+    struct wire_topology stored;
+    cluster_read_directory(directory, &stored);
+    *cluster = (struct cluster){.shape = stored.shape, .manager_count = stored.manager_count};
+    for (uint32_t i = 0; i < stored.managers.count; i++) {
+        const struct wire_seat *seat = &stored.managers.seats[i];
+        memcpy(cluster->managers[seat->replica], seat->api, sizeof seat->api);
+    }
+    wire_seats_free(&stored.managers);
+}
+
+/* Returns a number that rises with each order and each change of an address. */
+static uint64_t revision_of(const struct wire_shape *shape)
+{
+    uint64_t sum = shape->orders + shape->managers.version;
+    for (uint32_t i = 0; i < shape->seats.count; i++)
+        sum += shape->seats.seats[i].number;
+    return sum;
 }
 
 /* --- one replica ------------------------------------------------------------------------------ */
@@ -152,6 +182,9 @@ static void write_json(const struct topology *self, struct wire_writer *out)
     json_hex_member(&json, "cluster", true, shape->map.cluster);
     json_text_member(&json, "protocol", wire_protocol_text(shape->map.protocol));
     json_bool_member(&json, "key_tags", shape->has_tags);
+    json_number_member(&json, "revision", revision_of(shape));
+    json_number_member(&json, "managers",
+                       shape->managers.version != 0 ? shape->managers.wish : self->groups[0].seats);
     json_number_member(&json, "partitions", shape->wished_partitions);
     json_number_member(&json, "replicas", shape->wished_replicas);
     json_bool_member(&json, "slots_move", wire_shape_is_moving(shape));
@@ -190,11 +223,11 @@ static int run(const struct admin *admin, int count, char **arguments)
 {
     static struct topology topology;
     struct wire_writer out = {0};
-    (void)count;
-    (void)arguments;
-    if (!cluster_learn(admin, &topology.cluster))
+    if (count > 0)
+        read_directory(arguments[0], &topology.cluster);
+    else if (!cluster_learn(admin, &topology.cluster))
         return WIRE_EXIT_FAILED;
-    bool is_done = learn_groups(admin, &topology);
+    bool is_done = learn_groups(count > 0 ? NULL : admin, &topology);
     if (is_done) {
         (admin->json ? write_json : write_text)(&topology, &out);
         is_done = wire_print(wire_writer_span(&out));
@@ -206,8 +239,11 @@ static int run(const struct admin *admin, int count, char **arguments)
 
 const struct admin_command admin_topology = {
     .name = "topology",
-    .arguments = "",
+    .arguments = "[DIR]",
+    .argument_max = 1,
     .purpose = "show what the managers have logged: size, addresses, stages",
-    .more = "It asks no server, so it does not tell whether a node is up; `status` does.",
+    .more = "It asks no server, so it does not tell whether a node is up; `status` does.\n"
+            "Given a node's directory, it shows what that node has stored, which may be old.",
+    .offline_with_argument = true,
     .run = run,
 };

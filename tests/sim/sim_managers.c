@@ -1,0 +1,262 @@
+/* The operator and the managers' own group: it orders other numbers of managers, and it rebuilds
+ * them from the servers after all their disks are lost. If the rebuild is refused to the end, the
+ * life is doomed: nothing is asked of it but that it does nothing wrong. */
+#include "manager/rebuild.h"
+#include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_features.h"
+
+enum { MANAGERS_MAX = 5 };
+
+#define REBUILD_WITHIN                                                                             \
+    (5 * WIRE_SECOND) /* after faults end; later the clients' waits would count */
+
+void sim_managers_draw(struct sim *sim)
+{
+    sim->admin.changes_managers = sim->seed % 32 == 0 || sim->seed % 32 == 20;
+    sim->admin.loses_managers = sim->seed % 32 == 23 || sim->seed % 128 == 0;
+}
+
+uint8_t sim_managers_max(const struct sim *sim)
+{
+    return sim->admin.changes_managers ? MANAGERS_MAX : sim->admin.managers;
+}
+
+/* As manager/main.c. A founder of several may have asked no peer, and then learns of changes from
+ * their answers. */
+void sim_managers_prepare(struct sim *sim, struct sim_node *node)
+{
+    const struct wire_managers *record = &sim->shape.managers;
+    struct wire_hard_state state;
+    wire_slot highest;
+    if (node->dir.identity.cluster == 0)
+        node->dir.identity = (struct wire_identity){
+            .cluster = SIM_CLUSTER + record->rebuilds,
+            .replica_count = (uint8_t)(node->replica + 1) | 1,
+            .birth = {.generation = 1, .nonce = 100 + (uint64_t)node->index}};
+    if (node->dir.identity.replica_count < sim->admin.managers)
+        node->dir.identity.replica_count = sim->admin.managers;
+    if (record->version == 0 ||
+        node->dir.log.ops->load(node->dir.log.self, &state, &highest) != WIRE_OK ||
+        state.electorate.voters != 0 ||
+        (record->founders > 1 && node->replica < record->founders && sim_chance(sim, 500)))
+        return;
+    state.electorate = record->electorate;
+    state.admitted |= node->disks == 0 && node->replica == 0 && record->founders == 1;
+    node->dir.log.ops->put_state(node->dir.log.self, &state);
+    node->dir.log.ops->commit(node->dir.log.self);
+}
+
+/* --- other numbers ---------------------------------------------------------------------------- */
+
+/* As is_safe_to_wish of sim_operator.c. */
+static bool is_safe_to_wish(const struct sim *sim, uint8_t count)
+{
+    for (int i = 0; i < count; i++) {
+        const struct sim_node *node = &sim->nodes[i];
+        bool is_lost = node->is_back || (node->disks > 0 && !sim_node_is_admitted(node));
+        bool is_hurt = node->dir.damaged || node->dir.base_damaged;
+        if (sim_node_is_in_use(sim, node) && (is_lost || (count == 1 && is_hurt)))
+            return false;
+    }
+    return true;
+}
+
+static void wish(struct sim *sim)
+{
+    struct sim_operator *self = &sim->admin;
+    const struct sim_cluster_group *group = &sim->groups[0];
+    uint8_t count = (uint8_t)(1 + 2 * sim_below(sim, MANAGERS_MAX / 2 + 1));
+    if (group->plan.wish != self->wished_managers || count == self->wished_managers ||
+        !sim_chance(sim, sim_electorates_are_settled(sim, group) ? 100 : 15) ||
+        !is_safe_to_wish(sim, count))
+        return;
+    sim_note(sim, "---- ******** the operator wishes %u managers", count);
+    sim_features_note("managers");
+    self->wished_managers = count;
+}
+
+static void order(struct sim *sim)
+{
+    struct wire_shape_call call = {.op = WIRE_SHAPE_MANAGERS,
+                                   .orders = sim->shape.managers.version,
+                                   .replicas = sim->admin.wished_managers};
+    struct wire_writer body = {0};
+    uint64_t taken = 0;
+    for (wire_replica i = sim->groups[0].plan.seats; i < call.replicas; i++) {
+        struct wire_seat seat = {.group = WIRE_GROUP_MANAGERS, .replica = i};
+        sim_machine_choose(sim, &seat, &taken);
+        wire_seats_put(&call.seats, &seat);
+    }
+    wire_shape_call_encode(&call, &body);
+    wire_shape_call_free(&call);
+    sim_call_managers(sim, &body);
+}
+
+/* --- lost managers ---------------------------------------------------------------------------- */
+
+static void set_doomed(struct sim *sim, bool is_doomed)
+{
+    sim->admin.has_lost_managers = sim->groups[0].is_forgotten = is_doomed;
+    for (int i = 0; i < sim->group_count; i++) {
+        sim->groups[i].doomed = is_doomed;
+        sim->groups[i].joined_at = sim->now;
+    }
+}
+
+static void lose(struct sim *sim)
+{
+    for (int i = 0; i < sim->group_count; i++) {
+        if (sim->groups[i].doomed)
+            return;
+    }
+    sim->admin.loses_managers = false;
+    set_doomed(sim, true);
+    for (int i = 0; i < sim->groups[0].replica_count; i++)
+        sim_machine_switch_off(sim, &sim->nodes[i], "is lost, like all managers");
+}
+
+static void forget_manager(struct sim *sim, struct sim_node *node)
+{
+    const struct sim_node old = *node;
+    sim_node_free(sim, node);
+    *node = (struct sim_node){.index = old.index,
+                              .group = old.group,
+                              .replica = old.replica,
+                              .life = old.life,
+                              .clock = old.clock,
+                              .rests = true,
+                              .dir = sim_directory_new(-1)};
+    memcpy(node->name, old.name, sizeof node->name);
+}
+
+/* The rebuilt managers refuse the disk of each server that did not answer. */
+static void empty_silent_servers(struct sim *sim, const struct wire_map *rebuilt)
+{
+    for (int i = sim->groups[1].first_node; i < sim->node_count; i++) {
+        struct sim_node *node = &sim->nodes[i];
+        bool has_disk =
+            wire_map_has(rebuilt, node->group, node->replica) &&
+            rebuilt->servers[node->group * rebuilt->server_rf + node->replica].birth.nonce != 0;
+        if (has_disk || !sim_group_is_in_use(&sim->groups[node->group_index]))
+            continue;
+        sim_machine_switch_off(sim, node, "is switched off, and gets an empty disk");
+        if (node->is_back)
+            sim_disk_exchange(sim, node);
+        sim_wipe(sim, node, false);
+    }
+}
+
+/* The new managers are a new group, with the same nodes. */
+static void begin_anew(struct sim *sim, struct rebuild_output *out)
+{
+    struct sim_cluster_group *group = &sim->groups[0];
+    sim_note(sim, "---- ******** the operator has rebuilt the managers");
+    sim_features_note("rebuild");
+    sim->happenings->managers_rebuilt++;
+    sim->happenings->chains_rebuilt += sim->chain;
+    for (int i = 0; i < group->replica_count; i++)
+        forget_manager(sim, &sim->nodes[i]);
+    empty_silent_servers(sim, &out->shape.map);
+    sim_directory_free(&sim->copy);
+    sim_check_free_group(group);
+    *group = (struct sim_cluster_group){.group = group->group,
+                                        .protocol = group->protocol,
+                                        .replica_count = group->replica_count,
+                                        .founding = group->founding,
+                                        .stage = group->stage,
+                                        .plan = wire_managers_plan(&out->shape.managers),
+                                        .voters = {sim->admin.managers}};
+    sim_check_add_group(group);
+    sim->admin.wished_managers = sim->admin.managers;
+    wire_shape_free(&sim->shape);
+    wire_writer_free(&sim->opening);
+    sim->shape = out->shape;
+    sim->opening = out->command;
+    *out = (struct rebuild_output){0};
+    set_doomed(sim, false);
+}
+
+/* Returns true if the lost managers logged an order or a step that no server has heard of. That is
+ * lost, and harmless; but the simulator's groups have followed it. */
+static bool has_lost_orders(struct sim *sim, const struct wire_shape *rebuilt)
+{
+    bool has_lost = rebuilt->orders != sim->shape.orders;
+    for (int i = 1; i < sim->group_count; i++)
+        has_lost |= sim_group_is_in_use(&sim->groups[i]) &&
+                    !sim_electorates_are_settled(sim, &sim->groups[i]);
+    return has_lost;
+}
+
+/* A server whose disk is lost cannot join without managers. */
+static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *map, uint32_t index,
+                                        struct client_status *status)
+{
+    const struct sim_cluster_group *group = sim_group_newest(sim, index / map->server_rf);
+    const struct sim_node *seat = &sim->nodes[group->first_node + (int)(index % map->server_rf)];
+    *status = sim_health_status(sim, sim_node_at(sim, sim_host_of(map->servers[index].address)));
+    return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0,
+                                   .sender = status->sender,
+                                   .figures = wire_writer_span(&status->figures)};
+}
+
+static struct wire_seats choose_managers(struct sim *sim)
+{
+    struct wire_seats managers = {0};
+    uint64_t taken = 1;
+    for (wire_replica i = 0; i < sim->admin.managers; i++) {
+        struct wire_seat seat = {.group = WIRE_GROUP_MANAGERS, .replica = i};
+        if (i == 0)
+            sim_seat_place(&seat, 0); /* where all flags and clients look */
+        else
+            sim_machine_choose(sim, &seat, &taken);
+        wire_seats_put(&managers, &seat);
+    }
+    return managers;
+}
+
+/* From the directory of any server. */
+static void try_to_rebuild(struct sim *sim)
+{
+    const struct sim_node *any = &sim->nodes[sim_below(sim, (uint64_t)sim->node_count)];
+    struct wire_topology stored = sim_roles_stored_topology(sim, any);
+    struct client_status statuses[SIM_NODES_MAX] = {0};
+    struct rebuild_server servers[SIM_NODES_MAX];
+    struct wire_seats managers = choose_managers(sim);
+    const struct rebuild_input in = {&stored.shape, &(struct wire_access){0}, servers, &managers};
+    struct rebuild_output out = {0};
+    for (uint32_t i = 0; i < stored.shape.map.server_count; i++)
+        servers[i] = ask_server(sim, &stored.shape.map, i, &statuses[i]);
+    bool is_rebuilt = stored.shape.map.cluster != 0 && rebuild(&in, &out) == REBUILD_OK;
+    if (is_rebuilt && !wire_table_equal(&out.shape.table, &sim->shape.table))
+        sim_fail(sim,
+                 "the rebuilt managers give hash slots to other partitions than the lost ones");
+    if (is_rebuilt && !has_lost_orders(sim, &out.shape))
+        begin_anew(sim, &out);
+    else if (out.problem[0] != '\0')
+        sim_note(sim, "---- ******** the managers are not rebuilt: %s", out.problem);
+    for (uint32_t i = 0; i < stored.shape.map.server_count; i++)
+        wire_writer_free(&statuses[i].figures);
+    wire_writer_free(&out.command);
+    wire_shape_free(&out.shape);
+    wire_seats_free(&managers);
+    wire_topology_free(&stored);
+}
+
+void sim_managers_look(struct sim *sim)
+{
+    struct sim_operator *self = &sim->admin;
+    bool is_healed = sim->now >= sim->faults_end;
+    if (self->has_lost_managers) {
+        if (sim->now < sim->faults_end + REBUILD_WITHIN && sim_chance(sim, 300))
+            try_to_rebuild(sim);
+        return;
+    }
+    if (self->loses_managers && !is_healed && self->restore == NULL && sim_chance(sim, 15)) {
+        lose(sim);
+        return;
+    }
+    if (self->changes_managers && !is_healed)
+        wish(sim);
+    if (self->wished_managers != sim->groups[0].plan.wish && sim_chance(sim, 300))
+        order(sim);
+}
