@@ -80,7 +80,7 @@ def test_local_cluster_is_resized_takes_orders_and_ends_as_a_whole(place):
     try:
         tool("up", "1", "1", "1")
         tool("client", "put", "fruit", "apple")
-        require("cannot change" in tool("up", "3", status=EXIT_FAILED), "the managers were not refused")
+        require("up, resized: 3 managers" in tool("up", "3"), "the managers did not grow")
         for words in (["admin", "backup", place.path("backup")], ["client", "dump"], ["status"]):
             require("MADKV_MANAGER_ADDRS" in tool(*words, status=EXIT_USAGE, MADKV_MANAGER_ADDRS=nobody()), f"{words}")
         tool("admin", "checkpoint")

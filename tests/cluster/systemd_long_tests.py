@@ -4,6 +4,7 @@ The first run builds the package and fetches Debian, which takes some minutes.
 """
 
 import functools
+import os
 import re
 
 import pytest
@@ -117,3 +118,26 @@ def test_causes_and_data_are_found_under_real_systemd(place):
         said = machines.run("apply", "--found", "--dry_run")
         require("start m.0" in said and "empty cluster" not in said, said)
         machines.run("start")
+
+
+@on_debian
+def test_old_files_lost_managers_and_more_managers_under_real_systemd(place):
+    """Rebuilt directories must belong to the units' users. systemd restarts a manager on its emptied directory."""
+    with DebianMachines(place, "abc") as machines:
+        client = machines.apply("abc", 1, "a").rpartition("To call it: ")[2].strip()
+        machines.shell(OPERATOR, f"{client} put fruit apple")
+        state = read(machines.file + ".state")
+        machines.shell("a", "tar cPf /root/old.tar /etc/madkv /var/lib/private/madkv/*/topology")
+        machines.apply("abc", 1, "abc")
+        machines.run("stop")
+        write(machines.file + ".state", state)
+        machines.shell("a", "tar xPf /root/old.tar")
+        machines.shell("b", "rm -r /etc/madkv /var/lib/private/madkv/*/topology")
+        machines.run("apply", "--yes")
+        os.remove(machines.file + ".state")
+        machines.shell("a", "systemctl stop madkv-manager@m.0 && rm -r /var/lib/private/madkv/m.0")
+        machines.shell("b", "rm -r /var/lib/private/madkv/m.1/* && systemctl kill -s KILL madkv-manager@m.1")
+        machines.run("apply", "--yes", "--rebuild")
+        machines.reboot("b")
+        wait_healthy(machines)
+        require(machines.shell(OPERATOR, f"{client} get fruit") == "apple\n", "the pair is lost")

@@ -18,6 +18,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tempfile
 import time
 from collections.abc import Callable, Iterator
 from typing import Any
@@ -25,6 +26,7 @@ from typing import Any
 NODE = re.compile(r"(?:m|s[0-9]+)\.[0-8]")
 PROGRAMS = {"m": "madkv-manager", "s": "madkv-server"}
 KEY_FILES = {"cluster.key": 0o600, "clients": 0o644}
+REBUILT = "rebuild"      # the file by which a manager's directory holds the state that the servers knew
 KEY_MODES = ("none", "optional", "required")
 STOP_TIMEOUT_S = 15.0
 START_TIMEOUT_S = 10.0   # until systemd has begun a process
@@ -169,12 +171,17 @@ class Host:
         self.keys = keys
 
     def look(self, request: Request) -> dict[str, Any]:
-        """Returns the fields of facts.Machine."""
+        """Returns the fields of facts.Machine, and the nodes' files `topology` if they are asked for."""
         running = self._running()
         names = {*request["names"], *running, *names_at(self.data)}
         own = {flags.get(flag, "").rpartition(":")[2] for _, _, flags in running.values()
                for flag in ("api_listen", "man_listen", "p2p_listen")}
+        topologies: dict[str, list[str]] = {}
+        for name in names if request.get("reads_disks") else ():
+            if text := read(f"{self._directory(name)}/topology"):
+                topologies.setdefault(text, []).append(name)
         return {"nodes": {name: self._presence(name, running.get(name)) for name in names},
+                "topologies": list(topologies.items()),
                 "busy_ports": [port for port in listening_ports() if str(port) not in own], "data": self.data,
                 "key_mode": self._key_mode(), "keys": [digest(os.path.join(self.keys, name)) for name in KEY_FILES]}
 
@@ -218,6 +225,32 @@ class Host:
             self._set_key_mode(request["mode"])
         return ["has the keys"]
 
+    def stored(self, request: Request) -> dict[str, str]:
+        """The files in which a server keeps what the managers have told it."""
+        texts = {name: read(f"{self._directory(request['name'])}/{name}") for name in ("topology", "access")}
+        return {name: text for name, text in texts.items() if text}
+
+    def set_aside(self, request: Request) -> list[str]:
+        """Stops managers for good, and moves their data into a folder. A directory may be a mount point."""
+        self._stop(request["nodes"], for_good=True)
+        for directory in filter(os.path.isdir, map(self._directory, request["nodes"])):
+            if names := [name for name in os.listdir(directory) if not name.startswith("lost")]:
+                folder = tempfile.mkdtemp(prefix="lost.", dir=directory)
+                for name in names:
+                    os.rename(f"{directory}/{name}", f"{folder}/{name}")
+        return []
+
+    def prefill(self, request: Request) -> list[str]:
+        """Writes the files of rebuilt managers into their empty directories; REBUILT comes last."""
+        for directory in map(self._directory, request["nodes"]):
+            os.makedirs(directory, exist_ok=True)
+            owner = os.stat(directory)
+            for name in sorted(request["files"], key=lambda name: bool(name == REBUILT)):
+                replace(f"{directory}/{name}", request["files"][name], 0o600)
+                if os.geteuid() == 0:
+                    os.chown(f"{directory}/{name}", owner.st_uid, owner.st_gid)
+        return []
+
     def clients(self, _: Request) -> str:
         return read(f"{self.keys}/clients")
 
@@ -237,7 +270,9 @@ class Host:
 
     def _presence(self, name: str, process: tuple[int, str, dict[str, str]] | None) -> dict[str, Any]:
         directory = self._directory(name)
-        found = {"has_data": os.path.exists(f"{directory}/data.mdb"), "size": size_of(directory)}
+        port = re.search("p2p_listen\0[^\0]*:([0-9]+)\0", read(f"{directory}/flags"))
+        found = {"has_data": any(os.path.exists(f"{directory}/{file}") for file in ("data.mdb", REBUILT)),
+                 "size": size_of(directory), "peer_port": int(port[1]) if port else 0}
         if process is None:
             return {**found, "last_line": self._last_line(name)}
         pid, program, flags = process
@@ -375,10 +410,12 @@ class Systemd(Host):
         enabled = [os.path.basename(path).partition("@")[2].removesuffix(".service")
                    for path in glob.glob(f"{self.UNITS}/*.wants/madkv-*@*.service")]
         private = names_at(self.PRIVATE)
-        machine = super().look({"names": [*request["names"], *filter(NODE.fullmatch, enabled), *private]})
+        machine = super().look({**request, "names": [*request["names"], *filter(NODE.fullmatch, enabled), *private]})
         for name, node in machine["nodes"].items():
             node["is_enabled"] = name in enabled
-        return {**machine, "manager_addrs": self._variable("MANAGER_ADDRS"),
+        is_whole = all(os.path.exists(f"{self.SETTINGS}/{name}.env") for name in request["names"]
+                       if machine["nodes"][name].get("pid"))
+        return {**machine, "manager_addrs": self._variable("MANAGER_ADDRS") if is_whole else "",
                 "data": self.PRIVATE if private else self.data}
 
     def configure(self, request: Request) -> list[str]:
@@ -388,6 +425,8 @@ class Systemd(Host):
         if "--key_tags" in "".join(map(read, glob.glob(f"{self.SETTINGS}/*.env"))):
             variables.pop("MANAGER_FLAGS", None)   # it is there already, perhaps by hand
         self._write("cluster", variables)
+        for name, node in request.get("variables", {}).items():
+            self._write(name, node)
         return []
 
     @staticmethod
@@ -491,7 +530,7 @@ def serve(sent: str) -> None:
             os.umask(0o022)   # the units' users read below /etc/madkv
         # A command whose operator was killed may still be at work here.
         lock = os.open("." if isinstance(host, Tree) else host.UNITS, os.O_RDONLY)
-        fcntl.flock(lock, fcntl.LOCK_SH if request["command"] in ("look", "logs") else fcntl.LOCK_EX)
+        fcntl.flock(lock, fcntl.LOCK_SH if request["command"] in ("look", "logs", "stored") else fcntl.LOCK_EX)
         print("\n" + json.dumps(getattr(host, request["command"])(request)))
     except (HostError, OSError) as error:
         sys.exit(str(error))

@@ -10,19 +10,20 @@ from collections.abc import Callable
 import planner
 from facts import WAITS, Failure, Goal, Kind, Step, View
 from lab import cluster as lab
-from layout import Setup, group_of, managers_of, servers_of
+from layout import Setup, group_of, managers_of, seat_words, servers_of
 from state_file import State
 from survey import Site, Survey, admin_command
 
 PATIENCE_S = 90.0       # for a wait in which nothing advances
+ELECTION_S = 15.0       # for managers that were just started
 HOSTS_AGAIN_S = 3.0     # between two looks at the hosts, while waiting for nodes
 FOLLOW_AGAIN_S = 10.0   # likewise, while a change of size goes on
 STALLED_LOOKS = 3       # of those, in a row: the monitor calls a change stalled after 60 s without progress
 PAUSE_S = (0.05, 1.0)   # between two looks at the nodes: at first, and at most
 TELL_AGAIN_S = 10.0     # between two lines about one wait, where no terminal shows it
 TRIES = 3               # of one step: the managers refuse an order while a server is late
-ORDERS = {Kind.REPLICAS: "replicas", Kind.PARTITIONS: "partitions"}
-FOLLOWS = {Kind.FOLLOW_REPLICAS: "replicas", Kind.FOLLOW_PARTITIONS: "partitions"}
+ORDERS = {Kind.MANAGERS: "managers", Kind.REPLICAS: "replicas", Kind.PARTITIONS: "partitions"}
+FOLLOWS = {Kind.FOLLOW_MANAGERS: "managers", Kind.FOLLOW_REPLICAS: "replicas", Kind.FOLLOW_PARTITIONS: "partitions"}
 
 
 class Ended(Failure):
@@ -93,6 +94,8 @@ class Driver:
             if step.kind in WAITS:
                 view = self._wait(step, view)
                 continue
+            if step.kind == Kind.REBUILD and (view := self._await_election(view)).cluster:
+                continue
             if view.cluster and self.before_change():
                 view = self.survey.take()
                 continue
@@ -141,6 +144,15 @@ class Driver:
                 wait.clear()
                 return view if is_due or following is None or following.kind in WAITS else self.survey.take()
 
+    def _await_election(self, view: View) -> View:
+        """A majority of the managers that runs gets its time before it counts as lost."""
+        managers, until = managers_of(view.places), time.monotonic() + ELECTION_S
+        runs = sum(view.presence(name).pid != 0 for name in managers) > (view.manager_voters or len(managers)) // 2
+        while runs and view.cluster is None and time.monotonic() < until:
+            time.sleep(PAUSE_S[1])
+            view = self.survey.take(looks_at_hosts=False)
+        return view
+
     @staticmethod
     def _why(step: Step, view: View) -> str:
         for name, place in step.nodes.items():
@@ -183,14 +195,17 @@ class Driver:
 
     def _take(self, step: Step, view: View) -> str:
         """Returns why the managers refused, or ""."""
-        seats = [word for name, place in step.nodes.items()
-                 for word in (name, f"{place.address},{place.peer_address}")]
+        seats = seat_words(step.nodes)
+        if step.kind == Kind.MANAGERS and len(managers_of(view.places)) == 1:
+            seats += seat_words({"m.0": view.places["m.0"]})
         if step.kind in ORDERS:
             self.followed.clear()
             more = ["--without_tags"] if step.kind == Kind.PARTITIONS else []   # the planner has seen to tags
             return self._order(ORDERS[step.kind], str(step.number), *seats, "--no_wait", *more)
-        if step.kind == Kind.REPLACE:
-            return self._order("replace", *seats)
+        if step.kind in (Kind.REPLACE, Kind.MOVE):
+            more = ["--with_disk"] if step.kind == Kind.MOVE else []
+            problems = (self._order("replace", *seat_words({name: place}), *more) for name, place in step.nodes.items())
+            return next(filter(None, problems), "")
         if step.kind == Kind.TAGS:
             return self._order("tags", "on")
         if step.kind in FOLLOWS:
@@ -207,6 +222,10 @@ class Driver:
             self.site.remember(State(False, "", setup.founding, step.nodes, list(self.site.logins)))
             self.survey.places = dict(step.nodes)
             step = Step(Kind.START, {name: step.nodes[name] for name in managers_of(step.nodes)})
+        if step.kind == Kind.REBUILD:
+            self.site.carry_out(step, setup)
+            self.survey.places = {**step.nodes, **{name: view.places[name] for name in servers_of(view.places)}}
+            setup, step = dataclasses.replace(setup, places=self.survey.places), Step(Kind.START, step.nodes)
         if step.kind == Kind.STOP and managers_of(step.nodes):
             self._await_news_spread()
         nodes = {(name, place.login) for name, place in step.nodes.items()}
@@ -242,12 +261,14 @@ class Driver:
         command = lab.with_parent(admin_command(self.survey.manager_addrs, what, str(number)))
         with subprocess.Popen(command, stdin=subprocess.DEVNULL) as watcher:
             try:
-                looks = 0
+                looks, began = 0, time.monotonic()
                 while not has_ended(watcher, FOLLOW_AGAIN_S):
                     view = self.survey.take()
                     stalls = [problem["text"] for problem in self.survey.picture.get("problems", [])
                               if problem["problem"] in ("order_stalls", "stopped", "unseen")]
                     looks = looks + 1 if stalls else 0
+                    if what == "managers" and time.monotonic() > began + PATIENCE_S:   # they have little to fetch
+                        looks, stalls = STALLED_LOOKS, [view.problem or f"it has taken {PATIENCE_S:g} s"]
                     if looks >= STALLED_LOOKS:
                         raise Failure(f"gave up waiting for the change of {what}: {stalls[0]}; the order stands, and "
                                       "the cluster goes on with it once the cause is gone")

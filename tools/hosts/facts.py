@@ -39,6 +39,7 @@ class Goal:
     may_change: bool = True          # false: only start nodes
     apply: str = "apply"             # that command, as the operator types it
     founds_anew: bool = False        # the operator has asked for a new cluster
+    rebuilds: bool = False           # the operator has asked for new managers, if no majority of them answers
     keys_line: int = 0               # where the file says `keys = ...`; 0: it does not
     keys_cluster: str = ""           # whose managers have the list of the operator's directory
     key_changes: str = ""            # what a copy of that directory changes, by the clients' names
@@ -55,6 +56,7 @@ class Presence:
     flags: dict[str, str] = field(default_factory=dict)   # of the process, without their dashes
     last_line: str = ""              # of its log, if it does not run
     size: int = 0                    # bytes in its directory
+    peer_port: int = 0               # of its last start, as its directory says; 0: not known
 
 
 @dataclasses.dataclass
@@ -67,6 +69,7 @@ class Machine:
     keys: Keys = Keys()
     data: str = ""                   # path of a node's directory, without the node's name
     manager_addrs: str | None = None  # in cluster.env; None: the host does not use systemd
+    foreign: dict[str, str] = field(default_factory=dict)   # directories of other clusters, by name: why they are
     # Of a host without data: by other values of the setting `data`, the nodes there and their ports for clients.
     elsewhere: dict[str, dict[str, int]] = field(default_factory=dict)
 
@@ -86,6 +89,8 @@ class Cluster:
     slots_move: bool = False
     retiring: set[str] = field(default_factory=set)   # groups that own no hash slots, but are still needed
     can_retire: bool = True          # false: the managers are too old to tell
+    managers: int = 0                # as ordered last; 0: as many as have a place
+    managers_change: bool = False
 
 
 @dataclasses.dataclass
@@ -99,6 +104,8 @@ class View:
     answering: dict[str, int] = field(default_factory=dict)     # nodes that answer at their place, and their pids
     ready: set[str] = field(default_factory=set)                # nodes that vote and have caught up
     too_old: set[str] = field(default_factory=set)              # nodes whose program their group refuses
+    cut_off: set[str] = field(default_factory=set)              # servers that do not hear from the managers
+    manager_voters: int | None = None   # as the directories have stored it, for a view without `cluster`
     problem: str = ""                # why the cluster is not healthy
     obstacle: str = ""               # why this machine cannot see it
 
@@ -117,10 +124,14 @@ class Kind(enum.Enum):
     START = "start {nodes}"
     STOP = "stop {nodes}, to move it"
     REPLACE = "tell the managers the new place of {nodes}"
+    MOVE = "tell the managers the new addresses of {nodes}, whose disks are there"
+    REBUILD = "set the old managers' data aside, and rebuild {nodes} from the servers{changes}"
     RESTART = "restart {nodes}, {detail}"
     TAGS = "turn key tags on"
     REPLICAS = "order {replicas} for each partition"
     PARTITIONS = "order {partitions}"
+    MANAGERS = "order {managers}"
+    FOLLOW_MANAGERS = "wait until the cluster has {managers}"
     FOLLOW_REPLICAS = "wait until each partition has {replicas}"
     FOLLOW_PARTITIONS = "wait until the keys are spread over {partitions}"
     RETIRE = "stop {nodes}, which the cluster has retired; their data stay"
@@ -131,7 +142,7 @@ class Kind(enum.Enum):
 
 
 WAITS = (Kind.AWAIT_MANAGERS, Kind.AWAIT_NODES, Kind.AWAIT_HEALTH)
-HARMLESS = (*WAITS, Kind.START, Kind.FOLLOW_REPLICAS, Kind.FOLLOW_PARTITIONS, Kind.CONFIGURE)
+HARMLESS = (*WAITS, Kind.START, Kind.FOLLOW_MANAGERS, Kind.FOLLOW_REPLICAS, Kind.FOLLOW_PARTITIONS, Kind.CONFIGURE)
 
 
 def nodes_text(nodes: Places) -> str:
@@ -148,16 +159,17 @@ class Step:
 
     kind: Kind
     nodes: Places = field(default_factory=dict)
-    number: int = 0                  # of replicas or partitions
+    number: int = 0                  # of managers, replicas or partitions
     logins: list[str] = field(default_factory=list)
-    detail: str = ""                 # of COPY_KEYS the mode; of RESTART the reason
-    changes: str = ""                # of COPY_KEYS: see Goal.key_changes
+    detail: str = ""                 # of COPY_KEYS the mode; of RESTART the reason; of REBUILD the lost servers
+    changes: str = ""                # of COPY_KEYS: see Goal.key_changes; of REBUILD: what it gives up
 
     def __str__(self) -> str:
         text: str = self.kind.value
         return text.format(nodes=nodes_text(self.nodes), size=size_text(self.nodes), logins=", ".join(self.logins),
                            replicas=counted(self.number, "replica"), partitions=counted(self.number, "partition"),
-                           detail=self.detail, changes=self.changes and f": {self.changes}")
+                           managers=counted(self.number, "manager"), detail=self.detail,
+                           changes=self.changes and f": {self.changes}")
 
     @property
     def effects(self) -> set[tuple[Kind, int, str]]:

@@ -7,7 +7,7 @@ import copy
 
 import planner
 from facts import OPTIONAL, WAITS, Cluster, Goal, Keys, Kind, Presence, Step, View
-from layout import addresses, counted, group_of, managers_of, partition_of, replica_of, servers_of, size_of
+from layout import MANAGERS, addresses, counted, group_of, managers_of, partition_of, replica_of, servers_of, size_of
 
 NEW_KEYS = Keys("new", "new")
 NEW_PID = -1
@@ -37,9 +37,15 @@ def warnings(goal: Goal, view: View, steps: list[Step]) -> list[str]:
     for step in steps:
         if step.kind == Kind.REPLICAS and view.cluster and step.number < view.cluster.replicas:
             found.append(f"afterwards a partition survives the loss of {counted(step.number // 2, 'replica')}")
-    if any(step.kind == Kind.REPLACE and managers_of(step.nodes) for step in steps):
-        managers = addresses(goal.places, managers_of(goal.places))
+        if step.kind == Kind.MANAGERS and step.number < len(managers_of(view.places)):
+            found.append(f"afterwards the managers survive the loss of {counted(step.number // 2, 'replica')}")
+        if step.kind == Kind.REBUILD and view.unreachable:
+            found.append(f"{', '.join(view.unreachable)} must never run this cluster's nodes again")
+    managers = addresses(goal.places, managers_of(goal.places))
+    if any(step.kind in (Kind.REPLACE, Kind.MOVE, Kind.REBUILD) and managers_of(step.nodes) for step in steps):
         found.append(f"managers move; clients need one address that is still right: {managers}")
+    elif any(step.kind == Kind.MANAGERS for step in steps):
+        found.append(f"give clients the managers' new list, so that they start while any one is down: {managers}")
     return found
 
 
@@ -85,6 +91,7 @@ class Future:
     def _restart(self, step: Step) -> None:
         self._start(step)
         self.view.too_old -= set(step.nodes)
+        self.view.cut_off -= set(step.nodes)
         self.cluster.can_retire |= bool(managers_of(step.nodes))
 
     def _stop(self, step: Step) -> None:
@@ -98,6 +105,26 @@ class Future:
 
     def _replace(self, step: Step) -> None:
         self.view.places.update(step.nodes)
+
+    _move = _replace
+
+    def _rebuild(self, step: Step) -> None:
+        self._drop(managers_of(self.view.places))
+        for machine in self.view.machines.values():
+            machine.nodes = {name: machine.nodes[name] for name in servers_of(machine.nodes)}
+        self.view.places = {**step.nodes, **self.view.places}
+        self.view.cut_off = set(servers_of(self.view.places))
+        self.goal.rebuilds, self.view.manager_voters = False, None
+        self._start(step)
+
+    def _managers(self, step: Step) -> None:
+        self.view.places.update(step.nodes)
+        self.cluster.managers, self.cluster.managers_change = step.number, True
+
+    def _follow_managers(self, step: Step) -> None:
+        self._drop(managers_of(self.view.places)[step.number:])
+        self.cluster.managers_change = False
+        self.cluster.voters.pop(MANAGERS, None)
 
     def _tags(self, _: Step) -> None:
         self.cluster.has_tags = True

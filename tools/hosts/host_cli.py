@@ -21,7 +21,7 @@ class Command:
     example: str = ""           # after the file
 
 
-COMMANDS = {"apply": Command(flags=("dry_run", "yes", "found"), example=" --dry_run"),
+COMMANDS = {"apply": Command(flags=("dry_run", "yes", "found", "rebuild"), example=" --dry_run"),
             "start": Command(None), "stop": Command(None, ("force",)),
             "restart": Command(None, ("force",)), "status": Command(),
             "log": Command(2, example=" s0.1"), "keys": Command(1, example=" keys"),
@@ -54,6 +54,8 @@ def parse(command: str, given: list[str]) -> tuple[list[str], set[str]]:
         raise Usage(f"one parameter too many: '{surplus[0]}'")
     if not words or not words[0]:
         raise Usage("file is missing")
+    if {"found", "rebuild"} <= set(flags):
+        raise Usage("flags are --found and --rebuild; expected one of them")
     if command == "plan":
         check_plan(words[1:])
     if os.environ.get("MADKV_PROTOCOL", "") not in ("", *lab.PROTOCOLS) and command in (

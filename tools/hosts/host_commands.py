@@ -145,7 +145,8 @@ class Consent:
 
 
 def command_apply(call: Call) -> int:
-    site = SshSite(call.hosts, Purpose(prepares=True, changes=True, founds_anew="found" in call.flags))
+    site = SshSite(call.hosts, Purpose(prepares=True, changes=True, founds_anew="found" in call.flags,
+                                       rebuilds="rebuild" in call.flags))
     if site.purpose.founds_anew:
         call.hosts.founded = None
     driver, consent = Driver(site), Consent(call)
@@ -234,7 +235,8 @@ def nodes_to_stop(site: SshSite, survey: Survey) -> dict[str, list[str]]:
     for login, machine in survey.answers.items():
         if isinstance(machine, Machine):
             left = {name for name, node in machine.nodes.items() if node.pid} - {name for name, _ in placed}
-            found[login] = in_order(left | {name for name, place in placed if place.login == login})
+            found[login] = in_order(left | {name for name, place in placed if place.login == login
+                                            and name not in machine.foreign})
     return {login: names for login, names in found.items() if names}
 
 
@@ -376,14 +378,14 @@ def command_keys(call: Call) -> int:
     site, unlogged = SshSite(call.hosts), ""
     directory = call.words[0] if call.words else call.hosts.keys
     key_texts(directory)
-    site.look(site.logins)
+    logins = list(dict.fromkeys([*site.logins, *(place.login for place in site.state.places.values())]))
+    site.look(logins)
     try:
         if changes := site.sync_keys(str(directory), last_places(site)):
             say(changes)
     except ManagersSilent as failure:
         unlogged = str(failure)
     texts = key_texts(directory)
-    logins = [*site.logins, *(place.login for place in site.state.places.values())]
     answers, problems = site.ask("install_keys", dict.fromkeys(logins, texts))
     for line in lines_of(answers):
         say(line)

@@ -86,6 +86,11 @@ def addresses(places: Places, names: Iterable[str]) -> str:
     return ",".join(places[name].address for name in names)
 
 
+def seat_words(places: Places) -> list[str]:
+    """The nodes and their addresses, as madkv-admin takes them."""
+    return [word for name, place in places.items() for word in (name, f"{place.address},{place.peer_address}")]
+
+
 def size_of(names: Iterable[str]) -> tuple[int, int, int]:
     """Returns the numbers of managers, of partitions, and of replicas in a partition."""
     groups = [group_of(name) for name in names]

@@ -5,20 +5,24 @@ and a file that was edited meanwhile is followed at once. The rules keep these p
 
 - A node that votes is stopped only while the rest of its group is a majority that has caught up. The one exception
   is the restart of a node that is alone in its group.
-- A server that the file lacks is stopped only after the managers have logged that no group needs it.
-- Managers start on empty directories only to found a cluster, or beside a majority that has its data.
-- No step deletes anything.
+- A node that the file lacks is stopped only after the managers have logged that no group needs it.
+- Managers start on empty directories only to found a cluster, or beside a majority that has its data. They are
+  rebuilt only if the operator asks for that.
+- No step deletes anything, or touches a directory of another cluster.
 """
 
 from collections.abc import Callable
 
-from facts import NONE, REQUIRED, Cluster, Failure, Goal, Kind, Step, View
+from facts import KEY_MODES, NONE, REQUIRED, Cluster, Failure, Goal, Kind, Step, View
 from layout import (CHAIN, MANAGERS, Place, Places, addresses, counted, group_of, host_of, in_order, managers_of,
                     partition_of, replica_of, servers_of, size_of, size_text)
 
 
 def next_step(goal: Goal, view: View) -> Step | None:
     """Returns None if the goal is reached. Raises Failure if no safe step leads to it."""
+    for name, place in goal.places.items():
+        if place.login in view.machines and (why := view.machines[place.login].foreign.get(name)):
+            raise Situation(goal, view).refuse(why, name)
     if view.cluster is None:
         return Beginning(goal, view).next_step()
     return Change(goal, view, view.cluster).next_step()
@@ -82,9 +86,15 @@ class Situation:
     def stays(self, name: str) -> bool:
         return name in self.goal.places and self.goal.places[name].is_at(self.view.places[name])
 
+    def has_arrived(self, name: str) -> bool:
+        """Returns true if the node's directory is not where the cluster has it, but on the file's new host."""
+        return (name in self.goal.places and not self.is_up(name) and not self.has_data(name)
+                and self.view.presence(name, self.goal.places[name].login).has_data)
+
     def voters(self, group: str) -> list[str]:
         cluster = self.view.cluster
-        return self.groups[group][:cluster.voters.get(group) if cluster else None]
+        stored = self.view.manager_voters if group == MANAGERS else None
+        return self.groups[group][:cluster.voters.get(group) if cluster else stored]
 
     def majority(self, group: str) -> int:
         return len(self.voters(group)) // 2 + 1
@@ -112,15 +122,17 @@ class Situation:
         The hosts are asked before the managers, so a running node may have made and registered its disk since."""
         cluster = self.view.cluster
         found = [name for name in self.voters(group) if self.is_up(name) or self.has_data(name)
-                 or cluster is not None and name not in cluster.registered]
+                 or self.has_arrived(name) or cluster is not None and name not in cluster.registered]
         return len(found) < self.needed(group)
 
     def refuse_loss(self, group: str) -> Failure:
         name = next(name for name in self.voters(group) if not self.is_up(name) and not self.has_data(name))
         login = self.view.places[name].login
         why = self.view.unreachable.get(login) or f"{login} has no data in {self.view.machines[login].data}{name}"
+        way = (f"rebuild them with `{self.goal.apply} --rebuild`" if group == MANAGERS and self.goal.path
+               else "read 'A majority of the disks is lost' in server/failures.md")
         return self.refuse(f"too few replicas of {group} have their data: {why}; bring the hosts back, correct "
-                           "`data`, or read 'A majority of the disks is lost' in server/failures.md", name)
+                           f"`data`, or {way}", name)
 
     def check_ports(self, nodes: Places) -> None:
         for name, place in nodes.items():
@@ -136,6 +148,10 @@ class Situation:
 
     def wanted_logins(self) -> list[str]:
         return list(dict.fromkeys(place.login for place in self.goal.places.values()))
+
+    def strictest(self, logins: list[str]) -> str:
+        """The host that stands for the cluster's mode of keys. Others may have lost the files that say it."""
+        return max(logins, key=lambda login: KEY_MODES.index(self.view.machines[login].key_mode))
 
     def lack_keys(self, logins: list[str], mode: str) -> list[str]:
         """Those of these hosts that could not start a node in that mode with the operator's keys."""
@@ -164,11 +180,31 @@ class Beginning(Situation):
         if not self.is_lost(MANAGERS):
             stopped = [name for name in managers if not self.is_up(name) and self.has_data(name)
                        and (self.stays(name) or self.is_short(MANAGERS))]
-            return self.start(stopped) or Step(Kind.AWAIT_MANAGERS)
+            if stopped or not self.goal.rebuilds:
+                return self.start(stopped) or Step(Kind.AWAIT_MANAGERS)
         # Servers that have their data serve the clients that know them.
-        if step := self.start([name for name in self.view.places if self.has_data(name) and not self.is_up(name)]):
+        startable = servers_of(self.view.places) if self.goal.rebuilds else self.view.places
+        if step := self.start([name for name in startable if self.has_data(name) and not self.is_up(name)]):
             return step
-        raise self.refuse_loss(MANAGERS)
+        if not self.goal.rebuilds:
+            raise self.refuse_loss(MANAGERS)
+        return self._rebuild()
+
+    def _rebuild(self) -> Step:
+        """Only orders it. madkv-admin asks the servers, and decides whether it is safe."""
+        servers = servers_of(self.view.places)
+        holders = [self.view.places[name].login for name in servers if self.has_data(name)]
+        if not holders:
+            raise self.refuse_loss("s0")
+        nodes = {name: self.goal.places[name] for name in managers_of(self.goal.places)}
+        self.check_ports(nodes)
+        mode = self.view.machines[self.strictest(holders)].key_mode
+        new = [login for login in dict.fromkeys(place.login for place in nodes.values()) if login not in holders]
+        if logins := self.lack_keys(new, mode):
+            return Step(Kind.COPY_KEYS, logins=logins, detail=mode)
+        lost = [name for name in servers if not (self.is_up(name) or self.has_data(name) or self.has_arrived(name))]
+        return Step(Kind.REBUILD, nodes, detail=",".join(lost),
+                    changes=f"the disks of {' '.join(lost)} are lost for good" if lost else "")
 
     def _data_elsewhere(self, login: str) -> str:
         """Another value of `data` at which a host has its nodes, with their ports, and no node that the file lacks."""
@@ -200,16 +236,17 @@ class Change(Situation):
     def __init__(self, goal: Goal, view: View, cluster: Cluster) -> None:
         super().__init__(goal, view)
         self.cluster = cluster
-        _, self.partitions, self.replicas = size_of(goal.places)
+        self.managers, self.partitions, self.replicas = size_of(goal.places)
         self.members = [name for name in in_order(view.places) if group_of(name) not in cluster.retiring]
         self.moved = [name for name in self.members if name in goal.places and not self.stays(name)]
 
     def next_step(self) -> Step | None:
         self._check_file()
         rules: list[Callable[[], Step | None]] = [
-            self._copy_keys, self._take_partitions_back, self._start, self._check_disks, self._replace_stopped,
-            self._restart_too_old, self._await_answers, self._take_replicas_back, self._follow, self._await_votes,
-            self._retire, self._restart, self._stop_to_move, self._resize, self._check_rest, self._configure]
+            self._copy_keys, self._take_partitions_back, self._take_managers_back, self._follow_disks, self._start,
+            self._check_disks, self._replace_stopped, self._restart_useless, self._await_answers,
+            self._take_replicas_back, self._follow, self._await_votes, self._retire, self._restart, self._stop_to_move,
+            self._resize_managers, self._resize, self._check_rest, self._configure]
         if not self.goal.may_change:
             rules = [self._copy_keys, self._start, self._check_disks, self._check_same, self._await_answers]
         for rule in rules:
@@ -226,9 +263,6 @@ class Change(Situation):
                 raise self.refuse(f"{name} answers at {place.address}, but no process there uses "
                                   f"{self.view.machines[place.login].data}{name}; correct `data` or `run`, or the "
                                   "address if that is another cluster", name)
-        managers, wanted = len(self.groups[MANAGERS]), size_of(self.goal.places)[0]
-        if managers != wanted:
-            raise self.refuse(f"{counted(wanted, 'manager')}; expected {managers}, since their number cannot change")
         if self.goal.protocol not in (None, self.cluster.founding.protocol):
             raise self.refuse(f"the protocol is {self.goal.protocol}; expected {self.cluster.founding.protocol}, "
                               "since it cannot change")
@@ -251,7 +285,7 @@ class Change(Situation):
             return None
         name, voters = due[0], self.voters(group_of(due[0]))
         if len(voters) == 1:
-            way = "the number of managers cannot change" if group_of(name) == MANAGERS else "grow to 3 replicas first"
+            way = f"grow to 3 {'managers' if group_of(name) == MANAGERS else 'replicas'} first"
             raise self.refuse(f"{name} is alone in its group, so no other replica can give its data to a new host; "
                               f"leave it at {self.view.places[name].address}: {way}", name)
         if name in self.moved and (other := self._occupant(name)):
@@ -273,11 +307,14 @@ class Change(Situation):
                                    f"`optional` and then `{way}`, as tools/keys/README.md says")
 
     def _copy_keys(self) -> Step | None:
-        """A host without a node of the cluster gets the mode of the others. All get a new list of clients."""
+        """A host without a node of the cluster gets the mode of the others, and so does one that has lost its keys.
+        All get a new list of clients."""
         old = list(dict.fromkeys(self.view.places[name].login for name in self.members if self.has_data(name)))
         if not old:
             return None
-        model = self.view.machines[old[0]]
+        model = self.view.machines[self.strictest(old)]
+        old = [login for login in old if model.key_mode == NONE or self.view.machines[login].keys.cluster
+               and (self.view.machines[login].key_mode, model.key_mode) != (NONE, REQUIRED)]
         new = [login for login in self.wanted_logins() if login not in old]
         due = self.lack_keys(new, model.key_mode)
         self._check_keys_line(model.key_mode)
@@ -306,7 +343,8 @@ class Change(Situation):
 
     def _is_leaving(self, name: str) -> bool:
         """Returns true if no order needs the node where it is. The servers of a partition that goes must be up."""
-        return name in self.moved or group_of(name) != MANAGERS and replica_of(name) >= self.replicas
+        size = self.managers if group_of(name) == MANAGERS else self.replicas
+        return name in self.moved or replica_of(name) >= size
 
     def _must_start(self, name: str) -> bool:
         if self.is_up(name) or self.view.places[name].login not in self.view.machines:
@@ -349,6 +387,17 @@ class Change(Situation):
                               f"{old.host} if both are one host", name)
         return True
 
+    def _follow_disks(self) -> Step | None:
+        """Nodes that have come to other addresses with their disks need no peer, so all move at once."""
+        nodes = {name: self.goal.places[name] for name in self.moved if self.has_arrived(name)}
+        for name, place in nodes.items():
+            is_keyless = self.view.machines[place.login].key_mode == NONE
+            if is_keyless and name in servers_of(nodes) and len(self.groups[group_of(name)]) == 1:
+                raise self.refuse(f"{name} is alone in its group, and without credentials the managers let nobody move "
+                                  f"it; give its host the address {self.view.places[name].host} again", name)
+        self.check_ports(nodes)
+        return Step(Kind.MOVE, nodes) if nodes else None
+
     def _replace_stopped(self) -> Step | None:
         """One replica of a group returns at a time. A replica that never had a disk has nothing to return with."""
         for name in self.moved:
@@ -377,7 +426,7 @@ class Change(Situation):
         if name in self.view.places:
             return (not self.view.places[name].is_on(host_of(login))
                     and self.view.answering.get(name, node.pid) != node.pid)
-        return group_of(name) != MANAGERS and (group_of(name) in self.groups or self.cluster.can_retire)
+        return group_of(name) in self.groups or self.cluster.can_retire
 
     def _retire(self) -> Step | None:
         nodes = {name: Place(login, host_of(login), 0, 0) for login, machine in self.view.machines.items()
@@ -390,12 +439,22 @@ class Change(Situation):
         node = self.view.presence(name)
         if node.pid and node.is_outdated:
             return "for the new version"
+        if node.pid and self._has_lost_managers(name):
+            return "for the managers' new addresses"
         is_other = node.flags.get("far_ms", "0") != str(self.goal.far_ms)
         return f"for far_ms = {self.goal.far_ms}" if node.pid and is_other else ""
 
-    def _restart_too_old(self) -> Step | None:
-        names = [name for name in self.members if name in self.view.too_old and self._why_restart(name)]
-        return self.step(Kind.RESTART, names, "for the new version")
+    def _has_lost_managers(self, name: str) -> bool:
+        """Returns true if the server hears from no manager, and none is at an address in its flags."""
+        present = addresses(self.view.places, self.groups[MANAGERS])
+        given = self.view.presence(name).flags.get("manager_addrs", present)
+        return name in self.view.cut_off and set(given.split(",")).isdisjoint(present.split(","))
+
+    def _restart_useless(self) -> Step | None:
+        """Nodes that cannot serve before their restart need no turn."""
+        names = [name for name in self.members if self._why_restart(name) and (
+            name in self.view.too_old or name not in self.view.ready and self._has_lost_managers(name))]
+        return self.step(Kind.RESTART, names, self._why_restart(names[0])) if names else None
 
     def _restart(self) -> Step | None:
         """Each manager alone, then the same replica of all partitions together."""
@@ -421,12 +480,26 @@ class Change(Situation):
             return Step(Kind.REPLICAS, number=self.replicas)
         return None
 
+    def _take_managers_back(self) -> Step | None:
+        if self.cluster.managers_change and self.cluster.managers != self.managers <= len(self.groups[MANAGERS]):
+            return Step(Kind.MANAGERS, number=self.managers)
+        return None
+
     def _follow(self) -> Step | None:
+        if self.cluster.managers_change:
+            return Step(Kind.FOLLOW_MANAGERS, number=self.cluster.managers)
         if self.cluster.replicas_change:
             return Step(Kind.FOLLOW_REPLICAS, number=self.cluster.replicas)
         if self.cluster.can_retire and (self.cluster.slots_move or self.cluster.retiring):
             return Step(Kind.FOLLOW_PARTITIONS, number=self.cluster.partitions)
         return None
+
+    def _resize_managers(self) -> Step | None:
+        managers = self.groups[MANAGERS]
+        if self.managers == len(managers):
+            return None
+        return self._checked_order(Kind.MANAGERS, self.managers, managers[:self.managers],
+                                   managers_of(self.goal.places)[len(managers):])
 
     def _resize(self) -> Step | None:
         """Shrinking comes before growing: the file has no places for replicas of partitions that go, nor the
@@ -454,17 +527,23 @@ class Change(Situation):
         return self._order(Kind.PARTITIONS, self.partitions, cluster.replicas)
 
     def _order(self, kind: Kind, partitions: int, replicas: int) -> Step:
-        for name in servers_of(self.members):
-            if replica_of(name) < replicas and name not in self.view.answering:
+        return self._checked_order(
+            kind, replicas if kind == Kind.REPLICAS else partitions,
+            [name for name in servers_of(self.members) if replica_of(name) < replicas],
+            [name for name in servers_of(self.goal.places)
+             if name not in self.members and partition_of(name) < partitions and replica_of(name) < replicas])
+
+    def _checked_order(self, kind: Kind, number: int, needed: list[str], added: list[str]) -> Step:
+        for name in needed:
+            if name not in self.view.answering:
                 raise self.refuse(f"{name} does not answer at {self.view.places[name].address}, and a change to "
                                   f"{size_text(self.goal.places)} needs it; first give it another host", name)
-        new = {name: self.goal.places[name] for name in servers_of(self.goal.places)
-               if name not in self.members and partition_of(name) < partitions and replica_of(name) < replicas}
+        new = {name: self.goal.places[name] for name in added}
         self.check_ports(new)
         for name in new:
             if other := self._occupant(name):
                 raise self.refuse(f"{name} cannot take a port of {other}; write other ports", name)
-        return Step(kind, new, replicas if kind == Kind.REPLICAS else partitions)
+        return Step(kind, new, number)
 
 
 def turn_of(name: str) -> tuple[bool, int]:

@@ -11,12 +11,14 @@ from typing import Any
 
 import agent
 import credentials
+import disks
 import state_file
 from credentials import admin_keys
 from facts import NONE, OPTIONAL, REQUIRED, Cluster, Failure, Goal, Keys, Kind, Machine, Presence, Step
 from hosts import SYSTEMD, Hosts, command_text
-from layout import Places, Setup, addresses, host_of, managers_of
+from layout import Places, Setup, addresses, host_of, managers_of, servers_of
 from state_file import State
+from survey import Json, cluster_of
 
 SSH = ("ssh", "-o", "BatchMode=yes", "-o", "ConnectTimeout=5")
 SSH_FAILED = 255         # the status of ssh itself
@@ -49,7 +51,7 @@ def key_texts(directory: str | None) -> dict[str, str]:
 
 def machine_of(said: dict[str, Any]) -> Machine:
     """Decodes a host's answer to `look`."""
-    machine = Machine(**said)
+    machine = Machine(**{field: value for field, value in said.items() if field != "topologies"})
     machine.keys = Keys(*said["keys"])
     machine.nodes = {name: Presence(**node) for name, node in said["nodes"].items()}
     for node in machine.nodes.values():
@@ -64,6 +66,7 @@ class Purpose:
     prepares: bool = False    # it may start nodes, so the hosts build and check first
     changes: bool = False     # it may give orders
     founds_anew: bool = False  # the cluster that the file has described is forgotten
+    rebuilds: bool = False    # if no majority of the managers answers, it rebuilds them
 
 
 class SshSite:   # pylint: disable=too-many-instance-attributes
@@ -79,6 +82,10 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
             if place.login not in self.logins:   # the file may name another user for that host now
                 self.state.places[name] = dataclasses.replace(place, login=logins.get(place.host.lower(), place.login))
         self.key_modes: set[str] = set()   # in which nodes run, or ran during this command
+        self.stored: Json = {}
+        self.strangers: set[str] = set()
+        self._disks = disks.Disks()
+        self._machines: dict[str, Machine] = {}   # as each host was last seen
         self._prepared: set[str] = set()
         self._key_file = os.environ.get("MADKV_KEY_FILE", "")
         self._host_keys: dict[str, Keys] = {}   # by login, of the hosts that have data and use keys
@@ -95,7 +102,8 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
                     {name: node.line for name, node in hosts.nodes.items()}, hosts.far_ms, protocol,
                     {"on": True, "off": False}.get(hosts.settings.get("key_tags", "")), keys or None, was_founded,
                     self.purpose.changes, f"{command_text('apply')} {shlex.quote(path)}", self.purpose.founds_anew,
-                    hosts.lines.get("keys", 0), credentials.cluster_of(hosts.keys) if hosts.keys else "",
+                    self.purpose.rebuilds, hosts.lines.get("keys", 0),
+                    credentials.cluster_of(hosts.keys) if hosts.keys else "",
                     self._changes_by(keys, known) if keys and cluster and self.purpose.changes else "")
 
     def _changes_by(self, keys: Keys, known: Places) -> str:
@@ -142,11 +150,17 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
 
     def look(self, logins: list[str]) -> dict[str, Machine | str]:
         requests = {login: {"names": [name for name, node in self.hosts.nodes.items() if node.login == login],
-                            "prepares": self.purpose.prepares and login in set(self.logins) - self._prepared}
+                            "prepares": self.purpose.prepares and login in set(self.logins) - self._prepared,
+                            "reads_disks": not self._disks.has_read(login)}
                     for login in logins}
         answers, problems = self.ask("look", requests)
         self._prepared |= set(answers)
-        machines = {login: machine_of(said) for login, said in answers.items()}
+        for login in (login for login in answers if requests[login]["reads_disks"]):
+            self._disks.take(login, answers[login]["topologies"])
+        self._identify()
+        machines = {login: self._without_foreign(login, machine_of(said)) for login, said in answers.items()}
+        problems |= {login: min(machines.pop(login).foreign.values()) for login in self.strangers & set(machines)}
+        self._machines |= machines
         self.key_modes |= {machine.key_mode for machine in machines.values()
                            if any(node.pid for node in machine.nodes.values())}
         holders = {login: machine for login, machine in machines.items()
@@ -155,6 +169,57 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
         self._host_keys = {login: keys for login, keys in self._host_keys.items() if login not in logins}
         self._host_keys |= {login: machine.keys for login, machine in holders.items() if machine.key_mode != NONE}
         return {login: machines.get(login) or problems[login] for login in logins}
+
+    def _identify(self) -> None:
+        """Decides which cluster the file describes. The credentials and the disks outrank the state."""
+        found = self._disks.count_clusters(self.logins)
+        if self.stored or not found:
+            return
+        of_keys = credentials.cluster_of(self.hosts.keys) if self.hosts.keys else ""
+        identity = of_keys if of_keys in found else self.state.identity or found.most_common(1)[0][0]
+        if holders := self._disks.holders(identity):
+            self.stored = holders[-1][2]
+            state = self.state if self.state.identity in ("", identity) else State()
+            self.state = dataclasses.replace(state, was_founded=True, identity=identity,
+                                             founding=cluster_of(self.stored).founding)
+
+    def _without_foreign(self, login: str, machine: Machine) -> Machine:
+        """Hides the nodes of other clusters. A host that has no others is a stranger: its keys and settings are
+        theirs."""
+        way = ("move that directory away" if self.state.identity in self._disks.count_clusters(self.logins) else
+               f"remove {state_file.path_of(self.hosts.path)} if you mean that cluster")
+        for name, cluster in self._disks.clusters_on(login).items():
+            if self.state.identity not in ("", cluster):
+                machine.nodes.pop(name, None)
+                machine.foreign[name] = (
+                    f"{login} has {machine.data}{name} of cluster {cluster}, but the file describes cluster "
+                    f"{self.state.identity}; correct the host or `data`, or {way}")
+        if machine.foreign and not any(node.has_data for node in machine.nodes.values()):
+            self.strangers.add(login)
+        return machine
+
+    def _rebuild(self, step: Step, places: Places) -> None:
+        """Nothing changes before madkv-admin has agreed. A repeated command sets the new directories aside, too."""
+        logins = {name: login for login, name, _ in self._disks.holders(self.state.identity)
+                  if name in servers_of(places) and places[name].login == login}
+        if not logins:
+            raise Failure("no server has stored the topology; upgrade the servers, or use `madkv-admin salvage`")
+        name, files = list(logins)[-1], None
+        while files is None:
+            answers, problems = self.ask("stored", {logins.pop(name): {"name": name}})
+            if problems:
+                raise Failure("; ".join(problems.values()))
+            try:
+                files = disks.rebuild(next(iter(answers.values())), step.nodes, step.detail)
+            except disks.Outdated as outdated:
+                if (name := outdated.server) not in logins:
+                    raise
+        self.require("set_aside", {login: {"nodes": names} for login, machine in self._machines.items()
+                                   if (names := managers_of(machine.nodes))})
+        self.require("prefill", {place.login: {"files": files, "nodes": [
+            name for name in step.nodes if step.nodes[name].login == place.login]} for place in step.nodes.values()})
+        self.purpose = dataclasses.replace(self.purpose, rebuilds=False)
+        self.stored["groups"][0]["voters"] = len(step.nodes)
 
     def choose_key(self) -> None:
         """The programs that this one runs speak with a key where a node requires one, and else without."""
@@ -179,7 +244,12 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
             texts = {} if step.detail == NONE else key_texts(self.hosts.keys)
             return self.require("install_keys", dict.fromkeys(step.logins, {**texts, "mode": step.detail}))
         if step.kind == Kind.CONFIGURE:
-            return self.require("configure", dict.fromkeys(step.logins, {"cluster": setup.cluster_variables()}))
+            return self.require("configure", {login: {"cluster": setup.cluster_variables(), "variables": {
+                name: setup.node_variables(name) for name, place in setup.places.items() if place.login == login}}
+                for login in step.logins})
+        if step.kind == Kind.REBUILD:
+            self._rebuild(step, setup.places)
+            return []
         requests: dict[str, dict[str, Any]] = {}
         starts = step.kind in (Kind.START, Kind.RESTART)
         for name, place in step.nodes.items():
@@ -203,7 +273,11 @@ class SshSite:   # pylint: disable=too-many-instance-attributes
                 {login: problem for login, (_, problem) in results.items() if problem})
 
     def _ask(self, login: str, command: str, request: dict[str, Any]) -> tuple[Any, str]:
-        hosts = self.hosts
+        hosts, foreign = self.hosts, self._machines.get(login, Machine()).foreign
+        if login in self.strangers and command != "look":
+            return None, f"host {login} belongs to another cluster, and was left alone"
+        if named := sorted(set(request.get("nodes", ())) & set(foreign)):
+            return None, foreign[named[0]]
         prefixes = [hosts.settings.get("data", hosts.data) + ".", hosts.data + "."]
         sent = json.dumps({**request, "command": command, "run": hosts.run, "prefixes": prefixes})
         if hosts.run == SYSTEMD:

@@ -1,7 +1,7 @@
 """The file FILE.state beside a file of hosts: which cluster the file describes, and where its nodes were last seen.
 
-The managers know better while they answer. This file finds them after all their lines were edited, names the hosts
-that have left the file, and keeps the file from founding a second cluster.
+It is a cache: the managers know better, and so do the nodes' directories (disks.py). It counts only where neither can
+be found: it names hosts that have left the file, and keeps the file from founding a second cluster.
 """
 
 import dataclasses

@@ -6,7 +6,7 @@ import subprocess
 import typing
 from typing import Any
 
-from facts import Cluster, Failure, Goal, Machine, Step, View
+from facts import Cluster, Failure, Goal, Machine, Presence, Step, View
 from lab import cluster as lab
 from layout import (MANAGERS, Founding, Place, Places, Setup, addresses, group_of, host_of, in_order, managers_of,
                     replica_of, servers_of, split_address)
@@ -25,6 +25,8 @@ class Site(typing.Protocol):
 
     logins: list[str]   # of the description
     state: State
+    stored: Json        # the newest topology in the hosts' directories, as madkv-admin prints it; empty: none
+    strangers: set[str]  # logins of hosts that now belong to another cluster
 
     def goal(self, known: Places, cluster: Cluster | None) -> Goal:
         """What is wanted, given where the cluster has its nodes."""
@@ -69,6 +71,7 @@ class Survey:
         self.answers: dict[str, Machine | str] = {}
         self.picture: Json = {}                 # of the last view, as the monitor prints it
         self.manager_addrs = ""                 # that were asked for it
+        self._has_found_disks = False           # the places no longer come from the state
 
     def take(self, looks_at_hosts: bool = True) -> View:
         if looks_at_hosts:
@@ -78,26 +81,36 @@ class Survey:
         if not self.places:
             places.update(self._earlier_managers(listed))
         self.picture = self._ask_nodes(places, listed)
+        if not self.picture.get("servers_known") and self.site.stored and not self._has_found_disks:
+            self._has_found_disks = True
+            self.places = self._places_of_disks(places)
+            if self.places != places:
+                return self.take(looks_at_hosts=False)
         has_majority = self.picture.get("servers_known")
         topology = ask(admin_command(self.manager_addrs, "topology", "--json")) if has_majority else None
         if topology:
             self._check_identity(topology["cluster"])
+            self._has_found_disks = True
             self.places = places = self._places_of(topology, places, listed)
         self._look([place.login for place in places.values()])
         view = View({login: said for login, said in self.answers.items() if isinstance(said, Machine)}, places,
                     cluster_of(topology) if topology else None,
                     {login: said for login, said in self.answers.items() if isinstance(said, str)})
+        if self.site.stored:
+            view.manager_voters = self.site.stored["groups"][0]["voters"]
         read_picture(self.picture, view)
         return view
 
     def look_at_hosts(self) -> None:
         """A host that has left the description and was silent once is not waited for again."""
-        earlier = self.answers
+        earlier, identity = self.answers, self.site.state.identity
         self.answers = {login: said for login, said in earlier.items()
                         if isinstance(said, str) and login not in self.site.logins}
         hosts = set(map(host_of, self.site.logins))
         self._look([*self.site.logins, *(login for login in [*self.site.state.logins, *earlier]
                                          if host_of(login) not in hosts)])
+        if identity not in ("", self.site.state.identity):   # the state was that of an earlier cluster
+            self.places = {}
         problems = [said for login in self.site.logins if isinstance(said := self.answers[login], str)]
         if problems and self.needs_all:
             raise Failure("; ".join(problems))
@@ -137,7 +150,7 @@ class Survey:
     def _may_listen(self, name: str, place: Place) -> bool:
         said = self.answers.get(place.login)
         if not isinstance(said, Machine):
-            return True
+            return place.login not in self.site.strangers
         return place.port in said.busy_ports or name in said.nodes and said.nodes[name].pid != 0
 
     def _ask_nodes(self, places: Places, listed: Places) -> Json:
@@ -172,6 +185,29 @@ class Survey:
     def _place(self, name: str, address: str, peer_port: int, listed: Places) -> Place:
         host, port = split_address(address)
         return self._with_login(name, Place(host, host, port, peer_port or abs(port - PEER_PORT_BELOW)), listed)
+
+    def _disk(self, name: str, login: str) -> Presence | None:
+        said = self.answers.get(login)
+        node = said.nodes.get(name) if isinstance(said, Machine) else None
+        return node if node and node.has_data else None
+
+    def _places_of_disks(self, before: Places) -> Places:
+        """Where the nodes were last, as their directories have it: the state may be old or missing. A manager needs
+        no order to start at another address, so its place is the description's if only that host has its data."""
+        listed, places = self.site.goal(self.places, None).places, {}
+        for node in (node for group in self.site.stored["groups"] for node in group["replicas"]):
+            name = node["node"]
+            guess = before.get(name) or listed.get(name)
+            if not (address := node["addr"] or guess and guess.address):
+                continue
+            ports = [split_address(node["peer_addr"])[1] if node["peer_addr"] else 0,
+                     *(disk.peer_port for login in self.answers if (disk := self._disk(name, login))),
+                     guess.peer_port if guess and guess.port == split_address(address)[1] else 0]
+            places[name] = self._place(name, address, next(filter(None, ports), 0), listed)
+        self._look([place.login for place in places.values()])
+        wanted = self.site.goal(places, None).places
+        return {name: wanted[name] if name in managers_of(wanted) and not self._disk(name, place.login)
+                and self._disk(name, wanted[name].login) else place for name, place in places.items()}
 
     def _places_of(self, topology: Json, before: Places, listed: Places) -> Places:
         """The managers log the addresses for clients of all servers, but other addresses only after a change."""
@@ -216,7 +252,8 @@ def cluster_of(topology: Json) -> Cluster:
                                       founded["key_tags"]),
         topology["replicas"], topology["partitions"], {group["group"]: group["voters"] for group in groups},
         {node["node"] for group in groups for node in group["replicas"] if node["has_disk"]},
-        has_tags=topology["key_tags"], replicas_change=any(group["changes"] for group in groups),
+        has_tags=topology["key_tags"], replicas_change=any(group["changes"] for group in groups[1:]),
+        managers=topology["managers"], managers_change=groups[0]["changes"],
         slots_move=topology["slots_move"], can_retire=topology["can_retire"],
         retiring={group["group"] for group in groups if group["stage"] == "retiring"})
 
@@ -238,6 +275,8 @@ def read_picture(picture: Json, view: View) -> None:
             if not node["up"] or name not in view.places or node["addr"].lower() != view.places[name].address.lower():
                 continue
             view.answering[name] = node["pid"] or 0
+            if node["figures"].get("topology.managers_reachable") == 0:
+                view.cut_off.add(name)
             has_caught_up = node.get("is_current")
             if has_caught_up is None:
                 has_caught_up = node["lag_slots"] is not None and node["lag_slots"] <= LAG_SLOTS_MAX

@@ -41,11 +41,12 @@ class Model:
         self.cluster: Cluster | None = None
         self.keys = Keys()   # the operator's
         self.pids = self.far_ms = 0
+        self.rebuilds = False   # the operator gives --rebuild
         self.taken: list[Step] = []
 
     def goal(self, places: Places, **more: object) -> Goal:
         return Goal(places, Founding.from_places(places), "f", dict.fromkeys(places, 7), keys=self.keys,
-                    was_founded=self.cluster is not None, **more)
+                    was_founded=self.cluster is not None, rebuilds=self.rebuilds, **more)
 
     # -- what can be seen
 
@@ -82,9 +83,22 @@ class Model:
             self.cluster = Cluster("c", Founding.from_places(self.places), replicas, partitions,
                                    {group_of(name): replicas for name in servers_of(self.places)},
                                    set(managers_of(self.places)))
+            self._count_managers(len(managers_of(self.places)))
         if self.cluster and self.works("m"):
             self.cluster.registered |= {name for name in self.places if self.age(name) >= ANSWERS}
+            self._advance_managers(self.cluster)
             self._advance(self.cluster)
+
+    def _count_managers(self, count: int) -> None:
+        self.places = {name: place for name, place in self.places.items()
+                       if group_of(name) != "m" or replica_of(name) < count}
+        self.cluster.managers = self.cluster.voters["m"] = count
+        self.cluster.managers_change = False
+
+    def _advance_managers(self, cluster: Cluster) -> None:
+        staying = managers_of(self.places)[:cluster.managers]
+        if cluster.managers_change and self.random.random() < 0.3 and all(self.age(name) >= VOTES for name in staying):
+            self._count_managers(cluster.managers)
 
     def _advance(self, cluster: Cluster) -> None:
         servers = servers_of(self.places)
@@ -103,7 +117,7 @@ class Model:
             self.places = {name: place for name, place in self.places.items() if name not in gone}
             cluster.registered -= gone if cluster.retiring else set()
             cluster.replicas_change, cluster.retiring = False, set()
-            cluster.voters = dict.fromkeys(map(group_of, staying), cluster.replicas)
+            cluster.voters = {"m": cluster.voters["m"], **dict.fromkeys(map(group_of, staying), cluster.replicas)}
 
     def crash(self, name: str, host: str = "") -> None:
         host = host or self.places[name].host
@@ -114,6 +128,19 @@ class Model:
         self.dead.add(host)
         for name in self.machines[host].nodes:
             self.crash(name, host)
+
+    def carry_disks(self, old: str, new: str) -> None:
+        """A machine gets another address."""
+        self.lose(old)
+        self.machines[new], self.machines[old] = self.machines[old], Machine(data="/data.")
+
+    def lose_managers(self, *hosts: str) -> None:
+        """Their disks are lost, and the operator knows."""
+        for host in hosts:
+            for name in managers_of(self.machines[host].nodes):
+                self.crash(name, host)
+                del self.machines[host].nodes[name]
+        self.rebuilds = True
 
     def install_new_version(self) -> None:
         for machine in self.machines.values():
@@ -132,10 +159,17 @@ class Model:
                 self.machines[host].key_mode = step.detail or self.machines[host].key_mode
         elif step.kind in (Kind.REPLICAS, Kind.PARTITIONS):
             self._order(step)
+        elif step.kind == Kind.MANAGERS:
+            assert self.works("m") and not set(step.nodes) & set(self.places)
+            self.places.update(step.nodes)
+            assert len(managers_of(self.places)) >= step.number, "a manager has no address"
+            self.cluster.managers, self.cluster.managers_change = step.number, True
+        elif step.kind == Kind.REBUILD:
+            self._rebuild(step)
         elif step.kind == Kind.TAGS:
             assert self.cluster.partitions == 1
             self.cluster.has_tags = True
-        elif step.kind in (Kind.FOUND, Kind.START, Kind.STOP, Kind.RESTART, Kind.RETIRE, Kind.REPLACE):
+        elif step.kind in (Kind.FOUND, Kind.START, Kind.STOP, Kind.RESTART, Kind.RETIRE, Kind.REPLACE, Kind.MOVE):
             for name, place in step.nodes.items():
                 getattr(self, "_" + step.kind.name.lower())(name, place)
         self.tick()
@@ -146,7 +180,7 @@ class Model:
             self.places = dict(step.nodes)
         if step.kind == Kind.RESTART and self.random.random() < 0.5:
             step = dataclasses.replace(step, kind=Kind.STOP)
-        if step.kind not in (Kind.REPLICAS, Kind.PARTITIONS):   # an order is logged as a whole
+        if step.kind not in (Kind.MANAGERS, Kind.REPLICAS, Kind.PARTITIONS, Kind.REBUILD):   # logged as a whole
             step = dataclasses.replace(step, logins=step.logins[:1], nodes={
                 name: place for name, place in step.nodes.items() if self.random.random() < 0.5})
         self.take(step)
@@ -188,6 +222,22 @@ class Model:
         assert self.works("m") and self.age(name) < 0
         assert all(not place.sockets & other.sockets for one, other in self.places.items() if one != name)
         self.places[name] = place
+
+    _move = _replace
+
+    def _rebuild(self, step: Step) -> None:
+        assert not self.works("m"), "managers that work are rebuilt"
+        assert all(self.age(name) >= 0 or name in step.detail.split(",") for name in servers_of(self.places))
+        for host, machine in self.machines.items():
+            for name in managers_of(machine.nodes):
+                self.crash(name, host)
+                del machine.nodes[name]
+        self.places.update(step.nodes)
+        self._count_managers(len(step.nodes))
+        self.cluster.registered -= set(step.nodes)
+        self.rebuilds = False
+        for name, place in step.nodes.items():
+            self._start(name, place)
 
     def _order(self, step: Step) -> None:
         cluster = self.cluster

@@ -36,6 +36,13 @@ EDITS = {
     "a dead machine": (places_on("adc", 2, 3), lambda model: model.lose("b")),
     "a dead machine, and growth": (places_on("adcef", 3, 5), lambda model: model.lose("b")),
     "all managers": (places_on("abc", 2, 3, "def"), nothing),
+    "five managers": (places_on("abc", 2, 3, "abcde"), nothing),
+    "one manager, on another machine": (places_on("abc", 2, 3, "d"), nothing),
+    "more managers beside a dead machine": (places_on("adc", 2, 3, "adcef"), lambda model: model.lose("b")),
+    "a machine has another address": (places_on("adc", 2, 3), lambda model: model.carry_disks("b", "d")),
+    "lost managers": (THREE, lambda model: model.lose_managers("a", "b")),
+    "lost managers and a dead machine": (places_on("adc", 2, 3, "e"),
+                                         lambda model: (model.lose_managers("a"), model.lose("b"))),
     "all machines": (places_on("def", 2, 3), nothing),
     "machines change places": (places_on("bca", 2, 3), nothing),
     "an upgrade": (THREE, Model.install_new_version),
@@ -82,6 +89,15 @@ class PlanTest(unittest.TestCase):
         self.assertEqual([step.partition(",")[0] for step in plan(model, THREE, far_ms=80)[1:]], [
             "restart m.0 on a", "restart m.1 on b", "restart m.2 on c", "restart s0.0 s1.0 on a",
             "restart s0.1 s1.1 on b", "restart s0.2 s1.2 on c"])
+
+    def test_managers_are_rebuilt_only_if_they_are_lost_and_the_operator_asks(self):
+        model = founded()
+        model.rebuilds = True
+        self.assertEqual(plan(model, THREE), [])
+        model.lose_managers("a", "b")
+        model.rebuilds = False
+        with self.assertRaisesRegex(Failure, "rebuild them with `apply --rebuild`"):
+            plan(model, THREE)
 
     def test_two_replicas_of_a_group_on_one_host_are_a_warning(self):
         self.assertEqual(planner.crowded_hosts(THREE), [])
@@ -150,8 +166,12 @@ class RefusalTest(unittest.TestCase):
         self.refused(model, places_on("a", 1, 1, "b"), "m.0 is alone in its group")
         self.assertTrue(model.apply(places_on("bcd", 1, 3, "a")) and model.is_as(places_on("bcd", 1, 3, "a")))
 
+    def test_a_directory_of_another_cluster_is_never_started(self):
+        model = founded()
+        model.machines["d"].foreign["s0.3"] = "d has s0.3 of another cluster"
+        self.refused(model, places_on("abcde", 2, 5), "f:7: d has s0.3 of another cluster")
+
     def test_what_cannot_change_is_named(self):
-        self.refused(founded(), places_on("abc", 2, 3, "abcde"), "5 managers; expected 3")
         self.refused(founded(), THREE, "the protocol is raft; expected multipaxos", protocol="raft")
         self.refused(founded(), THREE, "only a cluster of one partition can take tags", has_tags=True)
 
@@ -261,9 +281,9 @@ class ConvergenceTest(unittest.TestCase):
                 model.take(step)
 
     def test_a_change_whose_new_hosts_died_is_taken_back(self):
-        for places in (places_on("abcde", 2, 5), {**places_on("def", 4, 3), **THREE}):
+        for places in (places_on("abcde", 2, 5), {**places_on("def", 4, 3), **THREE}, places_on("abc", 2, 3, "abcde")):
             model = founded()
-            while not any(step.kind in (Kind.REPLICAS, Kind.PARTITIONS) for step in model.taken):
+            while not any(step.kind in (Kind.MANAGERS, Kind.REPLICAS, Kind.PARTITIONS) for step in model.taken):
                 model.apply(places, 0)
             model.lose("d")
             model.lose("e")
@@ -274,7 +294,7 @@ class ConvergenceTest(unittest.TestCase):
             dice, model = random.Random(seed), founded(seed=seed)
             for _ in range(4):
                 hosts = "".join(dice.sample("abcdefghijkl", 5) if dice.random() < 0.4 else "abcde")
-                places = places_on(hosts, dice.randint(1, 3), dice.choice((3, 5)))
+                places = places_on(hosts, dice.randint(1, 3), dice.choice((3, 5)), hosts[:dice.choice((3, 5))])
                 for (host, name) in [key for key in model.ages if dice.random() < 0.05]:
                     model.crash(name, host)
                 self.apply_as_told(model, places, dice.randint(0, 40))
