@@ -243,7 +243,7 @@ class Host:
     def prefill(self, request: Request) -> list[str]:
         """Writes the files of rebuilt managers into their empty directories; REBUILT comes last."""
         for directory in map(self._directory, request["nodes"]):
-            os.makedirs(directory, exist_ok=True)
+            os.makedirs(os.path.realpath(directory), exist_ok=True)   # systemd leaves its link behind
             owner = os.stat(directory)
             for name in sorted(request["files"], key=lambda name: bool(name == REBUILT)):
                 replace(f"{directory}/{name}", request["files"][name], 0o600)

@@ -42,7 +42,8 @@ def warnings(goal: Goal, view: View, steps: list[Step]) -> list[str]:
         if step.kind == Kind.REBUILD and view.unreachable:
             found.append(f"{', '.join(view.unreachable)} must never run this cluster's nodes again")
     managers = addresses(goal.places, managers_of(goal.places))
-    if any(step.kind in (Kind.REPLACE, Kind.MOVE, Kind.REBUILD) and managers_of(step.nodes) for step in steps):
+    if any(view.places.get(name) != step.nodes[name] for step in steps for name in managers_of(step.nodes)
+           if step.kind in (Kind.REPLACE, Kind.MOVE, Kind.REBUILD)):
         found.append(f"managers move; clients need one address that is still right: {managers}")
     elif any(step.kind == Kind.MANAGERS for step in steps):
         found.append(f"give clients the managers' new list, so that they start while any one is down: {managers}")
