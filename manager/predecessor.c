@@ -14,7 +14,8 @@ enum {
     WITNESSES_MAX = 64, /* servers that are asked */
 };
 
-static const char remedy[] = "if most managers lost their disks, see 'madkv-admin rebuild --help'";
+static const char remedy[] =
+    "if most managers lost their disks, use 'madkv-admin rebuild', or else 'madkv-admin salvage'";
 
 /* What the servers say about their managers. */
 struct witness {

@@ -290,7 +290,7 @@ static enum wire_error check_identity(struct opening *self, MDB_txn *txn,
         return refuse(self, WIRE_IDENTITY,
                       "backer_path '%s' belongs to %s, this is %s; give it a directory of its own",
                       path, node_name(found, theirs), node_name(self_id, ours));
-    self->waits_for_log = txn != NULL && found->group == WIRE_GROUP_MANAGERS;
+    self->waits_for_log = txn != NULL && found->group == WIRE_GROUP_MANAGERS && found->protocol == self_id->protocol;
     enum wire_error error = self->waits_for_log ? WIRE_OK : check_founding(self, txn, found);
     if (error != WIRE_OK)
         return error;

@@ -32,7 +32,7 @@ static const struct feature features[] = {
     ACTION("replicas", changes_replicas, "the operator changes the number of replicas"),
     ACTION("partitions", changes_partitions, "it changes the number of partitions"),
     ACTION("managers", changes_managers, "it changes the number of managers"),
-    ACTION("rebuild", loses_managers, "all managers are lost, and it rebuilds them"),
+    ACTION("rebuild", loses_managers, "all managers are lost, and it tries to rebuild them"),
     ACTION("replace", replaces, "it replaces machines"),
     ACTION("tags", wants_tags, "it turns tags on"),
     ACTION("restore", restores, "it restores a backup"),

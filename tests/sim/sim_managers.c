@@ -14,6 +14,7 @@ void sim_managers_draw(struct sim *sim)
 {
     sim->admin.changes_managers = sim->seed % 32 == 0 || sim->seed % 32 == 20;
     sim->admin.loses_managers = sim->seed % 32 == 23 || sim->seed % 128 == 0;
+    sim->is_dense |= sim->seed % 64 == 23; /* else so few lives would not meet each other feature */
 }
 
 uint8_t sim_managers_max(const struct sim *sim)
@@ -109,6 +110,7 @@ static void lose(struct sim *sim)
         if (sim->groups[i].doomed)
             return;
     }
+    sim_features_note("rebuild");
     sim->admin.loses_managers = false;
     set_doomed(sim, true);
     for (int i = 0; i < sim->groups[0].replica_count; i++)
@@ -151,7 +153,6 @@ static void begin_anew(struct sim *sim, struct rebuild_output *out)
 {
     struct sim_cluster_group *group = &sim->groups[0];
     sim_note(sim, "---- ******** the operator has rebuilt the managers");
-    sim_features_note("rebuild");
     sim->happenings->managers_rebuilt++;
     sim->happenings->chains_rebuilt += sim->chain;
     for (int i = 0; i < group->replica_count; i++)
@@ -251,7 +252,9 @@ void sim_managers_look(struct sim *sim)
             try_to_rebuild(sim);
         return;
     }
-    if (self->loses_managers && !is_healed && self->restore == NULL && sim_chance(sim, 15)) {
+    bool is_due = !sim->is_dense || sim->now > sim->faults_end * 3 / 4; /* after some resizes */
+    if (self->loses_managers && !is_healed && is_due && self->restore == NULL &&
+        sim_chance(sim, 15)) {
         lose(sim);
         return;
     }

@@ -83,6 +83,7 @@ void sim_operator_draw(struct sim *sim)
         draw_lesson(sim);
         return;
     }
+    sim_managers_draw(sim);
     self->changes_replicas = sim_draws(sim, 200);
     self->changes_partitions = sim_draws(sim, 150);
     self->replaces = sim_draws(sim, 70);
@@ -96,7 +97,6 @@ void sim_operator_draw(struct sim *sim)
     self->strikes = sim_draws(sim, 500) ? 50 + (unsigned)sim_below(sim, 700) : 0;
     self->wishes_left = 16;
     self->next_wish = (wire_time)sim_below(sim, 3 * WIRE_SECOND);
-    sim_managers_draw(sim);
     sim_features_restrict(sim);
     draw_size(sim);
 }

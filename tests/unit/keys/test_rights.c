@@ -144,9 +144,9 @@ TEST(test_calls_of_managers_need_their_right)
     for (enum wire_shape_op op = WIRE_SHAPE_GET; op < WIRE_SHAPE_OPS; op++) {
         bool asks = op == WIRE_SHAPE_GET || op == WIRE_SHAPE_ERRAND;
         wire_shape_call_encode(&(struct wire_shape_call){.op = op}, &body);
-        assert_needs(wire_shape_op_has_errand(op) ? N
-                     : asks                       ? R
-                                                  : A,
+        assert_needs(wire_shape_op_has_errand(op) || op == WIRE_SHAPE_REBUILD ? N
+                     : asks                                                   ? R
+                                                                              : A,
                      asks ? WIRE_CALL_READ : WIRE_CALL_PLAIN, &body);
     }
     for (enum wire_restore_op op = WIRE_RESTORE_ASK; op < WIRE_RESTORE_OPS; op++) {
