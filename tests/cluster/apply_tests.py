@@ -94,7 +94,7 @@ def test_local_cluster_is_resized_takes_orders_and_ends_as_a_whole(place):
             require("up, resized: 1 manager, 2 partitions of 3 replicas" in tool("up", "1", "2", "3"), "not resized")
             pids = {int(pid) for pid in re.findall(r'"pid": (\d+)', read(f"{tree}/.run/cluster.json"))}
             tool("down")
-            require(by_hand.poll() == EXIT_OK and len(pids) == 8 and not pids & set(living()), "some still run")
+            require(by_hand.poll() == EXIT_OK and len(pids) == 10 and not pids & set(living()), "some still run")
         require("up, with the data it had: 1 manager, 2 partitions of 3" in tool("up"), "not the same cluster")
         require(tool("client", "get", "fruit") == "apple\n", "the pair is lost")
     finally:

@@ -184,7 +184,7 @@ def test_replicas_refuses_what_cannot_work_and_can_be_taken_back(place: Place) -
             operate(cluster, "replicas", wrong).refused(EXIT_USAGE, f"'{wrong}'", "1, 3, 5, 7 or 9")
         operate(cluster, "replicas", "5", "s0.3", free[0]).refused(EXIT_USAGE, "two addresses")
         operate(cluster, "replicas", "5", *seats[:2]).refused(EXIT_FAILED, "s0.4 has no addresses")
-        operate(cluster, "replicas", "3", *seats).refused(EXIT_FAILED, "s0.3 is no server")
+        operate(cluster, "replicas", "3", *seats).refused(EXIT_FAILED, "s0.3 is no node")
         operate(cluster, "replicas", "5", *seats[:3], f"{free[2]},{cluster.topology.p2p_address('s0.1')}") \
             .refused(EXIT_FAILED, "s0.4 cannot be at", "s0.1 answers")
         operate(cluster, "replicas", "5", *seats[:3], f"{free[0]},{free[3]}").refused(EXIT_FAILED, "has that address")
