@@ -185,7 +185,7 @@ struct client_core;
 struct client_core *client_core_new(const struct client_core_config *config);
 /* Before the first event: begins with a stored topology, so that calls need no manager. Takes its shape. */
 void client_core_restore(struct client_core *core, struct wire_topology *stored);
-/* Of a core that keeps its list: there are so many managers from now on. */
+/* Sets the number of managers. Only for a core that keeps its list. */
 void client_core_count_managers(struct client_core *core, uint8_t total);
 /* Drops everything, tells nobody; *core becomes NULL. */
 void client_core_destroy(struct client_core **core);

@@ -47,8 +47,8 @@ void client_managers_read_status(struct client_managers *self, struct span figur
 /* Likewise from a stored topology. */
 void client_managers_restore(struct client_managers *self, const struct wire_topology *stored,
                              wire_time silent_since);
-/* For a list whose places are the managers' numbers: there are so many managers from now on. New
- * places have no address. */
+/* Sets the number of managers, in a list that keeps manager i at place i. New places have no
+ * address. */
 void client_managers_count(struct client_managers *self, uint8_t total);
 
 /* Returns the place at which to try that manager, or WIRE_NO_REPLICA. In a complete given list, a

@@ -78,7 +78,7 @@ void api_receive_consult(struct api *self, wire_time now, const struct wire_mess
         struct wire_message *read =
             smr_out_tell(out, &self->self, WIRE_MESSAGE_READ_AT, WIRE_ROLE_APPLIER);
         read->read_at.tag = tag;
-        read->read_at.until = (uint64_t)WIRE_NEVER; /* whoever leads */
+        read->read_at.until = (uint64_t)WIRE_NEVER; /* this read needs no lease */
         read->payload = wire_writer_take(&body);
         self->asks_for_plan = true;
     }

@@ -5,8 +5,8 @@
 #include "tools/admin/cluster/seats.h"
 
 /* Writes the command line into an empty writer and returns its text. The seat holds the new
- * addresses. A placeholder in capitals stands for each address that no node knows. directory: a word
- * for that placeholder, such as EMPTY. */
+ * addresses. A placeholder in capitals stands for each address that no node knows. If `directory` is
+ * "EMPTY", the line ends with EMPTY-DIRECTORY. */
 const char *launch_command(const struct cluster *cluster, const struct wire_seat *seat,
                            const char *directory, struct wire_writer *out);
 
