@@ -75,7 +75,7 @@ static const struct wire_flag flags[] = {
      .required = true},
     NODE_DIRECTORY_FLAG(settings.node),
     {.name = "protocol",
-     .argument = "multipaxos|chain|raft",
+     .argument = "multipaxos|chain|raft|quepaxa",
      .help = node_protocol_help,
      .text = &settings.protocol},
     {.name = "key_tags",

@@ -122,6 +122,7 @@ static enum wire_map_verdict register_birth(struct map_machine *self,
     const struct wire_map *map = &self->shape.all.map;
     if (call->partition >= shape_partitions(&self->shape) || call->replica >= shape_replicas(&self->shape) ||
         (call->cluster != 0 && call->cluster != map->cluster) || call->has_tags != self->shape.all.founded_tags ||
+        call->is_quepaxa != (map->protocol == WIRE_PROTOCOL_QUEPAXA) ||
         call->incarnation != self->shape.all.lifecycles[call->partition].incarnation)
         return WIRE_MAP_STRANGER;
     struct wire_birth *known = &map->servers[call->partition * map->server_rf + call->replica].birth;
@@ -240,7 +241,7 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
 {
     bool is_added = call->op == WIRE_MAP_REGISTER && !shape_is_founded_seat(&self->shape, call->partition, call->replica);
     struct wire_map shown = is_added ? shape_present_map(&self->shape) : shape_founded_map(&self->shape);
-    if (shown.protocol == WIRE_PROTOCOL_RAFT && call->op != WIRE_MAP_SHOW)
+    if (shown.protocol == WIRE_PROTOCOL_QUEPAXA || (shown.protocol == WIRE_PROTOCOL_RAFT && call->op != WIRE_MAP_SHOW))
         shown.protocol = WIRE_PROTOCOL_MULTIPAXOS;
     wire_map_answer_encode(verdict, &shown, answer);
     wire_map_free(&shown);

@@ -82,7 +82,9 @@ struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct bu
 {
     struct wire_batch head = {.elapsed_ms = take_elapsed_ms(self, now),
                               .origin = self->origin,
-                              .origin_start = self->life};
+                              .origin_start = self->life,
+                              .author = self->author,
+                              .depth = self->depth};
     self->counters->batches++;
     self->counters->commands += count;
     return wire_batch_build(&head, entries, count);

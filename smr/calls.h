@@ -40,6 +40,8 @@ struct smr_batcher {
     wire_replica origin;           /* the replica that signs them ... */
     uint64_t life;                 /* ... and its smr_life as it began, as its applier knows it */
     struct smr_counters *counters; /* of the role */
+    uint64_t author;               /* of the next batch, as in struct wire_batch ... */
+    uint32_t depth;                /* ... and this */
     wire_time batched_at;          /* log time is measured from here */
     struct buf *entries[WIRE_BATCH_COMMANDS_MAX]; /* scratch, while a batch is put together */
 };

@@ -48,6 +48,14 @@
     X(spread_reads)       /* reads that its answers allowed */                                     \
     X(refused_full)       /* calls refused because too many disks have no room */                  \
     X(refused)            /* calls refused because this replica does not lead */                   \
+    /* QuePaxa, counted by the proposer */                                                         \
+    X(hedged_calls)       /* calls taken while this replica did not lead */                        \
+    X(bids)               /* attempts to become the leader */                                      \
+    X(barriers)           /* questions to a quorum for its highest slot */                         \
+    X(slow_slots)         /* slots decided in phase 2, and not in one round trip */                \
+    X(later_rounds)       /* rounds that ended without a decision */                               \
+    X(lost_batches)       /* batches with calls that did not win their slot */                     \
+    X(lost_decisions)     /* times that the own recorder did not learn a slot that was decided here */ \
     /* chains, counted by the forwarder */                                                         \
     X(epochs)             /* adopted as a member */                                                \
     X(epochs_outside)     /* adopted while no member */                                            \

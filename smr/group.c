@@ -7,6 +7,8 @@
 #include "smr/snapshot/checkpointer.h"
 #include "smr/paxos/acceptor.h"
 #include "smr/paxos/proposer.h"
+#include "smr/quepaxa/proposer.h"
+#include "smr/quepaxa/recorder.h"
 #include "smr/raft/acceptor.h"
 #include "smr/raft/proposer.h"
 #include "smr/snapshot/streamer.h"
@@ -18,6 +20,8 @@ struct smr_role smr_group_keeper(const struct smr_config *config, struct smr_log
         return smr_member_new(config, log);
     case WIRE_PROTOCOL_RAFT:
         return smr_raft_acceptor_new(config, log);
+    case WIRE_PROTOCOL_QUEPAXA:
+        return smr_recorder_new(config, log);
     default:
         return smr_acceptor_new(config, log);
     }
@@ -31,6 +35,8 @@ static struct smr_role orders(const struct smr_config *config, struct smr_traits
         return smr_forwarder_new(config, describe);
     case WIRE_PROTOCOL_RAFT:
         return smr_raft_proposer_new(config);
+    case WIRE_PROTOCOL_QUEPAXA:
+        return smr_quepaxa_proposer_new(config);
     default:
         return smr_paxos_proposer_new(config);
     }

@@ -392,6 +392,7 @@ static void commit(struct actor *self)
 static bool is_to_store(enum wire_type type)
 {
     return type == WIRE_MESSAGE_ACCEPT || type == WIRE_MESSAGE_HAND || type == WIRE_MESSAGE_PREPARE ||
+           type == WIRE_MESSAGE_APPEND || type == WIRE_MESSAGE_REQUEST_VOTE || type == WIRE_MESSAGE_RECORD ||
            type == WIRE_MESSAGE_LEARNED || type == WIRE_MESSAGE_BIRTH;
 }
 

@@ -90,6 +90,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->backoff_min = or_default(config->backoff_min, CLIENT_BACKOFF_MIN);
     core->backoff_max = or_default(config->backoff_max, CLIENT_BACKOFF_MAX);
     core->fixed = config->manager_count == 0;
+    core->hedges_at_once = config->hedges_at_once;
     core->follows = config->follows;
     core->keeps_list = config->keeps_list;
     core->refresh_due = config->follows != 0 ? 0 : WIRE_NEVER;
@@ -375,6 +376,8 @@ static bool is_reply_of(const struct client_core *core, const struct group *grou
 static void receive_reply(struct client_core *core, struct group *group, wire_replica from,
                           const struct wire_message *message)
 {
+    if (from == group->unanswered_by)
+        group->unanswered_since = 0;
     if (message->reply.tag == REQUEST_LEADER_TAG) {
         leader_learn(core, group, from, message);
         return;
@@ -387,6 +390,9 @@ static void receive_reply(struct client_core *core, struct group *group, wire_re
     } else {
         bool last = request->state == REQUEST_FLIGHT &&
                     request_tag_serial(message->reply.tag) == request->last_serial;
+        bool is_of_copy = request_tag_serial(message->reply.tag) > request->last_serial;
+        if (is_of_copy)
+            leader_learn(core, group, from, message);
         reply_handle(core, request, from, last, message);
     }
 }
@@ -471,11 +477,11 @@ wire_time client_core_deadline(const struct client_core *core)
     if (core->closed)
         return WIRE_NEVER;
     wire_time deadline = wire_time_min(core->next_timeout, shape_deadline(core));
-    wire_time of_managers = group_deadline(&core->managers);
+    wire_time of_managers = group_deadline(core, &core->managers);
     if (of_managers < deadline)
         deadline = of_managers;
     for (uint32_t i = 0; i < core->server_groups; i++) {
-        wire_time of_group = group_deadline(core->servers[i]);
+        wire_time of_group = group_deadline(core, core->servers[i]);
         if (of_group < deadline)
             deadline = of_group;
     }

@@ -47,6 +47,8 @@
 #define CLIENT_HOPS_MAX 3 /* hints followed in a row without back-off */
 #define CLIENT_TRY_TIMEOUT (1 * WIRE_SECOND) /* no answer to a send: it is tried again */
 #define CLIENT_ASK_AFTER (250 * WIRE_MS)     /* silence of a leader: others are asked who leads */
+#define CLIENT_HEDGE_AFTER (10 * WIRE_MS)    /* silence of a QuePaxa leader, beyond twice its usual: others get a copy */
+#define CLIENT_URGENT_AFTER (1 * WIRE_SECOND) /* of that leader's answering nothing at all: the copies are urgent */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
 #define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest ordinary pause, before jitter */
 #define CLIENT_SCAN_BYTES_MAX (1024u * 1024 * 1024) /* a scan's result past it: FAILED, TOO_LARGE  \
@@ -68,6 +70,7 @@ struct client_core_config {
     wire_time try_timeout;       /* 0: CLIENT_TRY_TIMEOUT */
     wire_time backoff_min;       /* 0: CLIENT_BACKOFF_MIN */
     wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
+    bool hedges_at_once;         /* for tests: both delays of hedging are zero */
     uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
     bool keeps_list;             /* the transport has one connection for each given manager: none is added */
 };
@@ -279,6 +282,7 @@ struct client_health client_core_health(const struct client_core *core);
     X(retries, "of them, sends of a request that had been sent before")                            \
     X(redirects, "hints to a leader with a newer ballot followed")                                 \
     X(questions, "questions to other replicas who leads, as the leader did not answer")            \
+    X(hedges, "copies sent to other replicas, as QuePaxa's leader did not answer")                 \
     X(hints_ignored, "refusals whose hint was old, empty or about the replica itself")             \
     X(timeouts, "sends without an answer in time")                                                 \
     X(lost, "sends whose connection broke")                                                        \

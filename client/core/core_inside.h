@@ -5,6 +5,7 @@
  *     core_request.c  requests: queues, sends, back-off, which replica next
  *     core_reply.c    answers, by status
  *     core_leader.c   other replicas are asked who leads while the leader is silent
+ *     core_hedge.c    in QuePaxa they get copies of a request meanwhile
  *     core_seats.c    finding the managers
  *     core_session.c  sessions: numbers, window, opening, losing, closing
  *     core_route.c    which group a call belongs to
@@ -60,11 +61,14 @@ struct request {
     uint32_t place;               /* index in core->requests; part of every tag */
     struct buf *payload;          /* the machine's command or query; one reference */
     uint64_t first_serial;        /* of its first send; 0: not sent yet */
-    uint64_t last_serial;         /* of its last one */
+    uint64_t newest_serial;       /* of its last send or hedged copy */
+    uint64_t last_serial;         /* of its last send */
     wire_time sent;               /* when that was */
     wire_time due;                /* for how long its answer is waited for */
     wire_replica to;              /* to which replica */
     uint64_t epoch;               /* of the group at that time */
+    uint32_t copies;              /* hedged since then, ... */
+    wire_time copied_at;          /* ... the last one at this time */
     bool spread;                  /* that was any replica's turn, not the target */
     bool is_for_leader;           /* a replica that answers reads cannot answer this one */
     bool in_doubt;                /* an earlier send may have been proposed, or may yet be */
@@ -97,6 +101,9 @@ struct group {
     wire_time ask_gap;         /* ... and for how long no other one is; 0: the target has answered since */
     wire_replica ask_turn;     /* who that was */
     wire_time confirmed;       /* when another replica last said that the target leads */
+    wire_time latency;         /* moving average of the time until an answer */
+    wire_time unanswered_since; /* requests were hedged since then; 0: they were not, or ... */
+    wire_replica unanswered_by; /* ... this replica, which they were sent to, has answered anything */
     bool misplaced;            /* replicas have other numbers than the places of their addresses */
     uint32_t hops;             /* hints followed since the last useful answer or pause */
     uint32_t pauses;           /* pauses since the last useful answer, or since renewed */
@@ -181,6 +188,7 @@ struct client_core {
     bool keeps_list;       /* see config */
     bool fixed;            /* no managers: the addresses are the only partition's */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
+    bool hedges_at_once;   /* see config */
     bool closed;           /* close was called */
     wire_time try_timeout;                                         /* see config */
     wire_time backoff_min;                                         /* see config */
@@ -321,7 +329,11 @@ void group_well(struct group *group);
 void group_lose(struct client_core *core, struct group *group, wire_replica replica);
 void group_time_out(struct client_core *core, struct group *group);
 void group_pump(struct client_core *core, struct group *group);
-wire_time group_deadline(const struct group *group);
+wire_time group_deadline(const struct client_core *core, const struct group *group);
+/* Sends the request there, and returns the message. An answer to any of its sends will do; what else becomes of those
+ * beside the last one does not matter. */
+struct wire_message *request_copy(struct client_core *core, struct group *group, struct request *request,
+                                  wire_replica to);
 /* The head of a REQUEST to the group's target. */
 struct wire_message *group_message(struct client_core *core, const struct group *group,
                                    wire_replica to);
@@ -334,11 +346,24 @@ void leader_heard(struct client_core *core, struct group *group, wire_replica fr
 wire_time leader_deadline(const struct group *group);
 /* Asks it, if it is. */
 void leader_ask(struct client_core *core, struct group *group);
-/* The answer. */
+/* Asks that replica, which answers once it knows a newer leader than `known`. */
+void leader_send_question(struct client_core *core, const struct group *group, wire_replica to,
+                          struct wire_ballot known);
+/* The answer to that, or to a hedged copy. */
 void leader_learn(struct client_core *core, struct group *group, wire_replica from,
                   const struct wire_message *answer);
 /* Whether another replica has named the one that the request was sent to since then. */
 bool leader_is_confirmed(const struct group *group, const struct request *request);
+
+/* --- core_hedge.c --- */
+/* When the next copy is due; WIRE_NEVER: none is. */
+wire_time hedge_deadline(const struct client_core *core, const struct group *group);
+/* Sends it, if it is. */
+void hedge_send(struct client_core *core, struct group *group);
+/* Returns the mark for an ordinary send: that is hedged, too, while the client finds no leader. */
+uint8_t hedge_mark(const struct client_core *core, const struct group *group, const struct request *request);
+/* The request's last send has got its result. */
+void hedge_note_answer(const struct client_core *core, struct group *group, const struct request *request);
 
 /* --- core_reply.c --- */
 /* An answer to a send of that request came from that replica; last: to its last send, and nothing

@@ -61,22 +61,28 @@ wire_time leader_deadline(const struct group *group)
     return first > next ? first : next;
 }
 
-static void ask(struct client_core *core, struct group *group)
+void leader_send_question(struct client_core *core, const struct group *group, wire_replica to,
+                          struct wire_ballot known)
 {
     uint8_t *nothing;
+    struct wire_message *message = group_message(core, group, to);
+    message->request.tag = REQUEST_LEADER_TAG;
+    message->request.kind = WIRE_CALL_LEADER;
+    message->request.number = known.round;
+    message->request.lowest = known.replica;
+    message->payload = buf_new(0, &nothing);
+    core->counters.questions++;
+}
+
+static void ask(struct client_core *core, struct group *group)
+{
     do {
         group->ask_turn = (wire_replica)((group->ask_turn + 1) % group->replica_count);
     } while (group->ask_turn == group->target);
-    struct wire_message *message = group_message(core, group, group->ask_turn);
     struct wire_ballot known = newest(group);
-    message->request.tag = REQUEST_LEADER_TAG;
-    message->request.kind = WIRE_CALL_LEADER;
-    if (known.replica == group->target) { /* else the known leader is news enough */
-        message->request.number = known.round;
-        message->request.lowest = known.replica;
-    }
-    message->payload = buf_new(0, &nothing);
-    core->counters.questions++;
+    if (known.replica != group->target) /* the known leader is news enough */
+        known = (struct wire_ballot){0};
+    leader_send_question(core, group, group->ask_turn, known);
 }
 
 void leader_ask(struct client_core *core, struct group *group)

@@ -259,7 +259,7 @@ struct request *request_find(struct client_core *core, uint64_t tag)
         return NULL;
     struct request *request = core->requests[place];
     bool own = request->first_serial != 0 && serial >= request->first_serial &&
-               serial <= request->last_serial;
+               serial <= request->newest_serial;
     return own ? request : NULL;
 }
 
@@ -298,17 +298,15 @@ static void insert_by_due(struct request_queue *queue, struct request *request)
         TAILQ_INSERT_AFTER(queue, before, request, link);
 }
 
-/* Sends it there. An answer to any of its sends will do; what else becomes of those before the last one does not
- * matter. */
-static void request_copy(struct client_core *core, struct group *group, struct request *request,
-                         wire_replica to)
+struct wire_message *request_copy(struct client_core *core, struct group *group, struct request *request,
+                                  wire_replica to)
 {
     uint64_t serial = ++core->last_serial;
     assert(serial <= SERIAL_MAX);
     core->counters.retries += request->first_serial != 0;
     if (request->first_serial == 0)
         request->first_serial = serial;
-    request->last_serial = serial;
+    request->newest_serial = serial;
     struct wire_message *message = group_message(core, group, to);
     message->request.tag = serial << REQUEST_PLACE_BITS | request->place;
     message->request.kind = (uint8_t)request->kind;
@@ -317,6 +315,7 @@ static void request_copy(struct client_core *core, struct group *group, struct r
     /* Under a session that was given up only the number itself is known to be safe. */
     message->request.lowest = session_is_current(group, request) ? group->lowest : request->lowest;
     message->payload = buf_ref(request->payload);
+    return message;
 }
 
 static void request_send(struct client_core *core, struct group *group, struct request *request)
@@ -338,7 +337,9 @@ static void request_send(struct client_core *core, struct group *group, struct r
         turn_try(core, group, trial);
         request_copy(core, group, request, trial);
     }
-    request_copy(core, group, request, request->to);
+    request_copy(core, group, request, request->to)->request.kind |= hedge_mark(core, group, request);
+    request->last_serial = request->newest_serial;
+    request->copies = 0;
 }
 
 bool group_shun(struct client_core *core, struct group *group, struct request *request, bool silent)
@@ -413,15 +414,16 @@ void group_time_out(struct client_core *core, struct group *group)
         request_unanswered(core, group, request, stays ? request->to : WIRE_NO_REPLICA,
                            stays ? CLIENT_TROUBLE_NO_LEADER : CLIENT_TROUBLE_UNREACHABLE);
     }
+    hedge_send(core, group);
     time_out(core, group, &group->turns);
     time_out(core, group, &group->watches);
 }
 
-wire_time group_deadline(const struct group *group)
+wire_time group_deadline(const struct client_core *core, const struct group *group)
 {
     const wire_time due[] = {TAILQ_EMPTY(&group->ready) ? WIRE_NEVER : group->not_before,
                              timeout_of(&group->flight), timeout_of(&group->turns),
-                             timeout_of(&group->watches), leader_deadline(group)};
+                             timeout_of(&group->watches), leader_deadline(group), hedge_deadline(core, group)};
     wire_time deadline = WIRE_NEVER;
     for (size_t i = 0; i < sizeof due / sizeof due[0]; i++)
         deadline = due[i] < deadline ? due[i] : deadline;

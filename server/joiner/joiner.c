@@ -387,6 +387,7 @@ static enum join_task register_birth(struct joiner *self)
                                         .replica = self->flags.replica,
                                         .birth = self->identity.birth,
                                         .incarnation = incarnation_of(self),
+                                        .is_quepaxa = self->flags.protocol == WIRE_PROTOCOL_QUEPAXA,
                                         .has_tags = self->shape.founded_tags};
     return ask(self, JOIN_REGISTER, NO_TIMEOUT, hear_verdict);
 }

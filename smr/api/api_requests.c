@@ -75,7 +75,7 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_MALFORMED;
     if (!api_allows(self, request))
         return WIRE_STATUS_DENIED;
-    bool here = self->leading ||
+    bool here = self->leading || (m->client.hedge != 0 && request->reach != SMR_REACH_OTHERS) ||
                 (self->reads_here && m->request.kind == WIRE_CALL_READ && !self->reads_through_log);
     if (!here)
         return WIRE_STATUS_NOT_LEADER;
@@ -104,8 +104,8 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
 /* --- handing on ------------------------------------------------------------------------------- */
 
 /* frees: the proposer orders it also while disks are full. */
-static void submit(struct api *self, wire_time now, const struct wire_command *command, bool frees,
-                   struct smr_out *out)
+static struct wire_message *submit(struct api *self, wire_time now, const struct wire_command *command,
+                                   bool frees, struct smr_out *out)
 {
     wire_writer_clear(&self->scratch);
     wire_command_encode(command, &self->scratch);
@@ -115,6 +115,7 @@ static void submit(struct api *self, wire_time now, const struct wire_command *c
     s->submit.at = (uint64_t)now;
     s->submit.frees = frees;
     s->payload = wire_writer_take(&self->scratch);
+    return s;
 }
 
 void api_submit(struct api *self, wire_time now, const struct wire_command *command,
@@ -140,7 +141,8 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
         .lowest = m->request.lowest,
         .body = buf_span(m->payload),
     };
-    submit(self, now, &command, command.kind != WIRE_CALL_WRITE || request->traits.frees_room, out);
+    bool frees = command.kind != WIRE_CALL_WRITE || request->traits.frees_room;
+    submit(self, now, &command, frees, out)->submit.hedge = m->client.hedge;
 }
 
 /* now: the clock after the call was taken from the queue (see smr/proposer/reads.c). */
@@ -228,8 +230,8 @@ static bool is_judged(const struct api *self, wire_time now, const struct wire_m
     return judge(self, now, &request) == status;
 }
 
-void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
-                         struct smr_out *out)
+static void receive_request(struct api *self, wire_time now, const struct wire_message *m,
+                            struct smr_out *out)
 {
     bool asks = m->request.kind == WIRE_CALL_LEADER;
     self->counters.requests++;
@@ -247,4 +249,33 @@ void api_receive_request(struct api *self, wire_time now, const struct wire_mess
         api_take_request(self, now, m, out);
     else if (!api_join(self, now, m, out))
         api_slow_write(self, now, m, out);
+}
+
+/* Only a leader coordinates a call over several partitions. So a follower hedges with an empty
+ * command in its place, which may make it the leader, and lets the call wait. */
+static bool waits_for_leader(struct api *self, wire_time now, const struct wire_message *m,
+                             struct smr_out *out)
+{
+    if (self->leading || self->conducts == 0 || api_reach(self, m) != SMR_REACH_OTHERS ||
+        !is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) || !api_wait(self, now, m))
+        return false;
+    const struct wire_command empty = {.kind = WIRE_CALL_CLOSE};
+    submit(self, now, &empty, true, out)->submit.hedge = m->client.hedge;
+    return true;
+}
+
+/* Takes the marks of a hedged call off its kind. A replica that is ending serves no such call. */
+void api_receive_request(struct api *self, wire_time now, const struct wire_message *m,
+                         struct smr_out *out)
+{
+    if ((m->request.kind & WIRE_CALL_HEDGED) == 0 || self->protocol != WIRE_PROTOCOL_QUEPAXA) {
+        receive_request(self, now, m, out);
+        return;
+    }
+    struct wire_message plain = *m;
+    uint8_t marks = m->request.kind & (WIRE_CALL_HEDGED | WIRE_CALL_URGENT);
+    plain.request.kind ^= marks;
+    plain.client.hedge = self->leaving ? 0 : marks;
+    if (!waits_for_leader(self, now, &plain, out))
+        receive_request(self, now, &plain, out);
 }

@@ -12,7 +12,8 @@ void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
     *self = (struct smr_quest){.self = *api,
                                .replica_count = config->replica_count,
                                .known = known,
-                               .knows_founder = config->is_founder};
+                               /* No older program runs QuePaxa, so none has founded such a group. */
+                               .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
 }
 
 static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)

@@ -183,7 +183,7 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
     self->life = smr_life(&config->self);
     self->machine = machine;
     self->replica_count = config->replica_count;
-    self->chain = config->protocol == WIRE_PROTOCOL_CHAIN;
+    self->has_one_reader = config->protocol == WIRE_PROTOCOL_MULTIPAXOS || config->protocol == WIRE_PROTOCOL_RAFT;
     self->sessions = smr_sessions_new();
     self->company = config->timing.company;
     self->chore_due = self->tick_due = WIRE_NEVER;
@@ -211,6 +211,12 @@ wire_slot smr_applier_applied(struct smr_role applier)
 {
     assert(applier.ops == &applier_ops);
     return ((struct applier *)applier.self)->applied;
+}
+
+uint64_t smr_applier_log_time_ms(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    return ((const struct applier *)applier.self)->log_time_ms;
 }
 
 uint64_t smr_applier_digest(struct smr_role applier)

@@ -32,6 +32,7 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
 /* For the simulator and tests. */
 const struct smr_counters *smr_applier_counters(struct smr_role applier);
 wire_slot smr_applier_applied(struct smr_role applier);
+uint64_t smr_applier_log_time_ms(struct smr_role applier);
 /* Over machine, sessions and log time. */
 uint64_t smr_applier_digest(struct smr_role applier);
 

@@ -113,6 +113,21 @@ static enum wire_status apply_command(struct applier *self, const struct smr_mom
     }
 }
 
+/* Returns the log time that the batch adds, and notes its author.
+ *
+ * QuePaxa's proposers measure side by side, and the sum of their times would expire keys early. A
+ * proposer measures from its own last batch, or from the last foreign one that it knew of. So its
+ * time counts only if no foreign batch has won a slot that was still open when it made this one. */
+static uint64_t time_added_by(struct applier *self, const struct wire_batch *batch)
+{
+    struct smr_authorship *last = &self->last;
+    if (last->author != batch->author)
+        *last = (struct smr_authorship){.author = batch->author};
+    uint64_t elapsed_ms = last->batches >= batch->depth ? batch->elapsed_ms : 0;
+    last->batches += last->batches < WIRE_QUEPAXA_SLOTS;
+    return elapsed_ms < WIRE_LOG_TIME_STEP_MS_MAX ? elapsed_ms : WIRE_LOG_TIME_STEP_MS_MAX;
+}
+
 void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes,
                          struct smr_out *out)
 {
@@ -120,8 +135,7 @@ void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes
     assert(self->installing == 0 && self->freeze_until == 0);
     struct wire_batch batch = wire_batch_open(bytes);
     bool ours = batch.origin == self->self.replica && batch.origin_start == self->life;
-    uint64_t step =
-        batch.elapsed_ms < WIRE_LOG_TIME_STEP_MS_MAX ? batch.elapsed_ms : WIRE_LOG_TIME_STEP_MS_MAX;
+    uint64_t step = time_added_by(self, &batch);
     self->log_time_ms += step;
     smr_sessions_expire(self->sessions, self->log_time_ms, &self->counters);
     applier_expire_pause(self);

@@ -58,6 +58,7 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
                               .incarnation = self->self.incarnation,
                               .group = self->self.group,
                               .log_time_ms = self->log_time_ms,
+                              .last = self->last,
                               .features = self->features,
                               .pause = self->pause,
                               .preferred = self->preferred,

@@ -10,7 +10,7 @@
  * the clock (smr/proposer/spread.c). */
 static bool is_overtaken(const struct applier *self, const struct waiting_read *read)
 {
-    return !self->chain && read->until == 0 && self->foreign > read->index;
+    return self->has_one_reader && read->until == 0 && self->foreign > read->index;
 }
 
 bool applier_has_room(const struct applier *self)

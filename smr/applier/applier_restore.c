@@ -25,6 +25,7 @@ void applier_restore(struct applier *self)
     } else {
         self->applied = self->saved = image.applied;
         self->log_time_ms = image.log_time_ms;
+        self->last = image.last;
         self->timed_at = self->now;
         self->features = image.features;
         self->pause = image.pause;

@@ -5,6 +5,7 @@
 #include "smr/applier/applier.h"
 #include "smr/calls.h"
 #include "smr/events.h"
+#include "smr/applier/image.h"
 #include "smr/applier/pause.h"
 #include "smr/applier/session.h"
 #include "smr/lag/steps.h"
@@ -46,6 +47,7 @@ struct applier {
     struct smr_machine machine;    /* the state */
     struct smr_sessions *sessions; /* likewise */
     uint64_t log_time_ms;          /* replicated: the sum of the batches' elapsed times */
+    struct smr_authorship last;    /* replicated: who made the last batches */
     wire_time timed_at;            /* log time had that value by this local time; 0: unknown */
     uint64_t features;             /* likewise: in use in the group (wire/log/feature.h) */
     struct smr_pause pause;        /* likewise: in force in the group */
@@ -57,7 +59,7 @@ struct applier {
     wire_time told_preferred_at; /* when PREFERRED was last sent */
     uint8_t told_preferred;      /* the value that it had */
     uint8_t preferred;      /* part of the state: 1 + the replica that is to lead; 0: any may */
-    bool chain;             /* this group is a chain, whose members all answer reads */
+    bool has_one_reader;    /* only an elected leader may read without a time limit; not so in a chain or QuePaxa */
     wire_time tick_due;     /* when a paused group needs its next tick; WIRE_NEVER: none */
     wire_time freeze_until; /* a backup blocks applying until the freeze, or this time */
     wire_slot given_slot;   /* the last one whose state was frozen for a backup */

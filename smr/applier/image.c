@@ -9,6 +9,8 @@ enum {
     IMAGE_FORMAT_FEATURES = 2, /* one value more, ... */
     PAUSE_VALUES = 4,          /* ... and these of a paused group, ... */
     PREFERRED_VALUES = 1,      /* ... and this of one with a preferred leader */
+    IMAGE_FORMAT_AUTHOR = 2,   /* added to either format, if it begins with ... */
+    AUTHOR_VALUES = 2,         /* ... these */
 };
 
 static void write_pause(const struct smr_pause *pause, struct wire_writer *out)
@@ -45,8 +47,13 @@ void smr_image_encode(const struct smr_image *image, struct wire_writer *out)
     bool prefers = image->preferred != 0;
     uint64_t format = plain ? IMAGE_FORMAT : IMAGE_FORMAT_FEATURES;
     assert(!plain || (!paused && !prefers));
-    wire_write_array(out, image_values(format, paused, prefers));
-    wire_write_uint(out, format);
+    bool has_author = image->last.author != 0;
+    wire_write_array(out, image_values(format, paused, prefers) + (has_author ? AUTHOR_VALUES : 0));
+    wire_write_uint(out, format + (has_author ? IMAGE_FORMAT_AUTHOR : 0));
+    if (has_author) {
+        wire_write_uint(out, image->last.author);
+        wire_write_uint(out, image->last.batches);
+    }
     wire_write_uint(out, image->cluster);
     wire_write_uint(out, wire_owner(image->group, image->incarnation));
     wire_write_uint(out, image->applied);
@@ -67,6 +74,13 @@ enum wire_error smr_image_decode(struct span bytes, struct smr_image *image)
     struct smr_image read = {0};
     uint32_t values = wire_read_array(&in);
     uint64_t format = wire_read_uint(&in, UINT8_MAX);
+    if (format > IMAGE_FORMAT_FEATURES && values >= AUTHOR_VALUES) {
+        read.last.author = wire_read_uint(&in, UINT64_MAX);
+        read.last.batches = (uint32_t)wire_read_uint(&in, WIRE_QUEPAXA_SLOTS);
+        in.bad = in.bad || read.last.author == 0;
+        format -= IMAGE_FORMAT_AUTHOR;
+        values -= AUTHOR_VALUES;
+    }
     bool plain = format == IMAGE_FORMAT;
     bool paused = !plain && values >= IMAGE_VALUES + 1 + PAUSE_VALUES;
     bool prefers = !plain && values == image_values(format, paused, true);

@@ -7,7 +7,8 @@
  * Once the group uses features (wire/log/feature.h), their set stands behind that, and the format is another one, so that
  * a program which knows none of them does not take the state for its own. While the group is paused (smr/applier/pause.h), the
  * pause stands behind that: its id, slot, log time and giver. While a replica is preferred as the leader
- * (smr/proposer/prefer.c), its number plus one stands at the end.
+ * (smr/proposer/prefer.c), its number plus one stands at the end. The image of a QuePaxa group has formats of its own, with
+ * the last batches' author and their number in front of the cluster.
  *
  * Cluster and owner (wire_owner) say whose state it is: any replica of a group may live on the state of another,
  * and none on that of another group or incarnation. */
@@ -17,6 +18,12 @@
 #include "smr/applier/pause.h"
 #include "wire/base/limits.h"
 #include "wire/base/pack.h"
+
+/* Who made the last batches of the log (wire/log/batch.h). */
+struct smr_authorship {
+    uint64_t author;  /* 0: the group does not run QuePaxa */
+    uint32_t batches; /* in a row, up to WIRE_QUEPAXA_SLOTS */
+};
 
 struct smr_image {
     uint64_t cluster;      /* whose state it is, as in struct wire_sender */
@@ -29,6 +36,7 @@ struct smr_image {
     uint64_t features;     /* in use at that slot */
     struct smr_pause pause; /* in force at that slot */
     uint8_t preferred;      /* likewise: 1 + the replica that is to lead whenever it can; 0: any may */
+    struct smr_authorship last; /* at that slot */
 };
 
 void smr_image_encode(const struct smr_image *image, struct wire_writer *out);

@@ -31,6 +31,11 @@ static void send_record(const struct keeper *self, enum wire_role to, wire_repli
     m->electorate.known = self->electorate;
 }
 
+void electorate_tell_proposer(const struct keeper *self, wire_replica replica, struct smr_out *out)
+{
+    send_record(self, WIRE_ROLE_PROPOSER, replica, out);
+}
+
 void electorate_tell_api(const struct keeper *self, struct smr_out *out)
 {
     if (self->hard.electorate.voters != 0)
@@ -140,6 +145,8 @@ bool electorate_admits(struct keeper *self, const struct wire_message *m, struct
     bool has_value = m->type == WIRE_MESSAGE_ACCEPT || m->type == WIRE_MESSAGE_APPEND;
     if (m->sender.stamp != self->self.stamp && !has_value)
         send_record(self, WIRE_ROLE_PROPOSER, m->sender.replica, out);
+    if (self->protocol->has_no_elections)
+        return true;
     uint64_t number = wire_electorate_of_round(ballot.round);
     uint64_t oldest = self->electorate.number - (self->electorate.before != 0);
     bool is_known = number <= self->electorate.number;

@@ -21,14 +21,15 @@
 void history_load(struct keeper *self, wire_time now)
 {
     bool may_be_known = self->self.start > 1 && (self->features & WIRE_FEATURE_COMPARE) != 0;
-    bool waits = may_be_known && !self->protocol->disks_vote && !keeper_is_alone(self);
+    bool serves_at_once = !self->protocol->disks_vote || self->protocol->has_no_elections;
+    bool waits = may_be_known && serves_at_once && !keeper_is_alone(self);
     self->history.waits_until = waits ? now + self->timing.resend : WIRE_NEVER;
     self->history.loaded = (struct position){self->hard.promised, self->highest};
     history_durable(self);
 }
 
 /* A restarted acceptor helps no candidate for the length of a lease, which gives the witnesses
- * time. A member of a chain would serve at once, so it waits until its peers have answered. */
+ * time. A member of a chain or a recorder would serve at once, so it waits for its peers' answers. */
 void history_settle(struct keeper *self, wire_time now, struct smr_out *out)
 {
     bool have_answered = true;

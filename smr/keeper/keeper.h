@@ -1,7 +1,7 @@
 /* The keeper of a replica's log, whatever the protocol: it stores slots, learns what is chosen,
  * catches up from peers, feeds the applier in slot order, cuts what nobody will ask for, and knows
  * whether its disk may vote. How a slot comes to be stored and chosen is for the protocol to say:
- * smr/paxos/acceptor.h, smr/raft/acceptor.h, smr/chain/member.h.
+ * smr/paxos/acceptor.h, smr/raft/acceptor.h, smr/chain/member.h, smr/quepaxa/recorder.h.
  *
  * What it says to others is durable before it is spoken: every such answer is a SEND_DURABLE behind
  * the put it speaks of. Its promised ballot (of a chain: the epoch) never falls.

@@ -61,6 +61,9 @@ struct keeper_protocol {
     /* Logs are compared by their last entries, so the last one is never cut; and a vote goes to one candidate of a
      * round, so a disk that does not know to whom has none left in it. */
     bool compares_logs;
+    /* Any proposer is served at any time. So a ballot names no electorate, and no lease gives the witnesses of a
+     * restarted disk their time (history.c). */
+    bool has_no_elections;
     size_t own_bytes; /* of keeper.own, zero at first */
     void (*free_own)(void *own); /* gives back what that holds; NULL: nothing */
 };
@@ -127,6 +130,7 @@ struct pings {
     struct smr_steps steps;    /* of this thread */
     size_t put_bytes;          /* of the slots that the next commit holds */
     struct smr_mean commits;   /* how long they took since the own proposer's last PING */
+    wire_time last_commit;     /* how long the last one took */
     struct wire_ping_body own; /* that PING; at 0: there was none */
 };
 
@@ -158,6 +162,7 @@ struct keeper {
     wire_time full_since;         /* full: since when */
     wire_time save_again;         /* full: no checkpoint is asked for before */
     wire_slot highest;            /* highest slot ever accepted or learned */
+    wire_slot durable_highest;    /* that, as of the last commit */
 
     wire_time now;                /* of the message at hand */
     struct slot_cached cache[KEEPER_CACHE_SLOTS]; /* by slot modulo size */
@@ -428,6 +433,8 @@ void electorate_receive(struct keeper *self, const struct wire_message *m, struc
 /* Whether a proposer's message, or a BIRTH, is to be answered. A sender with another stamp is told the electorate. */
 bool electorate_admits(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 bool electorate_admits_birth(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Sends that replica's proposer the electorate. */
+void electorate_tell_proposer(const struct keeper *self, wire_replica replica, struct smr_out *out);
 /* Unless it is the one of the flags. */
 void electorate_tell_api(const struct keeper *self, struct smr_out *out);
 void electorate_figures(const struct keeper *self, struct wire_writer *out);

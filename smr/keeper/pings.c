@@ -10,8 +10,10 @@ void pings_note_commit(struct keeper *self, wire_time now)
 {
     struct pings *pings = &self->pings;
     wire_time took = now - pings->steps.last - (wire_time)(pings->put_bytes / DISK_BYTES_PER_US);
-    if (self->durable_puts != self->puts)
+    if (self->durable_puts != self->puts) {
         smr_mean_add(&pings->commits, wire_time_max(took, 1));
+        pings->last_commit = now - pings->steps.last;
+    }
     pings->put_bytes = 0;
     pings->steps.last = now; /* the disk's time is not the thread's */
 }

@@ -91,6 +91,7 @@ struct smr_role smr_paxos_proposer_new(const struct smr_config *config)
 {
     static const struct proposer_protocol paxos = {
         .ask = ask,
+        .campaign = election_claim,
         .request_vote = prepare,
         .recover = recover,
         .propose = propose,

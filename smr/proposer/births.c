@@ -19,6 +19,10 @@ static const struct wire_generations *named_by(const struct wire_message *m)
         return &m->vote.births;
     case WIRE_MESSAGE_APPENDED:
         return &m->appended.births;
+    case WIRE_MESSAGE_RECORDED:
+        return &m->recorded.births;
+    case WIRE_MESSAGE_HIGHEST:
+        return &m->highest.births;
     case WIRE_MESSAGE_HEARTBEAT_ACK:
         return &m->heartbeat_ack.births;
     default:

@@ -102,7 +102,7 @@ static void ask_own_vote(struct proposer *self, wire_time now, struct smr_out *o
 {
     for (wire_slot slot = self->chosen + 1; slot < self->next; slot++) {
         struct proposal *p = proposer_place(self, slot);
-        if (is_held_back(self, p))
+        if (is_held_back(self, p) && p->batch != NULL)
             leading_send_accept(self, now, p, self->self.replica, out);
     }
     self->tricks.own_due = WIRE_NEVER;

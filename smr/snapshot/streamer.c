@@ -63,6 +63,7 @@ static struct buf *image_for_backups(const struct streamer *self, struct smr_ima
     image.incarnation = 0; /* the head of each piece names it */
     image.features &= WIRE_FEATURES_FORMAT_4;
     image.preferred = 0;
+    image.last = (struct smr_authorship){0};
     smr_image_encode(&image, &bytes);
     struct buf *encoded = wire_writer_take(&bytes);
     wire_writer_free(&bytes);

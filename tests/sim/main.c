@@ -125,8 +125,8 @@ int main(int argc, char **argv)
          .max = UINT64_MAX, .given = &seed_given},
         {.name = "seeds", .argument = "N", .help = "how many, one after the other",
          .number = &seeds, .min = 1, .max = 1000000000, .given = &seeds_given},
-        {.name = "protocol", .argument = "multipaxos|chain|raft",
-         .help = "of the servers in every life (default: a third of the lives is for each)",
+        {.name = "protocol", .argument = "multipaxos|chain|raft|quepaxa",
+         .help = "of the servers in every life (default: a quarter of the lives is for each)",
          .text = &protocol},
         {.name = "fault", .argument = "KIND",
          .help = "a quiet life in which that goes wrong once, after 3 s: crash, crash_leader, isolate, lose_disk, grow, shrink, "
@@ -158,7 +158,7 @@ int main(int argc, char **argv)
     if (seed_given && !seeds_given)
         seeds = 1;
     if (protocol != NULL && !wire_protocol_parse(protocol, &sim_protocol))
-        wire_flags_fail(&program, "protocol", protocol, "multipaxos, chain or raft");
+        wire_flags_fail(&program, "protocol", protocol, "multipaxos, chain, raft or quepaxa");
     if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
     take_names(&program, "only", only, sim_features_keep_only);

@@ -367,10 +367,18 @@ static bool is_absent(const struct sim *sim, const struct sim_node *node)
            node->replica == count - 1;
 }
 
-static void draw(struct sim *sim)
+/* Of each 1,200 seeds the last 300 are QuePaxa's, and the other protocols take turns before. */
+static enum wire_protocol protocol_of(uint64_t seed)
 {
     static const enum wire_protocol by_seed[] = {WIRE_PROTOCOL_CHAIN, WIRE_PROTOCOL_MULTIPAXOS, WIRE_PROTOCOL_RAFT};
-    enum wire_protocol protocol = sim_protocol == WIRE_PROTOCOLS ? by_seed[sim->seed % 3] : sim_protocol;
+    return seed % 1200 >= 900 ? WIRE_PROTOCOL_QUEPAXA : by_seed[seed % 3];
+}
+
+static void draw(struct sim *sim)
+{
+    enum wire_protocol protocol = sim_protocol == WIRE_PROTOCOLS ? protocol_of(sim->seed) : sim_protocol;
+    sim->quepaxa = protocol == WIRE_PROTOCOL_QUEPAXA;
+    sim->happenings->quepaxa_lives += sim->quepaxa;
     sim->chain = protocol == WIRE_PROTOCOL_CHAIN;
     sim->raft = protocol == WIRE_PROTOCOL_RAFT;
     sim->happenings->chain_lives += sim->chain;
@@ -381,6 +389,8 @@ static void draw(struct sim *sim)
     sim_workload_draw(sim);
     sim->weather.diverges = sim_only_fault == NULL && sim_draws(sim, 60);
     sim_slow_draw(sim);
+    if (sim->quepaxa)
+        sim_weather_draw_hedging(sim);
     sim_features_restrict(sim);
 }
 

@@ -4,12 +4,15 @@
 
 #include "wire/log/message.h"
 
+#define SIM_ELECTORATES_MAX 64 /* of a group */
+
 struct sim;
 struct sim_cluster_group;
 struct sim_happenings;
 struct sim_node;
 struct sim_put;
 struct sim_vote;
+struct smr_log_entry;
 struct smr_out;
 
 /* --- sim_chain.c ---------------------------------------------------------------------------------- */
@@ -44,6 +47,26 @@ void sim_raft_check_spoken(struct sim *sim, struct sim_node *node,
                            const struct wire_message *message);
 /* It begins to lead in that term. */
 void sim_raft_check_elected(struct sim *sim, struct sim_node *node, struct wire_ballot ballot);
+
+/* --- sim_quepaxa.c -------------------------------------------------------------------------------- */
+/* What the checks have seen of a group. */
+struct sim_quepaxa {
+    struct sim_quepaxa_slot *slots; /* by slot */
+    size_t slot_count;              /* room there */
+    struct wire_ballot newest;      /* the highest that a leader has had */
+    wire_slot highest_quorums[SIM_ELECTORATES_MAX]; /* by settled electorate: the last slot that a majority recorded in */
+    bool is_timed;                  /* a chosen batch was seen, ... */
+    wire_time lead;                 /* ... and real time was so far ahead of log time when one was made, at most */
+};
+void sim_quepaxa_check_spoken(struct sim *sim, struct sim_node *node, const struct wire_message *m);
+/* The recorder is about to put that entry. */
+void sim_quepaxa_check_put(struct sim *sim, const struct sim_node *node, const struct smr_log_entry *entry);
+/* The managers have settled that electorate. */
+void sim_quepaxa_check_settled(struct sim *sim, const struct sim_cluster_group *group,
+                               const struct wire_electorate *electorate);
+/* The node is the first to have applied its last slot. */
+void sim_quepaxa_check_time(struct sim *sim, const struct sim_node *node);
+bool sim_quepaxa_has_leader(const struct sim *sim, const struct sim_cluster_group *group);
 
 /* --- sim_waits.c ---------------------------------------------------------------------------------- */
 /* The node's conductor has woken. */

@@ -85,6 +85,8 @@ static enum wire_protocol protocol_of(const struct sim *sim, uint32_t group)
 {
     if (sim->chain && group != WIRE_GROUP_MANAGERS)
         return WIRE_PROTOCOL_CHAIN;
+    if (sim->quepaxa && group != WIRE_GROUP_MANAGERS)
+        return WIRE_PROTOCOL_QUEPAXA;
     return sim->raft ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
 }
 

@@ -33,6 +33,7 @@ struct sim_directory {
     struct wire_ballot durable_promise;    /* must never fall */
     wire_slot durable_chosen, durable_cut; /* nor these */
     wire_slot saved;                       /* slot of the state in the base; nor this */
+    wire_slot applied_at_wipe;             /* by its group, when it replaced a lost disk */
     struct wire_ballot spoken_promise;     /* highest ballot that it promised or accepted aloud */
     struct wire_ballot spoken_first;       /* lowest one; none: it has not voted yet */
 };

@@ -125,7 +125,9 @@ static void check_step(struct sim *sim, const struct sim_cluster_group *group,
     bool is_new = wire_electorate_stamp(now) > wire_electorate_stamp(&last->electorate);
     if (now->number > last->electorate.number)
         check_begun(sim, group, &last->electorate, now);
-    if (is_new && now->before == 0)
+    if (is_new && now->before == 0 && group->protocol == WIRE_PROTOCOL_QUEPAXA)
+        sim_quepaxa_check_settled(sim, group, now);
+    else if (is_new && now->before == 0)
         check_settled(sim, group, now);
     if (now->number > 0 && now->before == 0 && next->seats < last->seats &&
         next->wish == last->wish)

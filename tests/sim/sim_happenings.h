@@ -136,6 +136,10 @@ struct sim_happenings {
     X(client_sessions_gone)                                                                        \
     X(client_late_answers)                                                                         \
     /* Raft */                                                                                     \
+    X(quepaxa_lives)                                                                               \
+    X(hasty_lives)                                                                                 \
+    X(leaders_hunted)                                                                              \
+    X(client_hedges)                                                                               \
     X(raft_lives)                                                                                  \
     X(short_reign_lives)                                                                           \
     X(raft_commits_of_old_terms)                                                                   \

@@ -58,7 +58,7 @@ static uint8_t any_size(struct sim *sim, uint8_t most)
 static void draw_size(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
-    if (sim_operator_has_work(self) || sim->chain || sim_chance(sim, 200))
+    if (sim_operator_has_work(self) || sim->chain || sim_chance(sim, sim->quepaxa ? 700 : 200))
         self->managers = sim_chance(sim, 500) ? 3 : 1;
     self->partitions_max = self->managers > 0 && sim_chance(sim, 350) ? 2 : 1;
     if (self->changes_partitions)

@@ -147,6 +147,8 @@ void sim_roles_new(struct sim *sim, struct sim_node *node)
         .api_calls_max = sim->weather.api_calls_max,
         .session_count_max = sim->weather.session_count_max,
     };
+    if (config.protocol == WIRE_PROTOCOL_QUEPAXA && config.reads != SMR_READS_LOG)
+        config.reads = SMR_READS_INDEX;
     config.timing = sim_version_timing(sim, node);
     if (node->group == WIRE_GROUP_MANAGERS)
         make_manager(sim, node, &config);

@@ -167,11 +167,21 @@ static void cut_off_new_leader(struct sim *sim, const struct sim_node *node)
     sim_fault_calm_after(sim, 50 * WIRE_MS + (wire_time)sim_below(sim, 500 * WIRE_MS));
 }
 
+static void stall_new_leader(struct sim *sim, struct sim_node *node)
+{
+    wire_time until = sim->now + (wire_time)sim_below(sim, 500 * WIRE_MS);
+    sim->happenings->leaders_hunted++;
+    sim_note(sim, "%-4s ******** stands still, since it leads", node->name);
+    node->paused_until = wire_time_max(node->paused_until, wire_time_min(until, sim->faults_end));
+}
+
 void sim_stage_elected(struct sim *sim, const struct sim_node *node)
 {
     sim_far_elected(sim, node);
     if (sim->now >= sim->faults_end)
         return;
+    if (sim->weather.hunts_leaders && sim_node_is_quepaxa(sim, node))
+        stall_new_leader(sim, &sim->nodes[node->index]);
     if (sim->weather.short_reigns)
         cut_off_new_leader(sim, node);
     if (sim->stage == SCENE_SECOND) {

@@ -401,7 +401,7 @@ void sim_workload_draw(struct sim *sim)
         draw_slow_links(sim);
     else if (shape < 200 && !sim->chain)
         draw_deaths(sim);
-    else if (shape < 400 && sim->raft)
+    else if (shape < 400 && (sim->raft || (sim->quepaxa && shape < 260)))
         draw_short_reigns(sim);
     else if (shape >= 600 && shape < 640)
         draw_fills(sim);
@@ -428,6 +428,21 @@ void sim_workload_draw(struct sim *sim)
         work->guarded = 1000;
     if (sim->weather.old > 0 && !sim->admin.changes_partitions)
         work->guarded /= 8; /* each may take a second there to be refused */
+}
+
+/* Lives that promise how soon a call is answered, or who leads, keep the real delays. */
+void sim_weather_draw_hedging(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    bool is_quiet = sim_only_fault != NULL || w->stalls_only || w->deaths_only || w->fills_only || w->slow_only ||
+                    sim->workload.peeks_only;
+    w->old = w->own_leases = 0; /* no older program knows QuePaxa */
+    w->old_directories = false;
+    w->is_hasty = !is_quiet && sim_chance(sim, 300);
+    w->hunts_leaders = !is_quiet && sim_chance(sim, 200);
+    sim->happenings->hasty_lives += w->is_hasty;
+    if (w->is_hasty)
+        w->timing.grace = 0;
 }
 
 void sim_weather_note(const struct sim *sim)
@@ -458,6 +473,8 @@ void sim_weather_note(const struct sim *sim)
     sim_note(sim, "---- leaders give up after %d ms, are missed after %d to %d ms",
              (int)(w->timing.step_down / WIRE_MS), (int)(w->timing.silence_min / WIRE_MS),
              (int)(w->timing.silence_max / WIRE_MS));
+    if (w->is_hasty)
+        sim_note(sim, "---- all delays of hedging are zero");
     if (w->wipes > 0)
         sim_note(sim, "---- in 1000 restarts %u find an empty disk", w->wipes);
     if (w->api_calls_max > 0 || w->session_count_max > 0)

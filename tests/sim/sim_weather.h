@@ -37,6 +37,8 @@ struct sim_weather {
     uint64_t kinds;       /* bit per kind of fault that strikes: see sim_faults.c */
     bool stalls_only;     /* nothing else goes wrong, so service must go on soon */
     bool short_reigns;    /* leaders are cut off from some replicas as soon as they lead */
+    bool is_hasty;        /* QuePaxa: all delays of hedging are zero */
+    bool hunts_leaders;   /* QuePaxa: whoever begins to lead is stalled at once */
     bool deaths_only;     /* likewise: leaders die, and another one must lead soon */
     bool fills_only;      /* likewise: disks fill up, and what frees room must go on */
     bool slow_only;       /* likewise: a machine is slow, and its group must route around it */
@@ -57,6 +59,8 @@ struct sim_weather {
 
 void sim_weather_draw(struct sim *sim);
 void sim_workload_draw(struct sim *sim);
+/* QuePaxa's part, after both. */
+void sim_weather_draw_hedging(struct sim *sim);
 /* For the transcript: what was drawn. */
 void sim_weather_note(const struct sim *sim);
 

@@ -65,8 +65,8 @@ static bool head_is_refused(struct span head, const struct wire_message *sent)
 
 static bool call_is_refused(struct span body, const struct wire_message *sent)
 {
-    if (sent->request.kind == WIRE_CALL_OPEN || sent->request.kind == WIRE_CALL_CLOSE ||
-        sent->request.kind == WIRE_CALL_LEADER)
+    int kind = sent->request.kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT);
+    if (kind == WIRE_CALL_OPEN || kind == WIRE_CALL_CLOSE || kind == WIRE_CALL_LEADER)
         return body.size > 0;
     struct wire_kv_call kv;
     if (sent->sender.group != WIRE_GROUP_MANAGERS)
@@ -82,6 +82,7 @@ static bool payload_is_refused(struct span payload, const struct wire_message *s
     switch (sent->type) {
     case WIRE_MESSAGE_ACCEPT:
     case WIRE_MESSAGE_APPEND:
+    case WIRE_MESSAGE_RECORD:
     case WIRE_MESSAGE_SNAPSHOT:
         return true; /* every byte is under a checksum */
     case WIRE_MESSAGE_PROMISE:

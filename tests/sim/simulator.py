@@ -22,7 +22,7 @@ class Parser(argparse.ArgumentParser):
     def __init__(self, prog: str, description: str) -> None:
         super().__init__(prog=prog, description=description, allow_abbrev=False,
                          formatter_class=argparse.RawDescriptionHelpFormatter)
-        self.add_argument("--protocol", type=protocol, help="multipaxos, raft or chain (default: by the seed)")
+        self.add_argument("--protocol", type=protocol, help="multipaxos, raft, chain or quepaxa (default: by the seed)")
         self.add_argument("--simulator", type=program, default=PROGRAM, metavar="PROGRAM",
                           help="another build of madkv-sim")
 
@@ -42,8 +42,8 @@ def number(lowest: int, highest: int) -> Callable[[str], int]:
 
 
 def protocol(text: str) -> str:
-    if text not in ("multipaxos", "raft", "chain"):
-        raise argparse.ArgumentTypeError(f"given '{text}', expected multipaxos, raft or chain")
+    if text not in ("multipaxos", "raft", "chain", "quepaxa"):
+        raise argparse.ArgumentTypeError(f"given '{text}', expected multipaxos, raft, chain or quepaxa")
     return text
 
 

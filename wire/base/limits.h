@@ -69,6 +69,7 @@
 
 /* --- the log ----------------------------------------------------------------------------------- */
 #define WIRE_WINDOW_SLOTS 64   /* slots a leader has in flight past its chosen bar */
+#define WIRE_QUEPAXA_SLOTS 4   /* likewise, of a QuePaxa proposer; safety needs the same number on all replicas */
 #define WIRE_WINDOW_BYTES (16 * 1024 * 1024) /* bytes likewise; one batch always fits */
 #define WIRE_ROUNDS_MAX 4 /* rounds in flight while a batch is not full; what arrives then waits */
 #define WIRE_SMALL_ROUNDS_BYTES (12 * 1024) /* in flight and waiting; more: there are fewer rounds ... */

@@ -29,11 +29,12 @@ static inline wire_time wire_time_max(wire_time a, wire_time b)
 
 #define WIRE_NO_REPLICA ((wire_replica)255)
 
-/* How the replicas of a partition agree. Managers of chains run MultiPaxos, all others what their servers run. */
+/* How the replicas of a partition agree. Managers run Raft if their servers do, and else MultiPaxos. */
 enum wire_protocol {
     WIRE_PROTOCOL_MULTIPAXOS, /* smr/paxos/ */
     WIRE_PROTOCOL_CHAIN,      /* smr/chain/ */
     WIRE_PROTOCOL_RAFT,       /* smr/raft/ */
+    WIRE_PROTOCOL_QUEPAXA,    /* smr/quepaxa/ */
     WIRE_PROTOCOLS
 };
 /* As flags and people call it. */

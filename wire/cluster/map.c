@@ -19,6 +19,7 @@ const char *wire_protocol_text(enum wire_protocol protocol)
         [WIRE_PROTOCOL_MULTIPAXOS] = "multipaxos",
         [WIRE_PROTOCOL_CHAIN] = "chain",
         [WIRE_PROTOCOL_RAFT] = "raft",
+        [WIRE_PROTOCOL_QUEPAXA] = "quepaxa",
     };
     assert((unsigned)protocol < WIRE_PROTOCOLS);
     return texts[protocol];
@@ -94,7 +95,9 @@ static uint32_t values_of(const struct wire_map_call *call)
 {
     if (call->op == WIRE_MAP_FOUND)
         return FOUND_VALUES + call->map.server_count;
-    return call->op == WIRE_MAP_REGISTER ? REGISTER_VALUES + (call->incarnation != 0) : GET_VALUES;
+    if (call->op != WIRE_MAP_REGISTER)
+        return GET_VALUES;
+    return REGISTER_VALUES + (call->is_quepaxa ? 2 : call->incarnation != 0);
 }
 
 static void code_call(struct wire_codec codec, struct wire_map_call *call)
@@ -119,6 +122,10 @@ static void code_call(struct wire_codec codec, struct wire_map_call *call)
         WIRE_EXPECT(codec, call->birth.generation != 0);
         if (values > REGISTER_VALUES)
             WIRE_CODE_UINT(codec, call->incarnation, UINT16_MAX);
+        if (values > REGISTER_VALUES + 1)
+            wire_code_tag(codec, WIRE_PROTOCOL_QUEPAXA);
+        if (codec.reads)
+            call->is_quepaxa = values > REGISTER_VALUES + 1;
     }
     WIRE_EXPECT(codec, call->op < WIRE_MAP_OPS && values == values_of(call));
 }

@@ -1,7 +1,8 @@
 /* The cluster map and the calls on it: commands and queries of the managers' state machine.
  *
  *     command  [FOUND, cluster, server_rf, protocol, count, address ...]
- *              [REGISTER, cluster, partition, replica, generation, nonce], then the incarnation unless it is 0
+ *              [REGISTER, cluster, partition, replica, generation, nonce], then the incarnation unless it is 0;
+ *                                                                 of QuePaxa the incarnation and the protocol
  *              [MAP]                                              (a query)
  *              [SHOW]                                             (likewise)
  *     answer   [verdict, cluster, server_rf, protocol, count, (address, generation, nonce) ...]
@@ -22,7 +23,7 @@ enum wire_map_op {
     WIRE_MAP_REGISTER, /* a server replica shows its disk before it votes */
     WIRE_MAP_GET,      /* the map as programs of commit d6bf024 know it, like the answers to the two above: a cluster of
                           Raft says that it runs MultiPaxos, which is the same to clients */
-    WIRE_MAP_SHOW,     /* the map as it is; managers of d6bf024 do not know this call */
+    WIRE_MAP_SHOW,     /* the map as it is, but QuePaxa shows as MultiPaxos here, too; managers of d6bf024 do not know this call */
     WIRE_MAP_OPS
 };
 
@@ -56,6 +57,7 @@ struct wire_map_call {
     wire_replica replica;    /* of REGISTER */
     struct wire_birth birth; /* of REGISTER */
     wire_incarnation incarnation; /* of REGISTER: the one of its partition that the disk joins */
+    bool is_quepaxa;         /* of REGISTER: the server runs it. Released servers take its cluster for one of MultiPaxos */
     bool has_tags;           /* of both: the cluster is founded with key tags */
 };
 

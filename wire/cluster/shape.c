@@ -109,13 +109,19 @@ static void read_bygone(struct wire_reader *in, struct wire_shape *self)
         self->bygone[i] = (uint32_t)wire_read_uint(in, UINT32_MAX);
 }
 
+/* Released clients refuse a map with QuePaxa. So the map says MultiPaxos, which they can call alike, and the protocol
+ * stands among the values that they skip. */
 void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
 {
     struct wire_writer map = {0};
     bool has_managers = self->managers.version != 0;
     assert(self->has_lifecycles || !has_managers);
-    wire_map_answer_encode(WIRE_MAP_OK, &self->map, &map);
-    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles + has_managers);
+    struct wire_map shown = self->map;
+    bool is_quepaxa = shown.protocol == WIRE_PROTOCOL_QUEPAXA && self->has_lifecycles; /* as in every answer */
+    if (is_quepaxa)
+        shown.protocol = WIRE_PROTOCOL_MULTIPAXOS;
+    wire_map_answer_encode(WIRE_MAP_OK, &shown, &map);
+    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles + (has_managers || is_quepaxa) + is_quepaxa);
     wire_write_bin(out, wire_writer_span(&map));
     wire_write_uint(out, self->orders);
     wire_write_uint(out, self->founded_replicas);
@@ -134,8 +140,10 @@ void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
     write_bygone(self, out);
     if (self->has_lifecycles)
         wire_lifecycles_write(self->lifecycles, out);
-    if (has_managers)
+    if ((has_managers || is_quepaxa) && wire_code_optional(wire_writing(out), has_managers))
         wire_managers_write(&self->managers, out);
+    if (is_quepaxa)
+        wire_write_uint(out, WIRE_PROTOCOL_QUEPAXA);
     wire_writer_free(&map);
 }
 
@@ -180,9 +188,11 @@ bool wire_shape_read(struct wire_reader *in, struct wire_shape *self)
     self->has_lifecycles = later > 0;
     if (self->has_lifecycles)
         wire_lifecycles_read(in, self->lifecycles);
-    if (later > 1)
+    if (later > 1 && wire_code_optional(wire_reading(in), true))
         self->managers = wire_managers_read(in);
-    wire_read_skip(in, later > 2 ? later - 2 : 0);
+    if (later > 2)
+        self->map.protocol = (enum wire_protocol)wire_read_uint(in, WIRE_PROTOCOLS - 1);
+    wire_read_skip(in, later > 3 ? later - 3 : 0);
     if (in->bad)
         wire_shape_free(self);
     return !in->bad;

@@ -5,9 +5,10 @@
 
 enum {
     BATCH_FORMAT = 1,
+    BATCH_FORMAT_AUTHOR = 2,
     BATCH_PREFIX = 9,  /* format and checksum */
     ENTRY_VALUES = 6,
-    HEAD_BYTES_MAX = 40, /* four msgpack numbers */
+    HEAD_BYTES_MAX = 54, /* six msgpack numbers */
 };
 
 void wire_command_encode(const struct wire_command *command, struct wire_writer *out)
@@ -30,6 +31,10 @@ struct buf *wire_batch_build(const struct wire_batch *head, struct buf *const *e
     wire_write_uint(&front, head->origin);
     wire_write_uint(&front, head->origin_start);
     wire_write_uint(&front, count);
+    if (head->author != 0) {
+        wire_write_uint(&front, head->author);
+        wire_write_uint(&front, head->depth);
+    }
     assert(front.size <= HEAD_BYTES_MAX);
     size_t size = BATCH_PREFIX + front.size;
     for (uint32_t i = 0; i < count; i++)
@@ -45,7 +50,7 @@ struct buf *wire_batch_build(const struct wire_batch *head, struct buf *const *e
         memcpy(at, entries[i]->data, entries[i]->size);
         at += entries[i]->size;
     }
-    fill[0] = BATCH_FORMAT;
+    fill[0] = head->author != 0 ? BATCH_FORMAT_AUTHOR : BATCH_FORMAT;
     wire_put_u64(fill + 1, wire_hash(span_of(fill + BATCH_PREFIX, size - BATCH_PREFIX)));
     return batch;
 }
@@ -72,6 +77,11 @@ static struct wire_batch read_head(struct span bytes)
     batch.origin = (wire_replica)wire_read_uint(&in, UINT8_MAX);
     batch.origin_start = wire_read_uint(&in, UINT64_MAX);
     batch.count = (uint32_t)wire_read_uint(&in, WIRE_BATCH_COMMANDS_MAX);
+    if (bytes.data[0] == BATCH_FORMAT_AUTHOR) {
+        batch.author = wire_read_uint(&in, UINT64_MAX);
+        batch.depth = (uint32_t)wire_read_uint(&in, WIRE_QUEPAXA_SLOTS - 1);
+        in.bad |= batch.author == 0;
+    }
     batch.unread = in;
     return batch;
 }
@@ -81,7 +91,8 @@ enum wire_error wire_batch_check(struct span bytes)
     if (bytes.size < BATCH_PREFIX || bytes.size > WIRE_BATCH_BYTES_MAX)
         return WIRE_MALFORMED;
     struct span content = span_of(bytes.data + BATCH_PREFIX, bytes.size - BATCH_PREFIX);
-    if (bytes.data[0] != BATCH_FORMAT || wire_hash(content) != wire_get_u64(bytes.data + 1))
+    bool is_known = bytes.data[0] == BATCH_FORMAT || bytes.data[0] == BATCH_FORMAT_AUTHOR;
+    if (!is_known || wire_hash(content) != wire_get_u64(bytes.data + 1))
         return WIRE_DAMAGED;
     struct wire_batch batch = read_head(bytes);
     struct wire_command command;

@@ -10,7 +10,9 @@
  * every acceptor, into the log and to the applier. A batch without commands is a no-op.
  *
  * elapsed_ms drives log time: what the leader measured since its previous batch. origin says which
- * replica took the clients' calls, in which life of its process, so that only its applier answers. */
+ * replica took the clients' calls, in which life of its process, so that only its applier answers.
+ *
+ * QuePaxa's batches have format 2: author and depth follow the count. */
 #ifndef MADKV_WIRE_BATCH_H
 #define MADKV_WIRE_BATCH_H
 
@@ -41,6 +43,8 @@ struct wire_batch {
     wire_replica origin;       /* replica that took these calls */
     uint64_t origin_start;     /* in which life of its process */
     uint32_t count;            /* commands in all */
+    uint64_t author;           /* of QuePaxa: a random name of the proposer that made it; else 0 */
+    uint32_t depth;            /* likewise: slots before this one whose winners that proposer did not know */
     struct wire_reader unread; /* what wire_batch_next has not handed out */
 };
 

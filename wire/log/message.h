@@ -204,9 +204,9 @@ struct wire_generations {
 /* Back to the API: have it read now. Payload: the query, as it is to be asked. */
 #define WIRE_WOKEN_FIELDS(F) F(u64, tag)
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
-/* Order this. at: when the API took it. frees: also while disks are full. Payload: one encoded batch entry, packed
- * into a batch as it is. */
-#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees)
+/* Order this. at: when the API took it. frees: also while disks are full. hedge: as in struct wire_client.
+ * Payload: one encoded batch entry, packed into a batch as it is. */
+#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge)
 /* Read this by the leader's index. at: as in Submit. Payload: the query. */
 #define WIRE_READ_FIELDS(F) F(u64, tag) F(u64, at)
 /* This call was not proposed. */
@@ -366,6 +366,24 @@ struct wire_generations {
 /* Own acceptor to own proposer: the last entry of the log, and the last vote. */
 #define WIRE_LAST_FIELDS(F) F(slot, last) F(ballot, last_ballot) F(ballot, promised)
 
+/* --- QuePaxa: smr/quepaxa/ ------------------------------------------------------------------------------ */
+/* All slots up to `chosen` are decided, and the batches of `author` (wire/log/batch.h) have won the last `wins` of them. */
+#define WIRE_DECIDED_FIELDS(F) F(u64, author) F(slot, chosen) F(slot, wins)
+/* "Note this proposal for that slot and step." author: the sender. Payload: the proposal's batch. */
+#define WIRE_RECORD_FIELDS(F) F(slot, slot) F(u64, step) F(u64, priority) WIRE_DECIDED_FIELDS(F)
+/* The answer to that author's RECORD for step `asked`. summary: the durable register (wire/log/register.h); 0: the slot is
+ * chosen. checksum: of the batch that is held; 0: it was cut or is damaged. chosen: the recorder's bar; stored: its durable
+ * one. Payload: that batch, or nothing if it is the request's. */
+#define WIRE_RECORDED_FIELDS(F)                                                                    \
+    F(slot, slot) F(u64, author) F(u64, asked) F(u64, summary) F(u64, checksum) F(slot, chosen)    \
+    F(slot, stored) F(generations, births)
+/* "Which is the highest slot that you have?" */
+#define WIRE_BARRIER_FIELDS(F) F(u64, number)
+/* chosen: the recorder's bar. leads: the ballot of its own proposer, if that one leads. commit: how long its last commit
+ * took, in microseconds. */
+#define WIRE_HIGHEST_FIELDS(F)                                                                     \
+    F(u64, number) F(slot, slot) F(slot, chosen) F(ballot, leads) F(u64, commit) F(generations, births)
+
 /* --- features (wire/log/feature.h) ----------------------------------------------------------------------- */
 /* What do you know, and what is in use? From an API to its own applier and acceptor, and from there to the
  * acceptors of all peers. Programs of commit d6bf024 drop it. */
@@ -507,7 +525,12 @@ struct wire_generations {
     M(COMPARE, compare, false)                                                                     \
     M(COMPARED, compared, false)                                                                   \
     M(PING, ping, false)                                                                           \
-    M(PONG, pong, false)
+    M(PONG, pong, false)                                                                           \
+    M(RECORD, record, true)                                                                        \
+    M(RECORDED, recorded, true)                                                                    \
+    M(DECIDED, decided, false)                                                                     \
+    M(BARRIER, barrier, false)                                                                     \
+    M(HIGHEST, highest, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -533,6 +556,7 @@ struct wire_client {
     uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
     uint8_t right;                           /* enum wire_right of the connection's key */
     bool is_held_back;                       /* by the door's gate: this call has to come again */
+    uint8_t hedge;                           /* the marks HEDGED and URGENT, which the API took off this call's kind */
     char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
     uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */
 };
@@ -586,6 +610,12 @@ enum wire_call_kind {
      * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than `number` (its round)
      * and `lowest` (its replica), but within a second. No body. */
     WIRE_CALL_LEADER = 128
+};
+
+/* Marks that a client may add to a kind, if the group runs QuePaxa (client/core/core_hedge.c). */
+enum {
+    WIRE_CALL_HEDGED = 64, /* a follower serves the call if the leader does not answer it */
+    WIRE_CALL_URGENT = 32, /* beside HEDGED: a follower proposes the call although it reaches the leader */
 };
 
 /* What became of a call (REPLY, RESULT and REFUSED). */

@@ -248,6 +248,8 @@ static uint8_t identity_format(const struct wire_identity *identity)
         format = WIRE_RECORD_FORMAT_ELECTORATE;
     if (identity->incarnation != 0 || identity->is_founder)
         format = WIRE_RECORD_FORMAT_LIFE_CYCLE;
+    if (identity->protocol == WIRE_PROTOCOL_QUEPAXA)
+        format = WIRE_RECORD_FORMAT_LARGE_PARTS;
     return identity->format > format ? identity->format : format;
 }
 

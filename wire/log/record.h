@@ -8,7 +8,7 @@
  *      3  u8  zero
  *      4  u32 batch size      bytes
  *      8  u64 slot
- *     16  u64 ballot round
+ *     16  u64 ballot round    of QuePaxa: the register (wire/log/register.h)
  *     24  u64 batch checksum  as in the batch itself
  *     32  u64 checksum        over bytes 0..31
  *     40  the batch, as it was on the wire
@@ -43,7 +43,7 @@
 #define WIRE_RECORD_FORMAT_LIFE_CYCLE 7
 /* Likewise, and the state may have runs (actors/storage/runs/runs.h). A note of such a feature brings this one. */
 #define WIRE_RECORD_FORMAT_RUNS 8
-/* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one. */
+/* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one, and so does QuePaxa. */
 #define WIRE_RECORD_FORMAT_LARGE_PARTS 9
 /* The highest format that this program reads. */
 #define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_LARGE_PARTS

@@ -6,6 +6,7 @@
 #include "wire/log/batch.h"
 #include "wire/base/error.h"
 #include "wire/log/message.h"
+#include "wire/log/register.h"
 #include "wire/cli/say.h"
 
 static void take_record(void *context, const struct wire_slot_record *record)
@@ -57,7 +58,7 @@ static int compare_order(const void *one, const void *other)
 
 /* Keeps only the last record of each slot in one directory: the directory's `chosen` applies to
  * that record alone. */
-static void keep_last(struct remains *self, size_t first, wire_slot chosen)
+static void keep_last(struct remains *self, size_t first, const struct remains_directory *directory)
 {
     size_t left = first;
     if (self->record_count > first)
@@ -66,7 +67,9 @@ static void keep_last(struct remains *self, size_t first, wire_slot chosen)
     for (size_t i = first; i < self->record_count; i++) {
         struct remains_record record = self->records[i];
         bool is_last = i + 1 == self->record_count || self->records[i + 1].slot != record.slot;
-        record.known = record.known || record.slot <= chosen;
+        record.known = record.known || record.slot <= directory->chosen;
+        if (directory->identity.protocol == WIRE_PROTOCOL_QUEPAXA)
+            record.ballot.round = wire_register_rank(wire_register_unpack(record.ballot.round));
         if (is_last && record.batch->size > 0)
             self->records[left++] = record;
         else
@@ -108,11 +111,11 @@ int remains_add(struct remains *self, const char *path)
                                                 report.hard_state.admitted,
                                    .has_state = is_state_whole(&report),
                                    .applied = report.applied};
-    keep_last(self, first, directory->chosen);
+    keep_last(self, first, directory);
     return WIRE_EXIT_OK;
 }
 
-/* Orders by slot. Within a slot a known record comes first, then the highest ballot. */
+/* Orders by slot. Within a slot a known record comes first, then the highest ballot, or QuePaxa's rank. */
 static int compare(const void *one, const void *other)
 {
     const struct remains_record *a = one, *b = other;

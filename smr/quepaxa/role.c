@@ -1,0 +1,232 @@
+/* The role: QuePaxa's files take what concerns slots and reads, and the shared proposer the rest. */
+#include "smr/quepaxa/proposer.h"
+
+#include "smr/quepaxa/proposer_state.h"
+
+/* What holds before and after every step. */
+static void check(const struct quepaxa *self)
+{
+    const struct proposer *base = &self->base;
+    assert(base->rounds == base->next - 1 - base->chosen && base->rounds <= WIRE_QUEPAXA_SLOTS);
+    assert(self->wins <= base->chosen);
+    assert(self->leads == (base->state >= PROPOSER_LEADING));
+    assert(!self->leads || (self->bid_slots == 0 && self->probe.barrier == 0));
+    assert(self->probe.writes.count == 0 || self->probe.barrier != 0);
+    assert(self->stamp == base->self.stamp);
+}
+
+static void resend(struct quepaxa *self, wire_time now, unsigned bits, struct smr_out *out)
+{
+    phases_resend(self, now, bits, out);
+    barrier_resend(self, bits, out);
+}
+
+/* The replies of another configuration do not add up to a quorum of this one. Each slot repeats its
+ * step with the same proposal. */
+static void change_configuration(struct quepaxa *self, wire_time now, struct smr_out *out)
+{
+    struct proposer *base = &self->base;
+    self->stamp = base->self.stamp;
+    base->electorate = base->known;
+    electorate_count_seats(base);
+    for (wire_slot slot = base->chosen + 1; slot < base->next; slot++)
+        proposer_place(base, slot)->votes = 0;
+    base->read_acks = 0;
+    barrier_set_opening(self, base->chosen);
+    resend(self, now, ~0u, out);
+}
+
+/* Call it after the shared proposer has had a step. */
+static void follow_base(struct quepaxa *self, wire_time now, struct smr_out *out)
+{
+    hedging_watch_leader(self, now, out);
+    if (self->stamp != self->base.self.stamp)
+        change_configuration(self, now, out);
+    check(self);
+}
+
+/* --- what the shared proposer leaves to a protocol ------------------------------------------- */
+
+static void ask(struct proposer *base, wire_replica to, struct smr_out *out)
+{
+    struct wire_message *m = proposer_send(base, out, WIRE_MESSAGE_ASK, WIRE_ROLE_ACCEPTOR, to);
+    m->ask = (struct wire_ask_body){.ballot = base->ballot, .chosen = base->own_chosen};
+}
+
+/* A majority has heard no leader lately. Each further attempt waits longer, so that bids can end. */
+static void campaign(struct proposer *base, wire_time now, struct smr_out *out)
+{
+    struct quepaxa *self = (struct quepaxa *)base;
+    base->vain++;
+    proposer_become_following(base, now, out);
+    if (self->bid_slots == 0)
+        hedging_bid(self);
+}
+
+static void receive_answer(struct proposer *base, wire_time now, const struct wire_message *m,
+                           struct smr_out *out)
+{
+    if (m->type == WIRE_MESSAGE_RECORDED)
+        phases_receive((struct quepaxa *)base, now, m, out);
+    else if (m->type == WIRE_MESSAGE_HIGHEST)
+        barrier_receive((struct quepaxa *)base, now, m, out);
+    else
+        base->counters.senseless_messages++;
+}
+
+static bool is_beaten(const struct proposer *base, struct wire_ballot by, bool leads)
+{
+    return leads && ballot_less(base->ballot, by);
+}
+
+/* --- the role --------------------------------------------------------------------------------- */
+
+static bool is_hedged(const struct quepaxa *self, const struct wire_message *m)
+{
+    return !self->leads && m->sender.role == WIRE_ROLE_API &&
+           (m->type == WIRE_MESSAGE_READ ||
+            (m->type == WIRE_MESSAGE_SUBMIT && m->submit.hedge != 0));
+}
+
+/* A recorder that has just stored this configuration has dropped the requests before. */
+static bool has_caught_up(const struct quepaxa *self, const struct wire_message *m, uint32_t before)
+{
+    return before < self->stamp && self->base.acceptors[m->sender.replica].stamp >= self->stamp;
+}
+
+static void receive(void *role, wire_time now, const struct wire_message *m, struct smr_out *out)
+{
+    struct quepaxa *self = role;
+    bool may_catch_up =
+        m->type == WIRE_MESSAGE_ELECTORATE && m->sender.replica < WIRE_REPLICA_COUNT_MAX;
+    uint32_t stamp = may_catch_up ? self->base.acceptors[m->sender.replica].stamp : UINT32_MAX;
+    if (is_hedged(self, m))
+        hedging_receive_call(self, now, m, out);
+    else
+        proposer_step_receive(&self->base, now, m, out);
+    follow_base(self, now, out);
+    if (has_caught_up(self, m, stamp))
+        resend(self, now, 1u << m->sender.replica, out);
+    window_advance(self, now, out);
+}
+
+static void settle(void *role, wire_time now, struct smr_out *out)
+{
+    struct quepaxa *self = role;
+    struct proposer *base = &self->base;
+    rounds_settle(base, out);
+    barrier_begin(self, now, out);
+    window_propose(self, now, out);
+    if (base->rounds == 0 && (!self->leads || base->hand.step != HAND_OVER_NONE))
+        window_tell_peers(self, out);
+    if (base->state == PROPOSER_LEADING && base->hand.step != HAND_OVER_NONE)
+        hand_over_advance(base, now, out);
+    if (self->resend_at == WIRE_NEVER &&
+        (self->barrier.is_open || (base->rounds > 0 && !self->leads)))
+        self->resend_at = now + base->timing.resend + (wire_time)base->flight_bytes;
+    follow_base(self, now, out);
+}
+
+/* A leader repeats its RECORDs with its heartbeats, whose answers also show what has left the
+ * network. A follower takes that for granted by now. */
+static void repeat_requests(struct quepaxa *self, wire_time now, struct smr_out *out)
+{
+    struct proposer *base = &self->base;
+    self->resend_at = WIRE_NEVER;
+    barrier_expire(self, now, out);
+    barrier_resend(self, ~0u, out);
+    if (self->leads)
+        return;
+    for (size_t i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        base->acceptors[i].taken = base->acceptors[i].sent;
+    phases_resend(self, now, ~0u, out);
+}
+
+static void wake(void *role, wire_time now, struct smr_out *out)
+{
+    struct quepaxa *self = role;
+    struct proposer *base = &self->base;
+    if (now >= self->probe.deadline)
+        hedging_end_grace(self, out);
+    if (now >= self->resend_at)
+        repeat_requests(self, now, out);
+    if (base->state == PROPOSER_LEADING && now >= base->heartbeat_deadline) {
+        window_tell_peers(self, out);
+        if (base->own_chosen > base->chosen)
+            phases_resend(self, now, 1u << base->self.replica, out);
+        window_watch_log(self, now, out);
+    }
+    proposer_step_wake(base, now, out);
+    follow_base(self, now, out);
+}
+
+static wire_time deadline(const void *role)
+{
+    const struct quepaxa *self = role;
+    return wire_time_min(proposer_ops.deadline(role),
+                         wire_time_min(self->probe.deadline, self->resend_at));
+}
+
+static void line(void *role, wire_time now, wire_replica replica, bool up, struct smr_out *out)
+{
+    evidence_receive_line(role, now, replica, up, out);
+    follow_base(role, now, out);
+}
+
+static void leave(void *role, wire_time now, struct smr_out *out)
+{
+    hand_over_leave(role, now, out);
+    follow_base(role, now, out);
+}
+
+static bool left(const void *role)
+{
+    return proposer_ops.left(role);
+}
+
+static void figures(const void *role, wire_time now, struct wire_writer *out)
+{
+    proposer_ops.figures(role, now, out);
+}
+
+static void destroy(void *role)
+{
+    struct quepaxa *self = role;
+    for (size_t i = 0; i < WIRE_QUEPAXA_SLOTS; i++)
+        phases_end(&self->instances[i]);
+    smr_calls_free(&self->probe.writes);
+    proposer_ops.destroy(role);
+}
+
+struct smr_role smr_quepaxa_proposer_new(const struct smr_config *config)
+{
+    static const struct proposer_protocol protocol = {
+        .ask = ask,
+        .campaign = campaign,
+        .propose = phases_request,
+        .receive = receive_answer,
+        .is_beaten = is_beaten,
+        .followers_propose = true,
+    };
+    static const struct smr_role_ops ops = {
+        .name = "proposer",
+        .receive = receive,
+        .settle = settle,
+        .wake = wake,
+        .deadline = deadline,
+        .line = line,
+        .leave = leave,
+        .left = left,
+        .figures = figures,
+        .destroy = destroy,
+    };
+    assert(config->reads == SMR_READS_INDEX || config->reads == SMR_READS_LOG);
+    struct quepaxa *self = wire_calloc(1, sizeof *self);
+    proposer_init(&self->base, config, &protocol);
+    rounds_begin(&self->base, 0);
+    window_restart(self, 0);
+    self->barrier.number =
+        self->base.batcher.author / 2; /* earlier lives' answers may still come */
+    self->probe.deadline = self->resend_at = WIRE_NEVER;
+    return (struct smr_role){.ops = &ops, .self = self};
+}
