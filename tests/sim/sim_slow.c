@@ -124,6 +124,8 @@ static void begin_scene(struct sim *sim)
         for (int i = 0; i < group->plan.seats; i++)
             make_slow(sim, &nodes[i], slowness);
         sim->happenings->slow_groups++;
+        if (group->protocol == WIRE_PROTOCOL_QUEPAXA)
+            scene->allowed = UINT64_MAX; /* whichever replica runs just now takes over */
         return;
     }
     struct sim_node *victim = &nodes[sim_below(sim, group->plan.seats)];

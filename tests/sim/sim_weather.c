@@ -438,7 +438,8 @@ void sim_weather_draw_hedging(struct sim *sim)
                     sim->workload.peeks_only;
     w->old = w->own_leases = 0; /* no older program knows QuePaxa */
     w->old_directories = false;
-    w->is_hasty = !is_quiet && sim_chance(sim, 300);
+    bool has_slow_steps = w->commit_min > WIRE_MS || w->distance > 0; /* contested slots would take seconds */
+    w->is_hasty = !is_quiet && !has_slow_steps && sim_chance(sim, 300);
     w->hunts_leaders = !is_quiet && sim_chance(sim, 200);
     sim->happenings->hasty_lives += w->is_hasty;
     if (w->is_hasty)
