@@ -4,6 +4,7 @@
 
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
+#include "tools/monitor/view/columns.h"
 #include "tools/monitor/view/screen.h"
 
 static struct canned canned;
@@ -81,10 +82,10 @@ static const char HEALTHY[] =
     "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
     "[1 Overview] 2 Replicas  3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
     "\n"
-    "GROUP    LEADER   UP CAN LOSE   OP/S    P50    P99    COMMIT    LAG STORED\n"
-    "managers m.0     3/3   1 more      0      -      -       120      2      -\n"
-    "s0       s0.1    3/3   1 more   1010 895 us 895 us       120      2 1.0 MB\n"
-    "s1       s1.2    3/3   1 more   1010 895 us 895 us       120      2 1.0 MB\n"
+    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
+    "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
+    "s0        s0.1    3/3    1 more    1010  895 us  895 us       120      2  1.0 MB\n"
+    "s1        s1.2    3/3    1 more    1010  895 us  895 us       120      2  1.0 MB\n"
     "\n"
     "nothing is wrong: every replica is up\n"
     "\n"
@@ -106,10 +107,10 @@ static const char TROUBLE[] =
     "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
     "[1 Overview] 2 Replicas  3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
     "\n"
-    "GROUP    LEADER   UP CAN LOSE   OP/S    P50    P99    COMMIT    LAG STORED\n"
-    "managers m.0     3/3   1 more      0      -      -       120      2      -\n"
-    "s0       s0.0    2/3   0 more      0      -      -       140     22      -\n"
-    "s1       s1.2    2/3   0 more      0 895 us 895 us       120      2 1.0 MB\n"
+    "GROUP     LEADER   UP  CAN LOSE    OP/S     P50     P99    COMMIT    LAG  STORED\n"
+    "managers  m.0     3/3    1 more       0       -       -       120      2       -\n"
+    "s0        s0.0    2/3    0 more       0       -       -       140     22       -\n"
+    "s1        s1.2    2/3    0 more       0  895 us  895 us       120      2  1.0 MB\n"
     "\n"
     "s0.1   DOWN 2s       s0 can lose 0 more: one more failure stops it\n"
     "s0.2   catch-up 47%  s0 can lose 0 more: one more failure stops it\n"
@@ -131,16 +132,16 @@ static const char REPLICAS[] =
     "cluster 00c0ffee  7 of 9 replicas up, 2 partitions  0 op/s  every 1 s\n"
     " 1 Overview [2 Replicas] 3 Latency  4 Storage  5 Events  6 Clients  7 Chain\n"
     "\n"
-    "NODE   STATE        ROLE       LEASE    LAG  QUEUE FSYNC99 MEMORY   CPU  UPTIME\n"
-    "m.0    up           LEADER         -      0      -  639 us  12 MB    0%     12s\n"
-    "m.1    up           follower  350 ms      2      -  639 us  12 MB    0%     12s\n"
-    "m.2    up           follower  350 ms      2      -  639 us  12 MB    0%     12s\n"
-    "s0.0   up           LEADER         -      0      -       -      -     -       -\n"
-    "s0.1   DOWN 2s      -              -      -      -       -      -     -       -\n"
-    "s0.2   catch-up 47% follower  350 ms     22      -   12 ms  12 MB    0%     12s\n"
-    "s1.0   OTHER        -              -      -      -       -      -     -       -\n"
-    "s1.1   up           follower  350 ms      2      -  639 us  12 MB    0%     12s\n"
-    "s1.2   up           LEADER    350 ms      0      -  639 us  12 MB    0%     12s\n"
+    "NODE    STATE         ROLE          LAG   QUEUE  FSYNC99  MEMORY    CPU   UPTIME\n"
+    "m.0     up            LEADER          0       -   639 us   12 MB     0%      12s\n"
+    "m.1     up            follower        2       -   639 us   12 MB     0%      12s\n"
+    "m.2     up            follower        2       -   639 us   12 MB     0%      12s\n"
+    "s0.0    up            LEADER          0       -        -       -      -        -\n"
+    "s0.1    DOWN 2s       -               -       -        -       -      -        -\n"
+    "s0.2    catch-up 47%  follower       22       -    12 ms   12 MB     0%      12s\n"
+    "s1.0    OTHER         -               -       -        -       -      -        -\n"
+    "s1.1    up            follower        2       -   639 us   12 MB     0%      12s\n"
+    "s1.2    up            LEADER          0       -   639 us   12 MB     0%      12s\n"
     "\n"
     "\n"
     "\n"
@@ -181,16 +182,16 @@ static const char STORAGE[] =
     "cluster 00c0ffee  9 of 9 replicas up, 2 partitions  2020 op/s  every 1 s\n"
     " 1 Overview  2 Replicas  3 Latency [4 Storage] 5 Events  6 Clients  7 Chain\n"
     "\n"
-    "NODE    RECORDS STORED   DISK   FREE  FULL    LOG   CKPT WRITE/S FSYNC99\n"
-    "m.0           -      - 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "m.1           -      - 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "m.2           -      - 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "s0.0       1000 1.0 MB 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "s0.1       1000 1.0 MB 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "s0.2       1000 1.0 MB 2.0 MB  80 MB   20%      -      -       -   12 ms\n"
-    "s1.0       1000 1.0 MB 2.0 MB  80 MB   20%      -      -       -  639 us\n"
-    "s1.1       1000 1.0 MB 2.0 MB 3.0 MB   97%      -      -       -  639 us\n"
-    "s1.2       1000 1.0 MB 2.0 MB  80 MB   20%      -      -       -  639 us\n"
+    "NODE    RECORDS  STORED    DISK    FREE  FULL     LOG    CKPT  WRITE/S  FSYNC99\n"
+    "m.0           -       -  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "m.1           -       -  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "m.2           -       -  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "s0.0       1000  1.0 MB  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "s0.1       1000  1.0 MB  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "s0.2       1000  1.0 MB  2.0 MB   80 MB   20%       -       -        -    12 ms\n"
+    "s1.0       1000  1.0 MB  2.0 MB   80 MB   20%       -       -        -   639 us\n"
+    "s1.1       1000  1.0 MB  2.0 MB  3.0 MB   97%       -       -        -   639 us\n"
+    "s1.2       1000  1.0 MB  2.0 MB   80 MB   20%       -       -        -   639 us\n"
     "\n"
     "\n"
     "\n"
@@ -265,7 +266,7 @@ TEST(test_screen_of_clients_shows_calls_and_sessions)
 {
     work();
     type("6");
-    assert_has(draw(), "\ns0.1   LEADER         -   1010        -       -        4");
+    assert_has(draw(), "\ns0.1    LEADER          -    1010         -        -         4");
 }
 
 TEST(test_screen_of_chains_goes_from_head_to_tail)
@@ -286,13 +287,39 @@ TEST(test_screen_of_chains_goes_from_head_to_tail)
     }
     take(2);
     type("1");
-    assert_has(draw(), "\ns0       s0.1    3/3   2 more"); /* the managers cut out who is gone */
+    assert_has(draw(), "\ns0        s0.1    3/3    2 more"); /* the managers cut out who is gone */
     type("7");
     assert_has(draw(),
-               "PLACE NODE   STATE        ROLE       EPOCH      LAST INFLIGHT UNACKED READS\n"
-               "    0 s0.1   up           head           3       130        7      10 yes\n"
-               "    1 s0.2   up           middle         3       130        0      10 no\n"
-               "    2 s0.0   up           tail           3       130        0      10 yes\n");
+               "NODE    STATE         ROLE       EPOCH      LAST  INFLIGHT  UNACKED  READS\n"
+               "s0.1    up            head           3       130         7       10  yes\n"
+               "s0.2    up            middle         3       130         0       10  no\n"
+               "s0.0    up            tail           3       130         0       10  yes\n");
+}
+
+/* A heading or a field may hold one blank, so two must stand between columns. */
+static void assert_apart(const struct columns *columns)
+{
+    const char *drawn = draw_sized(24, 200, false);
+    const char *line = strstr(drawn, "\n\n") + 2;
+    size_t end = 0;
+    for (unsigned i = 0; i + 1 < columns->count; i++) {
+        end += (size_t)columns->list[i].width + 2;
+        for (const char *row = line; *row != '\n'; row = strchr(row, '\n') + 1)
+            ck_assert_msg(strcspn(row, "\n") < end || strncmp(row + end - 2, "  ", 2) == 0,
+                          "%s runs into the next column:\n%s", columns->list[i].title, drawn);
+    }
+}
+
+TEST(test_screen_keeps_columns_apart)
+{
+    spoil();
+    assert_apart(&columns_of_groups);
+    type("2");
+    assert_apart(&columns_of_replicas);
+    type("4");
+    assert_apart(&columns_of_storage);
+    type("6");
+    assert_apart(&columns_of_clients);
 }
 
 TEST(test_screen_of_events_shows_the_newest_first_and_filters)
@@ -359,8 +386,8 @@ TEST(test_screen_in_other_sizes_stays_readable)
                   "at least 40x10 for more\n\n\n\n");
     assert_screen(draw_sized(1, 12, false), "NOT 00:16:44\n");
     const char *wide = draw_sized(40, 160, false);
-    assert_has(wide, "GROUP    PROTOCOL   LEADER BALLOT   UP CAN LOSE");
-    assert_has(wide, "s0       multipaxos s0.0        5  2/3   0 more");
+    assert_has(wide, "GROUP     PROTOCOL    LEADER  BALLOT   UP  CAN LOSE");
+    assert_has(wide, "s0        multipaxos  s0.0         5  2/3    0 more");
     for (int rows = 0; rows < 30; rows += 3) {
         for (int columns = 0; columns < 130; columns += 7) {
             for (int view = SCREEN_OVERVIEW; view < SCREEN_VIEW_COUNT; view++) {

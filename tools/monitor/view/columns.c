@@ -224,7 +224,8 @@ static void fill_p99(const struct table_cell *cell, struct table_field *field)
 
 static void fill_chosen(const struct table_cell *cell, struct table_field *field)
 {
-    put_count(field, 9, cell->replica == NULL ? cell->group->chosen : cell->replica->chosen);
+    put_count(field, cell->column->width,
+              cell->replica == NULL ? cell->group->chosen : cell->replica->chosen);
 }
 
 static void fill_applied(const struct table_cell *cell, struct table_field *field)
@@ -234,7 +235,8 @@ static void fill_applied(const struct table_cell *cell, struct table_field *fiel
 
 static void fill_lag(const struct table_cell *cell, struct table_field *field)
 {
-    put_count(field, 6, cell->replica == NULL ? cell->group->lag : cell->replica->lag);
+    put_count(field, cell->column->width,
+              cell->replica == NULL ? cell->group->lag : cell->replica->lag);
 }
 
 static void fill_checkpoint(const struct table_cell *cell, struct table_field *field)
@@ -259,14 +261,14 @@ static const struct table_column group_columns[] = {
     {"PROTOCOL", 10, true, 9, fill_protocol, NULL},
     {"LEADER", 6, true, 0, fill_leader, NULL},
     {"BALLOT", 6, false, 6, fill_ballot, NULL},
-    {"UP", 4, false, 0, fill_up, NULL},
+    {"UP", 3, false, 0, fill_up, NULL},
     {"CAN LOSE", 8, false, 0, fill_lose, NULL},
     {"OP/S", 6, false, 0, fill_throughput, NULL},
     {"P50", 6, false, 1, fill_p50, NULL},
     {"P99", 6, false, 1, fill_p99, NULL},
-    {"COMMIT", 9, false, 4, fill_chosen, NULL},
+    {"COMMIT", 8, false, 4, fill_chosen, NULL},
     {"APPLIED", 9, false, 7, fill_applied, NULL},
-    {"LAG", 6, false, 2, fill_lag, NULL},
+    {"LAG", 5, false, 2, fill_lag, NULL},
     {"STORED", 6, false, 3, fill_bytes, "kv.bytes"},
     {"DISK", 6, false, 5, fill_bytes, "disk.used_bytes"},
     {"CKPT", 6, false, 8, fill_checkpoint, NULL},
@@ -387,11 +389,11 @@ static void fill_damaged(const struct table_cell *cell, struct table_field *fiel
 
 static const struct table_column storage_columns[] = {
     {"NODE", 6, true, 0, fill_node, NULL},
-    {"RECORDS", 8, false, 1, fill_count, "kv.records"},
+    {"RECORDS", 7, false, 1, fill_count, "kv.records"},
     {"STORED", 6, false, 1, fill_bytes, "kv.bytes"},
     {"DISK", 6, false, 1, fill_bytes, "disk.used_bytes"},
     {"FREE", 6, false, 2, fill_bytes, "disk.free_bytes"},
-    {"FULL", 5, false, 0, fill_full, NULL},
+    {"FULL", 4, false, 0, fill_full, NULL},
     {"LOG", 6, false, 3, fill_bytes, "log.file_bytes"},
     {"LOGSLOTS", 9, false, 6, fill_log_slots, NULL},
     {"CKPT", 6, false, 2, fill_checkpoint, NULL},
@@ -444,8 +446,8 @@ static const struct table_column chain_columns[] = {
     {"NODE", 6, true, 0, fill_node, NULL},
     {"STATE", 12, true, 0, fill_state, NULL},
     {"ROLE", 9, true, 0, fill_role, NULL},
-    {"EPOCH", 6, false, 0, fill_count, "chain.epoch"},
-    {"LAST", 9, false, 1, fill_count, "chain.last_slot"},
+    {"EPOCH", 5, false, 0, fill_count, "chain.epoch"},
+    {"LAST", 8, false, 1, fill_count, "chain.last_slot"},
     {"INFLIGHT", 8, false, 0, fill_count, "chain.unpassed_slots"},
     {"UNACKED", 7, false, 0, fill_count, "chain.unacknowledged_slots"},
     {"READS", 5, true, 1, fill_serves, NULL},

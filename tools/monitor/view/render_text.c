@@ -13,22 +13,22 @@
 
 enum {
     CELL_BYTES = 32, /* room for the text of any number */
-    GROUP_WIDTH = 8, /* columns of the table of groups, characters */
+    GROUP_WIDTH = 9, /* columns of the table of groups, characters */
     LEADER_WIDTH = 7,
     BALLOT_WIDTH = 6,
-    SLOT_WIDTH = 11,
-    LAG_WIDTH = 7,
-    LOSE_WIDTH = 8,
+    SLOT_WIDTH = 10,
+    LAG_WIDTH = 6,
+    LOSE_WIDTH = 9,
     COUNT_WIDTH = 8,
-    BYTES_WIDTH = 6, /* "999 kB" */
+    BYTES_WIDTH = 7, /* "999 kB", and a blank that sets it off from the column before */
     TROUBLES_SHOWN = 10,
     NODE_WIDTH = 6,  /* columns of the table of replicas */
     STATE_WIDTH = 7,
     ROLE_WIDTH = 9,
     ADDRESS_WIDTH = 22,
-    APPLIED_WIDTH = 10,
-    BEHIND_WIDTH = 6,
-    COMMIT_WIDTH = 7,
+    APPLIED_WIDTH = 9,
+    BEHIND_WIDTH = 5,
+    COMMIT_WIDTH = 8,
 };
 
 static_assert(GROUP_WIDTH + LEADER_WIDTH + BALLOT_WIDTH + 2 * SLOT_WIDTH + LAG_WIDTH + LOSE_WIDTH +

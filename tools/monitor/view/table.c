@@ -6,7 +6,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { COLUMNS_MAX = 16 };
+enum {
+    COLUMNS_MAX = 16,
+    GAP = 2, /* blanks between two columns; a field such as "895 us" has one inside */
+};
 
 bool table_holds(const char *text, const char *wanted)
 {
@@ -95,12 +98,12 @@ static void choose_columns(const struct table *self, int width, bool shown[COLUM
 {
     assert(self->column_count <= COLUMNS_MAX);
     for (;;) {
-        int wanted = -1;
+        int wanted = -GAP;
         unsigned least = COLUMNS_MAX;
         for (unsigned i = 0; i < self->column_count; i++) {
             if (!shown[i])
                 continue;
-            wanted += self->columns[i].width + 1;
+            wanted += self->columns[i].width + GAP;
             if (self->columns[i].needed > 0 &&
                 (least == COLUMNS_MAX || self->columns[i].needed >= self->columns[least].needed))
                 least = i;
@@ -130,7 +133,7 @@ static void draw_heading(const struct table *self, const struct table_wish *wish
         struct table_field field = {.mood = wish->sort == i + 1 ? GRID_PLAIN : GRID_FAINT};
         snprintf(field.text, sizeof field.text, "%s", self->columns[i].title);
         put_padded(grid, row, column, &self->columns[i], &field);
-        column += self->columns[i].width + 1;
+        column += self->columns[i].width + GAP;
     }
 }
 
@@ -143,7 +146,7 @@ static void draw_row(const struct table *self, const bool shown[COLUMNS_MAX],
             continue;
         struct table_field field = field_of(self, i, row);
         put_padded(grid, at, column, &self->columns[i], &field);
-        column += self->columns[i].width + 1;
+        column += self->columns[i].width + GAP;
     }
 }
 
