@@ -7,18 +7,18 @@
  * ballot of the leader that made it. commitIndex is the chosen bar. The leader's part of a server
  * is smr/raft/proposer.h.
  *
- * Every VOTE and APPENDED is a SEND_DURABLE behind the put it speaks of.
+ * A VOTE or APPENDED leaves only once its vote or entry is on the disk (SEND_DURABLE).
  *
  * Where this differs from the paper:
  *   - A term is taken over together with a vote or an entry, never from a candidate that gets no
- *     vote. Terms that are only heard of reach the own candidate, which asks in a higher one; so a
- *     replica with an old log deposes nobody.
+ *     vote. Terms that are only heard of reach this replica's candidate, which asks in a higher
+ *     one; so a replica with an old log deposes no leader.
  *   - If an entry does not follow, the leader does not look for the last entry that both have
  *     (5.3). All logs agree up to what is chosen; the replica learns that from any peer, as with
  *     other protocols, and keeps the entry meanwhile.
  *
- * Takes from proposers ASK_VOTE, REQUEST_VOTE and APPEND, from the own one PREPARE and HAND, and
- * what any leader says (smr/keeper/leases.c). */
+ * The acceptor takes ASK_VOTE, REQUEST_VOTE and APPEND from all proposers, PREPARE and HAND from
+ * this replica's, and the messages of any leader (smr/keeper/leases.c). */
 #ifndef MADKV_SMR_RAFT_ACCEPTOR_H
 #define MADKV_SMR_RAFT_ACCEPTOR_H
 

@@ -2,14 +2,14 @@
  * how a candidate becomes the leader (smr/proposer/proposer.h), and when an entry is committed,
  * which is "chosen" here.
  *
- *   claiming    the own acceptor votes for the new term, and tells what its log has behind the
+ *   claiming    this replica's acceptor votes for the new term, and reports its entries behind the
  *               chosen bar
- *   preparing   the others are asked for their votes; their logs need not be read, since no vote
- *               goes to a candidate that lacks a committed entry (5.4.1)
- *   leading     entries go to all in order, those of earlier terms as they are in the own log
+ *   preparing   the candidate asks the others for their votes. It needs none of their logs, since
+ *               no vote goes to a candidate that lacks a committed entry (5.4.1)
+ *   leading     the leader sends entries to all in order; those of earlier terms keep their ballots
  *
- * Takes PROMISE and LAST from the own acceptor, VOTE and APPENDED from all; sends them ASK_VOTE,
- * REQUEST_VOTE and APPEND, and PREPARE to the own one. */
+ * The proposer takes PROMISE and LAST from this replica's acceptor, and VOTE and APPENDED from all.
+ * It sends ASK_VOTE, REQUEST_VOTE and APPEND to all, and PREPARE to this replica's acceptor. */
 #ifndef MADKV_SMR_RAFT_PROPOSER_H
 #define MADKV_SMR_RAFT_PROPOSER_H
 
