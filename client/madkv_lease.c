@@ -12,11 +12,11 @@
 #include "wire/kv/check.h"
 
 #define NOTICE_AFTER WIRE_SECOND /* a shorter wait for a lock is not worth a line */
-#define POLL_TIME (50 * WIRE_MS) /* between the tries of a waiter that cannot watch */
+#define POLL_TIME (50 * WIRE_MS) /* the pause between tries of a waiter that cannot watch */
 
 enum {
     FORGOTTEN_MAX = 256, /* leases that still delete; more: the oldest leaves its keys to expire */
-    CALLS_MAX = CLIENT_CALLS_MAX - MADKV_CALLS_MAX - 1, /* of a handle; more: leases wait */
+    CALLS_MAX = CLIENT_CALLS_MAX - MADKV_CALLS_MAX - 1, /* calls of one handle; more: leases wait */
 };
 
 static_assert(MADKV_LEASES_MAX + FORGOTTEN_MAX + MADKV_CALLS_MAX < CALLS_MAX,
@@ -83,7 +83,7 @@ static wire_time tell_blocker(struct madkv *kv, struct handle_lease *self, wire_
     return WIRE_NEVER;
 }
 
-/* Returns when it has to be called next. */
+/* Returns when the lease has to advance next. */
 static wire_time advance(struct madkv *kv, struct handle_lease *self, wire_time now)
 {
     struct lease *lease = self->lease;

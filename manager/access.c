@@ -2,7 +2,7 @@
 
 #include "wire/base/limits.h"
 
-enum { ENTRY_BYTES = 46 }; /* encoded, at most, without name and prefix */
+enum { ENTRY_BYTES = 46 }; /* the longest encoded entry, without name and prefix */
 
 /* A removal leaves this sum as it is, so a full list still takes one. */
 static bool fits(const struct wire_access *access)

@@ -19,8 +19,8 @@ static const char remedy[] =
 
 /* What the servers say about their managers. */
 struct witness {
-    uint64_t cluster;  /* 0: no server answers */
-    uint64_t rebuilds; /* the highest; see wire/cluster/managers.h */
+    uint64_t cluster;  /* the servers' cluster; 0: no server answers */
+    uint64_t rebuilds; /* the highest count of rebuilds (wire/cluster/managers.h) */
 };
 
 static bool is_refused(const char *address)

@@ -19,9 +19,9 @@ enum {
 struct work {
     const struct rebuild_input *in; /* what the servers know */
     const struct wire_map *map;     /* the seats in use, as stored */
-    struct map_state state;         /* what becomes of it */
-    enum rebuild_verdict verdict;   /* so far */
-    char *problem;                  /* of the first refusal */
+    struct map_state state;         /* the managers' new state */
+    enum rebuild_verdict verdict;   /* the verdict so far */
+    char *problem;                  /* the text of the first refusal */
 };
 
 /* Keeps the first problem, unless a later one is for good. */

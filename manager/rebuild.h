@@ -20,13 +20,13 @@ enum { REBUILD_PROBLEM_BYTES = 256 };
 /* What one server said. */
 struct rebuild_server {
     bool is_lost;              /* the operator says that it is gone for good, with its disk */
-    struct wire_sender sender; /* of its STATUS */
-    struct span figures;       /* of its STATUS; empty: it does not answer */
+    struct wire_sender sender; /* the sender of its STATUS */
+    struct span figures;       /* the figures of its STATUS; empty: it does not answer */
 };
 
 struct rebuild_input {
-    const struct wire_shape *shape;       /* as one server stored it */
-    const struct wire_access *access;     /* likewise; may be empty */
+    const struct wire_shape *shape;       /* the shape that one server stored */
+    const struct wire_access *access;     /* the access list that one server stored; may be empty */
     const struct rebuild_server *servers; /* one for each of the shape's map, in its order */
     const struct wire_seats *managers;    /* all new managers, from m.0 on: an odd number */
 };
@@ -39,7 +39,7 @@ enum rebuild_verdict {
 
 struct rebuild_output {
     struct wire_writer command;          /* of OK: the command REBUILD; the caller frees it */
-    struct wire_shape shape;             /* of OK: as the managers will show it; likewise */
+    struct wire_shape shape;             /* of OK: the managers' new shape; the caller frees it */
     char problem[REBUILD_PROBLEM_BYTES]; /* of the other verdicts: one line */
 };
 

@@ -20,9 +20,9 @@ enum {
      * second number. A steady writer keeps about two thirds of that. */
     RUNS_UNMERGED = 28,
     RUNS_WANTED_MAX = 62,
-    DISK_SHARE = 4,           /* of the free disk space, that runs may take */
-    STEP_BYTES_MIN = 1 << 17, /* with less room than a few of these, nothing is merged */
-    BYTES_A_SEEK = 1024,      /* that a merge writes in the time of one seek */
+    DISK_SHARE = 4,           /* runs may take one such part of the free disk space */
+    STEP_BYTES_MIN = 1 << 17, /* a merge needs room for a few steps of this size */
+    BYTES_A_SEEK = 1024,      /* a merge writes so many bytes in the time of one seek */
 };
 
 static uint64_t smaller(uint64_t one, uint64_t other)

@@ -10,8 +10,8 @@
 #include "wire/base/buf.h"
 
 struct processes {
-    int *ids;     /* parents before their children */
-    size_t count; /* how many */
+    int *ids;     /* process ids, parents before their children */
+    size_t count; /* number of ids */
 };
 
 static void add(struct processes *self, int id)

@@ -3,9 +3,9 @@
 #ifndef MADKV_CLIENT_DESCENDANTS_H
 #define MADKV_CLIENT_DESCENDANTS_H
 
-/* Sends a signal to each. */
+/* Sends a signal to each descendant. */
 void descendants_signal(int number);
-/* Kills all that it may, and waits for their ends. */
+/* Kills each descendant that this process may kill, and waits for their ends. */
 void descendants_kill(void);
 
 #endif

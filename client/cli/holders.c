@@ -5,14 +5,14 @@
 
 /* The state of the lock's key, as the watch reported it. */
 struct sighting {
-    bool is_there;            /* it has a holder, ... */
-    struct wire_writer value; /* ... and this value */
+    bool is_there;            /* the lock has a holder */
+    struct wire_writer value; /* the key's value, if it has one */
 };
 
 struct follower {
-    enum show_form form;   /* of the lines */
-    struct sighting seen;  /* after the last event */
-    struct sighting shown; /* by the last line */
+    enum show_form form;   /* the output format */
+    struct sighting seen;  /* the key after the last event */
+    struct sighting shown; /* the key as the last line showed it */
     bool is_current;       /* no list is under way */
     uint64_t lines;        /* printed so far */
 };

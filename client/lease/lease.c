@@ -9,12 +9,12 @@
 
 enum {
     RENEWALS_PER_TTL = 4, /* so a holder outlasts an outage of more than half of the TTL */
-    RANDOM_DIGITS = 32,   /* end the value of a lock, behind a '#' */
+    RANDOM_DIGITS = 32,   /* so many digits end a lock's value, behind a '#' */
 };
-#define RETRY_TIME (50 * WIRE_MS)       /* after a failed call */
-#define ANSWER_TIME_MIN WIRE_SECOND     /* that the service gets, however short the wait is */
-#define ONE_TRY_TIME (10 * WIRE_SECOND) /* that it gets for one try, if calls have no timeout */
-#define LEAVE_TIME (250 * WIRE_MS)      /* that a failure waits for the deletes before it is told */
+#define RETRY_TIME (50 * WIRE_MS)       /* the pause after a failed call */
+#define ANSWER_TIME_MIN WIRE_SECOND     /* the least time for an answer, however short the wait */
+#define ONE_TRY_TIME (10 * WIRE_SECOND) /* the time for one try, if calls have no timeout */
+#define LEAVE_TIME (250 * WIRE_MS)      /* a failure is told after the deletes, or after this */
 
 static wire_time later(wire_time one, wire_time other)
 {
@@ -75,7 +75,7 @@ struct span lease_holder(struct span value)
 
 /* --- lifetime --------------------------------------------------------------------------------- */
 
-/* Begins a try. */
+/* Begins an attempt to take the key. */
 static void begin_anew(struct lease *self)
 {
     self->next = self->config.is_lock ? LEASE_SCAN : LEASE_TAKE;

@@ -23,32 +23,32 @@
 #include "client/lease/queue.h"
 
 enum {
-    LEASE_HOLDER_BYTES_MAX = 255, /* of a holder's name */
+    LEASE_HOLDER_BYTES_MAX = 255, /* the longest name of a holder */
 };
 
 struct lease_config {
-    struct span key;   /* legal; copied */
-    struct span value; /* likewise. Of a lock: the holder's name, to which a random text is added */
-    bool is_lock;      /* it waits until the key is absent */
-    wire_time ttl;     /* of the key, and of a waiter's entry; whole milliseconds */
-    wire_time wait;    /* it fails unless it has the key after so long; WIRE_NEVER; 0: one try */
-    wire_time timeout; /* of each call until then; 0: none */
-    uint32_t arrival;  /* rises with each lease of a client */
-    uint64_t seed[2];  /* random */
+    struct span key;   /* a legal key; copied */
+    struct span value; /* its value; copied. Of a lock: the holder's name, without random text */
+    bool is_lock;      /* the lease waits until the key is absent */
+    wire_time ttl;     /* TTL of the key, and of a waiter's entry; whole milliseconds */
+    wire_time wait;    /* time limit for getting the key; WIRE_NEVER: none; 0: one try */
+    wire_time timeout; /* time limit of each call until then; 0: none */
+    uint32_t arrival;  /* a number that rises with each lease of a client */
+    uint64_t seed[2];  /* random bits */
 };
 
 enum lease_state {
-    LEASE_WAITING,  /* for the lock, or for the answer to the first write */
-    LEASE_HELD,     /* until valid_until */
+    LEASE_WAITING,  /* it waits for the lock, or for the answer to the first write */
+    LEASE_HELD,     /* it has the key until lease_valid_until */
     LEASE_LOST,     /* the key was changed, or not renewed in time */
     LEASE_ENDING,   /* it deletes its keys before it reports one of the next two */
-    LEASE_RELEASED, /* by lease_release */
+    LEASE_RELEASED, /* lease_release has ended it */
     LEASE_FAILED,   /* it was never held */
 };
 
 /* Which call a lease makes. */
 enum lease_step {
-    LEASE_IDLE,   /* none */
+    LEASE_IDLE,   /* no call */
     LEASE_SCAN,   /* find the waiter ahead */
     LEASE_LOOK,   /* read the lock and that waiter's entry */
     LEASE_JOIN,   /* write or renew the own entry */
@@ -60,29 +60,29 @@ enum lease_step {
 
 /* The owner may read any field, and set is_paused. The first group holds what users see. */
 struct lease {
-    enum lease_state state;      /* see above */
-    bool is_paused;              /* it does not renew a held key */
-    struct queue_key key;        /* as it was given */
-    struct wire_writer value;    /* that the key has, or gets with the next renewal */
+    enum lease_state state;      /* the lease's place in the diagram above */
+    bool is_paused;              /* the lease does not renew a held key */
+    struct queue_key key;        /* the key, as configured */
+    struct wire_writer value;    /* the key's value, now or from the next renewal on */
     uint64_t token;              /* the key's first version */
-    bool was_held;               /* of ENDING and RELEASED: until the release */
+    bool was_held;               /* of ENDING and RELEASED: it was held until the release */
     bool is_late;                /* of FAILED: others kept the lock; else the next two say why */
-    enum client_outcome outcome; /* of the call that failed */
-    enum client_reason reason;   /* likewise */
-    struct buf *denial;          /* likewise: its result, for client_reason_explain; owned */
+    enum client_outcome outcome; /* the outcome of the call that failed */
+    enum client_reason reason;   /* the reason why that call failed */
+    struct buf *denial;          /* that call's result, for client_reason_explain; owned */
     struct queue_key watched;    /* a waiter wants lease_wake when this key is absent */
-    char blocker[LEASE_HOLDER_BYTES_MAX + 1]; /* printable: whom it waits for; empty: unknown */
+    char blocker[LEASE_HOLDER_BYTES_MAX + 1]; /* the holder that it waits for; empty: unknown */
 
-    struct lease_config config; /* without its spans */
-    struct wire_random random;  /* for the entry */
-    wire_time began;            /* when it was made */
+    struct lease_config config; /* the configuration, without its spans */
+    struct wire_random random;  /* draws the entry's salt */
+    wire_time began;            /* when the lease was made */
     enum lease_step next;       /* of WAITING: the next call; IDLE: it sleeps */
     enum lease_step flight;     /* the call in flight */
     wire_time sent;             /* when that call began */
-    wire_time not_before;       /* no call begins before; a sleeping waiter wakes then */
+    wire_time not_before;       /* the earliest time of the next call; a waiter wakes then */
     wire_time renewed;          /* when the last write that set the key's TTL was sent */
-    uint64_t version;           /* that the key got from that write */
-    bool is_in_doubt;           /* a later write may have given it another one */
+    uint64_t version;           /* the version that the key got from that write */
+    bool is_in_doubt;           /* a later write may have given the key another version */
     wire_time doubted;          /* when that write was sent */
     bool may_have_key;          /* the key may be this lease's */
     unsigned values;            /* counts the changes of `value` */
@@ -91,8 +91,8 @@ struct lease {
     enum lease_state ends_as;   /* of ENDING: the next state, ... */
     wire_time ends_by;          /* ... which comes then, even if keys are left */
 
-    struct queue_key end;     /* of the queue */
-    struct queue_key entry;   /* the own one, if it may be there */
+    struct queue_key end;     /* the key that ends the queue's range */
+    struct queue_key entry;   /* this waiter's entry, if it may exist */
     wire_time entry_renewed;  /* when its last write was sent */
     struct queue_key ahead;   /* the entry just ahead, by the last scan */
     struct queue_key skipped; /* the scan goes on behind this key, which is no waiter's */
@@ -104,7 +104,7 @@ void lease_destroy(struct lease **self);
 /* Lets time pass. Returns true if *call is to be made now; it points into the lease and `body`. */
 bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
                    struct client_call *call);
-/* When lease_advance is due, unless an event comes first. */
+/* Returns when lease_advance is due, unless an event comes first. */
 wire_time lease_deadline(const struct lease *self);
 /* The call in flight has ended. */
 void lease_answer(struct lease *self, wire_time now, const struct client_done *done);
@@ -120,9 +120,9 @@ bool lease_release(struct lease *self, wire_time now);
 /* Of HELD: when it is lost without another renewal, and when that renewal is due. */
 wire_time lease_valid_until(const struct lease *self);
 wire_time lease_renewal_due(const struct lease *self);
-/* Whether the service has the newest value. */
+/* Returns true if the service has the newest value. */
 bool lease_is_written(const struct lease *self);
-/* Whether it has ended, and has nothing left to delete. */
+/* Returns true if the lease has ended, and has nothing left to delete. */
 bool lease_is_clean(const struct lease *self);
 /* The holder's name in the value of a lock; all of the value if it has no name. */
 struct span lease_holder(struct span value);

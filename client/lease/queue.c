@@ -9,10 +9,10 @@ enum {
     TICKET_DIGITS = 12,
     ARRIVAL_DIGITS = 8,
     SALT_DIGITS = 16,
-    COUNTED_DIGITS = 6, /* of the salt: the search changes only these */
+    COUNTED_DIGITS = 6, /* the search changes only so many digits of the salt */
     ENTRY_DIGITS = TICKET_DIGITS + ARRIVAL_DIGITS + SALT_DIGITS,
-    HASH_DIGITS = 16,     /* stand for the end of a longer name than ... */
-    NAME_BYTES_MAX = 440, /* ... this */
+    HASH_DIGITS = 16,     /* a hash of so many digits replaces the end of a long name */
+    NAME_BYTES_MAX = 440, /* a name is long beyond this size */
 };
 
 static_assert(sizeof PREFIX + NAME_BYTES_MAX + HASH_DIGITS + ENTRY_DIGITS <= WIRE_KEY_BYTES_MAX,

@@ -18,7 +18,7 @@
 #include "wire/base/span.h"
 
 struct queue_key {
-    size_t size;                       /* 0: there is no key */
+    size_t size;                       /* bytes of the key; 0: there is none */
     uint8_t bytes[WIRE_KEY_BYTES_MAX]; /* the key */
 };
 
@@ -33,7 +33,7 @@ void queue_key_set(struct queue_key *key, struct span bytes);
 void queue_stem(struct span name, struct queue_key *stem);
 /* A key that comes after all of them, and lies in their hash slot. */
 void queue_end(struct span name, struct queue_key *end);
-/* A new entry. */
+/* Makes the key of a new entry in the lock's queue. */
 void queue_entry(struct span name, uint64_t ticket, uint32_t arrival, struct wire_random *random,
                  struct queue_key *entry);
 /* Returns the ticket of an entry; 0 if the key is no entry of this lock. */

@@ -11,13 +11,13 @@
 
 #define ACCESS_POLL_EVERY (1 * WIRE_SECOND)
 
-/* Zero-initialised never asks. */
+/* A zero-initialised poll never asks. */
 struct access_poll {
-    struct wire_access_store store; /* see there */
-    uint64_t cluster;               /* of this server; the list of another one is dropped */
+    struct wire_access_store store; /* takes each new list */
+    uint64_t cluster;               /* this server's cluster; another one's list is dropped */
     uint64_t seen;                  /* the version that was put last */
     bool is_open;                   /* a question is under way */
-    wire_time due;                  /* of the next one */
+    wire_time due;                  /* when the next question is due */
 };
 
 /* Appends the question, and takes its answer. For a server that has no conductor yet. */

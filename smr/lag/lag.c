@@ -7,7 +7,7 @@
 #define LAG_MIN (25 * WIRE_MS)   /* a shorter wait is never evidence */
 #define PAUSE_MIN (15 * WIRE_MS) /* after such a pause the whole group looks more closely */
 #define FRESH (1500 * WIRE_MS)   /* a peer's answer to an older PING says nothing about it now */
-#define SLOW_PEER_WAITS (250 * WIRE_MS) /* at least, while it is held to be slow */
+#define SLOW_PEER_WAITS (250 * WIRE_MS) /* a peer held to be slow counts with this wait at least */
 #define HOLD_MIN (2 * WIRE_SECOND)
 #define FORGIVEN_AFTER (600 * WIRE_SECOND) /* a relapse after so long counts as a first time */
 
@@ -16,8 +16,8 @@ enum {
     PEAK_SLICES = 2, /* ... but a peer's wait excuses it if so many do: chance favours the excuse */
     FACTOR = 4,      /* a replica becomes slow if it waits so many times as long as its peers ... */
     STAY_FACTOR = 2, /* ... and stays slow down to this, compared with any one of them */
-    HOLD_GROWTH = 4, /* of the hold time, with each relapse */
-    SPARSE_TICKS = 2,       /* in one timing.ping ... */
+    HOLD_GROWTH = 4, /* each relapse multiplies the hold time by this */
+    SPARSE_TICKS = 2,       /* ticks in one timing.ping ... */
     CLOSE_TICKS = 12,       /* ... or so many, while the group looks closely */
     LINK_BYTES_PER_US = 10, /* a healthy link carries at least so many */
 };

@@ -41,24 +41,24 @@ struct smr_lag_peer {
 
 struct smr_lag {
     const struct wire_sender *self; /* the owner's signature */
-    struct smr_timing timing;       /* see smr/config.h */
+    struct smr_timing timing;       /* the replica's timeouts (smr/config.h) */
     bool reacts;                    /* the group is to route around slow replicas */
     struct wire_random random;      /* varies the ticks, so that no rhythm hides between them */
 
-    struct smr_steps steps;                /* of the owner's thread; the owner notes them */
+    struct smr_steps steps;                /* the steps of the owner's thread; it notes them */
     wire_time tick_at;                     /* siblings get the next PING then; or WIRE_NEVER */
     wire_time round_at;                    /* peers get theirs, and the replica is judged */
     wire_time owed_since[WIRE_ROLE_COUNT]; /* a sibling has not answered since then; 0: it has */
     unsigned pingable;                     /* bit per peer whose program knows PING */
     wire_time allowance;                   /* part of a round trip that is not the link's fault */
 
-    struct smr_waits threads, disk;                    /* of this replica */
-    struct smr_lag_peer peers[WIRE_REPLICA_COUNT_MAX]; /* by replica */
+    struct smr_waits threads, disk;                    /* the waits of this replica */
+    struct smr_lag_peer peers[WIRE_REPLICA_COUNT_MAX]; /* indexed by replica */
     wire_time lags[SMR_LAG_PARTS];                     /* own waits that are evidence against it */
     wire_time peaks[SMR_LAG_PARTS]; /* own waits that peers compare theirs with */
     bool has_paused;                /* a thread stood still lately */
 
-    bool is_slow;           /* the judgement */
+    bool is_slow;           /* this replica is judged to be slow */
     enum smr_lag_part part; /* while slow: what is to blame ... */
     wire_time lag;          /* ... and how long that waited at the newest evidence */
     wire_time hold;         /* time from the last evidence until recovery; 0: never was slow */

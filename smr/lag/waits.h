@@ -12,19 +12,19 @@
 #define SMR_WAITS_MAX (10 * WIRE_SECOND) /* a longer wait counts as this long */
 enum { SMR_WAITS_SLICES = 12 };
 
-/* Zero-initialised is empty. */
+/* A zero-initialised mean has no waits. */
 struct smr_mean {
-    uint64_t sum;     /* of the waits, in microseconds */
-    uint64_t squares; /* of the same waits */
+    uint64_t sum;     /* the sum of the waits, in microseconds */
+    uint64_t squares; /* the sum of their squares */
 };
 
 void smr_mean_add(struct smr_mean *self, wire_time wait);
 /* Returns the weighted mean, or 0 without a wait. */
 wire_time smr_mean_value(const struct smr_mean *self);
 
-/* Zero-initialised is empty. */
+/* A zero-initialised record has no waits. */
 struct smr_waits {
-    struct smr_mean slices[SMR_WAITS_SLICES]; /* by number modulo size */
+    struct smr_mean slices[SMR_WAITS_SLICES]; /* indexed by a slice's number modulo the size */
     int64_t newest;                           /* number of the slice with the newest wait */
 };
 

@@ -8,9 +8,9 @@
 
 struct keys_log {
     const struct admin *admin; /* names the managers */
-    struct wire_access access; /* as they answered last; the owner frees it */
-    bool is_required;          /* the next order says so */
-    uint64_t highest;          /* version that a node has stored; the next order goes beyond it */
+    struct wire_access access; /* the list in the managers' last answer; the owner frees it */
+    bool is_required;          /* the next order requires credentials */
+    uint64_t highest;          /* the highest version on any node; the next order exceeds it */
 };
 
 /* Asks for the list. Returns NULL, admin_unknown_call, or another reason. */

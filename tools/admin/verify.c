@@ -23,9 +23,9 @@ enum {
 
 /* The check of one replica. */
 struct task {
-    const struct picture_replica *replica; /* as it was at the beginning */
+    const struct picture_replica *replica; /* the replica, as it was at the beginning */
     wire_time ordered_at;                  /* when it first took the order */
-    unsigned orders;                       /* that it has taken */
+    unsigned orders;                       /* number of orders that it has taken */
     bool is_done;                          /* its saved pairs are right, or see `problem` */
     const char *problem;                   /* a static text; NULL: none */
 };

@@ -25,35 +25,35 @@ enum wire_access_op {
 #define WIRE_ACCESS_ANSWER 128 /* first value of an answer */
 
 struct wire_access_entry {
-    struct wire_listed client; /* as it was listed last */
-    uint64_t version;          /* that changed it last; 0: the first order took it from the files */
-    bool is_removed;           /* for good */
+    struct wire_listed client; /* the client, as it was listed last */
+    uint64_t version;          /* the version that changed it last; 0: it came from the files */
+    bool is_removed;           /* the key is removed for good */
 };
 
 /* Zero-initialised: the managers keep no list, and each node follows its file. */
 struct wire_access {
-    uint64_t cluster;                  /* whose list it is */
-    uint64_t version;                  /* rises with each order */
+    uint64_t cluster;                  /* the cluster that owns the list */
+    uint64_t version;                  /* the list's version, which rises with each order */
     bool is_required;                  /* no node may admit a client without a key */
-    struct wire_access_entry *entries; /* in the order of their keys; owned */
-    size_t count;                      /* how many */
+    struct wire_access_entry *entries; /* the entries, in the order of their keys; owned */
+    size_t count;                      /* number of entries */
 };
 
 /* Where a node's roles hand in the list. `put` must not block, and also gets older versions. */
 struct wire_access_store {
     void (*put)(void *context, const struct wire_access *access); /* NULL: the node has no keys */
-    void *context;                                                /* its first argument */
+    void *context;                                                /* the first argument of `put` */
 };
 
 void wire_access_encode(const struct wire_access *access, struct wire_writer *out);
-/* WIRE_OK, or WIRE_MALFORMED and *access is untouched. */
+/* Returns WIRE_OK, or WIRE_MALFORMED and leaves *access untouched. */
 enum wire_error wire_access_decode(struct span bytes, struct wire_access *access);
 void wire_access_free(struct wire_access *access);
 
 /* Appends an entry. Call wire_access_sort after the last one. */
 void wire_access_add(struct wire_access *access, const struct wire_access_entry *entry);
 void wire_access_sort(struct wire_access *access);
-/* NULL: the list never had that key. */
+/* Returns NULL if the list never had that key. */
 const struct wire_access_entry *wire_access_find(const struct wire_access *access,
                                                  const struct wire_key *key);
 /* Returns true if a node that has `known` must take `heard` in its place. */
@@ -68,9 +68,9 @@ struct wire_list wire_access_clients(const struct wire_access *access);
 struct wire_list wire_access_merge(const struct wire_access *access, const struct wire_list *file);
 
 struct wire_access_call {
-    enum wire_access_op op; /* which */
+    enum wire_access_op op; /* the kind of call */
     uint64_t seen;          /* the last version that the caller has seen */
-    struct span list;       /* of PUT: encoded, with the version that it is to have */
+    struct span list;       /* of PUT: the encoded list, with the version that it is to have */
 };
 
 enum wire_access_verdict {
@@ -82,14 +82,14 @@ enum wire_access_verdict {
 
 struct wire_access_answer {
     enum wire_access_verdict verdict; /* the outcome */
-    struct span list;                 /* after the call, encoded */
+    struct span list;                 /* the encoded list after the call */
 };
 
 void wire_access_call_encode(const struct wire_access_call *call, struct wire_writer *out);
 /* WIRE_OK, or WIRE_MALFORMED and *call is untouched. The list points into the bytes, unchecked. */
 enum wire_error wire_access_call_decode(struct span bytes, struct wire_access_call *call);
 void wire_access_answer_encode(const struct wire_access_answer *answer, struct wire_writer *out);
-/* Likewise. */
+/* Returns WIRE_OK, or WIRE_MALFORMED and leaves *answer untouched. */
 enum wire_error wire_access_answer_decode(struct span bytes, struct wire_access_answer *answer);
 
 #endif

@@ -9,7 +9,7 @@
 #define DATABASE_MARK "\377\377db"
 #define ENGINE_MARK DATABASE_MARK "16:{"
 
-enum { SHOWN_BYTES_MAX = 48 }; /* of a key in a denial */
+enum { SHOWN_BYTES_MAX = 48 }; /* a denial shows so many bytes of a key */
 
 bool wire_prefix_ok(struct span text)
 {
@@ -94,7 +94,7 @@ static void write_key(struct wire_writer *out, const char *before, struct span k
     wire_write_text(out, size < key.size ? "...'" : "'");
 }
 
-/* Returns false. */
+/* Writes why the key is denied, and returns false. */
 static bool deny(const struct wire_client *client, const char *what, struct span key,
                  struct wire_writer *denial)
 {

@@ -13,7 +13,7 @@ struct wire_managers {
     uint8_t founders;  /* seats at the founding, or at the last rebuild */
     uint8_t wish;      /* voters, as the operator ordered last */
     uint8_t retiring;  /* so many seats stay in use until RETIRE; 0: no more */
-    struct wire_electorate electorate; /* the newest */
+    struct wire_electorate electorate; /* the newest configuration */
 };
 
 /* Returns the plan of the group. If the version is 0, all its numbers are 0. */

@@ -26,33 +26,33 @@ enum wire_note_op {
 };
 
 #define WIRE_NOTE_ANSWER 149       /* first value of an answer */
-#define WIRE_NOTE_HOLDER_BYTES 256 /* of a holder's name, with its NUL */
-#define WIRE_NOTE_LEASE_MS 30000   /* from a TAKE until its lease ends */
+#define WIRE_NOTE_HOLDER_BYTES 256 /* the longest name of a holder, with its NUL */
+#define WIRE_NOTE_LEASE_MS 30000   /* the time from a TAKE until its lease ends */
 
 /* Zero-initialised: nothing was noted. */
 struct wire_notes {
     uint64_t turn;                       /* counts the changes of the holder */
-    char holder[WIRE_NOTE_HOLDER_BYTES]; /* has the lease, or had it last */
+    char holder[WIRE_NOTE_HOLDER_BYTES]; /* the caller that has the lease, or had it last */
     uint64_t file;                       /* the holder's hash of its hosts file */
     uint64_t until_ms;                   /* log time at which the lease ends; 0: it was freed */
-    uint64_t backup_time_s;              /* of the last complete backup, since 1970; 0: none */
+    uint64_t backup_time_s;              /* time of the last complete backup, since 1970; 0: none */
 };
 
 struct wire_note_call {
-    enum wire_note_op op;                /* which */
-    char holder[WIRE_NOTE_HOLDER_BYTES]; /* of TAKE and FREE, and never empty there */
-    uint64_t number;                     /* of TAKE the file, of BACKUP the time */
+    enum wire_note_op op;                /* the kind of call */
+    char holder[WIRE_NOTE_HOLDER_BYTES]; /* the caller; never empty in TAKE and FREE */
+    uint64_t number;                     /* TAKE: the file's hash; BACKUP: the time */
 };
 
 /* Returns true if the text can name a holder: printable ASCII that fits, and not empty. */
 bool wire_note_holder_ok(struct span text);
 
 void wire_note_call_encode(const struct wire_note_call *call, struct wire_writer *out);
-/* WIRE_OK, or WIRE_MALFORMED and *call is untouched. */
+/* Returns WIRE_OK, or WIRE_MALFORMED and leaves *call untouched. */
 enum wire_error wire_note_call_decode(struct span bytes, struct wire_note_call *call);
-/* As an answer. */
+/* Encodes the notes as an answer. */
 void wire_notes_encode(const struct wire_notes *notes, struct wire_writer *out);
-/* Likewise. */
+/* Returns WIRE_OK, or WIRE_MALFORMED and leaves *notes untouched. */
 enum wire_error wire_notes_decode(struct span bytes, struct wire_notes *notes);
 /* Reads an answer if one comes next. Else leaves the reader, and returns empty notes. */
 struct wire_notes wire_notes_read(struct wire_reader *in);

@@ -19,11 +19,11 @@ enum { SEEDS = 8, LIVES = 8, ACTIONS = 30, TRIES = 3 };
 
 /* What outlives the processes. */
 static struct record {
-    struct model saved;     /* as of the last checkpoint that is known to be durable */
-    struct model begun;     /* as of the one under way */
-    unsigned begun_number;  /* its image */
-    uint64_t changed_bytes; /* by all checkpoints, as a machine counts them */
-    uint64_t written_bytes; /* by all transactions */
+    struct model saved;     /* the state at the last checkpoint known to be durable */
+    struct model begun;     /* the state at the checkpoint under way */
+    unsigned begun_number;  /* the number of that checkpoint's image */
+    uint64_t changed_bytes; /* bytes that all checkpoints changed, as a machine counts */
+    uint64_t written_bytes; /* bytes that all transactions wrote */
     uint32_t in_run;        /* a version that a run held at the end of the last life; 0: none */
     uint32_t runs_written;
 } * record;

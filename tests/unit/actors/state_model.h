@@ -8,11 +8,10 @@
 
 enum {
     MODEL_KEYS = 6000,
-    MODEL_LARGE_EVERY = 50, /* of the versions, those whose values are too large for a run */
+    MODEL_LARGE_EVERY = 50, /* one version in so many has a value too large for a run */
     MODEL_LARGE_BYTES = 3000,
-    MODEL_LONG_EVERY =
-        97,            /* of the keys, those that are too long for a run, or just short enough */
-    MODEL_KILLED = -1, /* the status of a process that met its crash point */
+    MODEL_LONG_EVERY = 97, /* one key in so many is too long for a run, or just short enough */
+    MODEL_KILLED = -1,     /* the status of a process that met its crash point */
 };
 
 /* A key's value is made from its version; 0: it has none. */
@@ -22,15 +21,15 @@ struct model {
 
 struct state {
     struct model model; /* what the base must hold */
-    struct base *lmdb;  /* NULL: it is closed */
+    struct base *lmdb;  /* the real base; NULL while it is closed */
     const struct smr_base *base;
-    _Atomic uint8_t format; /* of the directory */
-    size_t value_bytes;     /* of most values */
-    uint64_t step_bytes;    /* of a merge */
+    _Atomic uint8_t format; /* the directory's record format */
+    size_t value_bytes;     /* the size of most values */
+    uint64_t step_bytes;    /* the size of a merge's step */
     struct wire_random dice;
     wire_time now;
-    uint64_t written_bytes; /* by all transactions so far */
-    uint64_t largest_bytes; /* by one of them */
+    uint64_t written_bytes; /* bytes that all transactions wrote so far */
+    uint64_t largest_bytes; /* the most bytes that one of them wrote */
 };
 
 extern struct state state;
@@ -42,7 +41,7 @@ uint32_t state_draw_version(void);
 /* Opens the base; state_fill also makes a first checkpoint with most keys. */
 void state_open(void);
 void state_fill(uint64_t seed, size_t value_bytes);
-/* The fixture's end. */
+/* Ends the fixture. */
 void state_teardown(void);
 
 /* Puts the pairs of `to` that differ from `from`. Their spans stay valid until the next call. */

@@ -12,37 +12,37 @@ enum { CLIENTS_MAX = 100, PAIRS_MAX = CLIENTS_MAX + 8, VALUE_BYTES = 48 };
 
 struct pair {
     struct queue_key key;    /* size 0: the place is free */
-    char value[VALUE_BYTES]; /* a string */
-    uint64_t version;        /* of the last write */
-    wire_time expiry;        /* WIRE_NEVER: none */
+    char value[VALUE_BYTES]; /* the value, as a string */
+    uint64_t version;        /* the version of the last write */
+    wire_time expiry;        /* when the key expires; WIRE_NEVER: never */
 };
 
 struct client {
     struct lease *lease;     /* NULL: it has not begun, or has crashed */
     wire_time begins;        /* when it begins; WIRE_NEVER: it has */
     wire_time leaves;        /* when it releases, or crashes */
-    bool crashes;            /* which of the two */
-    struct client_call call; /* in flight */
-    struct wire_writer body; /* of that call */
+    bool crashes;            /* it crashes then, instead of releasing */
+    struct client_call call; /* the call in flight */
+    struct wire_writer body; /* that call's body */
     struct client_done done; /* its answer, once it was applied */
-    wire_time applied_at;    /* of that call; WIRE_NEVER: it was, or never will be */
-    wire_time answered_at;   /* likewise */
+    wire_time applied_at;    /* when that call is applied; WIRE_NEVER: it was, or never will be */
+    wire_time answered_at;   /* when its answer arrives, or WIRE_NEVER */
     wire_time joined;        /* when its entry was first written; 0: it was not */
     bool has_held;           /* it got the key */
 };
 
 struct model {
-    struct wire_random random;          /* draws all */
-    wire_time now;                      /* of all clocks */
-    struct span name;                   /* of the key */
+    struct wire_random random;          /* the source of all chance */
+    wire_time now;                      /* the time on all clocks */
+    struct span name;                   /* the key's name */
     bool is_lock;                       /* the clients want a lock; else a lease */
     bool has_faults;                    /* calls get lost, and clients give up or crash */
-    struct pair pairs[PAIRS_MAX];       /* the service's */
+    struct pair pairs[PAIRS_MAX];       /* the service's pairs */
     size_t pair_count;                  /* places that were ever used */
-    struct client clients[CLIENTS_MAX]; /* in no order */
-    size_t client_count;                /* how many */
-    uint64_t commands;                  /* in the log; the newest version */
-    uint64_t token;                     /* of the last holder */
+    struct client clients[CLIENTS_MAX]; /* the clients, in no order */
+    size_t client_count;                /* number of clients */
+    uint64_t commands;                  /* commands in the log; also the newest version */
+    uint64_t token;                     /* the last holder's token */
     size_t turns;                       /* holders so far */
 };
 

@@ -25,9 +25,9 @@ static void write_commands(struct wire_writer *out, const char *text)
 }
 
 static const struct {
-    const char *commands; /* as write_commands takes them */
-    const char *needed;   /* the first replies */
-    const char *spared;   /* the others */
+    const char *commands; /* the commands, as write_commands takes them */
+    const char *needed;   /* the first replies, which the log needs */
+    const char *spared;   /* the other replies */
 } TALLIES[] = {
     {"GET k|mget a b", "", "$1\r\nv\r\n*2\r\n$-1\r\n$0\r\n\r\n"},
     {"GET k|LPOP q|GET k", "$4\r\n:1\r\n\r\n$3\r\njob\r\n", "$1\r\nv\r\n"},
@@ -68,8 +68,8 @@ TEST(test_log_needs_all_replies_behind_a_plain_line)
 }
 
 static const struct {
-    const char *file;      /* as write_commands takes it */
-    const char *arguments; /* of the script; likewise */
+    const char *file;      /* the file's commands, as write_commands takes them */
+    const char *arguments; /* the script's arguments, in the same form */
 } AMENDS[] = {{"SET sort hpersist|HINCRBY h f 1|SORT s ALPHA STORE l|SORT s BY w* STORE l", ""},
               {"SORT s BY alpha GET alpha STORE l|HSETEX h PXAT 5 FIELDS 1 fxx v", ""},
               {"SELECT 3|sort s by $w* LIMIT 0 2 alpha store l", "3 sort l "},

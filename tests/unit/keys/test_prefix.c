@@ -18,8 +18,8 @@
 
 static struct smr_machine machine;
 static struct wire_client client; /* sends all calls */
-static struct wire_writer body;   /* of the next call */
-static struct span said;          /* in the last reply */
+static struct wire_writer body;   /* the body of the next call */
+static struct span said;          /* the text of the last reply */
 
 /* A group of one that leads. */
 static void setup(void)

@@ -13,7 +13,7 @@ enum { CLUSTER = 11 };
 
 static struct smr_machine machine;
 static struct smr_moment moment;
-static struct wire_access answered; /* last */
+static struct wire_access answered; /* the list in the last answer */
 static uint64_t told;               /* the version that the last restart handed to the store */
 
 static void note(void *context, const struct wire_access *access)

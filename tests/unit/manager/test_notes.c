@@ -9,7 +9,7 @@
 
 static struct smr_machine machine;
 static struct smr_moment moment;
-static struct wire_writer body, bytes; /* of the last call, and its answer */
+static struct wire_writer body, bytes; /* the last call, and its answer */
 
 static void setup(void)
 {

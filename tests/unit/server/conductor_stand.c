@@ -7,7 +7,7 @@
 
 struct smr_role conductor;
 static struct smr_out out;
-static size_t next; /* effect that no test has looked at */
+static size_t next; /* the first effect that no test has looked at */
 wire_time now;
 struct wire_errand errand;
 int polls;

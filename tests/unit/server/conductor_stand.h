@@ -11,7 +11,7 @@ enum { PARTITIONS = 2, CALL = 7, REIGN = 77 };
 
 extern struct smr_role conductor;
 extern wire_time now;
-extern struct wire_errand errand; /* that the managers have for the mover */
+extern struct wire_errand errand; /* the errand that the managers have for the mover */
 extern int polls;                 /* how often the mover has asked for it */
 
 void pass(wire_time time);

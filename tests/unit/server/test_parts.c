@@ -12,8 +12,8 @@ enum { PARTITIONS = 3, HOME = 0, WHOLE = PARTITIONS, KEYS = 8, EACH = 4, ROUNDS 
 enum way { HOME_DECIDES, HOME_VOTES, READ_LOCKS, READ_LOOKS, WAYS };
 
 static struct smr_machine machines[WHOLE + 1];
-static struct wire_writer answers[WHOLE + 1]; /* of each machine, to its last call */
-static struct wire_writer value, body;        /* of the next call, and of the last one */
+static struct wire_writer answers[WHOLE + 1]; /* each machine's answer to its last call */
+static struct wire_writer value, body;        /* the next call's value; the last call's body */
 static struct smr_moment moment;
 static struct wire_table table;
 static struct wire_random dice;

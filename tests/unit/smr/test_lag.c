@@ -16,9 +16,9 @@ enum { REPLICAS = 3, ANSWERS_MAX = 64 };
 
 /* What the role's siblings, peers and managers answer. */
 static struct {
-    wire_time commit;                      /* of the own disk */
+    wire_time commit;                      /* how long a commit of this replica takes */
     bool is_stuck;                         /* the own acceptor answers nothing */
-    wire_time trip;                        /* to each peer and back */
+    wire_time trip;                        /* the round trip to each peer */
     struct wire_pong_body peers[REPLICAS]; /* what each says of itself */
     unsigned silent;                       /* bit per peer that answers nothing */
     struct wire_chain chain;               /* the managers' view */
@@ -27,8 +27,8 @@ static struct {
 /* What the role has sent last. */
 static struct {
     wire_replica successor;          /* WIRE_NO_REPLICA: it has told none */
-    struct wire_leadership_body api; /* to its API */
-    struct wire_chain_call pulse;    /* to the managers, of itself ... */
+    struct wire_leadership_body api; /* the last message to its API */
+    struct wire_chain_call pulse;    /* the last call to the managers, about itself ... */
     uint64_t ended;                  /* ... and of members that have ended */
 } sent;
 

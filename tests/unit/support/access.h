@@ -4,7 +4,7 @@
 
 #include "wire/base/pack.h"
 
-/* As decoder_run. */
+/* Decodes the bytes and checks the result, as decoder_run does. */
 enum wire_error run_access(struct span input);
 
 #endif

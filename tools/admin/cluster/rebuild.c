@@ -34,8 +34,8 @@ static const struct wire_flag flags[] = {
 
 /* What a server's directory holds. */
 struct stored {
-    struct wire_topology topology; /* has a shape */
-    struct wire_access access;     /* may be empty */
+    struct wire_topology topology; /* the stored topology, which has a shape */
+    struct wire_access access;     /* the stored access list; may be empty */
 };
 
 /* --- input ------------------------------------------------------------------------------------ */

@@ -13,7 +13,7 @@
 #include "client/redis/engine/child/folder.h"
 #include "client/redis/engine/child/keeper.h"
 
-#define OUTPUT "trial" /* what the checker says, in the folder */
+#define OUTPUT "trial" /* the file in the folder that gets the checker's output */
 #define ERROR_LINE "--- RDB ERROR DETECTED ---\n"
 
 bool child_begin_trial(struct child *self, char *file)

@@ -7,15 +7,15 @@
 #define INFO_COMMAND "INFO server persistence memory keyspace errorstats commandstats"
 
 struct info {
-    struct engine_version version; /* of the program that runs */
-    struct engine_figures figures; /* of its data */
-    uint64_t refusals;             /* of writes for lack of memory, so far */
-    uint64_t work_us;              /* spent on commands that may change data, so far */
+    struct engine_version version; /* the version of the program that runs */
+    struct engine_figures figures; /* the size of the engine's data */
+    uint64_t refusals;             /* writes refused for lack of memory, so far */
+    uint64_t work_us;              /* time spent on commands that may change data, so far */
     bool has_field_ttls;           /* a field of a hash has a TTL */
-    bool is_loaded;                /* it has loaded its files */
-    bool is_logging;               /* it appends its changes to a file */
-    bool is_rewriting;             /* it writes a snapshot */
-    bool has_rewritten;            /* the last one did not fail */
+    bool is_loaded;                /* the engine has loaded its files */
+    bool is_logging;               /* the engine appends its changes to a file */
+    bool is_rewriting;             /* the engine is writing a snapshot */
+    bool has_rewritten;            /* the last snapshot did not fail */
 };
 
 struct info info_read(struct span answer);

@@ -13,14 +13,14 @@
 #include "client/redis/engine/rules/scanner.h"
 #include "wire/base/pack.h"
 
-/* Zero is the beginning of a file. */
+/* Zero-initialised, it stands at the beginning of a file. */
 struct amends {
-    struct scanner scanner;       /* of the file */
-    struct wire_writer command;   /* the current one so far, if it matters */
-    unsigned long database;       /* that the file has selected */
+    struct scanner scanner;       /* finds the file's commands */
+    struct wire_writer command;   /* the current command so far, if it matters */
+    unsigned long database;       /* the database that the file has selected */
     bool has_field_ttls;          /* a field may have a TTL; the caller sets it for loaded data */
-    struct wire_writer arguments; /* of the script, in Redis' protocol */
-    size_t count;                 /* of those */
+    struct wire_writer arguments; /* the script's arguments, in Redis' protocol */
+    size_t count;                 /* number of those arguments */
 };
 
 void amends_free(struct amends *self);

@@ -5,7 +5,7 @@
  * with that manifest as its guard. The owner notes the deletions later, when it repeats them. */
 #include "client/redis/engine/rules/role_inside.h"
 
-#define READ_PAUSE (1 * WIRE_SECOND) /* between two readings of the manifest */
+#define READ_PAUSE (1 * WIRE_SECOND) /* the pause between two readings of the manifest */
 
 static bool has_garbage(const struct engine_manifest *left)
 {

@@ -7,17 +7,17 @@
 
 #include "wire/base/span.h"
 
-enum { SCANNER_TEXT_BYTES = 32 }; /* longer than each name, and each line with a size */
+enum { SCANNER_TEXT_BYTES = 32 }; /* holds any name, and any line with a size */
 
 /* Set `has_replies`; the rest is zero. */
 struct scanner {
-    bool has_replies;              /* else the stream has commands, which may be plain lines */
+    bool has_replies;              /* the stream has replies; else commands, maybe plain lines */
     char sign;                     /* the first byte of the command or reply */
     bool has_name;                 /* `name` is whole */
-    char name[SCANNER_TEXT_BYTES]; /* of the command, in lower case; "" if it is a plain line */
+    char name[SCANNER_TEXT_BYTES]; /* the command's name, in lower case; "" for a plain line */
     char line[SCANNER_TEXT_BYTES]; /* the beginning of the current line */
     size_t line_size;              /* bytes of that beginning */
-    uint64_t values_left;          /* of the command or reply; 0: the next one begins */
+    uint64_t values_left;          /* values to come in this command or reply; 0: it has ended */
     uint64_t string_left;          /* bytes of the current string, with its CR LF */
 };
 

@@ -8,9 +8,9 @@
 
 #include "client/redis/engine/rules/scanner.h"
 
-/* Zero is a new connection. */
+/* Zero-initialised, it stands for a new connection. */
 struct tally {
-    struct scanner commands, replies; /* of the two directions */
+    struct scanner commands, replies; /* a scanner for each direction */
     uint64_t asked, answered;         /* whole commands and replies so far */
     uint64_t needed;                  /* the log needs so many replies */
     bool is_uncounted;                /* replies may outnumber commands */

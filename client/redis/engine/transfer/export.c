@@ -16,17 +16,17 @@
 #include "client/redis/engine/child/folder.h"
 #include "wire/cli/say.h"
 
-#define FILES "appendonlydir" /* where Redis looks for them */
+#define FILES "appendonlydir" /* the folder in which Redis looks for its files */
 
 enum { TRIES_MAX = 5 };
 
 struct exporter {
-    struct transfer *transfer;       /* not owned */
-    int folder;                      /* that gets the files, and its name FILES in the end */
-    struct engine_manifest manifest; /* of the moment */
-    struct engine_head head;         /* likewise */
-    struct engine_value owner;       /* likewise; empty: there was none */
-    uint64_t bytes;                  /* written so far */
+    struct transfer *transfer;       /* makes the calls; not owned */
+    int folder;                      /* gets the files, and in the end the name FILES */
+    struct engine_manifest manifest; /* the manifest at the exported moment */
+    struct engine_head head;         /* the head at that moment */
+    struct engine_value owner;       /* the owner's pair at that moment; empty: there was none */
+    uint64_t bytes;                  /* bytes written so far */
 };
 
 static bool fail_to_write(struct transfer *transfer, int status)

@@ -16,13 +16,13 @@
 #include "wire/cli/say.h"
 
 struct importer {
-    struct transfer *transfer;         /* not owned */
-    struct child *child;               /* has the copy */
-    uint64_t size;                     /* of the file */
-    struct info info;                  /* of the engine that has loaded it */
+    struct transfer *transfer;         /* makes the calls; not owned */
+    struct child *child;               /* the engine's process, which has a copy of the file */
+    uint64_t size;                     /* bytes of the file */
+    struct info info;                  /* INFO of the engine that has loaded the file */
     struct engine_value stored;        /* the import pair; empty: absent */
-    struct engine_import pair;         /* the same */
-    uint8_t chunk[ENGINE_CHUNK_BYTES]; /* scratch */
+    struct engine_import pair;         /* that pair, decoded */
+    uint8_t chunk[ENGINE_CHUNK_BYTES]; /* a buffer for one chunk of the file */
 };
 
 static bool refuse_name(struct transfer *transfer)

@@ -9,12 +9,12 @@
 
 /* Calls on the pairs of one engine, one at a time. */
 struct transfer {
-    const struct engine_settings *settings; /* as given */
-    wire_time timeout;                      /* of each call; 0: none */
-    struct client_net *net;                 /* to the store */
+    const struct engine_settings *settings; /* the program's flags */
+    wire_time timeout;                      /* time limit of each call; 0: none */
+    struct client_net *net;                 /* the connections to the store */
     struct calls calls;                     /* builds the next call */
-    struct client_done done;                /* the last one; it owns the values of its answer */
-    int status;                             /* of the first failure */
+    struct client_done done;                /* the last call's end; it owns the answer's values */
+    int status;                             /* exit status of the first failure */
 };
 
 int transfer_run(const struct engine_settings *settings, const struct client_net_config *net,
@@ -27,7 +27,7 @@ void transfer_export(struct transfer *transfer);
 /* Waits for the call that was submitted, and puts its end into self->done. Returns false, and
  * fails, if the store did not answer it. */
 bool transfer_wait(struct transfer *self);
-/* Sends the call that was built, and waits likewise. */
+/* Sends the call that was built, and waits as transfer_wait does. */
 struct calls_answer transfer_call(struct transfer *self);
 /* Says the line, unless an earlier failure has. Returns false. */
 bool transfer_fail(struct transfer *self, int status, const char *format, ...)
