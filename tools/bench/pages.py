@@ -51,8 +51,9 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
 
 def headline(stores: Results, caption: str) -> str:
     reads, updates = (stores["madkv"][point]["tput"] for point in ("c100", "w100"))
-    return (f"With 100 clients, three replicas answered {reads:,.0f} linearizable reads or {updates:,.0f} durable "
-            f"updates of 1 KB a second.\nReplicas and clients shared one machine and one disk. {caption}")
+    return (f"With 100 clients on 1,000 records of 1 KB, three replicas answered {reads:,.0f} linearizable reads or "
+            f"{updates:,.0f} durable updates a second.\n"
+            f"Replicas and clients shared one machine and one disk. {caption}")
 
 
 def rivals(stores: Results, caption: str) -> str:
