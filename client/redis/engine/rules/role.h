@@ -23,6 +23,14 @@
  * store answers: it sets the head back, and ends its engine. That is safe while its token holds,
  * because no reply has left, and no later owner has read the round.
  *
+ * A snapshot (role_snapshot.c) replaces the log in these cases:
+ *   - The log is longer than snapshot_bytes and than the last snapshot, or takes half of its room.
+ *   - A replay of the log would take 2 s longer than loading the snapshot twice.
+ *   - The data have shrunk to half of the snapshot.
+ * Replaced records stay for keep_time, for processes that have yet to fetch replies, but at most
+ * twice keep_bytes of them. On full disks any process deletes them at once. The log has the reply
+ * to a read only if its client sent a write before it had that reply (tally.h).
+ *
  * Each write also requires the head or the manifest as the owner left it. That stops an owner who
  * finds its token again in a store that was restored to an earlier moment. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_ROLE_H
