@@ -1,4 +1,17 @@
-"""Gives each cluster test its place, and watches the programs that it starts."""
+"""Gives each cluster test its place, and watches the programs that it starts.
+
+Six tests run at a time, compilers and linters among them. A correct product must pass under that load, so:
+
+- Assert the cause (a status counter, a log line, an order of events), not a time. Time limits only end a test that
+  hangs. If the time itself is the claim, mark the test `alone`.
+- Mark a test `slow` if it takes many seconds, or needs a package that the first tier lacks. tests/pytest.ini has all
+  markers. `xfail` marks a known fault, and fails once the product is mended.
+- Check that a leader stays with `require_still_leads`, which allows for a disk or a process that the machine stalls.
+- STATUS omits the figures of a thread that is late. Read them with `figure`, or check `local.is_complete`.
+- Damage data by flipping a bit: a random byte may already equal a constant.
+- Keep further sizes and protocols for `just test-nightly` (`IS_NIGHTLY` in harness.py, tests/unit/support/sample.h).
+- Take ports from `local.free_ports`. The runner reserves them until the test ends.
+"""
 
 import glob
 import inspect
