@@ -1,4 +1,4 @@
-/* Every bound of the system, in one place, with what happens when it is met. */
+/* The limits of calls, messages, sessions and the log, with what happens when each is met. */
 #ifndef MADKV_WIRE_LIMITS_H
 #define MADKV_WIRE_LIMITS_H
 
