@@ -183,7 +183,7 @@ bench-table seconds='5' runs='3' *rest:
     @tools/build rel
     @exec tools/bench/measure table "$@"
 
-# measure MultiPaxos, chains and Raft in turn, as markdown: writes, reads, latencies, bytes sent, more replicas
+# measure the four protocols in turn, as markdown: writes, reads, latencies, bytes sent, more replicas
 [group('5 measure'), no-exit-message]
 bench-protocols seconds='5' runs='3' *rest:
     @tools/build rel

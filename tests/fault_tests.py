@@ -9,11 +9,11 @@ from harness import need_network, tool
 from lab import cluster as local
 from lab.plans import CUTTING, PLANS
 
-# These run every time, as PROTOCOL-SOCKETS-WHAT, and the other combinations nightly. Chains and Raft get few plans:
+# These run every time, as PROTOCOL-SOCKETS-WHAT, and the other combinations nightly. Other protocols get few plans:
 # the cluster tests kill and restart their nodes.
 ALWAYS = {*(f"multipaxos-libzmq-{what}" for what in (*PLANS, "1", "2", "3", "4")), "chain-libzmq-4",
           "chain-builtin-partition", "chain-builtin-unmanaged", "raft-mixed-oneway", "raft-mixed-pause",
-          "multipaxos-mixed-30", "chain-libzmq-30"}
+          "multipaxos-mixed-30", "chain-libzmq-30", "quepaxa-libzmq-partition", "quepaxa-mixed-30"}
 
 
 def in_chaos(test):

@@ -16,9 +16,9 @@ enum { BID_SLOTS = 3 * WIRE_QUEPAXA_SLOTS };
 
 /* --- probes ----------------------------------------------------------------------------------- */
 
-static void suspect(struct quepaxa *self)
+void hedging_suspect(struct quepaxa *self)
 {
-    if (self->probe.barrier != 0)
+    if (self->probe.barrier != 0 || self->bid_slots > 0)
         return;
     self->probe.barrier = self->barrier.number + 1;
     self->probe.has_own_answer = false;
@@ -55,21 +55,23 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
     if (!quepaxa_may_bid(self) || smr_lag_gives_way(&base->lag)) {
         reads_drop(base, out);
         hedging_refuse(self, out);
-    } else if (self->bid_slots == 0) {
-        suspect(self);
+    } else {
+        hedging_suspect(self);
     }
 }
 
+/* A follower also stands back for the bid of a lower seat. */
 void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, struct smr_out *out)
 {
     const struct wire_highest_body *said = &m->highest;
+    wire_replica own = self->base.self.replica;
     bool is_fresh = self->probe.barrier != 0 && said->number >= self->probe.barrier &&
                     said->number <= self->barrier.number;
-    if (m->sender.replica == self->base.self.replica) {
+    bool leads = !ballot_is_none(said->leads) && !ballot_less(said->leads, self->leader);
+    if (m->sender.replica == own) {
         self->probe.commit = (wire_time)said->commit;
         self->probe.has_own_answer |= is_fresh;
-    } else if (is_fresh && !ballot_is_none(said->leads) &&
-               !ballot_less(said->leads, self->leader)) {
+    } else if (is_fresh && (leads || (said->bids && m->sender.replica < own))) {
         hedging_refuse(self, out);
     }
 }
@@ -147,7 +149,7 @@ static void lead(struct quepaxa *self, wire_time now, struct smr_out *out)
     take_waiting_writes(self);
     barrier_set_opening(self, base->chosen + 1 - self->wins);
     leading_take_office(base, now);
-    window_tell_peers(self, out);
+    window_tell_recorders(self, out);
     proposer_tell_api(base, now, true, out);
     leading_heartbeat(base, now, out);
 }
@@ -181,6 +183,6 @@ void hedging_watch_leader(struct quepaxa *self, wire_time now, struct smr_out *o
     self->leader = base->leader;
     if (!self->leads && evidence_holds(base, now) && !ballot_equal(self->probe.dead, base->dead)) {
         self->probe.dead = base->dead;
-        suspect(self);
+        hedging_suspect(self);
     }
 }

@@ -107,8 +107,8 @@ void phases_end(struct instance *instance);
 void window_advance(struct quepaxa *self, wire_time now, struct smr_out *out);
 /* Proposes in further slots, as far as there is a reason and room. */
 void window_propose(struct quepaxa *self, wire_time now, struct smr_out *out);
-/* Tells the peers' recorders of decisions that no RECORD has carried. */
-void window_tell_peers(struct quepaxa *self, struct smr_out *out);
+/* Tells the recorders of decisions that no RECORD has carried. */
+void window_tell_recorders(struct quepaxa *self, struct smr_out *out);
 /* Leading, with each heartbeat: has slots decided again that no recorder knows to be chosen. */
 void window_watch_log(struct quepaxa *self, wire_time now, struct smr_out *out);
 /* Forgets all slots beyond the own recorder's commit index, and takes a new name as an author. */
@@ -132,6 +132,8 @@ void barrier_set_opening(struct quepaxa *self, wire_slot first);
 /* Following: takes a READ, or a SUBMIT that is marked as hedged. */
 void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire_message *m,
                           struct smr_out *out);
+/* Begins a probe, unless one or a bid is under way. */
+void hedging_suspect(struct quepaxa *self);
 /* Takes note of an answer to any barrier; and of a barrier's quorum. */
 void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, struct smr_out *out);
 void hedging_note_quorum(struct quepaxa *self, wire_time now);
@@ -143,7 +145,7 @@ void hedging_end_grace(struct quepaxa *self, struct smr_out *out);
 void hedging_bid(struct quepaxa *self);
 /* A batch of that replica has won the slot against an own one. */
 void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner);
-/* Begins or ends the leadership, by the newest slots. */
+/* Call it each time that base.chosen rises: it begins or ends the leadership. */
 void hedging_count_wins(struct quepaxa *self, wire_time now, struct smr_out *out);
 /* Reacts to a new leader, a dead one, or the end of the own leadership. */
 void hedging_watch_leader(struct quepaxa *self, wire_time now, struct smr_out *out);

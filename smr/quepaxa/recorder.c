@@ -16,6 +16,8 @@ static_assert((DRAWS + 1) << SEAT_BITS <= WIRE_PRIORITY_TOP, "no draw reaches th
 
 struct recorder {
     struct wire_decided_body decided; /* as a proposer said last */
+    struct wire_record_body bid;      /* the newest step of the own proposer without the top priority ... */
+    wire_time bid_at;                 /* ... and when it came */
     uint64_t draws;                   /* priorities drawn so far */
 };
 
@@ -140,6 +142,26 @@ static bool serves(struct keeper *self, const struct wire_message *m, struct smr
     return m->sender.stamp == self->self.stamp && self->history.waits_until == WIRE_NEVER;
 }
 
+/* A step that is only repeated shows a proposer that gets no quorum. */
+static void note_own_bid(struct keeper *self, const struct wire_record_body *request)
+{
+    struct recorder *own = self->own;
+    bool is_newer = request->slot > own->bid.slot ||
+                    (request->slot == own->bid.slot && request->step > own->bid.step);
+    if (is_newer && request->wins < WIRE_QUEPAXA_SLOTS) {
+        own->bid = *request;
+        own->bid_at = self->now;
+    }
+}
+
+/* Returns true if the own proposer has taken a step of a bid lately. */
+static bool own_proposer_bids(const struct keeper *self)
+{
+    const struct recorder *own = self->own;
+    wire_time step = self->timing.resend + 4 * self->pings.last_commit;
+    return own->bid.slot != 0 && self->now - own->bid_at < step;
+}
+
 /* The record of a chosen slot may have been replaced or cut, so it must never count in a quorum. A
  * damaged record may have counted in one, so the recorder is silent until it learns that slot. */
 static void receive_record(struct keeper *self, const struct wire_message *m, struct smr_out *out)
@@ -152,6 +174,8 @@ static void receive_record(struct keeper *self, const struct wire_message *m, st
                  out);
     if (!serves(self, m, out))
         return;
+    if (m->sender.replica == self->self.replica)
+        note_own_bid(self, request);
     enum wire_error error = keeper_slot(self, request->slot, &entry, out);
     if (request->slot <= self->hard.chosen || (error == WIRE_OK && entry->learned))
         answer(self, m, (struct wire_register){0}, error == WIRE_OK ? entry->batch : NULL, out);
@@ -178,6 +202,7 @@ static void receive_barrier(struct keeper *self, const struct wire_message *m, s
                                    .slot = self->durable_highest,
                                    .chosen = self->hard.chosen,
                                    .leads = leads ? self->leader : (struct wire_ballot){0},
+                                   .bids = own_proposer_bids(self),
                                    .commit = (uint64_t)self->pings.last_commit,
                                    .births = birth_generations(self)};
     self->reads_here |= m->sender.replica == self->self.replica;

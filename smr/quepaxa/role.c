@@ -53,14 +53,11 @@ static void ask(struct proposer *base, wire_replica to, struct smr_out *out)
     m->ask = (struct wire_ask_body){.ballot = base->ballot, .chosen = base->own_chosen};
 }
 
-/* A majority has heard no leader lately. Each further attempt waits longer, so that bids can end. */
+/* A majority has heard no leader lately. */
 static void campaign(struct proposer *base, wire_time now, struct smr_out *out)
 {
-    struct quepaxa *self = (struct quepaxa *)base;
-    base->vain++;
     proposer_become_following(base, now, out);
-    if (self->bid_slots == 0)
-        hedging_bid(self);
+    hedging_suspect((struct quepaxa *)base);
 }
 
 static void receive_answer(struct proposer *base, wire_time now, const struct wire_message *m,
@@ -104,6 +101,10 @@ static void receive(void *role, wire_time now, const struct wire_message *m, str
         hedging_receive_call(self, now, m, out);
     else
         proposer_step_receive(&self->base, now, m, out);
+    if (m->type == WIRE_MESSAGE_SUCCEED && self->base.state == PROPOSER_ASKING) {
+        proposer_become_following(&self->base, now, out); /* the leader itself wants this bid */
+        hedging_bid(self);
+    }
     follow_base(self, now, out);
     if (has_caught_up(self, m, stamp))
         resend(self, now, 1u << m->sender.replica, out);
@@ -118,7 +119,7 @@ static void settle(void *role, wire_time now, struct smr_out *out)
     barrier_begin(self, now, out);
     window_propose(self, now, out);
     if (base->rounds == 0 && (!self->leads || base->hand.step != HAND_OVER_NONE))
-        window_tell_peers(self, out);
+        window_tell_recorders(self, out);
     if (base->state == PROPOSER_LEADING && base->hand.step != HAND_OVER_NONE)
         hand_over_advance(base, now, out);
     if (self->resend_at == WIRE_NEVER &&
@@ -151,7 +152,7 @@ static void wake(void *role, wire_time now, struct smr_out *out)
     if (now >= self->resend_at)
         repeat_requests(self, now, out);
     if (base->state == PROPOSER_LEADING && now >= base->heartbeat_deadline) {
-        window_tell_peers(self, out);
+        window_tell_recorders(self, out);
         if (base->own_chosen > base->chosen)
             phases_resend(self, now, 1u << base->self.replica, out);
         window_watch_log(self, now, out);

@@ -31,20 +31,21 @@ static void tell_decided(struct quepaxa *self, wire_replica to, struct smr_out *
         .author = self->base.batcher.author, .chosen = self->base.chosen, .wins = self->wins};
 }
 
-void window_tell_peers(struct quepaxa *self, struct smr_out *out)
-{
-    for (wire_replica i = 0; i < self->base.replica_count && self->told < self->base.chosen; i++) {
-        if (i != self->base.self.replica)
-            tell_decided(self, i, out);
-    }
-    self->told = self->base.chosen;
-}
-
 static void tell_own(struct quepaxa *self, struct smr_out *out)
 {
     if (self->told_own < self->base.chosen)
         tell_decided(self, self->base.self.replica, out);
     self->told_own = self->base.chosen;
+}
+
+void window_tell_recorders(struct quepaxa *self, struct smr_out *out)
+{
+    tell_own(self, out);
+    for (wire_replica i = 0; i < self->base.replica_count && self->told < self->base.chosen; i++) {
+        if (i != self->base.self.replica)
+            tell_decided(self, i, out);
+    }
+    self->told = self->base.chosen;
 }
 
 /* Gives the own recorder a decided batch that it may not hold. */
@@ -115,7 +116,7 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
         self->last_won = p->slot;
         self->losses = 0;
     } else {
-        window_tell_peers(self, out); /* of the wins so far */
+        window_tell_recorders(self, out); /* of the wins so far */
         note_foreign_slot(self, now);
         take_calls_back(self, now, p, out);
         hedging_note_loss(self, p->slot,
@@ -129,6 +130,7 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
         leading_hand_to_applier(base, now, p, out);
     buf_unref(&p->batch);
     phases_end(instance);
+    hedging_count_wins(self, now, out);
     return has_won ? p->commands : 0;
 }
 
@@ -143,12 +145,12 @@ void window_advance(struct quepaxa *self, wire_time now, struct smr_out *out)
         self->told = self->told_own = base->chosen = base->own_chosen;
         base->next = base->chosen + 1;
         note_foreign_slot(self, now);
+        hedging_count_wins(self, now, out);
     }
     if (base->chosen == before)
         return;
     tell_own(self, out);
     rounds_note_chosen(base, now, answered);
-    hedging_count_wins(self, now, out);
 }
 
 /* --- new slots -------------------------------------------------------------------------------- */

@@ -336,7 +336,7 @@ def test_up_refuses_an_unknown_protocol_before_it_notes_a_cluster(_place):
     state = os.path.join(local.ROOT, ".run", "cluster.json")
     there_was = os.path.exists(state)
     recipes.run("up", MADKV_PROTOCOL="chains").refused(
-        EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos or chain or raft")
+        EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos or chain or raft or quepaxa")
     require(os.path.exists(state) == there_was, "it noted a cluster that cannot be")
 
 

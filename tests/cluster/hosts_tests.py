@@ -76,7 +76,7 @@ def test_bad_files_of_hosts_are_told(place):
     recipes.run("cluster::plan", place.path("none")).refused(EXIT_USAGE, "No such file")
     recipes.run("cluster::plan", "a", "csv").refused(EXIT_USAGE, "'csv'", "just, systemd or firewall", EXAMPLE)
     recipes.run("cluster::plan", "a", MADKV_PROTOCOL="chains").refused(
-        EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos, chain or raft", EXAMPLE)
+        EXIT_USAGE, "MADKV_PROTOCOL is 'chains'; expected multipaxos, chain, raft or quepaxa", EXAMPLE)
 
 
 def test_plan_prints_lines_that_start_every_node(place):

@@ -96,10 +96,10 @@ def test_protocols_are_compared_in_every_cell(_place):
     output = execute(command, joined=True, timeout=TOOL_TIMEOUT_S).succeeded()
     columns = 5 if IS_NIGHTLY else 2
     rows = [[cell.strip() for cell in line.strip("| ").split("|")] for line in output.splitlines()
-            if line.startswith(("| multipaxos", "| chain", "| raft"))]
-    require(len(rows) == 3 * 6 + 3 and all(len(row) == columns for row in rows[:-3]), output)
+            if line.startswith(("| multipaxos", "| chain", "| raft", "| quepaxa"))]
+    require(len(rows) == 3 * 8 + 4 and all(len(row) == columns for row in rows[:-4]), output)
     require(all(cell[0].isdigit() and not cell.startswith("0 ") for row in rows for cell in row[1:]), output)
-    for row in rows[12:18]:
+    for row in rows[16:24]:
         for cell in row[1:]:
             sent = [int(word.replace(",", "")) for word in cell.split(", ")]
             require(len(sent) == int(row[0][-1]) and sent[0] > 2 * sent[-1] > 0, f"{row}")

@@ -21,7 +21,7 @@ STORES = {  # as tools/rivals/run names them: as the pages do
     "redis": "Redis (one server)",
 }
 ROWS = {"madkv": STORES["madkv"], "madkv-builtin": "MadKV, `--peer_sockets builtin`", **STORES}  # of their table
-PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain"}
+PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
 
 
 def fill(page: str, name: str, text: str) -> str:

@@ -60,7 +60,7 @@ def parse(command: str, given: list[str]) -> tuple[list[str], set[str]]:
         check_plan(words[1:])
     if os.environ.get("MADKV_PROTOCOL", "") not in ("", *lab.PROTOCOLS) and command in (
             "apply", "plan", "start", "restart"):
-        raise Usage(f"MADKV_PROTOCOL is '{os.environ['MADKV_PROTOCOL']}'; expected multipaxos, chain or raft")
+        raise Usage(f"MADKV_PROTOCOL is '{os.environ['MADKV_PROTOCOL']}'; expected multipaxos, chain, raft or quepaxa")
     return words, set(flags)
 
 

@@ -47,7 +47,7 @@ STATUS_TIMEOUT_S = 15.0   # for one run of madkv-monitor, which has shorter limi
 POLL_INTERVAL_S = 0.05
 PORT_TRIES_MAX = 5
 
-PROTOCOLS = MULTIPAXOS, CHAIN, RAFT = "multipaxos", "chain", "raft"
+PROTOCOLS = MULTIPAXOS, CHAIN, RAFT, QUEPAXA = "multipaxos", "chain", "raft", "quepaxa"
 LOG_TAIL_LINES = 15
 # One of each thread that every node has, and that answers STATUS unless it is busy.
 THREAD_FIGURES = ("proposer.state", "acceptor.chosen_slot", "applier.applied_slot")

@@ -379,10 +379,11 @@ struct wire_generations {
     F(slot, stored) F(generations, births)
 /* "Which is the highest slot that you have?" */
 #define WIRE_BARRIER_FIELDS(F) F(u64, number)
-/* chosen: the recorder's bar. leads: the ballot of its own proposer, if that one leads. commit: how long its last commit
- * took, in microseconds. */
+/* chosen: the recorder's bar. leads: the ballot of its own proposer, if that one leads; bids: it is trying to. commit: how
+ * long its last commit took, in microseconds. */
 #define WIRE_HIGHEST_FIELDS(F)                                                                     \
-    F(u64, number) F(slot, slot) F(slot, chosen) F(ballot, leads) F(u64, commit) F(generations, births)
+    F(u64, number) F(slot, slot) F(slot, chosen) F(ballot, leads) F(flag, bids) F(u64, commit)  \
+    F(generations, births)
 
 /* --- features (wire/log/feature.h) ----------------------------------------------------------------------- */
 /* What do you know, and what is in use? From an API to its own applier and acceptor, and from there to the
