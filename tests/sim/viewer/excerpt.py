@@ -60,6 +60,7 @@ def cut(run: list[Event], shown: Range) -> list[Event]:
     kept += [event for event in run if event["event"] == "batch" and event["batch"] in batches]
     calls = {part["call"] for event in kept for part in (event, *event.get("commands", ())) if "call" in part}
     calls |= open_calls(before)
+    calls |= set({event["node"]: event["call"] for event in before if event["event"] == "call"}.values())
     kept += [event for event in run if event["event"] in ("call", "answer") and event["call"] in calls]
     kept += [event for event in before if event["event"] == "state" and event["role"] == "client"]
     identities = set(map(id, kept))
