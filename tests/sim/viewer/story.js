@@ -12,6 +12,7 @@ const STRETCHES_TOLD = 3;
 const TELLERS = new Map(Object.entries({
     fault: (story, event) => story.say(kindOf(event), noteText(event), sourceOf(event)),
     decision: (story, event) => story.say("protocol", noteText(event), sourceOf(event)),
+    caption: (story, event) => story.say("caption", event.text, event.source),
     failure: (story, event) => story.tellFailure(event),
     lead: (story, event) => story.tellLead(event),
     resign: (story, event) => story.tellResign(event),
@@ -219,9 +220,11 @@ class Story {
             last++;
         }
         const lost = `${batchText(this.run, before.batch)} of ${ballotText(this.group, before.ballot)}`;
-        const text = ballot ? `replaces ${lost} in slot ${slot} by the entry of ${ballotText(this.group, ballot)}`
-            : `drops ${lost} from slot ${slot}`;
-        this.say("protocol", `${node} ${text}${last > slot ? `, and drops ${slotsText(slot + 1, last)}` : ""}.`,
+        const text = ballot ? `replaces ${lost} in slot ${slot} by the ${this.words.entry} of ${ballotText(this.group, ballot)}`
+            : `no longer has ${lost} in slot ${slot}`;
+        // Only Raft drops all that follows a conflict. The others decide each slot by itself.
+        const rest = this.group.protocol === "raft" ? "and drops" : "and the same happens in";
+        this.say("protocol", `${node} ${text}${last > slot ? `, ${rest} ${slotsText(slot + 1, last)}` : ""}.`,
             this.words.acceptor, {slot});
     }
 

@@ -5,11 +5,11 @@
 
 // Each protocol in the words of its paper, and the files that decide.
 const PROTOCOLS = {
-    multipaxos: {name: "MultiPaxos", ballot: "ballot", chosen: "chosen", votes: "promises",
+    multipaxos: {name: "MultiPaxos", ballot: "ballot", entry: "value", chosen: "chosen", votes: "promises",
         acceptor: "smr/paxos/acceptor.c", proposer: "smr/paxos/proposer.c"},
-    raft: {name: "Raft", ballot: "term", chosen: "committed", votes: "votes",
+    raft: {name: "Raft", ballot: "term", entry: "entry", chosen: "committed", votes: "votes",
         acceptor: "smr/raft/acceptor.c", proposer: "smr/raft/proposer.c"},
-    chain: {name: "Chain", ballot: "epoch", chosen: "acknowledged",
+    chain: {name: "Chain", ballot: "epoch", entry: "write", chosen: "acknowledged",
         acceptor: "smr/chain/member.c", proposer: "smr/chain/forwarder_slots.c"},
 };
 
@@ -67,6 +67,9 @@ function batchText(run, number) {
 
 // What stands beside its arrow.
 function messageName({type, op, fields}) {
+    if (type === "asked") {
+        return fields.verdict === 0 ? "yes" : "no";
+    }
     return op || (fields.slot ? `${type} ${fields.slot}` : type);
 }
 
