@@ -137,6 +137,9 @@ function logRows(run, rows, view, actions) {
         return [group, Array.from({length: view.slotCount}, (_, i) => first + i)];
     }));
     return rows.map(row => {
+        if (run.isScene && ((row.lane || row).group || {}).isManagers) {
+            return rowElement(row, {}, row.lane && html("span", {"class": "note"}, "decides which replicas are in the chain"));
+        }
         if (!row.lane) {
             return headingRow(row, slots.get(row.group), actions);
         }

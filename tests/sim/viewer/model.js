@@ -5,6 +5,9 @@
 "use strict";
 
 const HEARTBEATS = new Set(["ping", "pong", "heartbeat", "heartbeat_ack", "greet", "greeted"]);
+// A scene also hides what has no part in it.
+const CHORES = new Set(["birth", "birth_known", "compare", "compared", "features", "features_ask", "tail_ask", "tail_tell"]);
+const PRE_VOTES = new Set(["ask", "ask_vote"]); // a scene loses those of all replicas but its winner
 // Messages about a slot, and their field that names it.
 const SLOT_FIELDS = new Map([["accept", "slot"], ["accepted", "slot"], ["append", "slot"], ["appended", "slot"], ["choose", "chosen"]]);
 const NONE = Object.freeze([]); // shared, because most messages serve no call
@@ -96,8 +99,8 @@ class Group {
 
 class Run {
     // `end` is the last moment on the page.
-    constructor(events, end) {
-        Object.assign(this, {seed: events[0].seed, protocol: events[0].protocol, fault: events[0].fault});
+    constructor(events, end, isScene) {
+        Object.assign(this, {seed: events[0].seed, protocol: events[0].protocol, fault: events[0].fault, isScene});
         this.events = events;
         this.groups = events.flatMap(event => event.groups || []).map(group => new Group(group));
         this.lanes = new Map(this.groups.flatMap(group => group.lanes).map(lane => [lane.name, lane]));
@@ -240,13 +243,14 @@ class Run {
             return isRepeated;
         }
         const hasManager = sender.group && receiver.group && sender.group.isManagers !== receiver.group.isManagers;
-        return HEARTBEATS.has(type) || Boolean(hasManager);
+        return HEARTBEATS.has(type) || Boolean(hasManager) || this.isScene && CHORES.has(type);
     }
 
     readFate(event, message) {
         event.message = message;
         if (event.event === "lose") {
             message.isLost = true;
+            message.isHeartbeat = message.isHeartbeat || this.isScene && PRE_VOTES.has(message.type);
         } else {
             message.arrivals = message.arrivals === NONE ? [event.us] : [...message.arrivals, event.us];
         }

@@ -8,14 +8,15 @@ const CAPTION_LINES = 3;
 const LIST_REACH = 40;    // items before and after the present that a list holds
 const DETAILS_LISTED = 80;
 
-function sign(kind) {
-    return html("span", {"class": `sign ${kind}`, "aria-hidden": "true"}, SIGNS[kind] || "");
+// A scene's caption has its number in place of a sign.
+function sign({kind, number}) {
+    return html("span", {"class": `sign ${number ? "number" : kind}`, "aria-hidden": !number}, number || SIGNS[kind] || "");
 }
 
 // The sentences of this moment. If there are none: the last one before it, and the small events of this moment.
 function captionLines(run, view) {
     const atNow = list => list.slice(countUpTo(list, view.now - 1), countUpTo(list, view.now));
-    const line = (sentence, kind) => html("p", {"class": kind}, sign(sentence.kind), " ", ...sourced(sentence));
+    const line = (sentence, kind) => html("p", {"class": kind}, sign(sentence), " ", ...sourced(sentence));
     if (atNow(run.story).length > 0) {
         return atNow(run.story).map(sentence => line(sentence, "present"));
     }
@@ -34,7 +35,7 @@ class Panels {
     }
 
     prefix(run) {
-        return this.runs.length > 1 && html("b", {}, `${PROTOCOLS[run.protocol].name}: `);
+        return this.runs.length > 1 && !run.isScene && html("b", {}, `${PROTOCOLS[run.protocol].name}: `);
     }
 
     // Draws the items around the present, if `state` has changed, and scrolls to the present.
@@ -58,13 +59,13 @@ class Panels {
 
     sentenceButton(sentence) {
         return html("button", {click: () => this.actions.goTo(sentence)}, html("time", {}, seconds(sentence.us)),
-            sign(sentence.kind), html("span", {}, this.prefix(sentence.run), ...sourced(sentence)));
+            sign(sentence), html("span", {}, this.prefix(sentence.run), ...sourced(sentence)));
     }
 
     callButton(call, view) {
         const outcome = call.answer ? `${outcomeText(call.answer)}, ${duration(call.until - call.us)}` : "no answer";
         return html("button", {"class": call === view.call ? "lit" : "", "click": () => this.actions.goTo({us: call.us, call})},
-            html("time", {}, seconds(call.us)), sign(call.isSlow ? "slow" : ""),
+            html("time", {}, seconds(call.us)), sign({kind: call.isSlow ? "slow" : ""}),
             html("span", {}, this.prefix(call.run), `${call.node} ${callText(call)} `, html("code", {}, outcome)));
     }
 

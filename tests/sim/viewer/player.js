@@ -4,6 +4,9 @@
 "use strict";
 
 const FIRST_SPAN = 12 * MS;  // an election or a few writes fit
+const SCENE_SPAN = 10 * MS;
+const CURSOR_PLACE = 0.62;   // of the width
+const SCENE_CURSOR_PLACE = 0.82; // a caption tells what has just happened
 const COMPARING_SPAN = 4 * SECOND;
 const LEAST_SPAN = 200;
 const PLAY_SECONDS = 3;      // in which the time in view passes
@@ -55,17 +58,24 @@ function followPointer(element, dragged, clicked) {
 class Player {
     // data: as page.py writes it.
     constructor(data) {
-        Object.assign(this, {first: data.first, last: data.last});
-        this.runs = data.runs.map(events => new Run(events, data.last));
+        Object.assign(this, {first: data.first, last: data.last, isScene: Boolean(data.scene)});
+        this.runs = data.runs.map(events => new Run(events, data.last, this.isScene));
         for (const run of this.runs) {
-            run.story = new Story(run).sentences.filter(({us}) => this.first <= us && us <= this.last);
+            run.sentences = new Story(run).sentences.filter(({us}) => this.first <= us && us <= this.last);
+            run.story = run.sentences.filter(({kind}) => (kind === "caption") === this.isScene);
         }
         this.story = byTime(this.runs.map(run => run.story));
+        if (this.isScene) {
+            this.story.forEach((caption, i) => Object.assign(caption, {number: `${i + 1}/${this.story.length}`}));
+        }
+        const sentences = byTime(this.runs.map(run => run.sentences));
         this.calls = byTime(this.runs.map(run => [...run.calls.values()].filter(call => call.until >= this.first)));
-        this.targets = Object.fromEntries(Object.entries(JUMPS).map(([name, {counts}]) => [name, this.story.filter(counts)]));
+        this.targets = Object.fromEntries(Object.entries(JUMPS).map(([name, {counts}]) => [name, sentences.filter(counts)]));
+        this.targets.sentence = this.story;
         this.targets.call = this.calls.filter(call => call.us >= this.first).map(call => ({us: call.us, call}));
         this.view = {
             slotShift: 0,
+            cursorPlace: this.isScene ? SCENE_CURSOR_PLACE : CURSOR_PLACE,
             shows: event => this.view.heartbeats || !(event.message || event).isHeartbeat,
         };
         this.overview = new Overview(byId("overview"), this.runs, this.first, this.last);
@@ -81,11 +91,11 @@ class Player {
     // --- building the page ---
 
     addStage(run) {
-        const rows = layOut(run, this.runs.length === 1);
+        const rows = layOut(run, this.isScene || this.runs.length === 1);
         const timeline = new Timeline(run, rows);
         const stage = {run, rows, timeline, caption: html("div", {}), names: html("div", {"class": "names"}),
             logs: html("div", {"class": "logs"})};
-        byId("runs").append(html("section", {"class": "run", "data-protocol": run.protocol},
+        stage.element = byId("runs").appendChild(html("section", {"class": "run", "data-protocol": run.protocol},
             html("div", {"class": "caption"}, html("h2", {}, PROTOCOLS[run.protocol].name), stage.caption),
             html("div", {"class": "stage"}, stage.names, timeline.element, stage.logs)));
         followPointer(timeline.element, (_, moved) => this.glide(this.view.now - moved * this.view.span / timeline.width), (x, y) => {
@@ -96,10 +106,12 @@ class Player {
         return stage;
     }
 
-    addTexts({notice}) {
+    addTexts({notice, scene}) {
         const {seed, fault} = this.runs[0];
-        document.title = `MadKV, seed ${seed}${fault ? `: ${fault}` : ""}`;
+        document.body.classList.toggle("scene", this.isScene);
+        document.title = scene || `MadKV, seed ${seed}${fault ? `: ${fault}` : ""}`;
         byId("title").textContent = document.title;
+        byId("chosen").textContent = [...new Set(this.runs.map(run => PROTOCOLS[run.protocol].chosen))].join(", ");
         byId("range").textContent = notice;
         byId("range").hidden = !notice;
         for (const sentence of this.story.filter(({kind}) => kind === "failure")) {
@@ -140,8 +152,12 @@ class Player {
 
     // --- the address: #t=5.945213&span=0.012&call=raft.17&heartbeats ---
 
-    // Where the address says nothing: a failure, the fault that protocols are compared under, or the first election.
+    // Where the address says nothing: a scene's first caption, a failure, the fault that protocols are compared under,
+    // or the first election.
     opening() {
+        if (this.isScene) {
+            return {us: this.story[0].us, span: SCENE_SPAN};
+        }
         const failure = this.story.find(({kind}) => kind === "failure");
         if (!failure && this.runs.length > 1 && this.targets.fault.length > 0) {
             return {us: this.targets.fault[0].us, span: COMPARING_SPAN};
@@ -315,8 +331,10 @@ class Player {
         for (const {logs} of this.stages) {
             logs.style.width = `${this.view.slotCount * SLOT_WIDTH + 51}px`;
         }
-        this.overview.layOut();
-        this.timelineWidth = Math.max(1, this.stages[0].timeline.element.getBoundingClientRect().width);
+        if (!this.isScene) {
+            this.overview.layOut();
+        }
+        this.timelineWidth = Math.max(1, ...this.stages.map(({timeline}) => timeline.element.getBoundingClientRect().width));
         this.draw();
     }
 
@@ -327,7 +345,12 @@ class Player {
 
     drawTime() {
         byId("clock").textContent = `${seconds(this.view.now)} s`;
-        this.overview.draw(this.view);
+        if (this.isScene) { // its runs follow each other
+            const begun = this.stages.filter(({run}) => run.events[0].us <= this.view.now);
+            this.stages.forEach(stage => stage.element.toggleAttribute("hidden", stage !== begun[begun.length - 1]));
+        } else {
+            this.overview.draw(this.view);
+        }
         this.stages.forEach(({timeline}) => timeline.draw(this.view, this.timelineWidth));
         clearTimeout(this.addressTimer);
         this.addressTimer = setTimeout(() => this.writeAddress(), ADDRESS_DELAY_MS);

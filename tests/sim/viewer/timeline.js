@@ -4,15 +4,21 @@
 /* exported Timeline, Overview */
 "use strict";
 
-const CURSOR_PLACE = 0.62; // of the width
 const ARROWS_DRAWN = 500;  // at most; more would be a solid block anyway
 const ARROWS_LABELLED = 70;
 const LOST_LENGTH = 16;    // pixels of time that the arrow of a lost message covers
 const WRITES_SPAN = SECOND / 4; // in a wider view, the marks of disk writes would cover the lanes
 const CLICK_REACH = 7;     // pixels
+const TEXT_HEIGHT = 13;    // pixels
+const MARK_WIDTH = 18;
+const DOT_RADIUS = 4.5;
+const BAND_TEXT_PLACES = [10, 25, 40, 55, 70]; // pixels from the beginning of the band
 const VOTES = new Set(["ask", "ask_vote", "asked", "prepare", "promise", "request_vote", "vote"]);
 const MARKED = ["slow", "repair", "election", "fault", "failure"]; // the last one is on top
 const BANDED = new Set(["leader", "head", "tail", "candidate", "down", "outside"]);
+
+const ruler = document.createElement("canvas").getContext("2d");
+ruler.font = "10px system-ui, sans-serif"; // as "svg text" in page.css
 
 function box(x, y, width, height) {
     return `M${x.toFixed(1)} ${y}h${width.toFixed(1)}v${height}h${(-width).toFixed(1)}z`;
@@ -100,11 +106,15 @@ class Timeline {
 
     draw(view, width) {
         this.width = width;
-        this.left = view.now - CURSOR_PLACE * view.span;
+        this.left = view.now - view.cursorPlace * view.span;
         this.right = this.left + view.span;
         const cursor = this.x(view.now);
-        const story = this.run.story;
-        const sentences = story.slice(countUpTo(story, this.left), countUpTo(story, this.right));
+        const all = this.run.sentences;
+        const shown = all.slice(countUpTo(all, this.left), countUpTo(all, this.run.isScene ? view.now : this.right));
+        const signs = marks(shown, us => this.x(us), ({node}) => (this.middles.get(this.run.lanes.get(node)) || 16) + 5);
+        this.taken = signs.map(sign => ({x: sign.getAttribute("x") - MARK_WIDTH / 2, y: sign.getAttribute("y") - 5,
+            width: MARK_WIDTH, height: MARK_WIDTH + 2}));
+        this.taken.push({x: cursor - DOT_RADIUS, y: 0, width: 2 * DOT_RADIUS, height: Infinity});
         this.element.replaceChildren(
             ...this.rows.filter(row => row.isOdd).map(row => svg("rect", {"class": "stripe", "y": row.top, width, "height": row.height})),
             ...this.grid(),
@@ -113,7 +123,21 @@ class Timeline {
             svg("rect", {"class": "future", "x": cursor + 8, "y": 16, width, "height": this.height}),
             svg("path", {"class": "cursor", "d": `M${cursor} 16V${this.height}`}),
             ...this.dots(cursor),
-            ...marks(sentences, us => this.x(us), ({node}) => (this.middles.get(this.run.lanes.get(node)) || 16) + 5));
+            ...signs);
+    }
+
+    // The text at the first of the places where it covers no other text, or "".
+    // places(width) lists them as {x, y}: its left end and its middle.
+    place(text, places, kind) {
+        const width = ruler.measureText(text).width + 4;
+        const isFree = ({x, y}) => x >= 0 && x + width <= this.width && this.taken.every(other =>
+            x >= other.x + other.width || other.x >= x + width || 2 * Math.abs(other.y - y) >= other.height + TEXT_HEIGHT);
+        const found = places(width).find(isFree);
+        if (!found) {
+            return "";
+        }
+        this.taken.push({...found, width, height: TEXT_HEIGHT});
+        return svg("text", {"class": kind, "x": found.x + 2, "y": found.y + 3.5}, text);
     }
 
     grid() {
@@ -131,6 +155,10 @@ class Timeline {
     replicaLane(lane) {
         const y = this.middles.get(lane);
         const parts = [svg("path", {"class": "lane", "d": `M0 ${y}H${this.width}`})];
+        const writes = this.right - this.left > WRITES_SPAN ? []
+            : lane.writes.slice(countUpTo(lane.writes, this.left), countUpTo(lane.writes, this.right));
+        const places = new Set(writes.map(({us}) => Math.round(this.x(us) / 2) * 2));
+        this.taken.push(...[...places].map(x => ({x: x - 2.5, y, width: 5, height: 5})));
         for (let i = Math.max(0, countUpTo(lane.roles, this.left) - 1); i < countUpTo(lane.roles, this.right); i++) {
             const {us, role, ballot, paused} = lane.roles[i];
             const [x, width] = this.extent(us, i + 1 < lane.roles.length ? lane.roles[i + 1].us : this.right);
@@ -138,14 +166,9 @@ class Timeline {
                 const text = paused ? "paused" : role === "down" ? role : `${role}, ${ballotText(lane.group, ballot)}`;
                 parts.push(svg("rect", {"class": `band ${paused ? "paused" : role}`, x, "y": y - 7, width, "height": 14, "rx": 3,
                     "style": `--hue: ${lane.group.hueOf(ballot)}`}),
-                width > 7 * text.length ? svg("text", {x: x + 11, y: y + 3.5}, text) : "");
+                this.place(text, needed => BAND_TEXT_PLACES.filter(by => by + needed <= width).map(by => ({x: x + by, y}))));
             }
         }
-        if (this.right - this.left > WRITES_SPAN) {
-            return parts;
-        }
-        const writes = lane.writes.slice(countUpTo(lane.writes, this.left), countUpTo(lane.writes, this.right));
-        const places = new Set(writes.map(({us}) => Math.round(this.x(us) / 2) * 2));
         return [...parts, svg("path", {"class": "writes", "d": [...places].map(x => box(x - 2.5, y - 2.5, 5, 5)).join("")})];
     }
 
@@ -162,15 +185,10 @@ class Timeline {
             }
         }
         const bar = call => box(this.extent(call.us, call.until)[0], y - 7, this.extent(call.us, call.until)[1], 14);
-        const labels = [];
-        let free = -Infinity;
-        for (const call of calls) {
+        const labels = calls.map(call => {
             const [x, width] = this.extent(call.us, call.until);
-            if (width > 50 && x >= free) {
-                labels.push(svg("text", {x: x + 11, y: y + 3.5}, callText(call)));
-                free = x + 14 + 6.5 * callText(call).length;
-            }
-        }
+            return width > 50 ? this.place(callText(call), () => [{x: x + 10, y}]) : "";
+        });
         return [svg("path", {"class": "lane", "d": `M0 ${y}H${this.width}`}),
             svg("path", {"class": "calls", "d": busy.map(bar).join("")}),
             svg("path", {"class": "calls lit", "d": calls.filter(call => call === view.call).map(bar).join("")}), ...labels];
@@ -194,32 +212,40 @@ class Timeline {
             .map(arrow => this.lineOf(arrow, view));
         const paths = ["heartbeat", "peer", "client", "vote", "lost", "lit"].map(kind => svg("path",
             {"class": `arrows ${kind}`, "d": this.lines.filter(line => line.kind === kind).map(arrowPath).join("")}));
-        const hint = stride > 1 && svg("text", {"class": "label", "x": this.width - 115, "y": this.height - 3},
+        const hint = stride > 1 && svg("text", {"class": "label", "x": this.width - 225, "y": this.height - 3},
             `About 1 message in ${stride}; zoom in to see all`);
         return svg("g", {"class": view.call && view.call.run === this.run ? "dimmed" : ""}, ...paths, ...this.labels(), hint);
     }
 
-    // Names beside the arrows, where there is room.
+    // Names on the arrows, between two lanes, where there is room. Messages of one type that leave together share one.
     labels() {
-        const placed = [];
         const lines = this.lines.length <= ARROWS_LABELLED ? this.lines : this.lines.filter(line => line.kind === "lit");
-        for (const {message, x1, y1, x2, y2} of lines.slice(0, ARROWS_LABELLED)) {
-            const text = messageName(message);
-            const y = y1 + Math.sign(y2 - y1) * 17;
-            const x = x1 + (x2 - x1) * (y - y1) / (y2 - y1 || 1);
-            const overlaps = other => Math.abs(other.y - y) < 10 && Math.abs(other.x - x) < 3 * (text.length + other.text.length) + 4;
-            if (!placed.some(overlaps)) {
-                placed.push({x, y, text});
-            }
+        const bundles = new Map();
+        for (const line of lines.slice(0, ARROWS_LABELLED)) {
+            const key = `${line.message.from} ${line.message.us} ${line.message.type}`;
+            bundles.set(key, [...bundles.get(key) || [], line]);
         }
-        return placed.map(({x, y, text}) => svg("text", {"class": "label", x, "y": y + 3}, text));
+        return [...bundles.values()].map(bundle => {
+            const arrived = bundle.filter(line => line.kind !== "lost");
+            return arrived.length > 0 ? this.label(arrived, "label") : this.label(bundle, "label fault");
+        });
+    }
+
+    // "accept 5, 6"
+    label(lines, kind) {
+        const slots = [...new Set(lines.map(({message}) => message.fields.slot))].slice(1);
+        const text = [messageName(lines[0].message), ...slots.length > 2 ? ["…"] : slots].join(", ");
+        const points = lines.flatMap(({message, x1, y1, x2, y2}) => this.rows.map(row => row.top)
+            .filter(y => (y - y1) * (y - this.middles.get(message.receiver)) < 0).sort((a, b) => Math.abs(a - y1) - Math.abs(b - y1))
+            .flatMap(y => [y, y - 7, y + 7]).map(y => ({x: x1 + (x2 - x1) * (y - y1) / (y2 - y1), y})));
+        return this.place(text, width => [-width / 2, -width - 2, 2].flatMap(by => points.map(({x, y}) => ({x: x + by, y}))), kind);
     }
 
     // A message in flight is where its arrow crosses the cursor.
     dots(cursor) {
         return this.lines.filter(({arrives, x1, x2}) => arrives && x1 <= cursor && cursor < x2).slice(0, ARROWS_LABELLED)
             .map(({x1, y1, x2, y2}) => svg("circle",
-                {"class": "flying", "r": 4.5, "cx": cursor, "cy": y1 + (y2 - y1) * (cursor - x1) / (x2 - x1)}));
+                {"class": "flying", "r": DOT_RADIUS, "cx": cursor, "cy": y1 + (y2 - y1) * (cursor - x1) / (x2 - x1)}));
     }
 }
 
@@ -257,7 +283,7 @@ class Overview {
         const rows = this.runs.flatMap((run, i) => {
             const y = (i + 1) * this.rowHeight - 14;
             return [...this.leaders(run, y), this.runs.length > 1 ? svg("text", {x: 8, y: y + 10}, PROTOCOLS[run.protocol].name) : "",
-                ...marks(run.story, us => this.x(us), ({kind}) => this.runs.length > 1 || kind === "election" ? y + 11 : y - 3)];
+                ...marks(run.sentences, us => this.x(us), ({kind}) => this.runs.length > 1 || kind === "election" ? y + 11 : y - 3)];
         });
         const times = ticks(this.first, this.last, this.width).filter(({us}) => this.x(us) < this.width)
             .map(({us, text}) => svg("text", {"class": "tick", "x": this.x(us) - 1, "y": this.height - 3}, `╵${text}`));
@@ -265,9 +291,9 @@ class Overview {
     }
 
     draw(view) {
-        const left = this.x(view.now - CURSOR_PLACE * view.span);
+        const left = this.x(view.now - view.cursorPlace * view.span);
         this.window.setAttribute("x", left);
-        this.window.setAttribute("width", this.x(view.now + (1 - CURSOR_PLACE) * view.span) - left);
+        this.window.setAttribute("width", this.x(view.now + (1 - view.cursorPlace) * view.span) - left);
         this.cursor.setAttribute("d", `M${this.x(view.now)} 0V${this.height}`);
     }
 }
