@@ -236,6 +236,12 @@ profile wload='a' nclis='10' rf='3' *rest:
     @tools/build rel
     @exec tools/bench/measure profile "$@"
 
+# write a short lesson in the browser for each protocol, and an index page, into FOLDER
+[group('6 pages'), no-exit-message]
+sim-scenes folder='.build/scenes':
+    @tools/build rel
+    @exec tests/sim/viewer/scenes "$@"
+
 # take the picture of the simulator's page that smr/README.md shows
 [group('6 pages'), no-exit-message]
 sim-picture:

@@ -1,7 +1,7 @@
 """Breakages of Raft, in the form of mutants.py.
 
 `raft` is the simulator with servers that run Raft, `figure 8` the same where nothing goes wrong but what that figure of
-the paper shows (tests/sim/sim_stage.c).
+the paper shows (tests/sim/sim_scene_steps.c).
 """
 
 ACCEPTOR, PROPOSER = "smr/raft/acceptor.c", "smr/raft/proposer.c"

@@ -130,7 +130,7 @@ int main(int argc, char **argv)
          .text = &protocol},
         {.name = "fault", .argument = "KIND",
          .help = "a quiet life in which that goes wrong once, after 3 s: crash, crash_leader, isolate, lose_disk, grow, shrink, "
-                 "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c",
+                 "more_partitions, fewer_partitions, and others of tests/sim/sim_faults.c; or a scene of sim_scene_steps.c",
          .text = &sim_only_fault},
         {.name = "only", .argument = "NAME,...|none",
          .help = "leave out all other faults and features that a seed has (tests/sim/sim_features.c)", .text = &only},
@@ -159,7 +159,10 @@ int main(int argc, char **argv)
         seeds = 1;
     if (protocol != NULL && !wire_protocol_parse(protocol, &sim_protocol))
         wire_flags_fail(&program, "protocol", protocol, "multipaxos, chain, raft or quepaxa");
-    if (sim_only_fault != NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
+    sim_scene = sim_scene_find(sim_only_fault);
+    if (sim_scene != NULL && protocol == NULL)
+        sim_protocol = sim_scene->protocol;
+    if (sim_only_fault != NULL && sim_scene == NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
     take_names(&program, "only", only, sim_features_keep_only);
     take_names(&program, "with", with, sim_features_require);

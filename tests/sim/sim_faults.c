@@ -86,7 +86,7 @@ enum {
     FAULT_DOOM,    /* more disks than may be are wiped at once */
     FAULT_WATCH,   /* after it: has every group a leader? */
     FAULT_SLOW,    /* does a group route around its slow machine */
-    FAULT_STAGE,   /* the next scene of a staged failure */
+    FAULT_SCENE,   /* is the next step of a scene due */
 };
 
 static void schedule_fault(struct sim *sim, wire_time after, int fault, int node)
@@ -142,7 +142,7 @@ void sim_fault_crash(struct sim *sim, struct sim_node *node, const char *why)
     /* Back at once, it may still get what it was sent before. */
     wire_time down = up_to(sim, sim->now >= sim->faults_end || sim_chance(sim, 150) ? 10 * WIRE_MS : 5 * WIRE_SECOND);
     if (sim_only_fault != NULL)
-        down = sim->stage > 0 ? WIRE_SECOND * 60 : 3 * WIRE_SECOND;
+        down = 3 * WIRE_SECOND;
     schedule_fault(sim, down, FAULT_RESTART, node->index);
 }
 
@@ -437,15 +437,9 @@ void sim_fault_calm_after(struct sim *sim, wire_time after)
     schedule_fault(sim, after, FAULT_CALM, -1);
 }
 
-void sim_fault_stage_after(struct sim *sim, wire_time after)
+void sim_fault_scene_after(struct sim *sim, wire_time after)
 {
-    schedule_fault(sim, after, FAULT_STAGE, -1);
-}
-
-/* Scenes of one staged failure follow each other (sim_stage.c). */
-static void figure_8(struct sim *sim)
-{
-    sim_stage_next(sim);
+    schedule_fault(sim, after, FAULT_SCENE, -1);
 }
 
 static void cut_client(struct sim *sim)
@@ -617,8 +611,7 @@ static void client_leave(struct sim *sim)
     X(fill_disks, 80)                                                                              \
     X(copy_disk, 150)                                                                              \
     X(monitor, 300)                                                                                \
-    X(lose_disk, 0) /* these by --fault alone */                                                   \
-    X(figure_8, 0)
+    X(lose_disk, 0) /* by --fault alone */
 
 enum fault_kind {
 #define X(name, lives) KIND_##name,
@@ -690,6 +683,8 @@ void sim_faults_begin(struct sim *sim)
     if (sim->weather.kinds != 0)
         schedule_fault(sim, sim_only_fault != NULL ? 3 * WIRE_SECOND : up_to(sim, sim->weather.fault_gap), FAULT_STRIKE,
                        -1);
+    if (sim_scene != NULL)
+        sim_fault_scene_after(sim, 0);
     if (sim->weather.slow_only)
         schedule_fault(sim, 0, FAULT_SLOW, -1);
     if (sim->weather.replay > 0)
@@ -788,8 +783,8 @@ void sim_fault_event(struct sim *sim, const struct sim_event *event)
         if (sim_slow_look(sim))
             schedule_fault(sim, 100 * WIRE_MS, FAULT_SLOW, -1);
         break;
-    case FAULT_STAGE:
-        sim_stage_next(sim);
+    case FAULT_SCENE:
+        sim_scene_look(sim);
         break;
     default:
         sim_progress_watch(sim);

@@ -35,7 +35,7 @@ static void draw_lesson(struct sim *sim)
     struct sim_operator *self = &sim->admin;
     const struct lesson *lesson = find_lesson(sim_only_fault);
     self->managers = sim->chain || lesson != NULL;
-    self->replicas = self->replicas_max = strcmp(sim_only_fault, "figure_8") == 0 ? 5 : 3;
+    self->replicas = self->replicas_max = sim_scene != NULL ? sim_scene->replicas : 3;
     self->partitions = 1;
     if (lesson == NULL)
         return;

@@ -97,11 +97,15 @@ void sim_trace_begin(struct sim *sim, struct sim_outputs outputs)
     sim->trace->state = trace_state_new();
     char seed[24]; /* as text, because readers keep numbers as doubles */
     snprintf(seed, sizeof seed, "%" PRIu64, sim->seed);
+    enum wire_protocol protocol = sim->groups[sim->group_count - 1].protocol;
     struct json *json = trace_open(sim, "run");
     json_text_member(json, "seed", seed);
-    json_text_member(json, "protocol",
-                     wire_protocol_text(sim->groups[sim->group_count - 1].protocol));
+    json_text_member(json, "protocol", wire_protocol_text(protocol));
     json_text_member(json, "fault", sim_only_fault);
+    if (sim_scene != NULL && sim_scene->protocol == protocol) {
+        json_text_member(json, "title", sim_scene->title);
+        json_text_member(json, "other_ending", sim_scene_other_ending());
+    }
     json_open_member(json, "groups", '[');
     for (int i = 0; i < sim->group_count; i++)
         add_group(json, sim, &sim->groups[i]);
@@ -166,6 +170,16 @@ void sim_trace_failure(const struct sim *sim, const char *file, const char *text
     struct json *json = trace_open(sim, "failure");
     json_text_member(json, "text", text);
     add_source(json, file);
+    trace_close(sim);
+}
+
+void sim_trace_caption(const struct sim *sim, const char *text, const char *source)
+{
+    trace_print(sim, "---- caption  %s", text);
+    struct json *json = trace_open(sim, "caption");
+    json_name(json, span_text("text"));
+    json_utf8(json, span_text(text));
+    json_text_member(json, "source", source);
     trace_close(sim);
 }
 

@@ -40,6 +40,8 @@ void sim_trace_end(struct sim *sim);
  * one of the form "NODE ======== text" is a decision of the cluster; NODE "----" means all nodes. */
 void sim_trace_note(const struct sim *sim, const char *file, const char *line);
 void sim_trace_failure(const struct sim *sim, const char *file, const char *text);
+/* The caption of a step of a scene (sim_scene.h). `source` is a path from the top of the tree. */
+void sim_trace_caption(const struct sim *sim, const char *text, const char *source);
 /* The node begins or ceases to lead, as node->led says. */
 void sim_trace_leadership(const struct sim *sim, const struct sim_node *node);
 /* A commit of the node has returned; node->puts still lists its slots. */

@@ -357,6 +357,8 @@ static void draw_lesson(struct sim *sim)
     sim->client_count_max = 2;
     sim->workload = (struct sim_workload){
         .key_count = 3, .calls_min = 150, .calls_more = 1, .pipeline_max = 1, .think_max = 60 * WIRE_MS};
+    if (sim_scene != NULL)
+        sim_scene_draw(sim);
 }
 
 void sim_workload_draw(struct sim *sim)

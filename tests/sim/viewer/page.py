@@ -15,6 +15,8 @@ TOP = os.path.normpath(os.path.join(HERE, "..", "..", ".."))
 SIMULATOR = os.path.join(TOP, ".build", "rel", "tests", "sim", "madkv-sim")
 SCRIPTS = ("common.js", "model.js", "words.js", "story.js", "timeline.js", "logs.js", "panels.js", "player.js")
 SECOND = 1_000_000
+SCENES = ("adopt_value", "figure_8", "lose_middle")  # of tests/sim/sim_scene_steps.c
+SCENE_MARGIN = 5_000  # microseconds that a scene's page goes on after its last caption
 
 
 class Refusal(Exception):
@@ -35,7 +37,7 @@ def death(status: int, said: str, last: Event) -> Event:
 
 def simulate(command: list[str]) -> tuple[list[Event], str]:
     """The events of one run, and what the simulator said on stderr."""
-    with tempfile.NamedTemporaryFile("r", encoding="ascii", prefix="madkv-events-") as file:
+    with tempfile.NamedTemporaryFile("r", encoding="utf-8", prefix="madkv-events-") as file:
         try:
             done = subprocess.run([*command, "--events", file.name], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
                                   encoding="utf-8", errors="replace", check=False)
@@ -47,6 +49,25 @@ def simulate(command: list[str]) -> tuple[list[Event], str]:
     if not events or events[-1]["event"] not in ("end", "failure"):
         raise Refusal(done.stderr.strip(), max(1, done.returncode))
     return events, done.stderr
+
+
+def is_scene(run: list[Event]) -> bool:
+    """A scene that failed is shown as any other run."""
+    return "title" in run[0] and run[-1]["event"] == "end"
+
+
+def scene_runs(run: list[Event], command: list[str]) -> list[list[Event]]:
+    """A scene's run up to its last caption, and later on the same clock the run of its other ending, if it has one."""
+    last = max(event["us"] for event in run if event["event"] == "caption") + SCENE_MARGIN
+    runs = [excerpt.cut(run, Range(0, last))]
+    if run[0].get("other_ending"):
+        command = [*command, "--fault", run[0]["other_ending"]]
+        other, said = simulate(command)
+        if not is_scene(other):
+            raise Refusal(said.strip(), 1)
+        start = (last // SECOND + 1) * SECOND
+        runs += [[{**event, "us": start + event["us"]} for event in later] for later in scene_runs(other, command)]
+    return runs
 
 
 def choose_range(runs: list[list[Event]], first: Optional[int], last: Optional[int]) -> tuple[Range, str]:
@@ -74,9 +95,16 @@ def read(name: str) -> str:
         return file.read()
 
 
-def render(runs: list[list[Event]], shown: Range, notice: str) -> str:
-    """The text of the page. The data has no "<", so no key or value can end its element."""
-    data = {"first": shown.first, "last": shown.last, "notice": notice,
+def render_scene(runs: list[list[Event]]) -> str:
+    return render(runs, Range(0, runs[-1][-1]["us"]), "", runs[0][0]["title"])
+
+
+def render(runs: list[list[Event]], shown: Range, notice: str, scene: str = "") -> str:
+    """The text of the page. The data has no "<", so no key or value can end its element.
+
+    `scene` is the title of a scripted scene, or empty.
+    """
+    data = {"first": shown.first, "last": shown.last, "notice": notice, "scene": scene,
             "runs": [excerpt.cut(run, shown) for run in runs] if notice else runs}
     text = json.dumps(data, separators=(",", ":")).replace("<", "\\u003c")
     parts = {"style": f"<style>\n{read('page.css')}</style>",

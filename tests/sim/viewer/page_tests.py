@@ -26,7 +26,9 @@ except ModuleNotFoundError as missing:
 
 PROTOCOLS = ("multipaxos", "raft", "chain")
 FIGURE_8 = ("--protocol", "raft", "--fault", "figure_8")
+ISOLATE = ("--protocol", "raft", "--fault", "isolate")
 SEEDS_SEARCHED = 300
+PRESSES_MAX = 12  # from the first caption of a scene to its last
 # What a reader sees of each node of a run, taken from the elements.
 READ_ROWS = """
     const rows = {};
@@ -48,6 +50,14 @@ SCROLL = """
         document.querySelector(".timeline").dispatchEvent(new WheelEvent("wheel", {deltaX: 10}));
         document.body.getBoundingClientRect();
     }
+"""
+# The pairs of texts on the time line that cover each other.
+OVERLAPS = """
+    const texts = [...document.querySelectorAll(".run:not([hidden]) .timeline text")]
+        .map(text => [text.firstChild.data, text.getBBox()]);
+    return texts.flatMap(([first, a], i) => texts.slice(0, i)
+        .filter(([, b]) => a.x < b.x + b.width && b.x < a.x + a.width && a.y < b.y + b.height && b.y < a.y + a.height)
+        .map(([second]) => [first, second]));
 """
 PAINTED = "requestAnimationFrame(() => requestAnimationFrame(arguments[0]))"
 
@@ -195,11 +205,11 @@ class Page(InBrowser):
             self.assertGreater(compared, 100)
 
     def test_keys_and_buttons_step_and_jump(self):
-        self.open(*FIGURE_8)
-        told = Transcript("--seed", "1", *FIGURE_8)
+        self.open(*ISOLATE)
+        told = Transcript("--seed", "1", *ISOLATE)
         elections, faults = told.times("=+ leads,"), told.times(r"\*+")
         self.assertEqual(self.now(), elections[0])
-        self.assertRegex(self.text(".caption p"), r"has votes from 3 of 5 replicas and leads term \d+. smr/proposer/")
+        self.assertRegex(self.text(".caption p"), r"has votes from 2 of 3 replicas and leads term \d+. smr/proposer/")
         self.assertEqual([self.press("e") for _ in elections], elections[1:] + elections[-1:])
         self.assertEqual(self.press("E"), elections[-2])
         self.assertEqual(self.press(Keys.HOME), 0)
@@ -217,7 +227,7 @@ class Page(InBrowser):
         self.assertEqual([self.press(Keys.LEFT) for _ in range(3)], steps[-2:-5:-1])
 
     def test_play_pause_zoom_drag_and_theme(self):
-        self.open(*FIGURE_8)
+        self.open(*ISOLATE)
         start, span = self.now(), self.text("#span")
         self.press(" ")
         self.wait(lambda: self.now() > start)
@@ -239,8 +249,8 @@ class Page(InBrowser):
         self.assertEqual(self.driver.execute_script(colour), light)
 
     def test_heartbeats_are_hidden_at_first_and_the_address_restores_the_view(self):
-        self.open(*FIGURE_8)
-        arrival = Transcript("--seed", "1", *FIGURE_8).times(r"acceptor <- s\S+ proposer heartbeat ")[20]
+        self.open(*ISOLATE)
+        arrival = Transcript("--seed", "1", *ISOLATE).times(r"acceptor <- s\S+ proposer heartbeat ")[20]
         self.go_to(arrival - 1)
         self.assertNotIn("heartbeat", self.text("#details"))
         self.assertEqual(self.count(".arrows.heartbeat:not([d=''])"), 0)
@@ -256,7 +266,8 @@ class Page(InBrowser):
         self.assertIn("leads", self.text(".caption p"))
 
     def test_story_alone_tells_figure_8(self):
-        self.open(*FIGURE_8)
+        """Without the scene's captions: these sentences follow from the events of any run."""
+        self.open_events([page.simulate([page.SIMULATOR, "--seed", "1", *FIGURE_8])[0]])
         told = Transcript("--seed", "1", *FIGURE_8)
 
         def read_on(pattern):
@@ -278,6 +289,29 @@ class Page(InBrowser):
         read_on("its log ends in a later term")
         read_on(rf"replaces .* of term {old} in slot {slot} by the entry of term {second}")
         read_on("is the first to be committed under")
+
+    def test_only_raft_drops_slots(self):
+        self.open("--protocol", "multipaxos", "--fault", "figure_8")
+        self.assertEqual(self.count("body.scene"), 0)
+        sentences = self.driver.execute_script("return player.story.map(({text}) => text).join('\\n')")
+        self.assertRegex(sentences, r"replaces no-op of ballot \S+ in slot \d+ by the value of ballot")
+        self.assertNotRegex(sentences, "drops|term|entry")
+
+    def test_scenes_take_few_presses_and_their_labels_do_not_overlap(self):
+        for name in page.SCENES:
+            self.open("--fault", name)
+            command = [page.SIMULATOR, "--seed", "1", "--fault", name]
+            captions = [event for run in page.scene_runs(page.simulate(command)[0], command) for event in run
+                        if event["event"] == "caption"]
+            self.assertLessEqual(len(captions) - 1, PRESSES_MAX)
+            for number, caption in enumerate(captions, 1):
+                self.assertEqual(self.now(), caption["us"])
+                self.assertEqual(self.text(".run:not([hidden]) .caption p"),
+                                 f"{number}/{len(captions)} {caption['text']} {caption['source']}")
+                self.assertGreater(self.count(".run:not([hidden]) .label"), 0)
+                self.assertEqual(self.driver.execute_script(OVERLAPS), [], (name, number))
+                self.press("n")
+            self.assertEqual(self.now(), captions[-1]["us"])
 
     def test_write_lights_up_its_messages_and_its_slot(self):
         self.open("--protocol", "all", "--fault", "crash")
@@ -327,13 +361,13 @@ class Page(InBrowser):
         self.assertRegex(self.text("#failure"), r"fails at s0\.(\d): node \1")
 
     def test_failed_assertion_opens_at_the_last_event(self):
-        self.open(*FIGURE_8, "--simulator", self.mutant("assert(p->slot < 9); return true;"), status=1)
-        self.assertRegex(self.text("#failure:not([hidden])"), r"p->slot < 9' failed in line \d+ smr/raft/proposer.c")
+        self.open(*FIGURE_8, "--simulator", self.mutant("assert(p->slot < 5); return true;"), status=1)
+        self.assertRegex(self.text("#failure:not([hidden])"), r"p->slot < 5' failed in line \d+ smr/raft/proposer.c")
         self.assertEqual(self.now(), self.press(Keys.END))
 
     def test_keys_and_values_stay_text(self):
         key, value = '</script><img src="x">', "<!-- data -->&amp;\0"
-        events = page.simulate([page.SIMULATOR, "--seed", "1", *FIGURE_8])[0]
+        events = page.simulate([page.SIMULATOR, "--seed", "1", *ISOLATE])[0]
         calls = [event for event in events if event["event"] == "call"]
         for call in calls:
             call.update(keys=[key], value=value)
@@ -343,8 +377,8 @@ class Page(InBrowser):
         self.assertEqual(self.count("img"), 0)
 
     def test_range_shows_the_same_as_the_whole_run(self):
-        told = Transcript("--seed", "1", *FIGURE_8)
-        first, last = told.times("=+ leads,")[2] + 100, told.times("=+ leads,")[3] + 100  # amid messages
+        told = Transcript("--seed", "1", *ISOLATE)
+        first, last = told.times(r"\*+")[0] + 100, told.times("=+ leads,")[1] + 100  # amid messages
         moments = (first, (first + last) // 2, last)
 
         def look():
@@ -352,10 +386,10 @@ class Page(InBrowser):
                 self.go_to(now)
                 yield self.driver.execute_script(READ_ROWS, "raft"), self.text("#details")
 
-        self.open(*FIGURE_8)
+        self.open(*ISOLATE)
         self.assertEqual(self.count("#range[hidden]"), 1)
         whole = list(look())
-        said = self.open(*FIGURE_8, "--from", str(first / page.SECOND), "--to", str(last / page.SECOND))
+        said = self.open(*ISOLATE, "--from", str(first / page.SECOND), "--to", str(last / page.SECOND))
         self.assertEqual(self.text("#range:not([hidden])"), said.splitlines()[0])
         self.assertEqual(list(look()), whole)
         self.assertEqual((self.press(Keys.HOME), self.press(Keys.END)), (first, last))

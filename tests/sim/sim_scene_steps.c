@@ -1,0 +1,239 @@
+/* The scenes. In all of them replica 0 leads first, and the client's first write goes well.
+ *
+ * viewer/scene_tests.py finds the claims of a caption by their wording, and lists the phrases that
+ * it knows. */
+#include "tests/sim/sim_scene.h"
+
+#define DOWN(replica) (1U << (replica))
+#define UNTIL_LEADS(who, in) .until = {.kind = SIM_GOAL_LEADS, .replica = (who), .round = (in)}
+#define UNTIL_HOLDS(who, what) .until = {.kind = SIM_GOAL_HOLDS, .replica = (who), .slot = (what)}
+#define UNTIL_APPLIES(who, what)                                                                   \
+    .until = {.kind = SIM_GOAL_APPLIES, .replica = (who), .slot = (what)}
+#define UNTIL_SENDS(who, what)                                                                     \
+    .until = {.kind = SIM_GOAL_SENDS, .replica = (who), .type = WIRE_MESSAGE_##what}
+#define UNTIL_REFUSES(who) .until = {.kind = SIM_GOAL_REFUSES, .replica = (who)}
+#define UNTIL_ANSWER .until = {.kind = SIM_GOAL_ANSWER}
+#define STEPS(table) .steps = (table), .step_count = sizeof(table) / sizeof(table)[0]
+
+/* Lamport, "Paxos Made Simple", 2.2. */
+static const struct sim_step adopt_value[] = {
+    {UNTIL_LEADS(0, 1), .linger = 20 * WIRE_MS},
+    {.writes = true,
+     UNTIL_ANSWER,
+     .caption = "s0.0 leads ballot 1.0, and the client c0 writes a←v1. A value is chosen once a "
+                "majority has accepted it in one ballot. So slot 4 is chosen, and c0 gets its "
+                "answer. The followers learn that from the next heartbeat.",
+     .source = "smr/paxos/proposer.c"},
+    {UNTIL_APPLIES(2, 4), .linger = 20 * WIRE_MS},
+    {.limits = {[2] = 4},
+     .writes = true,
+     UNTIL_ANSWER,
+     .caption = "c0 writes a←v2, and the network loses the accept for s0.2. Only s0.0 and s0.1 "
+                "hold v2 in slot 5, but they are a majority. So slot 5 is chosen, and c0 gets its "
+                "answer. From now on v2 must never be lost.",
+     .source = "smr/paxos/proposer.c"},
+    {.down = DOWN(0),
+     .candidate = 2,
+     .linger = 2 * WIRE_MS,
+     .caption = "s0.0 dies before it tells the others that slot 5 is chosen. To s0.1, v2 is "
+                "merely accepted (dashed). To s0.2, slot 5 looks unused. (The row of a dead "
+                "replica shows its disk.)",
+     .source = "tests/sim/sim_scene_steps.c"},
+    {.down = DOWN(0),
+     .candidate = 2,
+     UNTIL_SENDS(2, PREPARE),
+     .linger = WIRE_MS / 2,
+     .caption = "s0.2 wants to lead, and Paxos allows that although its log is shorter. After a "
+                "trial round (ask) it begins phase 1 of ballot 2.2. s0.2 sends prepare: “Accept "
+                "no lower ballot, and tell me what you have accepted.”",
+     .source = "smr/paxos/proposer.c"},
+    {.down = DOWN(0),
+     .candidate = 2,
+     UNTIL_SENDS(1, PROMISE),
+     .linger = WIRE_MS / 2,
+     .caption = "s0.1 sends promise, and reports that it accepted v2 in ballot 1.0. Any two "
+                "majorities share a replica, so if a value was chosen, one of the promises "
+                "reports it.",
+     .source = "smr/paxos/acceptor.c"},
+    {.down = DOWN(0),
+     .candidate = 2,
+     UNTIL_HOLDS(2, 6),
+     .caption = "With promises from a majority, s0.2 leads ballot 2.2. It cannot tell whether v2 "
+                "was chosen, so it must adopt the reported value with the highest ballot. s0.2 "
+                "proposes v2 in slot 5. Its own first value, a no-op, has to take slot 6.",
+     .source = "smr/paxos/proposer.c"},
+    {.down = DOWN(0),
+     .candidate = 2,
+     UNTIL_APPLIES(2, 6),
+     .caption = "s0.1 accepts both, and s0.2 applies v2. Two ballots have chosen slot 5, with the "
+                "same value. Had s0.2 put its no-op there, s0.0 and s0.2 would have applied "
+                "different values, and the write that c0 saw succeed would be gone.",
+     .source = "smr/paxos/proposer.c"},
+};
+
+/* Ongaro and Ousterhout, "In search of an understandable consensus algorithm", extended version,
+ * 5.4.2. Stages (d) and (e) both follow (c). */
+enum { FIGURE_8_UP_TO_C = 9 /* steps */ };
+
+static const struct sim_step figure_8[] = {
+    {UNTIL_LEADS(0, 1), .linger = 20 * WIRE_MS},
+    {.writes = true,
+     UNTIL_ANSWER,
+     .caption = "s0.0 leads term 1, and the client c0 writes a←v1. It reaches a majority, so slot "
+                "4 is committed, and c0 gets its answer. Is a majority always enough? (s0.0 to "
+                "s0.4 are the paper's S1 to S5. Its terms are one higher, and its index 2 is slot "
+                "5.)",
+     .source = "smr/raft/proposer.c"},
+    {UNTIL_APPLIES(4, 4), .linger = 20 * WIRE_MS},
+    {.limits = {0, 0, 4, 4, 4},
+     .writes = true,
+     .timeout = 20 * WIRE_MS,
+     UNTIL_HOLDS(1, 5),
+     .linger = 2 * WIRE_MS,
+     .caption = "(a) c0 writes a←v2, and the network loses three of the four copies. Only s0.0 "
+                "and s0.1 hold v2 in slot 5, so slot 5 is not committed. c0 has no answer; it "
+                "will give up, and not try again.",
+     .source = "smr/raft/proposer.c"},
+    {.limits = {0, 0, 4, 4, 4}, UNTIL_ANSWER},
+    {.down = DOWN(0),
+     .candidate = 4,
+     .limits = {4, 4, 4, 4, 0},
+     UNTIL_HOLDS(4, 5),
+     .linger = WIRE_MS,
+     .caption = "(b) s0.0 is down. After a trial round (ask_vote), s0.4 leads term 2 with the "
+                "votes of s0.2 and s0.3, which never saw v2. A new leader begins with a no-op, "
+                "but the network loses all copies. Only s0.4 holds the no-op of term 2 in slot 5.",
+     .source = "smr/raft/acceptor.c"},
+    {.down = DOWN(0), .candidate = 4, .limits = {4, 4, 4, 4, 0}, .linger = 20 * WIRE_MS},
+    {.down = DOWN(4),
+     .limits = {0, 5, 5, 4, 4},
+     UNTIL_LEADS(0, 3),
+     .caption = "(c) s0.4 is down, and s0.0 is back. No voter has a newer log, so s0.0 leads term "
+                "3. It sends out v2 again, and its own no-op for slot 6. The network loses most "
+                "of that (red).",
+     .source = "smr/raft/acceptor.c"},
+    {.down = DOWN(4),
+     .limits = {0, 5, 5, 4, 4},
+     UNTIL_HOLDS(2, 5),
+     .linger = 2 * WIRE_MS,
+     .caption = "(c) Only s0.0, s0.1 and s0.2 hold v2 in slot 5. That is a majority, and s0.0 "
+                "knows it. Yet slot 5 is not committed: v2 is of term 1, and a leader counts "
+                "replicas only for entries of its own term. The next steps show why.",
+     .source = "smr/raft/proposer.c"},
+    {.down = DOWN(0),
+     .candidate = 4,
+     UNTIL_LEADS(4, 4),
+     .caption = "(d) s0.0 is down again, and s0.4 is back. Its log ends in term 2, and the logs "
+                "of the voters end in term 1. The later term counts as newer, so even the holders "
+                "of v2 may vote for it. s0.4 leads term 4.",
+     .source = "smr/raft/acceptor.c"},
+    {.down = DOWN(0),
+     .candidate = 4,
+     UNTIL_APPLIES(4, 6),
+     .caption = "(d) The followers replace what differs from the leader's log. Now s0.1, s0.2, "
+                "s0.3 and s0.4 hold the no-op of term 2 in slot 5, and slot 5 is committed "
+                "together with slot 6. So v2 was on a majority, and is lost all the same. That is "
+                "safe only because s0.0 never called it committed.",
+     .source = "smr/raft/acceptor.c"},
+};
+
+static const struct sim_step figure_8_e[] = {
+    {.down = DOWN(4),
+     .limits = {0, 5, 5, 4, 4},
+     .caption = "Back to (c), in a second run with another ending. s0.0 leads term 3. Only s0.0, "
+                "s0.1 and s0.2 hold v2 in slot 5, and slot 5 is not committed.",
+     .source = "smr/raft/proposer.c"},
+    {.down = DOWN(4),
+     .limits = {0, 0, 0, 4, 4},
+     UNTIL_APPLIES(0, 6),
+     .caption = "(e) This time s0.0 lives long enough to send its own entry again. Only s0.0, "
+                "s0.1 and s0.2 hold the no-op of term 3 in slot 6. That majority counts, so slot "
+                "6 is committed, and with it all earlier slots. s0.0 applies v2.",
+     .source = "smr/raft/proposer.c"},
+    {.down = DOWN(0),
+     .candidate = 4,
+     UNTIL_REFUSES(2),
+     .linger = 2 * WIRE_MS,
+     .caption = "(e) s0.0 is down and s0.4 is back, as in (d). But now s0.1 and s0.2 refuse s0.4, "
+                "because their logs end in term 3. Every majority includes a replica with that "
+                "entry, so every later leader has v2.",
+     .source = "smr/raft/acceptor.c"},
+};
+
+/* Van Renesse and Schneider, "Chain replication for supporting high throughput and availability",
+ * section 3. A manager that has just started removes no member, so the scene waits first. */
+static const struct sim_step lose_middle[] = {
+    {UNTIL_LEADS(0, 1), .linger = 3 * WIRE_SECOND},
+    {.writes = true,
+     UNTIL_ANSWER,
+     .caption = "The chain is s0.0 → s0.1 → s0.2, and the client c0 writes a←v1 at its head. Each "
+                "member stores the write before it passes it on. Once the tail has stored it, it "
+                "tells all members (choose). So slot 3 is acknowledged, and c0 gets its answer.",
+     .source = "smr/chain/forwarder_slots.c"},
+    {.linger = 20 * WIRE_MS},
+    {.limits = {[2] = 3},
+     .writes = true,
+     .timeout = 20 * WIRE_MS,
+     UNTIL_HOLDS(1, 4),
+     .linger = WIRE_MS,
+     .caption = "c0 writes a←v2, but the copy for the tail is lost. Only s0.0 and s0.1 hold v2 in "
+                "slot 4. A chain counts no majority: until the tail has it, slot 4 is not "
+                "acknowledged. c0 has no answer; it will give up, and not try again.",
+     .source = "smr/chain/forwarder_slots.c"},
+    {.down = DOWN(1),
+     .linger = 2 * WIRE_MS,
+     .caption = "s0.1 dies, and no write can reach the tail. The others may not skip s0.1 by "
+                "themselves: it might only be cut off, and still answer reads. Only the manager "
+                "m0 changes the chain.",
+     .source = "smr/chain/forwarder_epoch.c"},
+    {.down = DOWN(1),
+     UNTIL_LEADS(0, 2),
+     .caption = "m0 has waited until s0.1's lease for reads ran out, and has removed it. The "
+                "chain is s0.0 → s0.2, and s0.0 leads epoch 2 as its head. (A member answers nack "
+                "until it has heard of the new epoch.) If the head just went on with new writes, "
+                "the tail would have a gap in slot 4.",
+     .source = "manager/oracle.c"},
+    {.down = DOWN(1),
+     UNTIL_SENDS(2, LINKED),
+     .linger = WIRE_MS / 2,
+     .caption = "So the head first asks its new successor what it lacks (link). s0.2 sends "
+                "linked: “I have all slots up to 3.”",
+     .source = "smr/chain/forwarder_epoch.c"},
+    {.down = DOWN(1),
+     UNTIL_SENDS(0, ACCEPT),
+     .linger = WIRE_MS / 2,
+     .caption = "s0.0 passes on v2 in slot 4 again, now to s0.2. That is why a member keeps each "
+                "write until the tail has acknowledged it, even after its successor has stored "
+                "it: the successor may die.",
+     .source = "smr/chain/forwarder_slots.c"},
+    {.down = DOWN(1),
+     UNTIL_APPLIES(0, 4),
+     .caption = "The tail stores it, so slot 4 is acknowledged, and s0.0 applies v2. Head and "
+                "tail have the same log again, without any help from c0.",
+     .source = "smr/chain/forwarder_slots.c"},
+};
+
+const struct sim_scene sim_scenes[] = {
+    {.name = "adopt_value",
+     .title = "Paxos: a proposer must adopt an accepted value",
+     .protocol = WIRE_PROTOCOL_MULTIPAXOS,
+     .replicas = 3,
+     STEPS(adopt_value)},
+    {.name = "figure_8",
+     .title = "Raft's figure 8: a majority does not commit an entry of an older term",
+     .protocol = WIRE_PROTOCOL_RAFT,
+     .replicas = 5,
+     STEPS(figure_8)},
+    {.name = "figure_8_e",
+     .title = "Raft's figure 8, stage (e)",
+     .protocol = WIRE_PROTOCOL_RAFT,
+     .replicas = 5,
+     .repeats = FIGURE_8_UP_TO_C,
+     STEPS(figure_8_e)},
+    {.name = "lose_middle",
+     .title = "A chain loses its middle",
+     .protocol = WIRE_PROTOCOL_CHAIN,
+     .replicas = 3,
+     STEPS(lose_middle)},
+    {0},
+};

@@ -1,0 +1,146 @@
+"""The captions of the scripted scenes against their runs. No browser is needed here."""
+import pathlib
+import re
+import subprocess
+from collections.abc import Callable, Iterator
+from typing import Optional
+
+import pytest
+
+import page
+from excerpt import Event
+
+SEEDS = range(1, 6)
+NODE = r"s0\.\d"
+NODES = rf"{NODE}(?:(?:, | and ){NODE})*"
+# Words of a protocol, which the captions of the others must not use.
+OWN_WORDS = {"multipaxos": "ballot|promise|chosen", "raft": "term|commit|entry",
+             "chain": "epoch|acknowledge|head\\b|tail"}
+
+
+class Moment:
+    """A run up to one of its captions."""
+
+    def __init__(self, events: list[Event]) -> None:
+        self.events = events
+        captions = [i for i, event in enumerate(events[:-1]) if event["event"] == "caption"]
+        self.step = events[captions[-1] if captions else 0:]  # since the caption before
+
+    def last(self, kind: str, **members: object) -> Event:
+        found = [event for event in self.events if event["event"] == kind and members.items() <= event.items()]
+        return found[-1] if found else {}
+
+    def content(self, event: Event) -> Optional[str]:
+        """The value that the event's batch writes, or "no-op"."""
+        if "batch" not in event:
+            return None
+        commands = self.last("batch", batch=event["batch"])["commands"]
+        return self.last("call", call=commands[0].get("call")).get("value") if commands else "no-op"
+
+    def sent(self, node: str, kind: str) -> list[Event]:
+        return [event for event in self.step if event.get("from") == node and event["type"] == kind]
+
+    def leads(self, node: str, ballot: str) -> bool:
+        state = self.last("state", node=node)
+        return state["role"] in ("leader", "head") and ballot in (state["ballot"], state["ballot"].split(".")[0])
+
+    def hold(self, nodes: str, content: str, term: Optional[str], slot: str) -> bool:
+        """These and no others."""
+        records = [self.last("slot", node=node, slot=int(slot)) for node in self.events[0]["groups"][-1]["nodes"]]
+        return re.findall(NODE, nodes) == [record["node"] for record in records if self.content(record) == content and
+                                           term in (None, record["ballot"].split(".")[0])]
+
+    def is_chosen(self, slot: str, denial: Optional[str]) -> bool:
+        return any(event["event"] == "chosen" and event["node"][0] == "s" and event["slot"] == int(slot)
+                   for event in self.events) != bool(denial)
+
+    def applies(self, node: str, value: str) -> bool:
+        return any(event["event"] == "chosen" and self.content(event) == value and
+                   event["slot"] <= self.last("state", node=node)["applied"] for event in self.events)
+
+    def proposes(self, node: str, value: str, slot: str) -> bool:
+        return any(event.get("from") == node and self.content(event) == value and event["fields"]["slot"] == int(slot)
+                   for event in self.step)
+
+    def refuse(self, nodes: str, candidate: str) -> bool:
+        return all(any(event["to"] == candidate and event["fields"]["verdict"] != 0
+                       for event in self.sent(node, "asked")) for node in re.findall(NODE, nodes))
+
+    def outcome(self) -> Optional[str]:
+        return self.last("answer", call=self.last("call")["call"]).get("outcome")
+
+
+# The phrases by which a caption makes a claim, and whether it is true at a moment.
+CLAIMS: dict[str, Callable[..., object]] = {
+    rf"({NODE}) leads (?:ballot|term|epoch) (\d+(?:\.\d)?)": Moment.leads,
+    rf"({NODES}) holds? (?:the )?(v\d|no-op)(?: of term (\d))? in slot (\d+)": Moment.hold,
+    r"slot (\d+) is (not )?(?:chosen|committed|acknowledged)": Moment.is_chosen,
+    rf"({NODE}) applies (v\d)": Moment.applies,
+    rf"({NODE}) (?:proposes|passes on) (v\d) in slot (\d+)": Moment.proposes,
+    rf"({NODES}) refuse ({NODE})": Moment.refuse,
+    rf"({NODE}) sends (prepare|promise|linked)": Moment.sent,
+    rf"({NODE}) sends linked: “I have all slots up to (\d+)": lambda now, node, slot:
+        now.sent(node, "linked")[-1]["fields"]["last"] == int(slot),
+    rf"({NODE}) (?:dies|is down)": lambda now, node: now.last("state", node=node)["role"] == "down",
+    rf"({NODE}) is back": lambda now, node: now.last("state", node=node)["role"] != "down",
+    rf"({NODE}) leads term \d with the votes of ({NODES})": lambda now, node, voters:
+        set(now.last("lead", node=node)["voters"]) == {node, *re.findall(NODE, voters)},
+    rf"The chain is ({NODE}(?: → {NODE})+)": lambda now, chain:
+        now.last("state", node=chain[:4])["chain"] == chain.split(" → "),
+    r"c0 writes a←(v\d)": lambda now, value: now.last("call")["value"] == value,
+    r"c0 gets its answer": lambda now: now.outcome() == "ok",
+    r"c0 has no answer": lambda now: now.outcome() is None,
+}
+
+
+def runs_of(name: str, seed: int) -> list[list[Event]]:
+    command = [page.SIMULATOR, "--seed", str(seed), "--fault", name]
+    events, said = page.simulate(command)
+    assert page.is_scene(events), said
+    return page.scene_runs(events, command)
+
+
+def captions_of(runs: list[list[Event]]) -> Iterator[tuple[Event, Moment]]:
+    for run in runs:
+        yield from ((event, Moment(run[:i + 1])) for i, event in enumerate(run) if event["event"] == "caption")
+
+
+@pytest.mark.parametrize("name", page.SCENES)
+def test_captions_of_a_scene_are_true_for_every_seed(name: str) -> None:
+    for seed in SEEDS:
+        for caption, now in captions_of(runs_of(name, seed)):
+            claims = [(found, is_true) for phrase, is_true in CLAIMS.items()
+                      for found in re.finditer(phrase, caption["text"])]
+            assert claims, f"nothing can be checked in: {caption['text']}"
+            assert [found[0] for found, is_true in claims if not is_true(now, *found.groups())] == [], (seed, caption)
+
+
+@pytest.mark.parametrize("name", page.SCENES)
+def test_scene_has_two_writes_in_one_slot_each_and_the_words_of_its_protocol(name: str) -> None:
+    runs = runs_of(name, 1)
+    foreign = "|".join(words for protocol, words in OWN_WORDS.items() if protocol != runs[0][0]["protocol"])
+    for caption, now in captions_of(runs):
+        assert not re.search(rf"\b({foreign})", caption["text"])
+        assert pathlib.Path(page.TOP, caption["source"]).is_file()
+        places = {(now.content(event), event["slot"]) for event in now.events if event["event"] == "slot"}
+        assert sorted(value for value, _ in places if value not in (None, "no-op")) in (["v1"], ["v1", "v2"])
+
+
+def test_figure_8_marks_the_stages_of_the_paper() -> None:
+    marks = "".join(caption["text"][1] for caption, _ in captions_of(runs_of("figure_8", 1))
+                    if caption["text"][0] == "(")
+    assert re.fullmatch("a+b+c+d+e+", marks)
+
+
+def test_raft_page_names_the_leaders_of_figure_8() -> None:
+    told = re.findall(rf"`({NODE})` leads in term (\d)", page.read("../../../smr/raft/README.md"))
+    run = runs_of("figure_8", 1)[0]
+    assert told == [(event["node"], event["ballot"].split(".")[0]) for event in run if event["event"] == "lead"]
+
+
+def test_recipe_writes_every_scene_and_an_index(tmp_path: pathlib.Path) -> None:
+    subprocess.run([pathlib.Path(page.HERE, "scenes"), tmp_path / "new"], check=True)
+    links = re.findall(r'href="(\w+)\.html"', (tmp_path / "new/index.html").read_text(encoding="utf-8"))
+    endings = {run[0]["fault"] for name in links for run in runs_of(name, 1)}
+    assert endings == set(re.findall(r'\.name = "(\w+)"', page.read("../sim_scene_steps.c")))
+    assert {path.stem for path in (tmp_path / "new").iterdir()} == {"index", *links}
