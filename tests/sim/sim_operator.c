@@ -34,7 +34,8 @@ static void draw_lesson(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
     const struct lesson *lesson = find_lesson(sim_only_fault);
-    self->managers = sim->chain || lesson != NULL;
+    /* A client hedges only if the managers have told it the protocol. */
+    self->managers = sim->chain || sim->quepaxa || lesson != NULL;
     self->replicas = self->replicas_max = sim_scene != NULL ? sim_scene->replicas : 3;
     self->partitions = 1;
     if (lesson == NULL)

@@ -204,7 +204,7 @@ void sim_trace_leadership(const struct sim *sim, const struct sim_node *node)
     struct json *json = trace_open(sim, node->led ? "lead" : "resign");
     json_text_member(json, "node", node->name);
     trace_ballot_member(json, "ballot", ballot);
-    if (node->led && !sim_node_is_chain(sim, node))
+    if (node->led && !sim_node_is_chain(sim, node) && !sim_node_is_quepaxa(sim, node))
         add_voters(json, sim, node);
     trace_close(sim);
 }

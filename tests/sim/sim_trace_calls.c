@@ -265,6 +265,12 @@ static uint32_t call_of_coordinator(const struct sim *sim, const struct sim_node
     return *entry;
 }
 
+/* Without the marks of hedging. */
+static enum wire_call_kind kind_of(const struct wire_request_body *request)
+{
+    return (enum wire_call_kind)(request->kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT));
+}
+
 /* Finds the call that a request serves, and remembers it for all that follows from the request. */
 static uint32_t follow_request(const struct sim *sim, int from, int to,
                                const struct wire_message *message)
@@ -278,7 +284,7 @@ static uint32_t follow_request(const struct sim *sim, int from, int to,
     } else if (receiver->group != WIRE_GROUP_MANAGERS) {
         call = call_of_coordinator(sim, &sim->nodes[from], request->tag);
     }
-    struct wire_command command = {.kind = (enum wire_call_kind)request->kind,
+    struct wire_command command = {.kind = kind_of(request),
                                    .session = request->session,
                                    .number = request->number,
                                    .body = buf_span(message->payload)};
@@ -322,7 +328,8 @@ void sim_trace_send(const struct sim *sim, int from, int to, struct sim_letter *
         call = follow_request(sim, from, to, message);
     else if (message->type == WIRE_MESSAGE_REPLY)
         call = *known(sim, CALL_BY_TAG, (uint64_t)to, (uint64_t)from, message->reply.tag);
-    else if (message->type == WIRE_MESSAGE_ACCEPT || message->type == WIRE_MESSAGE_APPEND)
+    else if (message->type == WIRE_MESSAGE_ACCEPT || message->type == WIRE_MESSAGE_APPEND ||
+             message->type == WIRE_MESSAGE_RECORD)
         batch = trace_batch(sim, &sim->nodes[from], buf_span(message->payload));
     struct json *json = trace_open(sim, "send");
     json_number_member(json, "id", letter->id);
@@ -332,7 +339,7 @@ void sim_trace_send(const struct sim *sim, int from, int to, struct sim_letter *
     if (message->type == WIRE_MESSAGE_REQUEST)
         json_text_member(
             json, "op",
-            command_name(&sim->nodes[to], message->request.kind, buf_span(message->payload)));
+            command_name(&sim->nodes[to], kind_of(&message->request), buf_span(message->payload)));
     if (message->type == WIRE_MESSAGE_REPLY && message->reply.status < WIRE_STATUS_COUNT)
         json_text_member(json, "status", wire_status_text(message->reply.status));
     add_fields(json, message);

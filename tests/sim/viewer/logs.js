@@ -1,5 +1,6 @@
 // Draws what stands beside the time line: on the left each node's role, on the right its log or its calls.
-/* global PROTOCOLS, ballotText, batchText, callText, countUpTo, duration, html, latest, listed, outcomeText, roundOf */
+/* global PROTOCOLS, ballotText, batchText, callText, countUpTo, duration, html, latest, listed, outcomeText, registerOf,
+   roundOf, stampText */
 /* exported layOut, nameRows, logRows, SLOT_WIDTH */
 "use strict";
 
@@ -73,6 +74,10 @@ function firstSlot(run, group, view) {
 }
 
 function shortBallot(group, ballot) {
+    if (group.protocol === "quepaxa") {
+        const {phase, priority, isTop} = registerOf(ballot);
+        return `p${phase} ${isTop ? "top" : Math.floor(priority / 10000)}`;
+    }
     const round = roundOf(ballot);
     const short = round >= ELECTORATE ? `${Math.floor(round / ELECTORATE)}:${round % ELECTORATE}` : `${round}`;
     return {multipaxos: `${short}.${ballot.split(".")[1]}`, raft: `t${short}`, chain: `e${short}`}[group.protocol];
@@ -91,10 +96,10 @@ function cellElement(run, lane, slot, view, actions) {
     const {status, batch, ballot} = cell;
     const calls = batch ? run.batches.get(batch).calls : [];
     const content = batch ? batchText(run, batch) : "";
-    const title = [`${lane.name}, slot ${slot}: ${status}`, ballot ? ballotText(lane.group, ballot) : "not in its log", content];
+    const title = [`${lane.name}, slot ${slot}: ${status}`, ballot ? stampText(lane.group, ballot) : "not in its log", content];
     return html("button", {
         "class": `cell ${status} ${calls.includes(view.call) ? "lit" : ""}`, "title": title.filter(Boolean).join(", "),
-        "style": ballot && `--hue: ${lane.group.hueOf(ballot)}`, "data-slot": slot, "data-key": `${lane.name} ${slot}`,
+        "style": ballot && `--hue: ${lane.group.slotHueOf(ballot)}`, "data-slot": slot, "data-key": `${lane.name} ${slot}`,
         "tabindex": calls.length > 0 ? 0 : -1,
         "click": () => actions.choose({call: calls[(calls.indexOf(view.call) + 1) % calls.length]}),
     }, html("span", {}, ballot ? shortBallot(lane.group, ballot) : "–"), html("span", {}, shortContent(content)),
@@ -138,7 +143,8 @@ function logRows(run, rows, view, actions) {
     }));
     return rows.map(row => {
         if (run.isScene && ((row.lane || row).group || {}).isManagers) {
-            return rowElement(row, {}, row.lane && html("span", {"class": "note"}, "decides which replicas are in the chain"));
+            const task = run.protocol === "chain" ? "decides which replicas are in the chain" : "only tells c0 about the replicas";
+            return rowElement(row, {}, row.lane && html("span", {"class": "note"}, task));
         }
         if (!row.lane) {
             return headingRow(row, slots.get(row.group), actions);

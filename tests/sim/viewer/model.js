@@ -1,7 +1,7 @@
 // Indexes the events of one run (README.md lists them), and answers what was true at a moment.
 // Nothing here touches the page.
-/* global MS, latest */
-/* exported Run, roundOf */
+/* global BigInt, MS, latest */
+/* exported Run, registerOf, roundOf */
 "use strict";
 
 const HEARTBEATS = new Set(["ping", "pong", "heartbeat", "heartbeat_ack", "greet", "greeted"]);
@@ -9,17 +9,27 @@ const HEARTBEATS = new Set(["ping", "pong", "heartbeat", "heartbeat_ack", "greet
 const CHORES = new Set(["birth", "birth_known", "compare", "compared", "features", "features_ask", "tail_ask", "tail_tell"]);
 const PRE_VOTES = new Set(["ask", "ask_vote"]); // a scene loses those of all replicas but its winner
 // Messages about a slot, and their field that names it.
-const SLOT_FIELDS = new Map([["accept", "slot"], ["accepted", "slot"], ["append", "slot"], ["appended", "slot"], ["choose", "chosen"]]);
+const SLOT_FIELDS = new Map([["accept", "slot"], ["accepted", "slot"], ["append", "slot"], ["appended", "slot"],
+    ["record", "slot"], ["recorded", "slot"], ["choose", "chosen"], ["decided", "chosen"]]);
 const NONE = Object.freeze([]); // shared, because most messages serve no call
 const LONGEST_DELAY = 500 * MS; // of a message on a working link
 const SLOW_AT_LEAST = 50 * MS;
 const SLOW_TIMES_MEDIAN = 10;
 const HUES = [212, 32, 145, 280, 0, 180, 58];
+const TOP_PRIORITY = 2 ** 20 - 1;
+const HEDGED = 64; // in the kind of a request
 const NO_STATE = {us: 0, role: "down", ballot: "0.0", chosen: 0, applied: 0, cut: 0};
 
 // "4.1" is round 4 of replica 1. Raft's term and a chain's epoch are the round.
 function roundOf(ballot) {
     return parseInt(ballot, 10);
+}
+
+// A slot of QuePaxa has a register in the place of its ballot's round (wire/log/register.h).
+function registerOf(ballot) {
+    const bits = BigInt(String(ballot).split(".")[0]);
+    const [step, priority] = [Number(bits >> 40n), Number(bits >> 20n) & TOP_PRIORITY];
+    return {round: step >> 2, phase: step & 3, priority, isTop: priority === TOP_PRIORITY};
 }
 
 // A replica or a client.
@@ -94,6 +104,11 @@ class Group {
     hueOf(ballot) {
         const round = roundOf(ballot);
         return HUES[(this.reigns.has(round) ? this.reigns.get(round) : round) % HUES.length];
+    }
+
+    // A slot of QuePaxa belongs to no leader. Its hue tells whether it has the top priority.
+    slotHueOf(ballot) {
+        return this.protocol === "quepaxa" ? HUES[registerOf(ballot).isTop ? 0 : 2] : this.hueOf(ballot);
     }
 }
 
@@ -214,6 +229,7 @@ class Run {
         message.sender = this.lane(message.from);
         message.receiver = this.lane(message.to);
         message.arrivals = NONE;
+        message.isHedged = message.type === "request" && (message.fields.kind & HEDGED) !== 0;
         message.calls = this.callsOf(message);
         message.isHeartbeat = message.calls.length === 0 && this.isHeartbeat(message);
         for (const call of message.calls) {

@@ -24,7 +24,7 @@ try:
 except ModuleNotFoundError as missing:
     pytestmark = pytest.mark.skip(f"Python lacks {missing.name}: run tools/deps test")
 
-PROTOCOLS = ("multipaxos", "raft", "chain")
+PROTOCOLS = ("multipaxos", "raft", "chain", "quepaxa")
 FIGURE_8 = ("--protocol", "raft", "--fault", "figure_8")
 ISOLATE = ("--protocol", "raft", "--fault", "isolate")
 SEEDS_SEARCHED = 300
@@ -39,7 +39,7 @@ READ_ROWS = """
     }
     return rows;
 """
-CELL = re.compile(r"\S+, slot (\d+): (\w+), (?:(?:ballot|term|epoch) (\d+))?")
+CELL = re.compile(r"\S+, slot (\d+): (\w+), (?:(?:ballot|term|epoch|round) (\d+))?")
 SET_ADDRESS = """
     addEventListener("hashchange", () => arguments[1](), {once: true});
     location.hash = arguments[0] + "&visit=" + performance.now();
@@ -192,9 +192,9 @@ class InBrowser(unittest.TestCase):
 class Page(InBrowser):
     """What the page shows and does."""
 
-    def test_three_protocols_on_one_clock_show_what_their_transcripts_say(self):
+    def test_four_protocols_on_one_clock_show_what_their_transcripts_say(self):
         self.open("--protocol", "all", "--fault", "crash_leader")
-        self.assertEqual(self.text(".caption h2").split(), ["MultiPaxos", "Raft", "Chain"])
+        self.assertEqual(self.text(".caption h2").split(), ["MultiPaxos", "Raft", "Chain", "QuePaxa"])
         for protocol in PROTOCOLS:
             told = Transcript("--seed", "1", "--protocol", protocol, "--fault", "crash_leader")
             moments = told.times(r"\*+|=+") + some(told.times("disk +durable, slots"), 5) + some(told.times("call"), 4)
@@ -297,6 +297,18 @@ class Page(InBrowser):
         self.assertRegex(sentences, r"replaces no-op of ballot \S+ in slot \d+ by the value of ballot")
         self.assertNotRegex(sentences, "drops|term|entry")
 
+    def test_quepaxa_is_told_in_its_own_words(self):
+        self.open("--protocol", "quepaxa", "--fault", "isolate")
+        sentences = self.driver.execute_script(
+            "return player.story.filter(({node}) => node !== 'm0').map(({text}) => text).join('\\n')")
+        self.assertRegex(sentences, r"(?s)is cut off.*a hedged call.*without the top priority.*without an election")
+        steps = self.driver.execute_script(
+            "return player.runs[0].events.filter(event => (event.node || event.from || 'm')[0] === 's')"
+            ".map(event => stepSentence(player.runs[0], event)).join('\\n')")
+        for words in ("in round 1, phase 2", r"round 1, phase 0 \(priority top\)", "are decided", "highest slot is"):
+            self.assertRegex(steps, words)
+        self.assertNotRegex(sentences + steps, r"vote|promise|chosen|undefined|NaN|\d{8}")
+
     def test_scenes_take_few_presses_and_their_labels_do_not_overlap(self):
         for name in page.SCENES:
             self.open("--fault", name)
@@ -324,8 +336,8 @@ class Page(InBrowser):
             self.assertEqual(self.text("#details-title"), f"{client} PUT {found[2]}")
             details = self.text("#details li")
             slot = re.findall(r"PUT in slot (\d+) of partition 0: (?!another)", details)[0]
-            for message in (rf"{client} → s\S+ PUT", rf"(accept|append) {slot}\n",
-                            rf"(accepted|appended) {slot}\n|choose", rf"→ {client} reply: done"):
+            for message in (rf"{client} → s\S+ PUT", rf"(accept|append|record) {slot}\n",
+                            rf"(accepted|appended|recorded) {slot}\n|choose", rf"→ {client} reply: done"):
                 self.assertRegex(details, message)
             self.assertEqual(self.count(f"[data-protocol={protocol}] .arrows.lit:not([d=''])"), 1)
             self.driver.execute_script("document.querySelector('#details li:last-child button').click()")

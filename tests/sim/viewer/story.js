@@ -1,6 +1,6 @@
 // The story of a run: one sentence for each important event, with the source file that decides it.
 // Every sentence follows from the events, so it holds for any seed.
-/* global PROTOCOLS, ballotText, batchText, callText, duration, latest, listed, outcomeText, roundOf */
+/* global PROTOCOLS, ballotText, batchText, callText, duration, latest, listed, outcomeText, roundOf, stampText */
 /* exported Story */
 "use strict";
 
@@ -12,12 +12,12 @@ const STRETCHES_TOLD = 3;
 const TELLERS = new Map(Object.entries({
     fault: (story, event) => story.say(kindOf(event), noteText(event), sourceOf(event)),
     decision: (story, event) => story.say("protocol", noteText(event), sourceOf(event)),
-    caption: (story, event) => story.say("caption", event.text, event.source),
+    caption: (story, event) => story.tellCaption(event),
     failure: (story, event) => story.tellFailure(event),
     lead: (story, event) => story.tellLead(event),
     resign: (story, event) => story.tellResign(event),
     state: (story, event) => story.group && story.tellState(event),
-    send: (story, event) => story.group && story.tellMessage(event),
+    send: (story, event) => event.isHedged ? story.tellHedge(event) : story.group && story.tellMessage(event),
     slot: (story, event) => story.tellSlot(event),
     chosen: (story, event) => story.tellChosen(event),
     call: (story, event) => story.tellCall(event),
@@ -50,11 +50,11 @@ function sourceOf({text, source}) {
     return text.startsWith("electorate ") ? "manager/electorates.c" : text.startsWith("move ") ? "server/machine/kv_move.c" : source;
 }
 
-// Names of the replicas whose disks have the same record.
+// Names of the replicas whose disks have the same record. The recorders of QuePaxa differ in their registers.
 function holdersOf(group, {slot, batch, ballot}, us) {
     return group.lanes.filter(lane => {
         const record = lane.recordAt(slot, us);
-        return record && record.batch === batch && record.ballot === ballot;
+        return record && record.batch === batch && (record.ballot === ballot || group.protocol === "quepaxa");
     }).map(lane => lane.name);
 }
 
@@ -92,6 +92,12 @@ class Story {
         return !this.told.has(key) && Boolean(this.told.add(key));
     }
 
+    // The logs keep the first slot in view that a caption names.
+    tellCaption({text, source}) {
+        const servers = this.run.groups[this.run.groups.length - 1];
+        this.say("caption", text, source, {node: servers.lanes[0].name, slot: Number((/slot (\d+)/.exec(text) || [])[1])});
+    }
+
     // The simulator's checks name a node by its index.
     tellFailure({text, source}) {
         const [index, slot] = [/\bnode (\d+)/, /\bslot (\d+)/].map(pattern => Number((pattern.exec(text) || [])[1]));
@@ -105,6 +111,11 @@ class Story {
         const what = ballotText(this.group, ballot);
         if (this.group.protocol === "chain") {
             this.say("election", `${node} is the head in ${what}, and orders all writes.`, "smr/chain/forwarder_epoch.c");
+            return;
+        }
+        if (this.group.protocol === "quepaxa") {
+            this.say("election", `${node} has won enough slots in a row, up to slot ${roundOf(ballot)}, and leads ${what} without an ` +
+                "election. Its proposals now have the top priority, and take one round trip.", "smr/quepaxa/hedging.c");
             return;
         }
         this.say("election", `${node} has ${this.words.votes} from ${voters.length} of ${replicas} ` +
@@ -155,14 +166,24 @@ class Story {
 
     tellMessage({type, from, to, fields, batch}) {
         if ((type === "ask" || type === "ask_vote") && this.isNews("asks", from)) {
-            this.say("protocol", `${from} has no leader, and asks the others whether they would vote for it.`,
-                "smr/proposer/election.c");
+            const question = this.group.protocol === "quepaxa" ? "miss one, too" : "would vote for it";
+            this.say("protocol", `${from} has no leader, and asks the others whether they ${question}.`, "smr/proposer/election.c");
         } else if (type === "asked" && REFUSALS[fields.verdict] && this.isNews("refuses", from, to)) {
             this.say("protocol", `${from} will not vote for ${to}, ${REFUSALS[fields.verdict]}.`, this.words.acceptor);
         } else if (type === "succeed" && this.isNews("hands over")) {
             this.say("protocol", `${from} asks ${to} to take over.`, "smr/proposer/handover.c");
         } else if (type === "accept" && this.group.protocol === "multipaxos") {
             this.tellProposedAgain(fields, batch);
+        } else if (type === "record" && fields.priority === 0 && this.isNews("proposes", from)) {
+            this.say("protocol", `${from} proposes in slot ${fields.slot} without the top priority. So the recorders draw random ` +
+                "ones, and a decision takes three round trips or more.", this.words.proposer, {slot: fields.slot});
+        }
+    }
+
+    tellHedge({from, to, receiver}) {
+        this.group = receiver.group;
+        if (this.lead && this.isNews("hedges", from)) {
+            this.say("protocol", `${from} gets no answer from a leader, and sends a hedged call to ${to}.`, "client/core/core_hedge.c");
         }
     }
 
@@ -184,7 +205,7 @@ class Story {
         for (let slot = this.group.chosenAt(us) + 1; slot <= this.lane.endAt(us); slot++) {
             const record = this.lane.recordAt(slot, us);
             const where = record && record.batch &&
-                `of ${ballotText(this.group, record.ballot)} unconfirmed, on ${listed(holdersOf(this.group, record, us))}`;
+                `of ${stampText(this.group, record.ballot)} unconfirmed, on ${listed(holdersOf(this.group, record, us))}`;
             const last = stretches[stretches.length - 1];
             if (last && last.where === where) {
                 last.last = slot;
@@ -219,8 +240,8 @@ class Story {
         while (isLost(latest(this.lane.slots.get(last + 1) || [], us))) {
             last++;
         }
-        const lost = `${batchText(this.run, before.batch)} of ${ballotText(this.group, before.ballot)}`;
-        const text = ballot ? `replaces ${lost} in slot ${slot} by the ${this.words.entry} of ${ballotText(this.group, ballot)}`
+        const lost = `${batchText(this.run, before.batch)} of ${stampText(this.group, before.ballot)}`;
+        const text = ballot ? `replaces ${lost} in slot ${slot} by the ${this.words.entry} of ${stampText(this.group, ballot)}`
             : `no longer has ${lost} in slot ${slot}`;
         // Only Raft drops all that follows a conflict. The others decide each slot by itself.
         const rest = this.group.protocol === "raft" ? "and drops" : "and the same happens in";
@@ -244,7 +265,7 @@ class Story {
     }
 
     tellChosen({us, slot, batch}) {
-        if (!this.lead || !this.isNews("chosen")) {
+        if (!this.lead || this.group.protocol === "quepaxa" || !this.isNews("chosen")) { // QuePaxa decides under no leader
             return;
         }
         const hasOwnEntry = this.group.protocol === "raft" && this.group.lanes.some(lane => {

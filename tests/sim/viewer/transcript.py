@@ -50,7 +50,9 @@ class Transcript:
     def rounds(self, now):
         """Each (slot, round) that a leader has asked an acceptor to store. A Raft entry bears its own term."""
         asked = self.matches(r"acceptor <- .* (?:accept|append|hand) ballot=(\d+)\S+ slot=(\d+)(?: entry=(\d+))?", now)
-        return {(int(found[2]), int(number)) for _, _, found in asked for number in (found[1], found[3]) if number}
+        recorded = self.matches(r"acceptor <- .* record slot=(\d+) step=(\d+)", now)
+        return ({(int(found[2]), int(number)) for _, _, found in asked for number in (found[1], found[3]) if number} |
+                {(int(found[1]), int(found[2]) // 4) for _, _, found in recorded})
 
     def applied(self, now):
         """Bounds by node: the last slot that its applier has reported, and the last one that it was given."""

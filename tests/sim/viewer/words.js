@@ -1,6 +1,6 @@
 // Words for ballots, calls and messages, and a sentence for each small event. story.js tells the big ones.
-/* global duration, listed, roundOf, visible */
-/* exported PROTOCOLS, ballotText, callText, outcomeText, batchText, messageName, fateText, stepSentence */
+/* global duration, listed, registerOf, roundOf, visible */
+/* exported PROTOCOLS, ballotText, stampText, callText, outcomeText, batchText, messageName, fateText, stepSentence */
 "use strict";
 
 // Each protocol in the words of its paper, and the files that decide.
@@ -11,13 +11,15 @@ const PROTOCOLS = {
         acceptor: "smr/raft/acceptor.c", proposer: "smr/raft/proposer.c"},
     chain: {name: "Chain", ballot: "epoch", entry: "write", chosen: "acknowledged",
         acceptor: "smr/chain/member.c", proposer: "smr/chain/forwarder_slots.c"},
+    quepaxa: {name: "QuePaxa", ballot: "ballot", entry: "proposal", chosen: "decided",
+        acceptor: "smr/quepaxa/recorder.c", proposer: "smr/quepaxa/phases.c"},
 };
 
-// What a message says, from its fields and the text of its ballot. Other types show only their fields.
+// What a message says, from its fields, the text of its ballot and its protocol. Other types show only their fields.
 const MEANINGS = {
-    "ask": (_, ballot) => `Would you promise me ${ballot}?`,
+    "ask": (_, ballot, protocol) => protocol === "quepaxa" ? "Do you miss the leader, too?" : `Would you promise me ${ballot}?`,
     "ask_vote": (_, ballot) => `Would you vote for me in ${ballot}?`,
-    "asked": fields => ["Yes, I would.", "No, I still hear a leader.", "No, catch up first.",
+    "asked": fields => ["Yes.", "No, I still hear a leader.", "No, catch up first.",
         "No, I gave my word to another.", "No, my log is newer than yours."][fields.verdict],
     "prepare": (fields, ballot) => `Promise me ${ballot}, and tell me what you accepted from slot ${fields.from} on.`,
     "promise": (_, ballot) => `I promise ${ballot}, and here is what I accepted.`,
@@ -39,11 +41,28 @@ const MEANINGS = {
     "tail_tell": fields => `I have acknowledged all slots up to ${fields.chosen}.`,
     "link": fields => `I am your predecessor, and have all slots up to ${fields.last}.`,
     "linked": fields => `Pass me the slots after ${fields.last}.`,
+    "record": fields => `Note this proposal for slot ${fields.slot}, in round ${fields.step >> 2}, phase ${fields.step & 3}.`,
+    "recorded": fields => fields.summary === 0 ? `Slot ${fields.slot} is decided already.`
+        : `In slot ${fields.slot} I hold a proposal of ${registerText(fields.summary)}.`,
+    "decided": fields => `All slots up to ${fields.chosen} are decided.`,
+    "barrier": () => "Which is the highest slot that you have?",
+    "highest": fields => `My highest slot is ${fields.slot}.${roundOf(fields.leads) > 0 ? " I lead." : ""}`,
+    "fill": fields => `Please propose in all slots up to ${fields.upto}.`,
 };
 
 // "ballot 4.1", "term 4" or "epoch 4"
 function ballotText(group, ballot) {
-    return `${PROTOCOLS[group.protocol].ballot} ${group.protocol === "multipaxos" ? ballot : roundOf(ballot)}`;
+    return `${PROTOCOLS[group.protocol].ballot} ${PROTOCOLS[group.protocol].ballot === "ballot" ? ballot : roundOf(ballot)}`;
+}
+
+function registerText(bits) {
+    const {round, phase, priority, isTop} = registerOf(bits);
+    return `round ${round}, phase ${phase} (priority ${isTop ? "top" : priority})`;
+}
+
+// What a slot bears beside its batch.
+function stampText(group, ballot) {
+    return group.protocol === "quepaxa" ? registerText(ballot) : ballotText(group, ballot);
 }
 
 function callText(call) {
@@ -66,7 +85,13 @@ function batchText(run, number) {
 }
 
 // What stands beside its arrow.
-function messageName({type, op, fields}) {
+function messageName({type, op, fields, isHedged}) {
+    if (isHedged) {
+        return `hedged ${op}`;
+    }
+    if (type === "record" || type === "recorded") {
+        return `p${(fields.step || fields.asked) & 3} ${type} ${fields.slot}`;
+    }
     if (type === "asked") {
         return fields.verdict === 0 ? "yes" : "no";
     }
@@ -75,7 +100,8 @@ function messageName({type, op, fields}) {
 
 function meaning(message) {
     const {type, fields, sender, status} = message;
-    const says = MEANINGS[type] && MEANINGS[type](fields, fields.ballot && ballotText(sender.group, fields.ballot));
+    const says = MEANINGS[type] &&
+        MEANINGS[type](fields, fields.ballot && ballotText(sender.group, fields.ballot), sender.group.protocol);
     return says ? ` “${says}”` : status ? ` “${status}”` : "";
 }
 
@@ -99,7 +125,8 @@ function stateText(lane, {node, role, ballot, chosen, applied, before}) {
         return undefined;
     }
     if (role !== before.role || ballot !== before.ballot) {
-        return role === "down" ? `${node} is down.` : `${node} is now ${role}, in ${ballotText(lane.group, ballot)}.`;
+        const where = roundOf(ballot) > 0 ? `, in ${ballotText(lane.group, ballot)}` : "";
+        return role === "down" ? `${node} is down.` : `${node} is now ${role}${where}.`;
     }
     if (applied > before.applied) {
         return `${node} applies its log up to slot ${applied}.`;
@@ -112,7 +139,7 @@ function slotText(run, {node, slot, batch, ballot, damaged}) {
     if (!batch) {
         return `${node} ${damaged ? "can no longer read" : "no longer has"} slot ${slot}.`;
     }
-    return `${node} has slot ${slot} on its disk: ${batchText(run, batch)}, ${ballotText(run.lane(node).group, ballot)}.`;
+    return `${node} has slot ${slot} on its disk: ${batchText(run, batch)}, ${stampText(run.lane(node).group, ballot)}.`;
 }
 
 // The text of one event; undefined if the story tells it, or if it changes nothing that the page shows.

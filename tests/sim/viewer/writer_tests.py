@@ -23,7 +23,7 @@ class Writing(unittest.TestCase):
 
     def test_events_change_no_run(self):
         path = os.path.join(self.directory, "events")
-        for seed, protocol in enumerate(("multipaxos", "raft", "chain"), 1):
+        for seed, protocol in enumerate(("multipaxos", "raft", "chain", "quepaxa"), 1):
             command = (page.SIMULATOR, "--seed", str(seed), "--protocol", protocol)
             told, both = (run(*command, "--verbose", *more).stdout.splitlines() for more in ((), ("--events", path)))
             self.assertGreater(len(told), 100)
@@ -40,7 +40,7 @@ class Writing(unittest.TestCase):
         html = ("--html", path)
         quiet = (*html, "--fault", "crash")
         for flags, status, text in (
-                ((*html, "--protocol", "zab"), 2, "given 'zab', expected multipaxos, raft, chain or all"),
+                ((*html, "--protocol", "zab"), 2, "given 'zab', expected multipaxos, raft, chain, quepaxa or all"),
                 ((*html, "--protocol", "all"), 2, "without --fault"),
                 ((*html, "--fault", "flood"), 2, "given 'flood'"),
                 ((*html, "--from", "nan"), 2, "given 'nan', expected seconds"),
