@@ -48,8 +48,23 @@ static const struct sim_cluster_group *servers(const struct sim *sim)
     return &sim->groups[sim->group_count - 1];
 }
 
+/* No message uses the link of a replica to itself, so that one remembers whether it is cut off. */
+static void cut_links(struct sim *sim, unsigned cut_off)
+{
+    int first = servers(sim)->first_node;
+    for (int i = 0; i < sim_scene->replicas; i++) {
+        bool is_cut = (cut_off >> i & 1) != 0;
+        if (is_cut != sim->cut[first + i][first + i])
+            sim_note(sim, "%-4s ******** is %s", sim->nodes[first + i].name,
+                     is_cut ? "cut off" : "connected again");
+        for (int k = 0; k < sim_scene->replicas; k++)
+            sim->cut[first + i][first + k] = is_cut || (cut_off >> k & 1) != 0;
+    }
+}
+
 static void begin_step(struct sim *sim, const struct sim_step *step)
 {
+    cut_links(sim, step->cut_off);
     for (int i = 0; i < sim_scene->replicas; i++) {
         struct sim_node *node = &sim->nodes[servers(sim)->first_node + i];
         bool is_down = (step->down >> i & 1) != 0;

@@ -1,7 +1,7 @@
 /* Scripted scenes: each is a table of steps that shows why one rule of a protocol exists.
  *
  * A scene runs as `--fault NAME`, on the real roles. It only crashes and starts processes, lets one
- * client write, and loses messages. Messages and commits take a fixed time, so every seed has the
+ * client write, cuts links and loses messages. Messages and commits take a fixed time, so every seed has the
  * same leaders and logs. Under another protocol than its own it takes the same steps as far as it
  * can, without captions.
  *
@@ -36,6 +36,7 @@ struct sim_goal {
 /* A step inherits nothing from the step before it. */
 struct sim_step {
     unsigned down;          /* a bit for each replica that is down; the others run */
+    unsigned cut_off;       /* a bit for each that is cut off from the other replicas */
     wire_replica candidate; /* the network loses the pre-votes that other replicas ask for */
     wire_slot limits[WIRE_REPLICA_COUNT_MAX]; /* by receiver: it loses later slots; 0: none */
     bool writes;                              /* the client puts its next value ... */

@@ -4,7 +4,7 @@
  * it knows. */
 #include "tests/sim/sim_scene.h"
 
-#define DOWN(replica) (1U << (replica))
+#define REPLICA(number) (1U << (number))
 #define UNTIL_LEADS(who, in) .until = {.kind = SIM_GOAL_LEADS, .replica = (who), .round = (in)}
 #define UNTIL_HOLDS(who, what) .until = {.kind = SIM_GOAL_HOLDS, .replica = (who), .slot = (what)}
 #define UNTIL_APPLIES(who, what)                                                                   \
@@ -32,14 +32,14 @@ static const struct sim_step adopt_value[] = {
                 "hold v2 in slot 5, but they are a majority. So slot 5 is chosen, and c0 gets its "
                 "answer. From now on v2 must never be lost.",
      .source = "smr/paxos/proposer.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 2,
      .linger = 2 * WIRE_MS,
      .caption = "s0.0 dies before it tells the others that slot 5 is chosen. To s0.1, v2 is "
                 "merely accepted (dashed). To s0.2, slot 5 looks unused. (The row of a dead "
                 "replica shows its disk.)",
      .source = "tests/sim/sim_scene_steps.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 2,
      UNTIL_SENDS(2, PREPARE),
      .linger = WIRE_MS / 2,
@@ -47,7 +47,7 @@ static const struct sim_step adopt_value[] = {
                 "trial round (ask) it begins phase 1 of ballot 2.2. s0.2 sends prepare: “Accept "
                 "no lower ballot, and tell me what you have accepted.”",
      .source = "smr/paxos/proposer.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 2,
      UNTIL_SENDS(1, PROMISE),
      .linger = WIRE_MS / 2,
@@ -55,14 +55,14 @@ static const struct sim_step adopt_value[] = {
                 "majorities share a replica, so if a value was chosen, one of the promises "
                 "reports it.",
      .source = "smr/paxos/acceptor.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 2,
      UNTIL_HOLDS(2, 6),
      .caption = "With promises from a majority, s0.2 leads ballot 2.2. It cannot tell whether v2 "
                 "was chosen, so it must adopt the reported value with the highest ballot. s0.2 "
                 "proposes v2 in slot 5. Its own first value, a no-op, has to take slot 6.",
      .source = "smr/paxos/proposer.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 2,
      UNTIL_APPLIES(2, 6),
      .caption = "s0.1 accepts both, and s0.2 applies v2. Two ballots have chosen slot 5, with the "
@@ -95,7 +95,7 @@ static const struct sim_step figure_8[] = {
                 "will give up, and not try again.",
      .source = "smr/raft/proposer.c"},
     {.limits = {0, 0, 4, 4, 4}, UNTIL_ANSWER},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 4,
      .limits = {4, 4, 4, 4, 0},
      UNTIL_HOLDS(4, 5),
@@ -104,15 +104,15 @@ static const struct sim_step figure_8[] = {
                 "votes of s0.2 and s0.3, which never saw v2. A new leader begins with a no-op, "
                 "but the network loses all copies. Only s0.4 holds the no-op of term 2 in slot 5.",
      .source = "smr/raft/acceptor.c"},
-    {.down = DOWN(0), .candidate = 4, .limits = {4, 4, 4, 4, 0}, .linger = 20 * WIRE_MS},
-    {.down = DOWN(4),
+    {.down = REPLICA(0), .candidate = 4, .limits = {4, 4, 4, 4, 0}, .linger = 20 * WIRE_MS},
+    {.down = REPLICA(4),
      .limits = {0, 5, 5, 4, 4},
      UNTIL_LEADS(0, 3),
      .caption = "(c) s0.4 is down, and s0.0 is back. No voter has a newer log, so s0.0 leads term "
                 "3. It sends out v2 again, and its own no-op for slot 6. The network loses most "
                 "of that (red).",
      .source = "smr/raft/acceptor.c"},
-    {.down = DOWN(4),
+    {.down = REPLICA(4),
      .limits = {0, 5, 5, 4, 4},
      UNTIL_HOLDS(2, 5),
      .linger = 2 * WIRE_MS,
@@ -120,14 +120,14 @@ static const struct sim_step figure_8[] = {
                 "knows it. Yet slot 5 is not committed: v2 is of term 1, and a leader counts "
                 "replicas only for entries of its own term. The next steps show why.",
      .source = "smr/raft/proposer.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 4,
      UNTIL_LEADS(4, 4),
      .caption = "(d) s0.0 is down again, and s0.4 is back. Its log ends in term 2, and the logs "
                 "of the voters end in term 1. The later term counts as newer, so even the holders "
                 "of v2 may vote for it. s0.4 leads term 4.",
      .source = "smr/raft/acceptor.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 4,
      UNTIL_APPLIES(4, 6),
      .caption = "(d) The followers replace what differs from the leader's log. Now s0.1, s0.2, "
@@ -138,19 +138,19 @@ static const struct sim_step figure_8[] = {
 };
 
 static const struct sim_step figure_8_e[] = {
-    {.down = DOWN(4),
+    {.down = REPLICA(4),
      .limits = {0, 5, 5, 4, 4},
      .caption = "Back to (c), in a second run with another ending. s0.0 leads term 3. Only s0.0, "
                 "s0.1 and s0.2 hold v2 in slot 5, and slot 5 is not committed.",
      .source = "smr/raft/proposer.c"},
-    {.down = DOWN(4),
+    {.down = REPLICA(4),
      .limits = {0, 0, 0, 4, 4},
      UNTIL_APPLIES(0, 6),
      .caption = "(e) This time s0.0 lives long enough to send its own entry again. Only s0.0, "
                 "s0.1 and s0.2 hold the no-op of term 3 in slot 6. That majority counts, so slot "
                 "6 is committed, and with it all earlier slots. s0.0 applies v2.",
      .source = "smr/raft/proposer.c"},
-    {.down = DOWN(0),
+    {.down = REPLICA(0),
      .candidate = 4,
      UNTIL_REFUSES(2),
      .linger = 2 * WIRE_MS,
@@ -180,37 +180,93 @@ static const struct sim_step lose_middle[] = {
                 "slot 4. A chain counts no majority: until the tail has it, slot 4 is not "
                 "acknowledged. c0 has no answer; it will give up, and not try again.",
      .source = "smr/chain/forwarder_slots.c"},
-    {.down = DOWN(1),
+    {.down = REPLICA(1),
      .linger = 2 * WIRE_MS,
      .caption = "s0.1 dies, and no write can reach the tail. The others may not skip s0.1 by "
                 "themselves: it might only be cut off, and still answer reads. Only the manager "
                 "m0 changes the chain.",
      .source = "smr/chain/forwarder_epoch.c"},
-    {.down = DOWN(1),
+    {.down = REPLICA(1),
      UNTIL_LEADS(0, 2),
      .caption = "m0 has waited until s0.1's lease for reads ran out, and has removed it. The "
                 "chain is s0.0 → s0.2, and s0.0 leads epoch 2 as its head. (A member answers nack "
                 "until it has heard of the new epoch.) If the head just went on with new writes, "
                 "the tail would have a gap in slot 4.",
      .source = "manager/oracle.c"},
-    {.down = DOWN(1),
+    {.down = REPLICA(1),
      UNTIL_SENDS(2, LINKED),
      .linger = WIRE_MS / 2,
      .caption = "So the head first asks its new successor what it lacks (link). s0.2 sends "
                 "linked: “I have all slots up to 3.”",
      .source = "smr/chain/forwarder_epoch.c"},
-    {.down = DOWN(1),
+    {.down = REPLICA(1),
      UNTIL_SENDS(0, ACCEPT),
      .linger = WIRE_MS / 2,
      .caption = "s0.0 passes on v2 in slot 4 again, now to s0.2. That is why a member keeps each "
                 "write until the tail has acknowledged it, even after its successor has stored "
                 "it: the successor may die.",
      .source = "smr/chain/forwarder_slots.c"},
-    {.down = DOWN(1),
+    {.down = REPLICA(1),
      UNTIL_APPLIES(0, 4),
      .caption = "The tail stores it, so slot 4 is acknowledged, and s0.0 applies v2. Head and "
                 "tail have the same log again, without any help from c0.",
      .source = "smr/chain/forwarder_slots.c"},
+};
+
+/* Tennage and others, "QuePaxa: Escaping the tyranny of timeouts in consensus". */
+static const struct sim_step no_leader[] = {
+    {UNTIL_LEADS(0, 1), .linger = 150 * WIRE_MS},
+    {.writes = true,
+     UNTIL_ANSWER,
+     .caption = "s0.0 leads, and the client c0 writes a←v1. Every proposal has a priority, and "
+                "only the leader may use the top one. A majority records it with that priority in "
+                "phase 0 (“p0 top” in the log), so nothing can beat it. After one round trip slot "
+                "7 is decided, and c0 gets its answer.",
+     .source = "smr/quepaxa/phases.c"},
+    {UNTIL_APPLIES(2, 7), .linger = 20 * WIRE_MS},
+    {.cut_off = REPLICA(0),
+     .writes = true,
+     UNTIL_HOLDS(0, 8),
+     .linger = WIRE_MS,
+     .caption = "s0.0 is cut off, and c0 writes a←v2. Only s0.0 holds v2 in slot 8. That is no "
+                "majority, so slot 8 is not decided, and c0 has no answer. Paxos and Raft would "
+                "now wait a second or two, and then elect another leader.",
+     .source = "smr/quepaxa/phases.c"},
+    {.cut_off = REPLICA(0),
+     UNTIL_SENDS(2, HIGHEST),
+     .linger = 3 * WIRE_MS / 2,
+     .caption = "c0 waits only about 10 ms, and then hedges: it sends a copy of its call to s0.1. "
+                "To see whether the leader still answers, s0.1 sends barrier to all. s0.2 answers "
+                "(highest), and the leader does not.",
+     .source = "smr/quepaxa/hedging.c"},
+    {.cut_off = REPLICA(0),
+     UNTIL_SENDS(2, RECORDED),
+     .linger = 3 * WIRE_MS / 4,
+     .caption = "25 ms later s0.1 proposes v2 in slot 8 itself, and three no-ops behind it. It "
+                "needs no election, because any replica may propose at any time. But it may not "
+                "use the top priority, so in phase 0 each replica draws a random one: the number "
+                "beside “p0”. (c0 has hedged to s0.2 as well, but s0.2 waits longer.)",
+     .source = "smr/quepaxa/recorder.c"},
+    {.cut_off = REPLICA(0),
+     UNTIL_SENDS(2, RECORDED),
+     .linger = 3 * WIRE_MS / 4,
+     .caption = "s0.1 adopts the best proposal that the majority reports, and spreads it in phase "
+                "1. Both logs now show the higher number. Yet slot 8 is not decided: a rival "
+                "might be spreading a better proposal at this very moment.",
+     .source = "smr/quepaxa/phases.c"},
+    {.cut_off = REPLICA(0),
+     UNTIL_ANSWER,
+     .caption = "In phase 2 a majority confirms that it saw nothing better in phase 1. So slot 8 "
+                "is decided, and c0 gets its answer. Without a leader that took three round trips "
+                "in place of one. For winning four slots in a row, s0.1 leads from now on. s0.0 "
+                "does not know that yet, which is harmless.",
+     .source = "smr/quepaxa/phases.c"},
+    {UNTIL_APPLIES(0, 8), .linger = WIRE_MS,
+     .caption = "s0.0 is connected again, and learns the decisions. Its own proposal for slot 8 "
+                "has lost despite the top priority, because the majority of s0.1 and s0.2 never "
+                "saw it. s0.0 applies v2 from s0.1's proposal. So suspecting a living leader is "
+                "safe, and the waits can be short.",
+     .source = "smr/quepaxa/recorder.c"},
 };
 
 const struct sim_scene sim_scenes[] = {
@@ -235,5 +291,10 @@ const struct sim_scene sim_scenes[] = {
      .protocol = WIRE_PROTOCOL_CHAIN,
      .replicas = 3,
      STEPS(lose_middle)},
+    {.name = "no_leader",
+     .title = "QuePaxa decides without its leader",
+     .protocol = WIRE_PROTOCOL_QUEPAXA,
+     .replicas = 3,
+     STEPS(no_leader)},
     {0},
 };

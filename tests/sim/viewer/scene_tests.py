@@ -15,7 +15,7 @@ NODE = r"s0\.\d"
 NODES = rf"{NODE}(?:(?:, | and ){NODE})*"
 # Words of a protocol, which the captions of the others must not use.
 OWN_WORDS = {"multipaxos": "ballot|promise|chosen", "raft": "term|commit|entry",
-             "chain": "epoch|acknowledge|head\\b|tail"}
+             "chain": "epoch|acknowledge|head\\b|tail", "quepaxa": "priority|decided|hedge|record"}
 
 
 class Moment:
@@ -40,9 +40,9 @@ class Moment:
     def sent(self, node: str, kind: str) -> list[Event]:
         return [event for event in self.step if event.get("from") == node and event["type"] == kind]
 
-    def leads(self, node: str, ballot: str) -> bool:
+    def leads(self, node: str, ballot: Optional[str]) -> bool:
         state = self.last("state", node=node)
-        return state["role"] in ("leader", "head") and ballot in (state["ballot"], state["ballot"].split(".")[0])
+        return state["role"] in ("leader", "head") and ballot in (None, state["ballot"], state["ballot"].split(".")[0])
 
     def hold(self, nodes: str, content: str, term: Optional[str], slot: str) -> bool:
         """These and no others."""
@@ -66,22 +66,36 @@ class Moment:
         return all(any(event["to"] == candidate and event["fields"]["verdict"] != 0
                        for event in self.sent(node, "asked")) for node in re.findall(NODE, nodes))
 
+    def have_best_priority(self) -> bool:
+        """Both followers hold the best priority that they drew for the newest slot (wire/log/register.h)."""
+        slot = self.last("slot", node="s0.1")["slot"]
+        logs = [[int(event["ballot"].split(".")[0]) >> 20 & 0xfffff for event in self.events
+                 if (event["event"], event.get("node"), event.get("slot")) == ("slot", node, slot)]
+                for node in ("s0.1", "s0.2")]
+        return {log[-1] for log in logs} == {max(log[0] for log in logs)}
+
     def outcome(self) -> Optional[str]:
         return self.last("answer", call=self.last("call")["call"]).get("outcome")
 
 
 # The phrases by which a caption makes a claim, and whether it is true at a moment.
 CLAIMS: dict[str, Callable[..., object]] = {
-    rf"({NODE}) leads (?:ballot|term|epoch) (\d+(?:\.\d)?)": Moment.leads,
+    rf"({NODE}) leads(?: (?:ballot|term|epoch) (\d+(?:\.\d)?))?": Moment.leads,
     rf"({NODES}) holds? (?:the )?(v\d|no-op)(?: of term (\d))? in slot (\d+)": Moment.hold,
-    r"slot (\d+) is (not )?(?:chosen|committed|acknowledged)": Moment.is_chosen,
+    r"slot (\d+) is (not )?(?:chosen|committed|acknowledged|decided)": Moment.is_chosen,
     rf"({NODE}) applies (v\d)": Moment.applies,
     rf"({NODE}) (?:proposes|passes on) (v\d) in slot (\d+)": Moment.proposes,
     rf"({NODES}) refuse ({NODE})": Moment.refuse,
-    rf"({NODE}) sends (prepare|promise|linked)": Moment.sent,
+    rf"({NODE}) sends (prepare|promise|linked|barrier)": Moment.sent,
     rf"({NODE}) sends linked: “I have all slots up to (\d+)": lambda now, node, slot:
         now.sent(node, "linked")[-1]["fields"]["last"] == int(slot),
     rf"({NODE}) (?:dies|is down)": lambda now, node: now.last("state", node=node)["role"] == "down",
+    rf"({NODE}) is (cut off|connected again)": lambda now, node, word:
+        any(node in link for link in now.last("links")["cut"]) == (word == "cut off"),
+    r"(?<!better )[Ii]n phase (\d)": lambda now, phase:
+        [event for event in now.step if event.get("type") == "record"][-1]["fields"]["step"] == 4 + int(phase),
+    r"Both logs now show the higher number": Moment.have_best_priority,
+    rf"hedges: it sends a copy of its call to ({NODE})": lambda now, node: now.sent("c0", "request")[-1]["to"] == node,
     rf"({NODE}) is back": lambda now, node: now.last("state", node=node)["role"] != "down",
     rf"({NODE}) leads term \d with the votes of ({NODES})": lambda now, node, voters:
         set(now.last("lead", node=node)["voters"]) == {node, *re.findall(NODE, voters)},
