@@ -222,6 +222,7 @@ void world_reply_map(struct world *world, const struct sent *sent, uint64_t clus
                      uint32_t partitions, uint8_t rf)
 {
     struct wire_map map = {.cluster = cluster, .server_rf = rf, .server_count = partitions * rf};
+    map.protocol = world->protocol;
     map.servers = wire_calloc(map.server_count, sizeof *map.servers);
     for (uint32_t i = 0; i < map.server_count; i++)
         snprintf(map.servers[i].address, sizeof map.servers[i].address, "s%u:1", (unsigned)i);

@@ -21,6 +21,7 @@ struct world {
     struct client_out out;     /* effects of the last event */
     uint32_t partitions;       /* of the map the managers give; 0: a fixed server list */
     uint8_t rf;                /* replicas of each group, the managers too */
+    enum wire_protocol protocol; /* of the map */
     uint32_t status_asks;      /* questions to managers for who was moved, so far */
     uint32_t questions;        /* who leads, so far */
     struct sent question;      /* the last of them; its payload is not kept */

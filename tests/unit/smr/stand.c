@@ -354,10 +354,10 @@ uint64_t stand_figure(const struct stand *stand, const char *name)
 
 /* --- what messages carry -------------------------------------------------------------------------- */
 
-static struct buf *batch_with(struct span body, bool empty)
+static struct buf *batch_with(struct span body, bool empty, uint64_t author)
 {
     struct wire_command command = {.kind = WIRE_CALL_PLAIN, .tag = 1, .body = body};
-    struct wire_batch head = {.origin = 0, .origin_start = 101};
+    struct wire_batch head = {.origin = author != 0, .origin_start = 101, .author = author};
     struct wire_writer out = {0};
     wire_command_encode(&command, &out);
     struct buf *entry = wire_writer_take(&out);
@@ -369,13 +369,18 @@ static struct buf *batch_with(struct span body, bool empty)
 
 struct buf *batch_of(const char *text)
 {
-    return batch_with(text == NULL ? span_of(NULL, 0) : span_text(text), text == NULL);
+    return batch_by(0, text);
+}
+
+struct buf *batch_by(uint64_t author, const char *text)
+{
+    return batch_with(text == NULL ? span_of(NULL, 0) : span_text(text), text == NULL, author);
 }
 
 struct buf *batch_of_size(size_t size)
 {
     uint8_t *bytes = wire_calloc(1, size);
-    struct buf *batch = batch_with(span_of(bytes, size), false);
+    struct buf *batch = batch_with(span_of(bytes, size), false, 0);
     free(bytes);
     return batch;
 }

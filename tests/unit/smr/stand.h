@@ -104,6 +104,8 @@ uint64_t stand_figure(const struct stand *stand, const char *name);
 struct buf *batch_of(const char *text);
 /* A batch with one PLAIN command of that many bytes. */
 struct buf *batch_of_size(size_t size);
+/* As batch_of, made by that proposer of QuePaxa at replica 1. */
+struct buf *batch_by(uint64_t author, const char *text);
 void assert_batch(const struct buf *batch, const char *text);
 
 /* A list of entries: ENTRIES({1, {3, 0}, false, "x"}, ...). */

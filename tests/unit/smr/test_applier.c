@@ -368,6 +368,24 @@ TEST(test_applier_digest_shows_log_time_and_sessions)
     stand_free(other);
 }
 
+/* Two proposers of QuePaxa have measured the same 10 ms, unless one knew of the other's batch. */
+TEST(test_applier_counts_no_time_twice)
+{
+    const struct {
+        uint64_t author;
+        uint32_t depth;
+        uint64_t adds;
+    } batches[] = {{1, 0, 10}, {1, 1, 10}, {2, 1, 0}, {2, 2, 0},  {2, 2, 10},
+                   {1, 0, 10}, {1, 3, 0},  {1, 3, 0}, {1, 3, 10}, {1, 3, 10}};
+    for (size_t i = 0; i < sizeof batches / sizeof batches[0]; i++) {
+        uint64_t before = smr_applier_log_time_ms(stand->role);
+        struct wire_batch head = {
+            .elapsed_ms = 10, .author = batches[i].author, .depth = batches[i].depth};
+        feed_batch(stand, i + 1, head, NULL, 0);
+        ck_assert_uint_eq(smr_applier_log_time_ms(stand->role) - before, batches[i].adds);
+    }
+}
+
 /* --- reads ------------------------------------------------------------------------------------------ */
 
 static void read_at(uint64_t tag, wire_slot index, const char *query)

@@ -546,7 +546,7 @@ enum lateness {
     NOT_SAID,
     TRIED_HERE,      /* it answers a question that a replica may have put before */
     TRIED_ELSEWHERE, /* likewise, where the questions are: test_snapshot.c, chain/test_forwarder.c,
-                      * raft/test_proposer.c */
+                      * raft/test_proposer.c, quepaxa/test_proposer.c */
     ALWAYS_TRUE,     /* as true whenever it comes */
     TO_CLIENTS,
     NO_ANSWER, /* a question, or news */
@@ -573,6 +573,8 @@ static const enum lateness lateness[WIRE_MESSAGE_END] = {
     [WIRE_MESSAGE_INDEX_TELL] = TRIED_HERE,
     [WIRE_MESSAGE_VOTE] = TRIED_ELSEWHERE,
     [WIRE_MESSAGE_APPENDED] = TRIED_ELSEWHERE,
+    [WIRE_MESSAGE_RECORDED] = TRIED_ELSEWHERE,
+    [WIRE_MESSAGE_HIGHEST] = TRIED_ELSEWHERE,
     [WIRE_MESSAGE_SNAPSHOT] = TRIED_ELSEWHERE,
     [WIRE_MESSAGE_SNAPSHOT_DENIED] = TRIED_ELSEWHERE,
     [WIRE_MESSAGE_INSTALL] = TRIED_ELSEWHERE,
@@ -597,6 +599,9 @@ static const enum lateness lateness[WIRE_MESSAGE_END] = {
     [WIRE_MESSAGE_ASK_VOTE] = NO_ANSWER,
     [WIRE_MESSAGE_REQUEST_VOTE] = NO_ANSWER,
     [WIRE_MESSAGE_APPEND] = NO_ANSWER,
+    [WIRE_MESSAGE_RECORD] = NO_ANSWER,
+    [WIRE_MESSAGE_DECIDED] = NO_ANSWER,
+    [WIRE_MESSAGE_BARRIER] = NO_ANSWER,
     [WIRE_MESSAGE_PREPARE] = NO_ANSWER,
     [WIRE_MESSAGE_ACCEPT] = NO_ANSWER,
     [WIRE_MESSAGE_HAND] = NO_ANSWER,

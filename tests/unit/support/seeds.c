@@ -132,6 +132,8 @@ struct buf *seed_batch_of(struct wire_random *random)
     struct wire_batch head = {.elapsed_ms = random_u64(random)};
     head.origin = random_replica(random);
     head.origin_start = random_u64(random);
+    head.author = wire_random_below(random, 2) * random_u64(random);
+    head.depth = (uint32_t)wire_random_below(random, head.author == 0 ? 1 : WIRE_QUEPAXA_SLOTS);
     for (uint32_t i = 0; i < count; i++)
         entries[i] = random_command(random);
     struct buf *batch = wire_batch_build(&head, entries, count);
@@ -641,6 +643,8 @@ void seed_image(struct wire_random *random, struct wire_writer *out)
     image.group = (uint32_t)random_value(random, UINT32_MAX);
     image.sessions = short_text(random, sessions);
     image.part = short_text(random, part);
+    image.last.author = wire_random_below(random, 2) * random_u64(random);
+    image.last.batches = image.last.author == 0 ? 0 : WIRE_QUEPAXA_SLOTS;
     smr_image_encode(&image, out);
 }
 

@@ -102,7 +102,7 @@ TEST_LOOP(test_hostile_truncated_input_is_refused, 0, DECODER_COUNT)
  * of an identity which notes a later feature nearly so. */
 static bool is_other_format(const struct wire_writer *seed, size_t at)
 {
-    return at == 0 && (seed->data[0] == WIRE_RECORD_FORMAT_BEFORE || seed->data[0] == WIRE_RECORD_FORMAT_NOTED);
+    return at == 0 && seed->data[0] >= WIRE_RECORD_FORMAT_BEFORE && seed->data[0] <= WIRE_RECORD_FORMAT_NEWEST;
 }
 
 TEST_LOOP(test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0, DECODER_COUNT)

@@ -1,0 +1,117 @@
+/* Hedging: copies of a request that QuePaxa's leader does not answer. */
+#include "tests/unit/client/world.h"
+#include "tests/unit/support/test.h"
+
+enum { MARKS = WIRE_CALL_HEDGED | WIRE_CALL_URGENT };
+
+static struct world *world;
+static uint64_t put;      /* a call that is under way, ... */
+static struct sent first; /* ... and its first send */
+
+static void send_put(enum wire_protocol protocol)
+{
+    world = world_new(1, 3);
+    world->protocol = protocol;
+    put = world_call(world, WIRE_KV_PUT, "k", "v");
+    world_give_map(world);
+    world_give_session(world, 0, 9);
+    first = world_sent_kind(world, WIRE_CALL_WRITE, 0);
+}
+
+static void teardown(void)
+{
+    sent_free(&first);
+    world_forget(world);
+    world_free(world);
+}
+
+static struct sent next_copy(void)
+{
+    world_until_send(world);
+    struct sent copy = world_sent_kind(world, WIRE_CALL_WRITE | WIRE_CALL_HEDGED, 0);
+    ck_assert_uint_eq(copy.message.request.session, first.message.request.session);
+    ck_assert_uint_eq(copy.message.request.number, first.message.request.number);
+    return copy;
+}
+
+/* Lets that much time pass. Returns the marks of all sends meanwhile. */
+static unsigned marks_during(wire_time time, bool leader_answers_questions)
+{
+    unsigned marks = 0;
+    for (wire_time end = world->now + time; world->now < end;) {
+        uint32_t questions = world->questions;
+        world_pass(world, WIRE_MS);
+        if (leader_answers_questions && world->questions > questions)
+            world_name_leader(world, first.to.replica, 1);
+        while (world->send_count > 0) {
+            struct sent sent = world_sent(world);
+            marks |= sent.message.request.kind & MARKS;
+            sent_free(&sent);
+        }
+    }
+    return marks;
+}
+
+TEST_CASE("client", "core_hedge", .teardown = teardown);
+
+TEST(test_core_hedges_only_with_quepaxa)
+{
+    send_put(WIRE_PROTOCOL_MULTIPAXOS);
+    ck_assert_uint_eq(marks_during(3 * WIRE_SECOND, false), 0);
+}
+
+TEST(test_core_sends_copies_to_the_followers_in_turn)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    wire_time began = world->now;
+    const wire_time due[] = {1, 3, 13, 23}; /* once each follower has had one, they get rarer */
+    for (unsigned i = 0; i < 4; i++) {
+        struct sent copy = next_copy();
+        ck_assert_uint_eq(copy.to.replica, (first.to.replica + 1 + i % 2) % 3);
+        ck_assert_int_eq(world->now - began, due[i] * CLIENT_HEDGE_AFTER);
+        sent_free(&copy);
+    }
+}
+
+TEST(test_core_takes_the_answer_to_a_copy_and_then_calls_the_leader_that_it_names)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    struct sent copy = next_copy();
+    world_hint(world, &copy, copy.to.replica, 7);
+    struct sent moved = world_sent(world);
+    ck_assert_uint_eq(moved.to.replica, copy.to.replica);
+    world_reply_value(world, &copy, WIRE_KV_PUT, NULL);
+    world_expect_done(world, put, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&moved);
+    sent_free(&copy);
+}
+
+TEST(test_core_waits_on_for_the_leader_when_a_copy_is_refused)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    struct sent copy = next_copy();
+    world_reply(world, &copy, WIRE_STATUS_NOT_LEADER);
+    world_expect_nothing(world);
+    world_reply_value(world, &first, WIRE_KV_PUT, NULL);
+    world_expect_done(world, put, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&copy);
+}
+
+TEST(test_core_does_not_report_a_hedged_write_as_undone)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    struct sent copy = next_copy();
+    world_reply(world, &first, WIRE_STATUS_NOT_LEADER);
+    client_core_cancel(world->core, world->now, put, &world->out);
+    world_carry_out(world);
+    world_expect_done(world, put, CLIENT_UNKNOWN, CLIENT_REASON_TIMEOUT);
+    sent_free(&copy);
+}
+
+TEST(test_core_marks_copies_urgent_only_while_the_leader_answers_nothing)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    ck_assert_uint_eq(marks_during(CLIENT_URGENT_AFTER - 100 * WIRE_MS, true), WIRE_CALL_HEDGED);
+    ck_assert_uint_eq(marks_during(3 * CLIENT_URGENT_AFTER, true), WIRE_CALL_HEDGED);
+    ck_assert_uint_eq(marks_during(3 * CLIENT_URGENT_AFTER, false), MARKS);
+}

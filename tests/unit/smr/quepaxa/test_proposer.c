@@ -1,0 +1,354 @@
+/* QuePaxa's proposer: the phases, the top priority, barriers and hedged calls. The test plays the
+ * recorders of a group of three. */
+#include "smr/quepaxa/proposer.h"
+
+#include "tests/unit/smr/fixture.h"
+#include "tests/unit/support/test.h"
+#include "wire/log/batch.h"
+#include "wire/log/register.h"
+
+enum { PHASE_0 = WIRE_STEP_FIRST, PHASE_1, PHASE_2, PHASE_3, NEXT_ROUND };
+enum { SLOTS = 32, RIVAL = 6, TOP = WIRE_PRIORITY_TOP, W = WIRE_QUEPAXA_SLOTS };
+
+/* What the proposer has done so far. */
+static struct done {
+    struct wire_record_body asked[SLOTS]; /* by slot: the newest RECORD ... */
+    struct buf *batches[SLOTS];           /* ... and its batch */
+    wire_slot decided;                    /* the highest slot that it has told anybody of */
+    uint64_t barrier;                     /* number of the newest */
+    struct wire_read_at_body read;        /* the newest that went to the applier */
+    unsigned refusals;
+    bool leads;
+    uint32_t stamp; /* of the configuration that the recorders answer in */
+} done;
+
+static void note(const struct wire_message *m)
+{
+    if (m->type == WIRE_MESSAGE_RECORD) {
+        ck_assert_uint_lt(m->record.slot, SLOTS);
+        done.asked[m->record.slot] = m->record;
+        buf_unref(&done.batches[m->record.slot]);
+        done.batches[m->record.slot] = buf_ref(m->payload);
+    } else if (m->type == WIRE_MESSAGE_CHOSEN) {
+        done.decided = m->chosen.slot;
+    } else if (m->type == WIRE_MESSAGE_BARRIER) {
+        done.barrier = m->barrier.number;
+    } else if (m->type == WIRE_MESSAGE_READ_AT) {
+        done.read = m->read_at;
+    } else if (m->type == WIRE_MESSAGE_LEADERSHIP) {
+        done.leads = m->leadership.leading;
+    }
+    done.refusals += m->type == WIRE_MESSAGE_REFUSED;
+}
+
+static void settle(void)
+{
+    stand_settle(stand);
+    for (; stand->seen < stand->out.count; stand->seen++)
+        note(&stand->out.effects[stand->seen].message);
+}
+
+static void feed(struct wire_message m)
+{
+    m.sender.stamp = done.stamp;
+    stand_feed(stand, m);
+    settle();
+}
+
+static void pass(wire_time time)
+{
+    stand_pass(stand, time);
+    settle();
+}
+
+/* Replica 0 follows replica 2. */
+static void setup(void)
+{
+    struct smr_config config = stand_config(3);
+    config.protocol = WIRE_PROTOCOL_QUEPAXA;
+    config.is_elastic = true;
+    done = (struct done){0};
+    stand = stand_new(&config, smr_quepaxa_proposer_new(&config), (struct smr_log){0});
+    feed(FROM(ACCEPTOR, 0, HEARD, .heard = {.leader = BALLOT(1, 2), .fit = true}));
+}
+
+static void teardown(void)
+{
+    for (size_t i = 0; i < SLOTS; i++)
+        buf_unref(&done.batches[i]);
+    teardown_stand();
+}
+
+static void submit(uint8_t hedge)
+{
+    struct wire_writer out = {0};
+    wire_command_encode(
+        &(struct wire_command){.kind = WIRE_CALL_PLAIN, .tag = 1, .body = span_text("own")}, &out);
+    feed(FROM(API, 0, SUBMIT, .submit = {.tag = 1, .hedge = hedge},
+              .payload = wire_writer_take(&out)));
+    wire_writer_free(&out);
+}
+
+static void submit_urgent(void)
+{
+    submit(WIRE_CALL_HEDGED | WIRE_CALL_URGENT);
+}
+
+static void submit_read(uint64_t tag)
+{
+    feed(FROM(API, 0, READ, .read = {.tag = tag}, .payload = text_buf("q")));
+}
+
+/* The answer to the slot's newest RECORD. held: the text of a rival's batch; NULL: the request's. */
+static struct wire_message reply(wire_replica from, wire_slot slot, struct wire_register have,
+                                 const char *held)
+{
+    struct buf *batch = held == NULL ? buf_ref(done.batches[slot]) : batch_by(RIVAL, held);
+    return FROM(ACCEPTOR, from, RECORDED,
+                .recorded = {.slot = slot,
+                             .author = done.asked[slot].author,
+                             .asked = done.asked[slot].step,
+                             .summary = wire_register_pack(have),
+                             .checksum = wire_batch_checksum(buf_span(batch))},
+                .payload = batch);
+}
+
+static void answer(wire_replica from, wire_slot slot, uint32_t priority, uint32_t prior,
+                   const char *held)
+{
+    struct wire_register have = {(uint32_t)done.asked[slot].step, priority, prior};
+    feed(reply(from, slot, have, held));
+}
+
+static void answer_by_quorum(wire_slot slot, uint32_t priority, uint32_t prior, const char *held)
+{
+    answer(1, slot, priority, prior, held);
+    answer(2, slot, priority, prior, held);
+}
+
+/* Decides the slot in one round. held: as in `reply`. */
+static void decide(wire_slot slot, const char *held)
+{
+    answer_by_quorum(slot, 20, 0, held);
+    answer_by_quorum(slot, 20, 0, NULL);
+    answer_by_quorum(slot, 20, 20, NULL);
+    ck_assert_uint_eq(done.decided, slot);
+}
+
+static void assert_asked(wire_slot slot, uint32_t step, uint32_t priority, const char *text)
+{
+    ck_assert_uint_eq(done.asked[slot].step, step);
+    ck_assert_uint_eq(done.asked[slot].priority, priority);
+    assert_batch(done.batches[slot], text);
+}
+
+static void answer_barrier(wire_replica from, struct wire_highest_body said)
+{
+    said.number = said.number != 0 ? said.number : done.barrier;
+    feed(FROM(ACCEPTOR, from, HIGHEST, .highest = said));
+}
+
+static void answer_barrier_without_leader(void)
+{
+    answer_barrier(0, (struct wire_highest_body){0});
+    answer_barrier(1, (struct wire_highest_body){0});
+}
+
+/* Returns the first free slot. */
+static wire_slot take_over(void)
+{
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier_without_leader();
+    pass(stand->config.timing.grace);
+    wire_slot slot = 1;
+    for (; done.batches[slot] != NULL; slot++) {
+        ck_assert(done.leads == (slot > W));
+        decide(slot, NULL);
+    }
+    ck_assert(done.leads);
+    return slot;
+}
+
+static void begin_change_to_five(void)
+{
+    const struct wire_electorate five = {.number = 1, .voters = 5, .before = 3};
+    done.stamp = wire_electorate_stamp(&five);
+    feed(FROM(ACCEPTOR, 0, ELECTORATE, .electorate = {.known = five}));
+}
+
+TEST_CASE("quepaxa_proposer", "quepaxa_proposer", .setup = setup, .teardown = teardown);
+
+/* --- phases ----------------------------------------------------------------------------------- */
+
+TEST(test_proposer_spreads_the_best_proposal_and_decides_in_phase_2)
+{
+    submit_urgent();
+    assert_asked(1, PHASE_0, 0, "own");
+    answer(1, 1, 10, 0, NULL);
+    answer(2, 1, 30, 0, "best");
+    assert_asked(1, PHASE_1, 30, "best");
+    answer_by_quorum(1, 40, 0, "better");
+    assert_asked(1, PHASE_2, 30, "best");
+    ck_assert_uint_eq(done.decided, 0);
+    answer_by_quorum(1, 30, 30, NULL);
+    ck_assert_uint_eq(done.decided, 1);
+    assert_asked(2, PHASE_0, 0, "own"); /* the call that lost */
+}
+
+TEST(test_proposer_that_hears_of_a_better_one_takes_the_best_of_phase_2_along)
+{
+    submit_urgent();
+    answer_by_quorum(1, 20, 0, NULL);
+    answer_by_quorum(1, 20, 0, NULL);
+    answer(1, 1, 20, 20, NULL);
+    answer(2, 1, 20, 30, NULL);
+    assert_asked(1, PHASE_3, 20, "own");
+    answer(1, 1, 20, 20, NULL);
+    answer(2, 1, 30, 30, "better");
+    assert_asked(1, NEXT_ROUND, 30, "better");
+    ck_assert_uint_eq(done.decided, 0);
+}
+
+TEST(test_proposer_decides_in_phase_0_only_if_a_whole_quorum_has_the_top_priority)
+{
+    submit_urgent();
+    answer_by_quorum(1, TOP, 0, "leader's");
+    ck_assert_uint_eq(done.decided, 1);
+    answer(1, 2, TOP, 0, "leader's");
+    answer(2, 2, 10, 0, "leader's");
+    assert_asked(2, PHASE_1, TOP, "leader's");
+    ck_assert_uint_eq(done.decided, 1);
+}
+
+TEST(test_proposer_follows_a_recorder_into_a_later_step_with_its_proposal)
+{
+    submit_urgent();
+    feed(reply(1, 1, (struct wire_register){.step = PHASE_2, .priority = 30}, "later"));
+    assert_asked(1, PHASE_2, 30, "later");
+}
+
+TEST(test_reply_counts_only_for_its_step_its_author_and_once)
+{
+    submit_urgent();
+    answer_by_quorum(1, 20, 0, NULL);
+    const struct wire_register have = {.step = PHASE_1, .priority = 20};
+    struct wire_message earlier = reply(2, 1, have, NULL), foreign = reply(2, 1, have, NULL);
+    earlier.recorded.asked = PHASE_0;
+    foreign.recorded.author++;
+    feed(earlier);
+    feed(foreign);
+    answer(1, 1, 20, 0, NULL);
+    answer(1, 1, 20, 0, NULL);
+    assert_asked(1, PHASE_1, 20, "own");
+    answer(2, 1, 20, 0, NULL);
+    assert_asked(1, PHASE_2, 20, "own");
+}
+
+TEST(test_reply_of_a_replaced_disk_does_not_count)
+{
+    submit_urgent();
+    answer(1, 1, 20, 0, NULL);
+    struct wire_message m = reply(2, 1, (struct wire_register){PHASE_0, 20, 0}, NULL);
+    m.recorded.births.of[1] = 2;
+    feed(m);
+    assert_asked(1, PHASE_0, 0, "own");
+    answer(0, 1, 20, 0, NULL);
+    assert_asked(1, PHASE_1, 20, "own");
+}
+
+/* --- the top priority ------------------------------------------------------------------------- */
+
+TEST(test_proposer_has_the_top_priority_only_while_it_has_won_a_whole_window)
+{
+    wire_slot slot = take_over();
+    for (wire_slot i = 1; i <= W; i++)
+        ck_assert_uint_eq(done.asked[i].wins, i - 1);
+    submit(0);
+    assert_asked(slot, PHASE_0, TOP, "own");
+    decide(slot, "rival's");
+    for (wire_slot i = slot + 1; i <= slot + W; i++) {
+        pass(WIRE_MS);
+        assert_asked(i, PHASE_0, 0, "own");
+        decide(i, NULL);
+        submit(0);
+    }
+    pass(WIRE_MS);
+    assert_asked(slot + W + 1, PHASE_0, TOP, "own");
+}
+
+/* --- barriers --------------------------------------------------------------------------------- */
+
+TEST(test_read_waits_for_the_highest_slot_of_a_quorum_that_is_asked_after_it_came)
+{
+    submit_read(1);
+    uint64_t first = done.barrier;
+    submit_read(2);
+    answer_barrier(1, (struct wire_highest_body){.slot = 7, .chosen = 5});
+    ck_assert_uint_eq(done.read.tag, 0);
+    answer_barrier(0, (struct wire_highest_body){.slot = 6});
+    ck_assert(done.read.tag == 1 && done.read.index == 7);
+    answer_barrier(0, (struct wire_highest_body){.slot = 8});
+    answer_barrier(2, (struct wire_highest_body){.number = first, .slot = 7});
+    ck_assert_uint_eq(done.read.tag, 1);
+    answer_barrier(1, (struct wire_highest_body){.slot = 7});
+    ck_assert(done.read.tag == 2 && done.read.index == 8);
+}
+
+TEST(test_change_drops_the_replies_in_hand_and_needs_both_majorities)
+{
+    submit_urgent();
+    answer(1, 1, 20, 0, NULL);
+    begin_change_to_five();
+    struct wire_message old = reply(1, 1, (struct wire_register){PHASE_0, 20, 0}, NULL);
+    stand_feed(stand, old);
+    for (wire_replica i = 2; i < 5; i++)
+        answer(i, 1, 20, 0, NULL);
+    assert_asked(1, PHASE_0, 0, "own");
+    answer(1, 1, 20, 0, NULL);
+    answer_by_quorum(1, 20, 0, NULL);
+    assert_asked(1, PHASE_1, 20, "own");
+    answer(3, 1, 20, 0, NULL);
+    assert_asked(1, PHASE_2, 20, "own");
+}
+
+/* --- hedged calls ----------------------------------------------------------------------------- */
+
+TEST(test_follower_refuses_a_write_that_is_not_hedged)
+{
+    submit(0);
+    ck_assert_uint_eq(done.refusals, 1);
+    ck_assert_uint_eq(done.barrier, 0);
+}
+
+TEST(test_follower_refuses_a_hedged_write_if_the_leader_answers_within_the_grace)
+{
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier_without_leader();
+    pass(stand->config.timing.grace - 1);
+    answer_barrier(2, (struct wire_highest_body){.leads = BALLOT(1, 2)});
+    ck_assert_uint_eq(done.refusals, 1);
+    pass(stand->config.timing.grace);
+    ck_assert_ptr_null(done.batches[1]);
+}
+
+TEST(test_follower_whose_own_recorder_is_silent_does_not_bid)
+{
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier(1, (struct wire_highest_body){0});
+    answer_barrier(2, (struct wire_highest_body){0});
+    pass(stand->config.timing.grace);
+    ck_assert_uint_eq(done.refusals, 1);
+    ck_assert_ptr_null(done.batches[1]);
+}
+
+TEST(test_leader_steps_down_when_a_whole_window_goes_to_others)
+{
+    wire_slot slot = take_over();
+    submit(0);
+    for (wire_slot i = slot; i < slot + W; i++) {
+        ck_assert(done.leads);
+        pass(WIRE_MS);
+        decide(i, "rival's");
+    }
+    ck_assert(!done.leads);
+}
