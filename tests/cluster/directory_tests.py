@@ -112,7 +112,8 @@ def test_servers_refuse_flags_that_contradict_the_managers(place):
 def test_directory_and_managers_of_the_other_protocol_are_refused(place):
     """By servers, on a directory that was written and on a fresh one, and by managers."""
     for there, other in ((local.CHAIN, local.MULTIPAXOS), (local.MULTIPAXOS, local.CHAIN),
-                         (local.RAFT, local.MULTIPAXOS), (local.MULTIPAXOS, local.RAFT)):
+                         (local.RAFT, local.MULTIPAXOS), (local.MULTIPAXOS, local.RAFT),
+                         (local.QUEPAXA, local.MULTIPAXOS), (local.MULTIPAXOS, local.QUEPAXA)):
         with place.cluster(managers=1, protocol=there) as cluster:
             require(cluster.client().call("PUT k v") == ["PUT k not_found"], "a wrong answer")
             kill(cluster, "s0.1")
