@@ -91,7 +91,8 @@ void history_note(struct keeper *self, const struct wire_message *m)
     *last = (struct peer_history){.nonce = m->sender.birth.nonce,
                                   .start = m->sender.start,
                                   .serial = m->compared.serial,
-                                  .position = {m->compared.promised, m->compared.chosen}};
+                                  .position = {m->compared.promised, m->compared.chosen},
+                                  .quoted = is_same_process ? last->quoted : 0};
 }
 
 struct wire_compare_body history_of(const struct keeper *self, wire_replica peer)
@@ -108,8 +109,21 @@ struct wire_compare_body history_of(const struct keeper *self, wire_replica peer
                                       .chosen = last.position.chosen};
 }
 
+/* Returns true if a question repeats an older answer than the question before it did. Two copies
+ * with the same start show themselves so, since each gets only the answers to its own questions. */
+static bool quotes_older_answer(struct keeper *self, const struct wire_message *m)
+{
+    struct peer_history *last = &self->history.peers[m->sender.replica];
+    if (m->type != WIRE_MESSAGE_COMPARE || last->start != m->sender.start)
+        return false;
+    uint64_t before = last->quoted;
+    last->quoted = m->compare.start == self->self.start ? m->compare.serial - self->seed + 1 : 0;
+    return last->quoted < before;
+}
+
 /* Each new process asks for features, and is reminded before it gets the answer. So is a process
- * of another start, after each of its messages: that reaches a copy to which nobody connects. */
+ * of another start, after each of its messages, and one that may have a copy. That reaches a copy to
+ * which nobody connects. */
 void history_remind(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica peer = m->sender.replica;
@@ -118,7 +132,9 @@ void history_remind(struct keeper *self, const struct wire_message *m, struct sm
     bool is_downgraded = program->has_answered && !programs_can_compare(self, peer);
     bool may_be_new = m->type == WIRE_MESSAGE_FEATURES_ASK || last->start != m->sender.start;
     if (m->sender.role != WIRE_ROLE_LEARNER || m->payload != NULL || last->start == 0 ||
-        last->nonce != m->sender.birth.nonce || !may_be_new || is_downgraded)
+        last->nonce != m->sender.birth.nonce || is_downgraded)
         return;
-    keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_COMPARE, m)->compare = history_of(self, peer);
+    if (quotes_older_answer(self, m) || may_be_new)
+        keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_COMPARE, m)->compare =
+            history_of(self, peer);
 }

@@ -114,6 +114,7 @@ struct peer_history {
     uint64_t start;           /* of its process; 0: there was no answer */
     uint64_t serial;          /* of the answer */
     struct position position; /* as it said */
+    uint64_t quoted;          /* the own answer that its last question repeated, counted from 1 */
 };
 
 /* What shows that a disk went back in time (history.c). */

@@ -9,6 +9,8 @@ COMPARE_MUTANTS = [
      "count >= smr_quorum(self->electorate.voters)", "count >= 1", UNIT),
     ("compare: a disk without a vote outvotes a replica", COMPARE,
      "theirs->votes ? difference : 0", "difference", UNIT),
+    ("compare: two copies with the same start go unnoticed", HISTORY, "return last->quoted < before;", "return false;",
+     UNIT),
     ("compare: states are not compared", COMPARE, "if (differ(own->state, theirs->state))", "if (false)", UNIT),
     ("compare: no majority is ever found", COMPARE, "difference != 0 && is_outvoted(", "false && is_outvoted("),
     ("compare: hash of the log begins anywhere", DIGEST, "else if (digests->log != 0)", "else"),

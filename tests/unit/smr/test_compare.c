@@ -110,6 +110,26 @@ TEST(test_late_answer_does_not_turn_the_witness_back)
                       9);
 }
 
+/* Replica 1 asks, and repeats that answer of this process. Returns true if it is reminded. */
+static bool is_reminded(uint64_t serial)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM(LEARNER, 1, COMPARE, .compare = {.start = START, .serial = serial}));
+    return stand_count(stand, WIRE_MESSAGE_COMPARE) > 0;
+}
+
+/* The peers connect to only one of the two, and have never asked the other. */
+TEST(test_copies_with_the_same_start_are_reminded_of_each_other)
+{
+    answer(1, (struct wire_compared_body){0});
+    ck_assert(!is_reminded(0));
+    uint64_t first = stand_find(stand, WIRE_MESSAGE_COMPARED)->compared.serial;
+    ck_assert(!is_reminded(first + 1));
+    ck_assert(!is_reminded(first + 1));
+    answer(1, (struct wire_compared_body){.serial = 1});
+    ck_assert(is_reminded(first));
+}
+
 /* --- the empty command ------------------------------------------------------------------------ */
 
 static void begin_api(void)
