@@ -42,6 +42,7 @@ void hedge_send(struct client_core *core, struct group *group)
     if (core->now < hedge_deadline(core, group))
         return;
     struct request *request = TAILQ_FIRST(&group->flight);
+    assert(group->replica_count > 1);
     uint32_t others = group->replica_count - 1u;
     if (group->unanswered_since == 0 || group->unanswered_by != request->to) {
         group->unanswered_since = core->now;

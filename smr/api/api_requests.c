@@ -104,8 +104,9 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
 /* --- handing on ------------------------------------------------------------------------------- */
 
 /* frees: the proposer orders it also while disks are full. */
-static struct wire_message *submit(struct api *self, wire_time now, const struct wire_command *command,
-                                   bool frees, struct smr_out *out)
+static struct wire_message *submit(struct api *self, wire_time now,
+                                   const struct wire_command *command, bool frees,
+                                   struct smr_out *out)
 {
     wire_writer_clear(&self->scratch);
     wire_command_encode(command, &self->scratch);

@@ -9,11 +9,12 @@
 void smr_quest_init(struct smr_quest *self, const struct wire_sender *api,
                     const struct smr_config *config, uint64_t known)
 {
-    *self = (struct smr_quest){.self = *api,
-                               .replica_count = config->replica_count,
-                               .known = known,
-                               /* No older program runs QuePaxa, so none has founded such a group. */
-                               .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
+    *self = (struct smr_quest){
+        .self = *api,
+        .replica_count = config->replica_count,
+        .known = known,
+        /* No older program runs QuePaxa, so none has founded such a group. */
+        .knows_founder = config->is_founder || config->protocol == WIRE_PROTOCOL_QUEPAXA};
 }
 
 static void ask(struct smr_quest *self, wire_time now, struct smr_out *out)

@@ -58,8 +58,9 @@ struct applier {
     bool turned;                 /* `turns` has changed since `held` was checked */
     wire_time told_preferred_at; /* when PREFERRED was last sent */
     uint8_t told_preferred;      /* the value that it had */
-    uint8_t preferred;      /* part of the state: 1 + the replica that is to lead; 0: any may */
-    bool has_one_reader;    /* only an elected leader may read without a time limit; not so in a chain or QuePaxa */
+    uint8_t preferred; /* part of the state: 1 + the replica that is to lead; 0: any may */
+    bool
+        has_one_reader; /* only an elected leader may read without a time limit; not so in a chain or QuePaxa */
     wire_time tick_due;     /* when a paused group needs its next tick; WIRE_NEVER: none */
     wire_time freeze_until; /* a backup blocks applying until the freeze, or this time */
     wire_slot given_slot;   /* the last one whose state was frozen for a backup */

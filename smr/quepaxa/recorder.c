@@ -16,9 +16,10 @@ static_assert((DRAWS + 1) << SEAT_BITS <= WIRE_PRIORITY_TOP, "no draw reaches th
 
 struct recorder {
     struct wire_decided_body decided; /* as a proposer said last */
-    struct wire_record_body bid;      /* the newest step of the own proposer without the top priority ... */
-    wire_time bid_at;                 /* ... and when it came */
-    uint64_t draws;                   /* priorities drawn so far */
+    struct wire_record_body
+        bid;          /* the newest step of the own proposer without the top priority ... */
+    wire_time bid_at; /* ... and when it came */
+    uint64_t draws;   /* priorities drawn so far */
 };
 
 /* --- the register ----------------------------------------------------------------------------- */

@@ -37,7 +37,8 @@ def test_quepaxa_refuses_reads_that_need_a_lease(place):
     with place.cluster(managers=1, protocol=local.QUEPAXA) as cluster:
         kill(cluster, "s0.1")
         for reads in ("lease", "spread"):
-            run("madkv-server", [*flags_of(cluster, "s0.1"), "--reads", reads]).refused(EXIT_USAGE, reads, "index or log")
+            flags = [*flags_of(cluster, "s0.1"), "--reads", reads]
+            run("madkv-server", flags).refused(EXIT_USAGE, reads, "index or log")
         come_back(cluster, "s0.1")
 
 

@@ -54,13 +54,15 @@ struct sim_quepaxa {
     struct sim_quepaxa_slot *slots; /* by slot */
     size_t slot_count;              /* room there */
     struct wire_ballot newest;      /* the highest that a leader has had */
-    wire_slot highest_quorums[SIM_ELECTORATES_MAX]; /* by settled electorate: the last slot that a majority recorded in */
-    bool is_timed;                  /* a chosen batch was seen, ... */
-    wire_time lead;                 /* ... and real time was so far ahead of log time when one was made, at most */
+    wire_slot highest_quorums
+        [SIM_ELECTORATES_MAX]; /* by settled electorate: the last slot that a majority recorded in */
+    bool is_timed;             /* a chosen batch was seen, ... */
+    wire_time lead; /* ... and real time was so far ahead of log time when one was made, at most */
 };
 void sim_quepaxa_check_spoken(struct sim *sim, struct sim_node *node, const struct wire_message *m);
 /* The recorder is about to put that entry. */
-void sim_quepaxa_check_put(struct sim *sim, const struct sim_node *node, const struct smr_log_entry *entry);
+void sim_quepaxa_check_put(struct sim *sim, const struct sim_node *node,
+                           const struct smr_log_entry *entry);
 /* The managers have settled that electorate. */
 void sim_quepaxa_check_settled(struct sim *sim, const struct sim_cluster_group *group,
                                const struct wire_electorate *electorate);

@@ -117,11 +117,13 @@ void wire_shape_encode(const struct wire_shape *self, struct wire_writer *out)
     bool has_managers = self->managers.version != 0;
     assert(self->has_lifecycles || !has_managers);
     struct wire_map shown = self->map;
-    bool is_quepaxa = shown.protocol == WIRE_PROTOCOL_QUEPAXA && self->has_lifecycles; /* as in every answer */
+    /* Every answer of the managers has the life cycles. */
+    bool is_quepaxa = shown.protocol == WIRE_PROTOCOL_QUEPAXA && self->has_lifecycles;
     if (is_quepaxa)
         shown.protocol = WIRE_PROTOCOL_MULTIPAXOS;
     wire_map_answer_encode(WIRE_MAP_OK, &shown, &map);
-    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles + (has_managers || is_quepaxa) + is_quepaxa);
+    wire_write_array(out, SHAPE_VALUES + self->has_lifecycles + (has_managers || is_quepaxa) +
+                              is_quepaxa);
     wire_write_bin(out, wire_writer_span(&map));
     wire_write_uint(out, self->orders);
     wire_write_uint(out, self->founded_replicas);
