@@ -254,7 +254,7 @@ monitor-picture *args:
     @tools/build rel
     @exec tools/monitor/screenshot "$@"
 
-# measure all figures of the pages in about 11 minutes, and write them into the pages and their plot (installs other stores)
+# measure all figures of the pages, and write them into the pages and their plot (installs other stores)
 [group('6 pages'), no-exit-message]
 bench-pages *args:
     @tools/build rel
