@@ -237,10 +237,11 @@ static uint32_t generations_taken(const struct keeper *self)
     return self->electorate.number > 0 ? self->electorate.number * GENERATIONS : self->self.replica >= witnesses(self);
 }
 
+/* QuePaxa promises nothing; there a slot shows that the group has voted. */
 static bool anybody_promised(const struct keeper *self)
 {
     for (wire_replica i = 0; i < self->replica_count; i++) {
-        if (self->answers[i].given && !ballot_is_none(self->answers[i].promised))
+        if (self->answers[i].given && (!ballot_is_none(self->answers[i].promised) || self->answers[i].highest > 0))
             return true;
     }
     return false;

@@ -181,6 +181,7 @@ static bool follow_incarnation(struct sim_join *self)
     sim_note(sim, "%-4s ******** goes on as %s", old->name, next->name);
     sim->happenings->servers_started_over++;
     next->dir = old->dir;
+    next->dir.applied_at_wipe = 0; /* that was a slot of the old group's log */
     next->clock = old->clock;
     next->join = self;
     next->life++;

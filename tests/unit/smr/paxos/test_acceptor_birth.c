@@ -153,11 +153,11 @@ TEST(test_birth_comes_before_the_first_vote)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PROMISE), 1);
 }
 
-/* A peer without a vote may have been wiped too, and would know no older disk. */
-TEST(test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters)
+/* A peer without a vote may have been wiped too, and would know no older disk. A group of QuePaxa remembers only slots. */
+TEST_LOOP(test_birth_in_a_group_that_remembers_ballots_is_vouched_for_by_voters, 0, 2)
 {
     for (wire_replica peer = 1; peer < 5; peer++) {
-        struct wire_message m = peer == 1 ? remembers(peer, BALLOT(4, 2), 9) : known(peer);
+        struct wire_message m = peer == 1 ? remembers(peer, BALLOT(4 * _i, 2), 9) : known(peer);
         m.birth_known.votes = peer == 1;
         feed(m);
     }
