@@ -209,10 +209,21 @@ static void receive_barrier(struct keeper *self, const struct wire_message *m, s
     self->reads_here |= m->sender.replica == self->self.replica;
 }
 
-/* A proposer that has died may have left slots behind which the leader knows nothing of. */
+static bool is_past(const struct keeper *self, struct wire_ballot ballot)
+{
+    return ballot_less(ballot, self->leader);
+}
+
+/* An old leader is told of the new one, because its own recorder may be stalled. A proposer that has
+ * died may have left slots behind which the leader knows nothing of. */
 static void receive_heartbeat(struct keeper *self, const struct wire_message *m,
                               struct smr_out *out)
 {
+    if (is_past(self, m->heartbeat.ballot)) {
+        keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_NACK, m)->nack = (struct wire_nack_body){
+            .ballot = m->heartbeat.ballot, .promised = self->leader, .chosen = self->hard.chosen};
+        return;
+    }
     wire_slot most = m->heartbeat.chosen + WIRE_WINDOW_SLOTS;
     if (self->highest > m->heartbeat.chosen)
         keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_FILL, m)->fill.upto =
@@ -258,11 +269,6 @@ static bool fits(const struct wire_message *m)
     return request->slot > request->chosen && request->step >= WIRE_STEP_FIRST &&
            request->step <= WIRE_STEP_MAX && request->priority <= WIRE_PRIORITY_TOP &&
            wire_batch_check(buf_span(m->payload)) == WIRE_OK;
-}
-
-static bool is_past(const struct keeper *self, struct wire_ballot ballot)
-{
-    return ballot_less(ballot, self->leader);
 }
 
 struct smr_role smr_recorder_new(const struct smr_config *config, struct smr_log log)

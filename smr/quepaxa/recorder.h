@@ -5,7 +5,7 @@
  * slot, and answers with a summary of them once that is durable.
  *
  * Takes RECORD, DECIDED, BARRIER and ASK from proposers, HAND from the own one, and what any leader
- * says (smr/keeper/leases.c). Sends RECORDED, HIGHEST, ASKED and FILL. */
+ * says (smr/keeper/leases.c). Sends RECORDED, HIGHEST, ASKED, NACK and FILL. */
 #ifndef MADKV_SMR_QUEPAXA_RECORDER_H
 #define MADKV_SMR_QUEPAXA_RECORDER_H
 

@@ -73,7 +73,8 @@ static void receive_answer(struct proposer *base, wire_time now, const struct wi
 
 static bool is_beaten(const struct proposer *base, struct wire_ballot by, bool leads)
 {
-    return leads && ballot_less(base->ballot, by);
+    (void)leads; /* each ballot is that of a leader */
+    return ballot_less(base->ballot, by);
 }
 
 /* --- the role --------------------------------------------------------------------------------- */

@@ -183,6 +183,8 @@ static void crash_leader(struct sim *sim)
     struct sim_node *node = some_leader(sim);
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     bool others_live = group->died_at == 0 || sim->now - group->died_at > 6 * WIRE_SECOND;
+    for (int i = 0; i < group->replica_count; i++) /* a death before the roles have started is not noted */
+        others_live &= sim->nodes[group->first_node + i].alive;
     bool counts = sim->weather.deaths_only && others_live && sim_node_leads(node) && group->replica_count > 1;
     sim_fault_crash(sim, node, "crashes");
     if (counts)

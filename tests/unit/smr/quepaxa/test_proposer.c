@@ -352,3 +352,10 @@ TEST(test_leader_steps_down_when_a_whole_window_goes_to_others)
     }
     ck_assert(!done.leads);
 }
+
+TEST(test_leader_steps_down_when_a_peer_names_a_newer_one)
+{
+    take_over();
+    feed(FROM(ACCEPTOR, 1, NACK, .nack = {.ballot = BALLOT(W, 0), .promised = BALLOT(99, 2)}));
+    ck_assert(!done.leads);
+}

@@ -171,6 +171,13 @@ TEST(test_recorder_serves_no_proposer_of_an_older_configuration)
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_ELECTORATE)->electorate.known.number, 1);
 }
 
+TEST(test_recorder_tells_an_old_leader_of_the_new_one)
+{
+    stand_feed(stand, FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(9, 1)}));
+    stand_feed(stand, FROM(PROPOSER, 2, HEARTBEAT, .heartbeat = {.ballot = BALLOT(4, 2)}));
+    assert_ballot(stand_find(stand, WIRE_MESSAGE_NACK)->nack.promised, 9, 1);
+}
+
 TEST(test_recorder_ignores_requests_that_no_proposer_makes)
 {
     const struct wire_record_body requests[] = {
