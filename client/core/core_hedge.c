@@ -25,10 +25,12 @@ static bool hedges(const struct client_core *core, const struct group *group)
            group->replica_count > 1;
 }
 
+/* A copy puts its write in doubt. So a group whose replicas refuse connections gets none: its servers
+ * may have been stopped for good, and then nobody could end that doubt. hedge_mark serves it. */
 wire_time hedge_deadline(const struct client_core *core, const struct group *group)
 {
     const struct request *oldest = TAILQ_FIRST(&group->flight);
-    if (oldest == NULL || !hedges(core, group))
+    if (oldest == NULL || !hedges(core, group) || group->trouble == CLIENT_TROUBLE_UNREACHABLE)
         return WIRE_NEVER;
     wire_time first = wire_time_max(oldest->sent, group->heard) + delay(core, group);
     wire_time gap = 2 * delay(core, group);

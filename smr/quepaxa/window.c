@@ -8,6 +8,7 @@
 #include "smr/quepaxa/proposer_state.h"
 
 enum { LOSSES_MAX = 4 * WIRE_QUEPAXA_SLOTS }; /* in a row; then a follower refuses its writes */
+enum { LARGE_BYTES = 64 * 1024 };             /* of the calls that wait or are in flight */
 
 static bool has_top(const struct quepaxa *self)
 {
@@ -196,17 +197,29 @@ static void refuse_hopeless(struct quepaxa *self, wire_time now, struct smr_out 
         disk_refuse(base, out);
 }
 
-/* Slots up to `fill` have a proposal already, so calls would probably lose there. */
+/* Returns true if a batch for the next slot may carry calls.
+ *
+ * Slots up to `fill` have a proposal already, so calls would probably lose there. And without the top
+ * priority each step sends the batch again. So large calls wait for the end of a bid, whose empty
+ * batches win sooner. If that made no leader, they go one batch at a time. */
+static bool may_carry_calls(const struct quepaxa *self)
+{
+    const struct proposer *base = &self->base;
+    bool is_large = base->submits.bytes + base->flight_bytes > LARGE_BYTES;
+    if (!self->leads && is_large && (self->bid_slots > 0 || base->rounds > 0))
+        return false;
+    return base->submits.count > 0 && (has_top(self) || base->next > base->fill);
+}
+
 void window_propose(struct quepaxa *self, wire_time now, struct smr_out *out)
 {
     struct proposer *base = &self->base;
     refuse_hopeless(self, now, out);
     bool takes_calls = base->hand.step == HAND_OVER_NONE || !disk_has_no_room(base, now);
     while (has_room(self)) {
-        bool is_taken = base->next <= base->fill;
-        bool has_calls = takes_calls && base->submits.count > 0 && (has_top(self) || !is_taken);
+        bool has_calls = takes_calls && may_carry_calls(self);
         bool is_due = has_calls && (!self->leads || rounds_may_begin(base, now));
-        if (!is_due && !is_taken && self->bid_slots == 0)
+        if (!is_due && base->next > base->fill && self->bid_slots == 0)
             return;
         propose(self, now, has_calls, out);
     }

@@ -91,5 +91,5 @@ QUEPAXA_MUTANTS: list[tuple[str, ...]] = [("QuePaxa: " + name, *rest) for name, 
     ("call of a batch that lost is dropped", WINDOW, "    smr_calls_move(&calls, &self->base.submits);\n", "",
      "unit-smr"),
     ("hedged write is not in doubt", HEDGE, "    request->in_doubt |= request_changes(request);\n", "", "quepaxa"),
-    ("client never hedges", HEDGE, "if (oldest == NULL || !hedges(core, group))", "if (true)", "unit-client-core"),
+    ("client never hedges", HEDGE, "oldest == NULL || !hedges(core, group)", "true", "unit-client-core"),
 ]]

@@ -108,6 +108,20 @@ TEST(test_core_does_not_report_a_hedged_write_as_undone)
     sent_free(&copy);
 }
 
+TEST(test_core_puts_no_write_in_doubt_that_no_replica_has_got)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    world_unsent(world, &first);
+    struct sent marked = next_copy();
+    world_pass(world, 5 * CLIENT_HEDGE_AFTER); /* the connection is refused late */
+    world_expect_nothing(world);
+    world_unsent(world, &marked);
+    client_core_cancel(world->core, world->now, put, &world->out);
+    world_carry_out(world);
+    world_expect_done(world, put, CLIENT_FAILED, CLIENT_REASON_TIMEOUT);
+    sent_free(&marked);
+}
+
 TEST(test_core_marks_copies_urgent_only_while_the_leader_answers_nothing)
 {
     send_put(WIRE_PROTOCOL_QUEPAXA);

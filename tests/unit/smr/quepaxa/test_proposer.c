@@ -79,14 +79,19 @@ static void teardown(void)
     teardown_stand();
 }
 
-static void submit(uint8_t hedge)
+static void submit_body(uint8_t hedge, struct span body)
 {
     struct wire_writer out = {0};
-    wire_command_encode(
-        &(struct wire_command){.kind = WIRE_CALL_PLAIN, .tag = 1, .body = span_text("own")}, &out);
+    wire_command_encode(&(struct wire_command){.kind = WIRE_CALL_PLAIN, .tag = 1, .body = body},
+                        &out);
     feed(FROM(API, 0, SUBMIT, .submit = {.tag = 1, .hedge = hedge},
               .payload = wire_writer_take(&out)));
     wire_writer_free(&out);
+}
+
+static void submit(uint8_t hedge)
+{
+    submit_body(hedge, span_text("own"));
 }
 
 static void submit_urgent(void)
@@ -339,6 +344,18 @@ TEST(test_follower_whose_own_recorder_is_silent_does_not_bid)
     pass(stand->config.timing.grace);
     ck_assert_uint_eq(done.refusals, 1);
     ck_assert_ptr_null(done.batches[1]);
+}
+
+TEST(test_large_write_waits_until_the_bid_has_won_the_top_priority)
+{
+    static const uint8_t large[100000];
+    submit_body(WIRE_CALL_HEDGED, span_of(large, sizeof large));
+    answer_barrier_without_leader();
+    pass(stand->config.timing.grace);
+    wire_slot slot = 1;
+    for (; done.batches[slot]->size < sizeof large; slot++)
+        decide(slot, NULL);
+    ck_assert_uint_eq(done.asked[slot].priority, TOP);
 }
 
 TEST(test_leader_steps_down_when_a_whole_window_goes_to_others)
