@@ -46,6 +46,7 @@ static bool may_be_zero(const char *name)
         "fills", /* two slots of a deposed leader at one replica, all quiet since, and another reborn */
         "chain_records_damaged", /* of a member that is down and can be spared: runs of chains alone see it */
         "chains_rebuilt", /* no server of a chain may restart while the managers are lost */
+        "promise_chunks", /* an election of MultiPaxos finds megabytes of open slots */
         "withheld_accepts", /* megabytes on their way to one acceptor ... */
         "withheld_passes",  /* ... or successor */
         "reads_overtaken", /* a later leader's slots come before a read that was on its way: in few lives */

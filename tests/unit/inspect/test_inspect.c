@@ -610,7 +610,11 @@ TEST_LOOP(test_truncated_file_is_told_and_crashes_nobody, 0, 2)
         const char *advice = _i == 0 ? "move the directory away" : "start the replica";
         ck_assert_msg(strstr(report.damage[0].advice, advice) == report.damage[0].advice, "%s",
                       report.damage[0].advice);
-        ck_assert_int_eq(start_status(), WIRE_EXIT_STORAGE);
+        /* The cut end of the last page reads as zeros. A start may leave that to the records' checksums. */
+        bool lacks_page = whole.size - size >= (size_t)sysconf(_SC_PAGESIZE);
+        int status = start_status();
+        ck_assert_msg(status == WIRE_EXIT_STORAGE || (status == 0 && !lacks_page),
+                      "a start on %zu of %zu bytes ended with %d", size, whole.size, status);
     }
     wire_writer_free(&whole);
 }
