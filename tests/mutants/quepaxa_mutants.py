@@ -50,8 +50,8 @@ QUEPAXA_MUTANTS: list[tuple[str, ...]] = [("QuePaxa: " + name, *rest) for name, 
      "        if (p->batch != NULL && wire_batch_open(buf_span(p->batch)).origin == base->self.replica)\n"
      "            self->wins = base->chosen < WIRE_QUEPAXA_SLOTS ? 0 : WIRE_QUEPAXA_SLOTS;\n", "quepaxa"),
     ("restarted proposer keeps its name as an author", WINDOW,
-     "base->batcher.author = wire_random_next(&base->random) | 1;", "base->batcher.author = 2 * base->self.replica + 1;",
-     "quepaxa"),
+     "base->batcher.author = wire_random_next(&base->random) | 1;",
+     "base->batcher.author = 2 * base->self.replica + 1;", "quepaxa"),
 
     # --- reads ----------------------------------------------------------------------------------------
     ("barrier asks only one recorder", BARRIER, "quepaxa_is_quorum(self, self->base.read_acks)", "true", "quepaxa"),
