@@ -127,6 +127,17 @@ TEST(test_recorder_has_its_whole_register_after_a_crash)
     assert_register(propose(PHASE_2, 10, "c", "b"), PHASE_2, 20, 30);
 }
 
+TEST(test_recorder_is_silent_about_a_damaged_record)
+{
+    propose(PHASE_2, 20, "a", "a");
+    stand_commit(stand);
+    smr_memory_log_damage(stand->log, 1);
+    stand_restart_acceptor(stand, true);
+    stand_pass(stand, 5 * WIRE_SECOND);
+    ask((struct wire_record_body){.slot = 1, .step = PHASE_0}, "b");
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RECORDED), 0);
+}
+
 TEST(test_recorder_learns_a_slot_only_from_a_batch_that_has_won_it)
 {
     propose(PHASE_0, 0, "a", "a");
