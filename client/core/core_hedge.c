@@ -25,8 +25,8 @@ static bool hedges(const struct client_core *core, const struct group *group)
            group->replica_count > 1;
 }
 
-/* A copy puts its write in doubt. So a group whose replicas refuse connections gets none: its servers
- * may have been stopped for good, and then nobody could end that doubt. hedge_mark serves it. */
+/* The client sends no copies while replicas refuse connections, and marks its ordinary sends instead
+ * (hedge_mark). A copy would put the write in doubt, and a stopped partition never ends a doubt. */
 wire_time hedge_deadline(const struct client_core *core, const struct group *group)
 {
     const struct request *oldest = TAILQ_FIRST(&group->flight);

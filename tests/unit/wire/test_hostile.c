@@ -100,9 +100,11 @@ TEST_LOOP(test_hostile_truncated_input_is_refused, 0, DECODER_COUNT)
 
 /* A small record's format is beside its checksum, so that any program can tell it. The one before says the same, and that
  * of an identity which notes a later feature nearly so. */
-static bool is_other_format(const struct wire_writer *seed, size_t at)
+static bool is_other_format(enum decoder_kind kind, const struct wire_writer *seed, size_t at)
 {
-    return at == 0 && seed->data[0] >= WIRE_RECORD_FORMAT_BEFORE && seed->data[0] <= WIRE_RECORD_FORMAT_NEWEST;
+    uint8_t format = seed->data[0];
+    uint8_t newest = strcmp(decoder_name(kind), "identity") == 0 ? WIRE_RECORD_FORMAT_NEWEST : WIRE_RECORD_FORMAT_NOTED;
+    return at == 0 && (format == WIRE_RECORD_FORMAT_BEFORE || (format >= WIRE_RECORD_FORMAT_NOTED && format <= newest));
 }
 
 TEST_LOOP(test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0, DECODER_COUNT)
@@ -117,7 +119,7 @@ TEST_LOOP(test_hostile_changed_bytes_are_refused_or_read_in_bounds, 0, DECODER_C
             for (unsigned change = 1 + (unsigned)((i + at) % step); change < 256; change += step) {
                 seed.data[at] = (uint8_t)(kept ^ change);
                 enum wire_error error = run_both(kind, wire_writer_span(&seed));
-                require(error != WIRE_OK || !decoder_is_sealed(kind) || is_other_format(&seed, at),
+                require(error != WIRE_OK || !decoder_is_sealed(kind) || is_other_format(kind, &seed, at),
                         "%s seed %d byte %d ^ %u",
                         decoder_name(kind), (int)i, (int)at, change);
             }
