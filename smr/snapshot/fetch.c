@@ -489,13 +489,14 @@ static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
         ask_next(self, now, out);
 }
 
+/* A silent peer gets no extra time if nothing has come yet and another peer offers a snapshot. */
 static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
-    wire_time timeout = self->timing.silence << self->lost;
+    wire_time timeout = self->timing.silence << (self->at.snapshot == 0 && self->offers != 0 ? 0 : self->lost);
     if (now - self->asked < timeout) {
         self->repeats++;
         send_ask(self, now, out);
-        if (self->deadline - self->asked >= timeout / 2)
+        if (self->deadline - self->asked >= self->timing.silence / 2)
             probe_others(self, out);
         return;
     }

@@ -771,6 +771,25 @@ TEST(test_snapshot_left_for_a_newer_one_gives_a_dead_peer_no_more_time)
     ck_assert_uint_eq(counters()->servers_given_up, 1);
 }
 
+/* Both peers fall silent after the first piece, so the timeout doubles. Then only one of them lives. */
+TEST(test_snapshot_of_which_nothing_has_come_is_soon_asked_of_a_peer_that_offers_it)
+{
+    const struct wire_message *m = NULL;
+    stand_feed(fetcher, first_piece());
+    while (counters()->fetches_restarted == 0) {
+        want(WIRE_NO_REPLICA);
+        stand_forget(fetcher);
+        stand_pass(fetcher, WIRE_SECOND / 4);
+    }
+    end_server(await_ask()->snapshot_ask.peer);
+    for (wire_time end = fetcher->now + 2 * fetcher->config.timing.silence; m == NULL && fetcher->now < end;) {
+        want(WIRE_NO_REPLICA);
+        stand_pass(fetcher, WIRE_SECOND / 4);
+        m = carry_on(CARRIED_MAX);
+    }
+    ck_assert_ptr_nonnull(m);
+}
+
 /* The first piece took 9 s. Then a peer offers a newer snapshot, at once or after 3 s more. */
 TEST_LOOP(test_snapshot_is_left_for_a_newer_one_once_the_search_has_taken_as_long, 0, 2)
 {
