@@ -106,7 +106,8 @@ static void receive_from_peer(struct smr_lag *self, wire_time now, const struct 
     peer->peaks[SMR_LAG_DISK] = wait_of(m->pong.disk);
     peer->peaks[SMR_LAG_NETWORK] = wait_of(m->pong.network);
     peer->is_slow = m->pong.is_slow;
-    peer->has_paused = m->pong.has_paused;
+    if (!m->pong.has_paused || peer->paused_since == 0)
+        peer->paused_since = m->pong.has_paused ? peer->pinged_at : 0;
 }
 
 void smr_lag_receive(struct smr_lag *self, wire_time now, const struct wire_message *m)
@@ -175,7 +176,7 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
 
 /* A peer that waits as long in another part would serve no better. And threads also wait for an
  * overloaded disk, so that may be the same trouble. A round trip includes the threads' pauses at
- * both of its ends. */
+ * both of its ends. A peer's first pause may begin the same trouble, which its peaks show later. */
 static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *peer,
                       enum smr_lag_part part)
 {
@@ -183,6 +184,9 @@ static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *pee
     wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
     if (self->is_slow)
         return peak <= lag / STAY_FACTOR;
+    if (peer->paused_since != 0 &&
+        peer->pinged_at - peer->paused_since < PEAK_SLICES * SMR_WAITS_SLICE)
+        return false;
     wire_time pauses =
         part == SMR_LAG_NETWORK ? self->peaks[SMR_LAG_THREADS] + peer->peaks[SMR_LAG_THREADS] : 0;
     return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses;
@@ -263,7 +267,7 @@ static bool looks_closely(const struct smr_lag *self, wire_time now)
     unsigned fresh = fresh_bits(self, now);
     bool any = self->has_paused;
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
-        any = any || ((fresh >> i & 1) != 0 && self->peers[i].has_paused);
+        any = any || ((fresh >> i & 1) != 0 && self->peers[i].paused_since != 0);
     return any;
 }
 

@@ -36,7 +36,7 @@ struct smr_lag_peer {
     wire_time pinged_at;            /* when the newest PING that it answered was sent; 0: none */
     wire_time peaks[SMR_LAG_PARTS]; /* its own waits, as it said then ... */
     bool is_slow;                   /* ... its judgement ... */
-    bool has_paused;                /* ... and whether a thread of it stood still lately */
+    wire_time paused_since; /* ... and since when it says that a thread paused; 0: none did */
 };
 
 struct smr_lag {

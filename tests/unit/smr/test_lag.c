@@ -194,6 +194,17 @@ TEST(test_replica_is_not_slow_unless_a_majority_is_far_faster)
     ck_assert_int_lt(live_until_slow_is(true), WIRE_SECOND);
 }
 
+TEST(test_peer_is_not_faster_until_it_has_had_time_to_measure_its_first_pause)
+{
+    world.commit = SLOW;
+    world.silent = 1U << 2;
+    live(EVIDENCE);
+    world.peers[2].has_paused = true;
+    world.silent = 0;
+    wire_time took = live_until_slow_is(true);
+    ck_assert(took > WIRE_SECOND && took < 2 * WIRE_SECOND);
+}
+
 TEST(test_short_waits_are_no_evidence_however_fast_the_peers_are)
 {
     world.commit = 20 * WIRE_MS;
