@@ -158,14 +158,32 @@ static bool is_being_joined(const struct sim *sim, const struct sim_cluster_grou
     return false;
 }
 
+static bool has_fetching_replica(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    struct wire_writer figures = {0};
+    struct wire_figure found;
+    for (int i = 0; i < group->plan.seats; i++) {
+        const struct sim_node *node = &sim->nodes[group->first_node + i];
+        if (node->alive)
+            node->roles.checkpointer.ops->figures(node->roles.checkpointer.self, 0, &figures);
+    }
+    bool fetches = wire_figure_find(wire_writer_span(&figures), "fetch.from_replica", &found);
+    wire_writer_free(&figures);
+    return fetches;
+}
+
+/* A replica leads by QuePaxa only once it has decided a slot. No protocol decides one while its majority needs a
+ * replica that waits for a snapshot. check_waits() limits that time. */
 void sim_progress_watch(struct sim *sim)
 {
     for (int i = 0; i < sim->group_count; i++) {
         struct sim_cluster_group *group = &sim->groups[i];
         bool chain = group->protocol == WIRE_PROTOCOL_CHAIN;
-        wire_time since = group->joined_at > sim->faults_end ? group->joined_at : sim->faults_end;
         if (group->led_at != 0 || !sim_group_is_in_use(group))
             continue;
+        if (group->protocol == WIRE_PROTOCOL_QUEPAXA && has_fetching_replica(sim, group))
+            group->fetched_at = sim->now;
+        wire_time since = wire_time_max(wire_time_max(group->joined_at, group->fetched_at), sim->faults_end);
         if (chain ? sim_chain_has_head(sim, group) : sim_check_has_leader(sim, group))
             group->led_at = sim->now;
         else if (!group->doomed && !is_being_joined(sim, group) && sim->now >= since + SIM_LEADER_WITHIN)
