@@ -10,6 +10,7 @@
 /* A drawn priority ends with the recorder's seat, so that no two recorders draw the same one. */
 enum { SEAT_BITS = 4, DRAWS = 60000 };
 enum { HEARTBEATS_MISSED_MAX = 3 }; /* then the own proposer no longer counts as the leader */
+#define EXPECTED_COMMIT_MAX (500 * WIRE_MS)
 
 static_assert(WIRE_REPLICA_COUNT_MAX <= 1 << SEAT_BITS, "a seat fits a priority");
 static_assert((DRAWS + 1) << SEAT_BITS <= WIRE_PRIORITY_TOP, "no draw reaches the top priority");
@@ -155,11 +156,18 @@ static void note_own_bid(struct keeper *self, const struct wire_record_body *req
     }
 }
 
+/* Returns how long the next commit may take. A stall says little about it, and no commit may follow
+ * that would correct the figure. */
+static wire_time expected_commit(const struct keeper *self)
+{
+    return wire_time_min(self->pings.last_commit, EXPECTED_COMMIT_MAX);
+}
+
 /* Returns true if the own proposer has taken a step of a bid lately. */
 static bool own_proposer_bids(const struct keeper *self)
 {
     const struct recorder *own = self->own;
-    wire_time step = self->timing.resend + 4 * self->pings.last_commit;
+    wire_time step = self->timing.resend + 4 * expected_commit(self);
     return own->bid.slot != 0 && self->now - own->bid_at < step;
 }
 
@@ -204,7 +212,7 @@ static void receive_barrier(struct keeper *self, const struct wire_message *m, s
                                    .chosen = self->hard.chosen,
                                    .leads = leads ? self->leader : (struct wire_ballot){0},
                                    .bids = own_proposer_bids(self),
-                                   .commit = (uint64_t)self->pings.last_commit,
+                                   .commit = (uint64_t)expected_commit(self),
                                    .births = birth_generations(self)};
     self->reads_here |= m->sender.replica == self->self.replica;
 }

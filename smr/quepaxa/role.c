@@ -112,6 +112,16 @@ static void receive(void *role, wire_time now, const struct wire_message *m, str
     window_advance(self, now, out);
 }
 
+/* Returns the time that a slow link needs for the present proposals, at a byte a microsecond. An
+ * adopted batch may be far larger than the own one. */
+static wire_time sending_time(struct proposer *base)
+{
+    size_t bytes = 0;
+    for (wire_slot slot = base->chosen + 1; slot < base->next; slot++)
+        bytes += buf_span(proposer_place(base, slot)->batch).size;
+    return (wire_time)bytes;
+}
+
 static void settle(void *role, wire_time now, struct smr_out *out)
 {
     struct quepaxa *self = role;
@@ -125,7 +135,7 @@ static void settle(void *role, wire_time now, struct smr_out *out)
         hand_over_advance(base, now, out);
     if (self->resend_at == WIRE_NEVER &&
         (self->barrier.is_open || (base->rounds > 0 && !self->leads)))
-        self->resend_at = now + base->timing.resend + (wire_time)base->flight_bytes;
+        self->resend_at = now + base->timing.resend + sending_time(base);
     follow_base(self, now, out);
 }
 

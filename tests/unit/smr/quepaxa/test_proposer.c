@@ -358,6 +358,20 @@ TEST(test_large_write_waits_until_the_bid_has_won_the_top_priority)
     ck_assert_uint_eq(done.asked[slot].priority, TOP);
 }
 
+TEST(test_follower_gives_a_large_adopted_batch_time_before_it_sends_it_again)
+{
+    static char large[1000000];
+    memset(large, 'x', sizeof large - 1);
+    submit_urgent();
+    answer_by_quorum(1, 20, 0, large);
+    pass(stand->config.timing.resend + WIRE_MS); /* as long as the own batch needed */
+    done.asked[1].step = 0;
+    pass(WIRE_SECOND);
+    ck_assert_uint_eq(done.asked[1].step, 0);
+    pass(WIRE_SECOND);
+    ck_assert_uint_eq(done.asked[1].step, PHASE_1);
+}
+
 TEST(test_leader_steps_down_when_a_whole_window_goes_to_others)
 {
     wire_slot slot = take_over();

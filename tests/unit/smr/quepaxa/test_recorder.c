@@ -170,6 +170,16 @@ TEST(test_barrier_sees_a_slot_from_the_moment_that_it_is_durable)
     ck_assert_uint_eq(barrier().slot, 3);
 }
 
+TEST(test_recorder_does_not_expect_a_stall_of_its_disk_again)
+{
+    stand_feed(stand, FROM(PROPOSER, 0, RECORD, .record = {.slot = 1, .step = PHASE_0},
+                           .payload = batch_by(AUTHOR, "a")));
+    stand->now += 8 * WIRE_SECOND;
+    stand_commit(stand);
+    ck_assert(!barrier().bids);
+    ck_assert_uint_lt(barrier().commit, WIRE_SECOND);
+}
+
 TEST(test_recorder_serves_no_proposer_of_an_older_configuration)
 {
     stand_feed(stand, FROM(PROPOSER, 2, ELECTORATE,
