@@ -7,7 +7,7 @@ wire_sources = files( # by name, as the fuzzer compiles them once more with inst
   'cluster/shape.c', 'cluster/topology.c',
   'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/watch.c',
   'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/journal.c', 'log/message.c', 'log/record.c',
-  'net/connection.c', 'net/curve.c', 'net/dial.c', 'net/names.c', 'net/port.c', 'net/stream.c', 'net/zmtp.c',
+  'net/connection.c', 'net/curve.c', 'net/dial.c', 'net/names.c', 'net/port.c', 'net/secret_box.c', 'net/stream.c', 'net/zmtp.c',
   'net/zmtp_keys.c',
 )
 # Made anew when a source changes or git's HEAD moves. Only version.c reads it.

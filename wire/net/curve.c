@@ -3,6 +3,8 @@
 #include <assert.h>
 #include <sodium.h>
 
+#include "wire/net/secret_box.h"
+
 enum {
     KEY = WIRE_KEYS_KEY_BYTES,
     TAG = crypto_box_MACBYTES,
@@ -14,6 +16,8 @@ enum {
     VOUCH = CHANCE + TAG + VOUCHED,
     WELCOMED = KEY + CURVE_COOKIE_BYTES, /* in the box of a WELCOME */
 };
+
+static_assert((int)CURVE_FLAGS_AT == SECRET_BOX_TEXT_AT, "the flags begin the sealed text");
 
 static const char hello_name[] = "\5HELLO\1"; /* version 1.0: the NUL belongs to it */
 #define HELLO span_of(hello_name, sizeof hello_name)
@@ -80,58 +84,65 @@ static void make_nonce(const char *prefix, const uint8_t *rest,
     memcpy(nonce + strlen(prefix), rest, travels(prefix));
 }
 
-/* `at` has room for the nonce's end and the tag, and behind them the `size` bytes to be sealed. */
-static void seal_at(struct curve *self, const char *prefix, const struct wire_key *shared,
-                    uint8_t *at, size_t size)
+static void put_next_count(struct curve *self, uint8_t *at)
 {
-    uint8_t nonce[crypto_box_NONCEBYTES], *tag = at + travels(prefix);
-    if (travels(prefix) == CHANCE) {
-        randombytes_buf(at, CHANCE);
-    } else {
-        self->sent++;
-        for (size_t i = 0; i < COUNT; i++)
-            at[i] = (uint8_t)(self->sent >> (8 * (COUNT - 1 - i)));
-    }
-    make_nonce(prefix, at, nonce);
-    crypto_box_detached_afternm(tag + TAG, tag, tag + TAG, size, nonce, shared->bytes);
+    self->sent++;
+    for (size_t i = 0; i < COUNT; i++)
+        at[i] = (uint8_t)(self->sent >> (8 * (COUNT - 1 - i)));
+}
+
+static uint64_t count_at(const uint8_t *at)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < COUNT; i++)
+        count = count << 8 | at[i];
+    return count;
+}
+
+static bool is_replayed(const struct curve *self, uint64_t count)
+{
+    return count <= self->received;
 }
 
 static void put_box(struct curve *self, const char *prefix, const struct wire_key *shared,
                     const struct curve_command *plain, struct curve_command *out)
 {
-    uint8_t *at = extend(out, travels(prefix) + TAG);
-    put(out, span_of(plain->bytes, plain->size));
-    seal_at(self, prefix, shared, at, plain->size);
+    uint8_t nonce[crypto_box_NONCEBYTES], *rest = extend(out, travels(prefix));
+    if (travels(prefix) == CHANCE)
+        randombytes_buf(rest, CHANCE);
+    else
+        put_next_count(self, rest);
+    make_nonce(prefix, rest, nonce);
+    crypto_box_easy_afternm(extend(out, TAG + plain->size), plain->bytes, plain->size, nonce,
+                            shared->bytes);
 }
 
 /* `in` is the nonce's end and the box. */
-static bool open_at(struct curve *self, const char *prefix, const struct wire_key *shared,
-                    struct span in, uint8_t *plain)
-{
-    uint8_t nonce[crypto_box_NONCEBYTES];
-    uint64_t count = 0;
-    bool is_counted = travels(prefix) == COUNT;
-    const uint8_t *rest = take(&in, travels(prefix));
-    if (rest == NULL || in.size < TAG)
-        return false;
-    for (size_t i = 0; i < COUNT; i++)
-        count = count << 8 | rest[i];
-    if (is_counted && count <= self->received)
-        return false;
-    make_nonce(prefix, rest, nonce);
-    if (crypto_box_open_easy_afternm(plain, in.data, in.size, nonce, shared->bytes) != 0)
-        return false;
-    self->received = is_counted ? count : self->received;
-    return true;
-}
-
 static bool open_box(struct curve *self, const char *prefix, const struct wire_key *shared,
                      struct span in, struct curve_command *plain)
 {
-    if (in.size > sizeof plain->bytes || !open_at(self, prefix, shared, in, plain->bytes))
+    uint8_t nonce[crypto_box_NONCEBYTES];
+    bool is_counted = travels(prefix) == COUNT;
+    const uint8_t *rest = in.size > sizeof plain->bytes ? NULL : take(&in, travels(prefix));
+    if (rest == NULL || in.size < TAG || (is_counted && is_replayed(self, count_at(rest))))
         return false;
-    plain->size = in.size - travels(prefix) - TAG;
+    make_nonce(prefix, rest, nonce);
+    if (crypto_box_open_easy_afternm(plain->bytes, in.data, in.size, nonce, shared->bytes) != 0)
+        return false;
+    self->received = is_counted ? count_at(rest) : self->received;
+    plain->size = in.size - TAG;
     return true;
+}
+
+static const char *prefix_of(bool from_server)
+{
+    return from_server ? "CurveZMQMESSAGES" : "CurveZMQMESSAGEC";
+}
+
+static void prepare_messages(struct curve *self)
+{
+    secret_box_derive(&self->sealing, &self->shared, prefix_of(self->is_server));
+    secret_box_derive(&self->opening, &self->shared, prefix_of(!self->is_server));
 }
 
 /* --- the client ------------------------------------------------------------------------------- */
@@ -178,6 +189,7 @@ bool curve_take_welcome(struct curve *self, struct span in, struct span properti
 
 bool curve_take_ready(struct curve *self, struct span in, struct curve_command *properties)
 {
+    prepare_messages(self);
     return take_name(&in, READY) &&
            open_box(self, "CurveZMQREADY---", &self->shared, in, properties);
 }
@@ -250,30 +262,33 @@ void curve_ready(struct curve *self, struct span properties, struct curve_comman
     put(&plain, properties);
     put(ready, READY);
     put_box(self, "CurveZMQREADY---", &self->shared, &plain, ready);
+    prepare_messages(self);
 }
 
 /* --- messages --------------------------------------------------------------------------------- */
 
-static const char *prefix_of(bool from_server)
-{
-    return from_server ? "CurveZMQMESSAGES" : "CurveZMQMESSAGEC";
-}
-
+/* Name and count take the bytes that a secret box leaves to its caller. */
 void curve_seal(struct curve *self, uint8_t flags, struct span bytes, struct wire_writer *out)
 {
-    uint8_t head[CURVE_MESSAGE_OVERHEAD] = {[CURVE_MESSAGE_OVERHEAD - 1] = flags};
-    size_t at = out->size + MESSAGE.size;
-    memcpy(head, MESSAGE.data, MESSAGE.size);
+    uint8_t count[COUNT], head[CURVE_MESSAGE_OVERHEAD] = {[CURVE_FLAGS_AT] = flags};
+    size_t at = out->size;
     wire_write_raw(out, span_of(head, sizeof head));
     wire_write_raw(out, bytes);
-    seal_at(self, prefix_of(self->is_server), &self->shared, out->data + at, 1 + bytes.size);
+    put_next_count(self, count);
+    secret_box_seal(&self->sealing, count, out->data + at, out->size - at);
+    memcpy(out->data + at, MESSAGE.data, MESSAGE.size);
+    memcpy(out->data + at + MESSAGE.size, count, COUNT);
 }
 
 bool curve_open(struct curve *self, struct span in, uint8_t *plain)
 {
+    struct span rest = in;
     assert(in.size >= CURVE_MESSAGE_OVERHEAD);
-    return take_name(&in, MESSAGE) &&
-           open_at(self, prefix_of(!self->is_server), &self->shared, in, plain);
+    if (!take_name(&rest, MESSAGE) || is_replayed(self, count_at(rest.data)) ||
+        !secret_box_open(&self->opening, rest.data, in, plain))
+        return false;
+    self->received = count_at(rest.data);
+    return true;
 }
 
 void curve_end(struct curve *self)

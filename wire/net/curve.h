@@ -23,19 +23,21 @@ enum {
     CURVE_COOKIE_BYTES = 96,
     CURVE_COMMAND_BYTES_MAX = 1024, /* of the handshake; a longer command is refused */
     CURVE_MESSAGE_OVERHEAD = 33,    /* name, count, tag and flags */
+    CURVE_FLAGS_AT = 32,            /* in a MESSAGE */
     CURVE_FLAG_MORE = 1,            /* inside a box: further frames of the message follow */
     CURVE_FLAG_COMMAND = 2,         /* inside a box: a PING or the like */
 };
 
 /* One side of one connection. Set `keys`, `is_server` and a client's `way`; the rest is zero. */
 struct curve {
-    const struct wire_keys *keys; /* outlive the connection */
-    bool is_server;               /* which side this is */
-    size_t way;                   /* index into keys->ways; a server learns it from the HELLO */
-    struct wire_key_pair brief;   /* C' or S'; wiped once the handshake no longer needs it */
-    struct wire_key peer_brief;   /* of a server: C' */
-    struct wire_key client;       /* of a server, after the INITIATE: C, which is proven */
-    struct wire_key shared;       /* of the boxes between C' and S' */
+    const struct wire_keys *keys;     /* outlive the connection */
+    bool is_server;                   /* which side this is */
+    size_t way;                       /* index into keys->ways; a server learns it from the HELLO */
+    struct wire_key_pair brief;       /* C' or S'; wiped once the handshake no longer needs it */
+    struct wire_key peer_brief;       /* of a server: C' */
+    struct wire_key client;           /* of a server, after the INITIATE: C, which is proven */
+    struct wire_key shared;           /* of the boxes between C' and S' */
+    struct wire_key sealing, opening; /* its subkeys for each direction's MESSAGEs */
     uint8_t cookie[CURVE_COOKIE_BYTES]; /* of a server: as it sent it */
     uint64_t sent, received;            /* counts of the last boxes */
 };
@@ -58,8 +60,9 @@ bool curve_take_ready(struct curve *self, struct span in, struct curve_command *
 
 /* Appends a MESSAGE of CURVE_MESSAGE_OVERHEAD more bytes than it holds. */
 void curve_seal(struct curve *self, uint8_t flags, struct span bytes, struct wire_writer *out);
-/* Opens a MESSAGE of at least CURVE_MESSAGE_OVERHEAD bytes into `plain`: the flags, then the bytes.
- * Returns false if it is forged, replayed or of another connection. */
+/* Opens a MESSAGE of at least CURVE_MESSAGE_OVERHEAD bytes into `plain`, which is as long. The flags
+ * and the bytes keep their places. Returns false if it is forged, replayed or of another
+ * connection. */
 bool curve_open(struct curve *self, struct span in, uint8_t *plain);
 
 /* Wipes the keys of the connection. */

@@ -228,14 +228,14 @@ static struct buf *open_frame(struct zmtp_keys *keys, struct span sealed, uint8_
     uint8_t *plain;
     if (sealed.size < CURVE_MESSAGE_OVERHEAD)
         return NULL;
-    struct buf *opened = buf_new(1 + sealed.size - CURVE_MESSAGE_OVERHEAD, &plain);
+    struct buf *opened = buf_new(sealed.size, &plain);
     if (!curve_open(&keys->curve, sealed, plain)) {
         buf_unref(&opened);
         return NULL;
     }
-    *flags = plain[0];
-    opened->data++;
-    opened->size--;
+    *flags = plain[CURVE_FLAGS_AT];
+    opened->data += CURVE_MESSAGE_OVERHEAD;
+    opened->size -= CURVE_MESSAGE_OVERHEAD;
     return opened;
 }
 

@@ -132,11 +132,11 @@ static enum link_event open_message(struct link *self, struct span in, struct li
     }
     if (!curve_open(&self->curve, in, plain->data))
         return LINK_BAD;
-    *message =
-        (struct link_message){.kind = (enum link_kind)plain->data[0],
-                              .number = wire_get_u64(plain->data + 1),
-                              .bytes = span_of(plain->data + 1 + NUMBER_BYTES,
-                                               in.size - CURVE_MESSAGE_OVERHEAD - NUMBER_BYTES)};
+    const uint8_t *number = plain->data + CURVE_MESSAGE_OVERHEAD;
+    *message = (struct link_message){
+        .kind = (enum link_kind)plain->data[CURVE_FLAGS_AT],
+        .number = wire_get_u64(number),
+        .bytes = span_of(number + NUMBER_BYTES, in.size - CURVE_MESSAGE_OVERHEAD - NUMBER_BYTES)};
     return LINK_MESSAGE;
 }
 
