@@ -31,6 +31,7 @@ void smr_lag_init(struct smr_lag *lag, const struct smr_config *config,
     *lag = (struct smr_lag){.self = self,
                             .timing = config->timing,
                             .reacts = !config->keeps_slow,
+                            .all_know_ping = config->protocol == WIRE_PROTOCOL_QUEPAXA,
                             .random.state = config->seed,
                             .tick_at = config->timing.ping == 0 ? WIRE_NEVER : 0};
 }
@@ -260,6 +261,15 @@ static void ping_siblings(struct smr_lag *self, wire_time now, bool is_round, st
     }
 }
 
+/* The own acceptor says which peers know PING, but it may be stuck before it has named any. */
+static unsigned pingable_bits(const struct smr_lag *self, wire_time now, uint8_t voters)
+{
+    bool is_stuck = smr_lag_commit_outstanding(self, now) >= SMR_WAITS_SLICE;
+    if (self->pingable == 0 && is_stuck && self->all_know_ping)
+        return ((1U << voters) - 1) & ~(1U << self->self->replica);
+    return self->pingable;
+}
+
 /* Sparse ticks keep an idle replica cheap, but miss most short pauses. So all replicas tick densely
  * while any of them has paused lately: then they are compared by equal measurements. */
 static bool looks_closely(const struct smr_lag *self, wire_time now)
@@ -291,7 +301,7 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
         self->round_at = now + draw_around(self, self->timing.ping);
         self->allowance = self->timing.far + (wire_time)sending_bytes / LINK_BYTES_PER_US;
         for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-            if ((self->pingable >> i & 1) != 0)
+            if ((pingable_bits(self, now, voters) >> i & 1) != 0)
                 ping(self, now, WIRE_ROLE_ACCEPTOR, i, out);
         }
     }

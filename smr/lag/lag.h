@@ -50,6 +50,7 @@ struct smr_lag {
     wire_time round_at;                    /* peers get theirs, and the replica is judged */
     wire_time owed_since[WIRE_ROLE_COUNT]; /* a sibling has not answered since then; 0: it has */
     unsigned pingable;                     /* bit per peer whose program knows PING */
+    bool all_know_ping;                    /* no older program speaks the group's protocol */
     wire_time allowance;                   /* part of a round trip that is not the link's fault */
 
     struct smr_waits threads, disk;                    /* the waits of this replica */

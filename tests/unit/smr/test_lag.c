@@ -205,6 +205,16 @@ TEST(test_peer_is_not_faster_until_it_has_had_time_to_measure_its_first_pause)
     ck_assert(took > WIRE_SECOND && took < 2 * WIRE_SECOND);
 }
 
+TEST(test_quepaxa_replica_whose_disk_is_stuck_from_its_start_finds_itself_slow)
+{
+    struct smr_config config = config_of(SMR_READS_INDEX);
+    config.protocol = WIRE_PROTOCOL_QUEPAXA;
+    world.is_stuck = true;
+    stand_free(stand);
+    follow(&config);
+    ck_assert_int_lt(live_until_slow_is(true), 3 * WIRE_SECOND);
+}
+
 TEST(test_short_waits_are_no_evidence_however_fast_the_peers_are)
 {
     world.commit = 20 * WIRE_MS;
