@@ -151,6 +151,15 @@ static bool calls_itself_slow(const struct sim *sim, const struct sim_node *node
     return is_slow;
 }
 
+/* A replica samples its siblings four times a second. If one pauses for a quarter of the time, three
+ * seconds of samples miss all its pauses in about one life of ten. */
+static wire_time gives_way_within(const struct sim_slowness *slow)
+{
+    bool is_seldom = slow->kind == SIM_SLOW_ROLE && slow->role != WIRE_ROLE_PROPOSER &&
+                     2 * slow->delay < slow->period;
+    return is_seldom ? GIVES_WAY_WITHIN * 3 / 2 : GIVES_WAY_WITHIN;
+}
+
 static void judge_victim(const struct sim *sim, const struct sim_node *node)
 {
     const char *part = blamed_parts[node->slow_part.kind];
@@ -173,7 +182,7 @@ bool sim_slow_look(struct sim *sim)
     }
     for (int i = 0; i < sim->node_count; i++) {
         const struct sim_node *node = &sim->nodes[i];
-        if (i == scene->victim && sim->now >= scene->began + GIVES_WAY_WITHIN)
+        if (i == scene->victim && sim->now >= scene->began + gives_way_within(&node->slow_part))
             judge_victim(sim, node);
         if (i != scene->victim && node->alive && calls_itself_slow(sim, node, NULL))
             sim_fail(sim, "node %d calls itself slow, and is no slower than its peers", i);
