@@ -172,6 +172,13 @@ static bool has_fetching_replica(const struct sim *sim, const struct sim_cluster
     return fetches;
 }
 
+/* An election takes two commits. A bid takes three for each of its three windows, each of which may wait for another
+ * commit, and the first bid may lose. That counts only where all disks are slow. */
+static wire_time leader_within(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    return SIM_LEADER_WITHIN + (group->protocol == WIRE_PROTOCOL_QUEPAXA ? 2 * 18 * sim->weather.commit_min : 0);
+}
+
 /* A replica leads by QuePaxa only once it has decided a slot. No protocol decides one while its majority needs a
  * replica that waits for a snapshot. check_waits() limits that time. */
 void sim_progress_watch(struct sim *sim)
@@ -186,9 +193,9 @@ void sim_progress_watch(struct sim *sim)
         wire_time since = wire_time_max(wire_time_max(group->joined_at, group->fetched_at), sim->faults_end);
         if (chain ? sim_chain_has_head(sim, group) : sim_check_has_leader(sim, group))
             group->led_at = sim->now;
-        else if (!group->doomed && !is_being_joined(sim, group) && sim->now >= since + SIM_LEADER_WITHIN)
+        else if (!group->doomed && !is_being_joined(sim, group) && sim->now >= since + leader_within(sim, group))
             sim_fail(sim, "the group of %s has no leader %d s after healing",
-                     sim->nodes[group->first_node].name, (int)(SIM_LEADER_WITHIN / WIRE_SECOND));
+                     sim->nodes[group->first_node].name, (int)(leader_within(sim, group) / WIRE_SECOND));
     }
 }
 
