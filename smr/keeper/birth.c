@@ -152,6 +152,19 @@ static void record(struct keeper *self, wire_replica replica, struct wire_birth 
     keeper_put_state(self, out);
 }
 
+/* A manager's disk may take a generation, and get lost before anybody has written it down. The next disk then takes a
+ * lower one, and a late message of the lost disk must not shut it out. */
+void birth_prefer_recorded(struct keeper *self, const struct wire_message *m)
+{
+    wire_replica from = m->sender.replica;
+    if (self->self.group != WIRE_GROUP_MANAGERS || from >= self->peers.replica_count || from == self->self.replica)
+        return;
+    struct wire_birth recorded = self->hard.births[from];
+    if (recorded.generation > 0 && birth_equal(m->sender.birth, recorded) &&
+        !birth_equal(self->peers.known[from].birth, recorded))
+        self->peers.known[from] = (struct smr_peer){.birth = recorded};
+}
+
 static void answer_birth(struct keeper *self, const struct wire_message *m, enum wire_role to,
                          struct smr_out *out)
 {

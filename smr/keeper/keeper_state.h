@@ -320,6 +320,8 @@ void birth_load(struct keeper *self);
 void birth_ask_anew(struct keeper *self, wire_time now);
 /* A peer shows its disk. */
 void birth_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Call it before a sender is judged: a manager's disk that is written down here beats one that only has spoken. */
+void birth_prefer_recorded(struct keeper *self, const struct wire_message *m);
 /* A peer of this group, whose message was turned away at the door, is told if its disk is the reason. */
 void birth_refuse(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void birth_receive_known(struct keeper *self, wire_time now, const struct wire_message *m,

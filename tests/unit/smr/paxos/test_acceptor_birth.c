@@ -590,3 +590,17 @@ TEST(test_manager_that_votes_shows_itself_to_who_knows_another_of_its_generation
     feed(m); /* a newer one was let in since */
     ck_assert_int_eq(stand->out.fatal, WIRE_IDENTITY);
 }
+
+/* Disk 3 of the peer got lost before its birth arrived anywhere, and disk 2 came after it. */
+TEST_LOOP(test_manager_hears_a_recorded_disk_until_a_newer_one_is_recorded, 0, 2)
+{
+    struct wire_message late = birth(3, 33, false), asks = birth(2, 22, true);
+    feed(asks);
+    if (_i == 0)
+        late = (struct wire_message){.type = WIRE_MESSAGE_FEATURES_ASK, .sender = late.sender};
+    feed(late);
+    stand_commit(stand);
+    stand_forget(stand);
+    feed((struct wire_message){.type = WIRE_MESSAGE_FEATURES_ASK, .sender = asks.sender});
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FEATURES), _i == 0);
+}
