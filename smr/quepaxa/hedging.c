@@ -13,6 +13,7 @@
 #include "smr/quepaxa/proposer_state.h"
 
 enum { BID_SLOTS = 3 * WIRE_QUEPAXA_SLOTS };
+#define SLOWNESS_MAX WIRE_SECOND /* a quorum that took longer was away, not slow */
 
 /* --- probes ----------------------------------------------------------------------------------- */
 
@@ -91,7 +92,8 @@ static wire_time rank(const struct proposer *base)
 void hedging_note_quorum(struct quepaxa *self, wire_time now)
 {
     struct probe *probe = &self->probe;
-    wire_time grace = self->base.timing.grace + 2 * (now - self->barrier.began + probe->commit);
+    wire_time slowness = wire_time_min(now - self->barrier.began + probe->commit, SLOWNESS_MAX);
+    wire_time grace = self->base.timing.grace + 2 * slowness;
     if (probe->barrier != 0 && probe->barrier <= self->barrier.number &&
         probe->deadline == WIRE_NEVER)
         probe->deadline = now + grace * rank(&self->base);

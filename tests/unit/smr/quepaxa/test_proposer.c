@@ -336,6 +336,15 @@ TEST(test_follower_refuses_a_hedged_write_if_the_leader_answers_within_the_grace
     ck_assert_ptr_null(done.batches[1]);
 }
 
+TEST(test_follower_bids_soon_although_its_quorum_was_away_for_long)
+{
+    submit(WIRE_CALL_HEDGED);
+    stand->now += 8 * WIRE_SECOND;
+    answer_barrier_without_leader();
+    pass(stand->config.timing.grace + 2 * WIRE_SECOND);
+    ck_assert_ptr_nonnull(done.batches[1]);
+}
+
 TEST(test_follower_whose_own_recorder_is_silent_does_not_bid)
 {
     submit(WIRE_CALL_HEDGED);
