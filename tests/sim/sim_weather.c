@@ -441,7 +441,9 @@ void sim_weather_draw_hedging(struct sim *sim)
     w->old = w->own_leases = 0; /* no older program knows QuePaxa */
     w->old_directories = false;
     bool has_slow_steps = w->commit_min > WIRE_MS || w->distance > 0; /* contested slots would take seconds */
-    w->is_hasty = !is_quiet && !has_slow_steps && sim_chance(sim, 300);
+    /* Without delays, full links let no leader last for the round trips of a transaction over partitions. */
+    bool needs_leader = w->bandwidth > 0 && sim->workload.guarded > 0 && sim->admin.partitions_max > 1;
+    w->is_hasty = !is_quiet && !has_slow_steps && sim_chance(sim, 300) && !needs_leader;
     w->hunts_leaders = !is_quiet && sim_chance(sim, 200);
     sim->happenings->hasty_lives += w->is_hasty;
     if (w->is_hasty)
