@@ -124,8 +124,12 @@ void smr_fetch_drop(struct smr_fetch *self)
     self->deadline = WIRE_NEVER;
 }
 
+/* The replica has gone on without a snapshot. So the states that peers have offered may not be newer than its own. */
 void smr_fetch_note_saved(struct smr_fetch *self, wire_slot saved)
 {
+    if (saved >= self->from)
+        self->wanted_until = 0;
+    self->needs_room = false;
     if (self->at.snapshot != 0 && self->at.snapshot <= saved)
         smr_fetch_drop(self);
     else if (self->durable.snapshot != 0 && self->durable.snapshot <= saved) {

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "smr/snapshot/checkpointer.h"
+#include "smr/snapshot/fetch.h"
 #include "smr/memory/memory_base.h"
 #include "smr/snapshot/snapshot.h"
 #include "smr/snapshot/streamer.h"
@@ -528,6 +529,23 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
     }
     ck_assert_uint_ge(counters()->stages_full, 2);
     ck_assert(smr_memory_base_is_discarded(own) == (_i == 0));
+}
+
+/* The replica has got the slots in another way meanwhile. */
+TEST(test_state_that_is_as_new_as_the_snapshot_makes_no_room)
+{
+    struct smr_fetch fetch;
+    struct smr_counters counted = {0};
+    snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT});
+    smr_fetch_init(&fetch, &fetcher->config, (struct smr_machine){.base = &own}, &counted);
+    smr_fetch_want(&fetch, 0, &FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = SLOT, .voters = 3}), &fetcher->out);
+    fetch.needs_room = true;
+    fetch.offers = 1u << 1 | 1u << 2;
+    smr_fetch_note_saved(&fetch, SLOT);
+    smr_fetch_wake(&fetch, fetch.deadline, &fetcher->out);
+    ck_assert(!smr_memory_base_is_discarded(own));
+    ck_assert_int_eq(fetch.state, SMR_FETCH_IDLE);
+    smr_fetch_free(&fetch);
 }
 
 TEST(test_old_state_makes_room_for_an_image_that_does_not_fit)
