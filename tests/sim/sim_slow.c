@@ -60,7 +60,9 @@ wire_time sim_slow_pause_end(const struct sim *sim, const struct sim_node *node,
 {
     const struct sim_slowness *slow = &node->slow_part;
     bool is_of_role =
-        (event->kind == SIM_STEP || event->kind == SIM_WAKE) && event->role == slow->role;
+        event->kind == SIM_LATE_COMMIT
+            ? slow->role == WIRE_ROLE_ACCEPTOR
+            : (event->kind == SIM_STEP || event->kind == SIM_WAKE) && event->role == slow->role;
     if (sim->now >= slow->until ||
         !(slow->kind == SIM_SLOW_PROCESS || (slow->kind == SIM_SLOW_ROLE && is_of_role)))
         return 0;
