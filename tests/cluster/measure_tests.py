@@ -3,14 +3,17 @@
 import contextlib
 import io
 import os
+import runpy
 import shutil
 import signal
 import subprocess
 import sys
+import types
+from unittest import mock
 
 from harness import (EXIT_FAILED, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, TOOL_TIMEOUT_S, Skip, output_of, run, run_tool,
                      running_tool, smaller_tool, tool_module)
-from lab import cluster as local, measured, profiling, slices
+from lab import cluster as local, measured, profiling, shares, slices, turns
 from lab.checks import SANITIZER_ENV, figure, require, wait_until
 from lab.processes import children, execute
 
@@ -68,6 +71,41 @@ def test_a_measured_run_asks_the_disk_for_every_commit(_place):
     require(0.95 <= writes["flushes_per_commit"] <= 1.2, f"{writes['flushes_per_commit']} a commit")
     require(reads["ops"] > 0 and reads["flushes_per_s"] * reads["seconds"] < 50, f"{reads}")
     require(writes["cpu_us_per_op"] > 0 and writes["rss_bytes"] > 2**20, f"{writes}")
+
+
+def test_a_measured_cluster_with_credentials_has_its_records_and_admits_no_stranger(_place):
+    """And the key is gone with the cluster."""
+    with measured.Measured(rf=1, records=1500, credentials=True, env=SANITIZER_ENV) as cluster:
+        reads = cluster.bench("c", 2, 0.2)
+        stranger = execute(cluster.command("madkv-client", "get", "k"), env={"MADKV_KEY_FILE": ""},
+                           timeout=TOOL_TIMEOUT_S)
+    require(reads["ops"] > 0 and reads["records"] == 1500 and reads["missing"] == 0, f"{reads}")
+    require(stranger.status != 0 and "key" in stranger.stderr, stranger.stderr)
+    require("MADKV_KEY_FILE" not in os.environ, "the key is still in use")
+
+
+def test_rows_take_turns_and_the_page_gets_their_medians_and_spread(_place):
+    """Each run starts its row afresh."""
+    started, rates = [], iter([1234, 100, 1111, 110, 1358, 50])
+
+    def start(name):
+        return lambda: contextlib.nullcontext(started.append(name))
+    found = turns.medians({"a": start("a"), "b": start("b")}, {"x": lambda _: {"tput": next(rates)}}, 3)
+    require(started == ["a", "b"] * 3 and [row["x"]["tput"] for row in found.values()] == [1234, 100], f"{found}")
+    pages = types.SimpleNamespace(**runpy.run_path(os.path.join(local.ROOT, "tools", "bench", "pages.py")))
+    require(pages.spread(found) == "spread 30 % (50 %)", pages.spread(found))
+    shown = [pages.rounded(value) for value in (0, 0.0934, 0.996, 9.96, 1234, 181354)]
+    require(shown == ["0", "0.093", "1.0", "10", "1,200", "180,000"], f"{shown}")
+
+
+def test_shares_of_a_processor_are_refused_in_one_line_without_cgroups(_place):
+    """Nothing is measured as if it were limited."""
+    with mock.patch.object(shares, "ROOT", "/nonexistent"):
+        try:
+            with shares.limited([os.getpid()], 0.05):
+                require(False, "the block runs")
+        except local.ClusterError as error:
+            require("/nonexistent" in str(error) and "expected root" in str(error), str(error))
 
 
 def test_measured_transfers_span_partitions_and_keep_the_sum(_place):
@@ -239,7 +277,7 @@ def test_another_store_is_measured_like_this_one(_place):
         raise Skip(f"no library for it: {error}") from None
     sys.path.append(os.path.join(local.ROOT, "tools", "rivals"))   # as when it is run, for its modules
     rivals = tool_module("rivals/run")
-    rivals.CLIENTS = (1, 100)
+    rivals.CLIENTS, rivals.RECORDS = (1, 100), 2000
     with contextlib.redirect_stdout(io.StringIO()) as said:
         rivals.rivals(1, 1, ["craft"])
     row = next(line for line in said.getvalue().splitlines() if line.startswith("| craft"))

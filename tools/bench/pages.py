@@ -4,7 +4,9 @@ A page marks each table with `<!-- measured: NAME -->` and `<!-- end -->`. Each 
 returns the text between two such marks.
 """
 
+import math
 import re
+import statistics
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
@@ -14,13 +16,14 @@ WORKLOADS = {"a": "mixed", "c": "reads", "w": "updates"}
 CLIENTS = (1, 100)
 STORES = {  # as tools/rivals/run names them: as the pages do
     "madkv": "MadKV",
+    "madkv-credentials": "with credentials",
     "craft": "craft (libraft)",
     "etcd": "etcd",
     "zookeeper": "ZooKeeper",
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
 }
-ROWS = {"madkv": STORES["madkv"], "madkv-builtin": "MadKV, `--peer_sockets builtin`", **STORES}  # of their table
+ROWS = {**dict(list(STORES.items())[:2]), "madkv-builtin": "with `--peer_sockets builtin`", **STORES}  # of their table
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
 
 
@@ -39,8 +42,25 @@ def table(head: Sequence[str], rows: Iterable[Sequence[str]], caption: str) -> s
     return "\n".join([lines[0], "|---" * len(head) + "|", *lines[1:], "", caption])
 
 
-def with_p99(rate: float, p99_ms: float) -> str:
-    return f"{rate:,.0f} ({p99_ms:.1f})"
+def rounded(value: float) -> str:
+    """Two digits: a third one would be noise."""
+    value = float(f"{value:.2g}")
+    return f"{value:,.{max(0, 1 - math.floor(math.log10(value)))}f}" if value else "0"
+
+
+def ratio(run: Results, base: Results) -> str:
+    return f"{run['tput'] / base['tput']:.1f}"
+
+
+def with_p99(run: Results) -> str:
+    return f"{rounded(run['tput'])} ({rounded(run['p99_us'] / 1000)})"
+
+
+def spread(rows: Results) -> str:
+    """Says how far the runs of a cell lay from its median."""
+    furthest = [max(abs(run["tput"] / cell["tput"] - 1) for run in cell["runs"])
+                for row in rows.values() for cell in row.values()]
+    return f"spread {100 * statistics.median(furthest):.0f} % ({100 * max(furthest):.0f} %)"
 
 
 def point_names(workloads: str) -> list[tuple[str, str]]:
@@ -49,47 +69,62 @@ def point_names(workloads: str) -> list[tuple[str, str]]:
             for workload in workloads for clients in CLIENTS]
 
 
-def headline(stores: Results, caption: str) -> str:
-    reads, updates = (stores["madkv"][point]["tput"] for point in ("c100", "w100"))
-    return (f"With 100 clients on 1,000 records of 1 KB, three replicas answered {reads:,.0f} linearizable reads or "
-            f"{updates:,.0f} durable updates a second.\n"
-            f"Replicas and clients shared one machine and one disk. {caption}")
+def headline(stores: Results) -> str:
+    reads, updates, keyed_reads, keyed_updates = (
+        rounded(stores[store][point]["tput"]) for store in ("madkv", "madkv-credentials") for point in ("c100", "w100"))
+    return (f"With 100 clients on {stores['madkv']['c100']['records']:,} records of 1 KB, three replicas answered "
+            f"{reads} linearizable reads or {updates} durable updates a second;\n"
+            f"with credentials {keyed_reads} or {keyed_updates}. Replicas and clients shared one machine and one disk.")
 
 
 def rivals(stores: Results, caption: str) -> str:
     def flushes(run: Results) -> str:
-        return f"{run['disk_flushes'] / run['seconds']:,.0f}" if "disk_flushes" in run else "not counted"
+        return rounded(run["disk_flushes"] / run["seconds"]) if "disk_flushes" in run else "not counted"
     points = point_names("acw")
-    return table(["workload, clients", *(name for _, name in points), "flushes a second"],
-                 ([label, *(with_p99(stores[store][key]["tput"], stores[store][key]["p99_us"] / 1000)
-                            for key, _ in points), flushes(stores[store]["w100"])]
+    return table(["workload, clients", *(name for _, name in points), "flushes/s"],
+                 ([label, *(with_p99(stores[store][key]) for key, _ in points), flushes(stores[store]["w100"])]
                   for store, label in ROWS.items()), caption)
 
 
-def settings(ratios: Results, caption: str) -> str:
+def settings(rows: Results, base: str, caption: str) -> str:
     points = point_names("cw")
     return table(["workload, clients", *(name for _, name in points)],
-                 ([label, *(f"{row[key]:.2f}" for key, _ in points)] for label, row in ratios.items()), caption)
+                 ([label, *(ratio(row[key], rows[base][key]) for key, _ in points)]
+                  for label, row in rows.items() if label != base), caption)
+
+
+def scaling(rows: Results, caption: str) -> str:
+    return table(["partitions", *rows],
+                 ([name, *(rounded(row[name]["tput"]) for row in rows.values())] for name in rows["1"]), caption)
 
 
 def growth(sizes: Results, caption: str) -> str:
-    def cell(run: Results) -> str:
-        return with_p99(run["tput"], run["p99_us"] / 1000)
     return table(["records", "updates", "longest update, ms", "reads", "a replica's own memory, MB"],
-                 ([label, cell(row["w"]), f"{row['w']['max_us'] / 1000:,.0f}", cell(row["c"]),
-                   f"{row['own_bytes'] / 1e6:,.0f}"] for label, row in sizes.items()), caption)
+                 ([label, with_p99(row["w"]), rounded(row["w"]["max_us"] / 1000), with_p99(row["c"]),
+                   rounded(row["own_bytes"] / 1e6)] for label, row in sizes.items()), caption)
 
 
 def transactions(runs: Results, caption: str) -> str:
     return table(["the two accounts are in", *next(iter(runs.values()))],
-                 ([label, *(with_p99(run["tput"], run["p99_us"] / 1000) for run in row.values())]
-                  for label, row in runs.items()), caption)
+                 ([label, *map(with_p99, row.values())] for label, row in runs.items()), caption)
 
 
 def redis(servers: Results, caption: str) -> str:
     return table(["server", *servers["madkv"]],
-                 ([label, *(with_p99(*cell) for cell in servers[server].values())]
+                 ([label, *map(with_p99, servers[server].values())]
                   for server, label in (("madkv", "madkv-redis, three replicas"), ("redis", STORES["redis"]))), caption)
+
+
+def engine(found: Results, caption: str) -> str:
+    rows: dict[str, dict[str, str]] = {}
+    for column, run in found["rates"]["engine"].items():
+        work, clients = column.split(": ")
+        rows.setdefault(clients, {})[work] = ratio(run, found["rates"]["redis"][column])
+    size = found["loaded_bytes"]
+    return table(["at a time", *rows["1"]], ([clients, *row.values()] for clients, row in rows.items()),
+                 f"{caption}\nWhen the owner is killed, clients wait {rounded(found['pause_s'])} s, plus "
+                 f"{rounded(found['loading_s'] * 1e9 / size)} s for each gigabyte that the next owner loads "
+                 f"(extrapolated from {rounded(size / 1e6)} MB).")
 
 
 FAULTS = {"kill": "killed", "cut": "cut off", "pause200": "pauses for 200 ms of 250",
@@ -100,7 +135,7 @@ def failover(waits: Results, caption: str) -> str:
     def cell(found: Results | None) -> str:
         if found is None:
             return "not measured"
-        median, most = ("never" if found[key] is None else f"{found[key]:,.0f}" for key in ("median_ms", "most_ms"))
+        median, most = ("never" if found[key] is None else rounded(found[key]) for key in ("median_ms", "most_ms"))
         return median if median == "never" else f"{median} ({most})"
     return table(["the leader", *FAULTS.values()],
                  ([PROTOCOLS.get(name, name), *(cell(row.get(case)) for case in FAULTS)]
@@ -123,11 +158,11 @@ def panel(stores: Results, workload: str, clients: int) -> Iterable[str]:
            f'{clients} client{"s" * (clients > 1)}: {WORKLOADS[workload]}</text>')
     for row, (store, rate) in enumerate(rates.items()):
         width, bar_top = BAR_WIDTH * rate / max(rates.values()), top + TITLE_HEIGHT + ROW_HEIGHT * row
-        colour = OURS if store == "madkv" else UNEQUAL if store in ("nats", "redis") else THEIRS
+        colour = OURS if store.startswith("madkv") else UNEQUAL if store in ("nats", "redis") else THEIRS
         if left == LABELS_WIDTH:
             yield f'<text x="{left - 8}" y="{bar_top + 11}" text-anchor="end">{STORES[store]}</text>'
         yield f'<rect x="{left}" y="{bar_top}" width="{width:.0f}" height="{BAR_HEIGHT}" fill="{colour}"/>'
-        yield f'<text x="{left + width + 5:.0f}" y="{bar_top + 11}">{rate:,.0f}</text>'
+        yield f'<text x="{left + width + 5:.0f}" y="{bar_top + 11}">{rounded(rate)}</text>'
 
 
 def plot(stores: Results) -> str:

@@ -22,6 +22,8 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         upkeep        carries those out with madkv-admin
     Figures
         measured      a cluster that counts flushes and processor time, and the machine's own limits
+        shares        a fixed small share of a processor for each server
+        turns         the loop in which benchmarks take turns
         regress       two builds side by side
         profiling     perf's view of the servers
     Programs

@@ -27,6 +27,7 @@ from lab import cluster as local, story
 from lab.processes import cpu_s, execute, read, resident_bytes
 
 RUN_LIMIT_S = 120.0          # beyond a run's own length
+LOAD_LIMIT_S = 900.0
 COUNTS = struct.Struct("4Q")  # fdatasync, fsync, msync, durable writes; see flushes.c
 TO_REPLICAS = re.compile(r"\.to_(acceptor|proposer|learner|streamer)_\d\.sent_bytes$")
 
@@ -44,9 +45,18 @@ def flush_library(build=None):
 class Measured(local.Cluster):
     """A cluster of real processes (tools/lab/cluster.py) that counts what its servers do."""
 
-    def __init__(self, managers=1, partitions=1, rf=3, **options):
-        self._counts = None
+    def __init__(self, managers=1, partitions=1, rf=3, *, records=0, credentials=False, **options):
+        """`records`: of each run; 0: as its workload or flags say.
+
+        `credentials`: the cluster has keys, and all clients of this process use its key until it stops.
+        """
+        self._counts = self._keys = None
+        self._records = ("--records", str(records)) if records else ()
         env = dict(options.pop("env", None) or {})
+        if credentials:
+            self._keys = env["MADKV_KEYS"] = tempfile.mkdtemp(prefix="madkv-keys-")
+            execute([local.program_path("madkv-admin"), "keys", "new", self._keys]).succeeded()
+            os.environ["MADKV_KEY_FILE"] = os.path.join(self._keys, "admin.key")
         self._library = flush_library(options.get("build"))
         if self._library:
             self._counts = tempfile.mkdtemp(prefix="madkv-flushes-")
@@ -61,6 +71,9 @@ class Measured(local.Cluster):
         finally:
             if self._counts:
                 shutil.rmtree(self._counts, ignore_errors=True)
+            if self._keys:
+                shutil.rmtree(self._keys, ignore_errors=True)
+                os.environ.pop("MADKV_KEY_FILE", None)
 
     def flushes(self):
         """Flushes of all servers so far, or None: they are not counted in this build."""
@@ -106,7 +119,7 @@ class Measured(local.Cluster):
     def bench(self, workload, clients, seconds, *flags):
         """One run of madkv-bench straight at the service; loads the records before the first."""
         if not self.loaded:
-            self._run_bench("--workload", "c", "--ops", "1")
+            self._run_bench("--workload", "c", "--ops", "1", "--pipeline", "16", timeout_s=LOAD_LIMIT_S)
             self.loaded = True
         before = self.flushes(), self.commits(), self.cpu_s()
         sent = self.sent_bytes()
@@ -126,7 +139,7 @@ class Measured(local.Cluster):
         return result
 
     def _run_bench(self, *flags, timeout_s=RUN_LIMIT_S):
-        command = self.command("madkv-bench", "--json", *flags, build=self.build)
+        command = self.command("madkv-bench", "--json", *self._records, *flags, build=self.build)
         done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, text=True,
                               check=False, timeout=timeout_s)
         self.check()
@@ -203,12 +216,6 @@ def say_conditions(facts, runs, seconds):
 def median(values):
     """The middle one, of an even number the lower: a value that was measured."""
     return statistics.median_low(values)
-
-
-def median_run(runs):
-    """The run whose throughput is the median."""
-    middle = median([run["tput"] for run in runs])
-    return next(run for run in runs if run["tput"] == middle)
 
 
 class Progress:

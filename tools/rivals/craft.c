@@ -392,6 +392,8 @@ static void on_read(uv_stream_t *socket, ssize_t size, const uv_buf_t *buffer)
 
 static void on_client(uv_stream_t *listener, int status)
 {
+    if (raft_state(&raft) == RAFT_LEADER) /* else it steps down while the others write a snapshot */
+        raft_set_election_timeout(&raft, OTHER_ELECTION_MS);
     if (status != 0)
         return;
     struct client *client = wire_calloc(1, sizeof *client);

@@ -10,7 +10,7 @@
 #include "wire/cli/flags.h"
 #include "wire/cli/say.h"
 
-enum { LOADERS = 16 };
+enum { LOADERS = 100 };
 
 static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nats, &rival_redis,
                                                          &rival_zookeeper};
@@ -18,7 +18,7 @@ static const struct rival_protocol *const PROTOCOLS[] = {&rival_etcd, &rival_nat
 /* What the command line says. */
 static struct arguments {
     const char *protocol, *host, *workload, *seconds;
-    uint64_t port, clients;
+    uint64_t port, clients, records;
     bool load;
 } given = {.host = "127.0.0.1", .workload = "a", .seconds = "5", .clients = 1};
 
@@ -46,6 +46,11 @@ static const struct wire_flag FLAGS[] = {
      .number = &given.clients,
      .min = 1,
      .max = 10000},
+    {.name = "records",
+     .argument = "N",
+     .help = "records in the store; 0: as the workload says",
+     .number = &given.records,
+     .max = UINT32_MAX},
     {.name = "seconds", .argument = "S", .help = "end after so long", .text = &given.seconds},
     {.name = "load", .help = "only write the records, which are not there yet", .on = &given.load},
 };
@@ -84,6 +89,8 @@ static void parse_workload(struct ycsb_workload *workload)
         wire_flags_fail(&PROGRAM, "workload", given.workload, "%s", problem.text);
     if (workload->shares[YCSB_SCAN] > 0)
         wire_flags_fail(&PROGRAM, "workload", given.workload, "one without scans");
+    if (given.records > 0)
+        workload->record_count = given.records;
 }
 
 int main(int argc, char **argv)

@@ -2,6 +2,7 @@
 
 import contextlib
 import csv
+import functools
 import os
 import sys
 from collections.abc import Callable, Iterator
@@ -10,8 +11,8 @@ from typing import NamedTuple
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-from lab import cluster as local
-from lab.measured import Measured, Progress, median
+from lab import cluster as local, turns
+from lab.measured import Measured, figure
 from lab.processes import execute, running, wait_listening
 from lab.story import say, say_head, say_row
 # pylint: enable=wrong-import-position
@@ -41,11 +42,12 @@ def run(port: int, point: Point, calls: int, keys: int = KEYS) -> tuple[float, f
     return float(rows[0]["rps"]), float(rows[0]["p99_latency_ms"])
 
 
-def measure(port: int, point: Point, seconds: float, keys: int = KEYS) -> tuple[float, float]:
+def measure(point: Point, seconds: float, keys: int, port: int) -> turns.Run:
     """The same for about that time: redis-benchmark only counts."""
     _, depth, connections = point
     rate, _ = run(port, point, PROBE_CALLS * depth * connections, keys)
-    return run(port, point, max(int(rate * seconds), depth * connections), keys)
+    rate, p99_ms = run(port, point, max(int(rate * seconds), depth * connections), keys)
+    return {"tput": rate, "p99_us": 1000 * p99_ms}
 
 
 class Door(NamedTuple):
@@ -72,31 +74,21 @@ def door_before_cluster() -> Iterator[tuple[Measured, Door]]:
 
 
 def medians(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: float,
-            runs: int) -> dict[str, dict[str, tuple[float, float]]]:
+            runs: int) -> dict[str, dict[str, turns.Run]]:
     """The median run of each command with 50 connections, by server. The two servers take turns."""
     points = {command + (f" -P {depth}" if depth > 1 else ""): (command, depth, connections)
               for command, depth, connections in POINTS if connections == CONNECTIONS[1]}
-    with madkv_redis() as ours, redis() as theirs:
-        ports = {"madkv": ours, "redis": theirs}
-        turns = [{(server, name): measure(port, point, seconds, FEW_KEYS)
-                  for name, point in points.items() for server, port in ports.items()} for _ in range(runs)]
-    return {server: {name: median([turn[server, name] for turn in turns]) for name in points} for server in ports}
+    return turns.medians({"madkv": madkv_redis, "redis": redis}, {
+        name: functools.partial(measure, point, seconds, FEW_KEYS) for name, point in points.items()}, runs)
 
 
 def compare(redis: Callable[[], contextlib.AbstractContextManager[int]], seconds: float) -> None:
     """Prints the table. `redis`: starts one and yields its port."""
     stores = {"MadKV, 3 replicas, through madkv-redis": madkv_redis, "*Redis, one server, not replicated*": redis}
-    progress = Progress(len(stores) * len(POINTS))
+    found = turns.medians(stores, {point: functools.partial(measure, point, seconds, KEYS) for point in POINTS}, 1)
     say("\nThe same two under redis-benchmark, with values of 1 KB and 1, 50 and 200 connections; -P 16: each sends 16 "
         "commands before it reads an answer. Commands a second (99th percentile in ms):\n")
     say_head("", *(f"{command}{' -P 16' if depth > 1 else ''}, {connections}"
                    for command, depth, connections in POINTS))
-    for name, start in stores.items():
-        cells = []
-        with start() as port:
-            for point in POINTS:
-                progress.step(f"{name}, {point[0]}, {point[2]} connections")
-                rate, p99 = measure(port, point, seconds)
-                cells.append(f"{rate:,.0f} ({p99:.1f})")
-        say_row(name, *cells)
-    progress.end()
+    for name, row in found.items():
+        say_row(name, *map(figure, row.values()))

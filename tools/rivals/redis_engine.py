@@ -5,28 +5,31 @@
 
 Rates are medians of three runs in turn, of clients of the owner; values have 100 bytes. The pause lasts from SIGKILL to
 the owner until a client of another process has its next reply. Loading lasts from the claim until the engine serves,
-with values of 1 KB that do not compress. Needs redis-benchmark, node, npm's registry and `tools/build rel`.
+with values of 1 KB that do not compress. The last line is one JSON object with all figures. Needs redis-benchmark,
+node, npm's registry and `tools/build rel`.
 
 Exit status: 0 done, 1 anything else, 2 usage, 128 + n ended by signal n.
 """
 
 import contextlib
 import csv
+import functools
+import json
 import os
 import re
 import socket
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from typing import Any, NamedTuple
 
 sys.dont_write_bytecode = True  # nothing of a run stays in the tree
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), ".."))
 # pylint: disable=wrong-import-position
-from lab import cluster as local, story
+from lab import cluster as local, story, turns
 from lab.checks import Place, wait_until
-from lab.measured import Progress, median
+from lab.measured import median
 from lab.processes import execute, read, running, wait_listening, write
 # pylint: enable=wrong-import-position
 
@@ -110,42 +113,34 @@ def redis(place: Place) -> Iterator[int]:
         yield port
 
 
-def command_rate(port: int, command: str, clients: int, seconds: float) -> list[float]:
+def command_rate(command: str, clients: int, seconds: float, port: int) -> turns.Run:
     """Commands a second, by redis-benchmark, which only counts."""
     def run(calls: int) -> float:
         said = execute(["redis-benchmark", "-p", str(port), "-t", command, "-c", str(clients), "-n", str(calls), "-r",
                         "10000", "-d", "100", "--csv"]).succeeded()
         return float(next(csv.DictReader(said.splitlines()))["rps"])
-    return [run(max(int(min(run(PROBE_CALLS * clients), 1e5) * seconds), clients))]
+    return {"tput": run(max(int(min(run(PROBE_CALLS * clients), 1e5) * seconds), clients))}
 
 
-def job_rates(port: int, script: str, clients: int, seconds: float) -> list[float]:
-    """Jobs a second that BullMQ adds, and that it works off."""
-    return list(map(float, execute(["node", script, str(port), str(clients), str(seconds)]).succeeded().split()))
+def job_rate(script: str, stage: int, clients: int, seconds: float, port: int) -> turns.Run:
+    """Jobs a second that BullMQ adds (stage 0), or that it runs (stage 1)."""
+    rates = execute(["node", script, str(port), str(clients), str(seconds)]).succeeded().split()
+    return {"tput": float(rates[stage])}
 
 
-def cells(turns: list[list[list[float]]], index: int) -> list[str]:
-    """The medians of one figure, and their ratio. `turns`: by run, then by server."""
-    ours, theirs = (median([turn[side][index] for turn in turns]) for side in (0, 1))
-    return [f"{ours:,.0f}", f"{theirs:,.0f}", f"{ours / theirs:.2f}"]
-
-
-def compare(ports: list[int], script: str, seconds: float) -> None:
-    """Prints the table of rates. `ports`: of the engine and of Redis."""
-    works: list[tuple[list[str], Callable[..., list[float]], str]] = [
-        (["SET"], command_rate, "set"), (["LPUSH"], command_rate, "lpush"),
-        (["BullMQ, adding", "BullMQ, working off"], job_rates, script)]
-    progress = Progress(len(works) * len(CLIENTS))
-    rows = []
-    for names, measure, what in works:
-        for clients in CLIENTS:
-            progress.step(f"{names[0]}, {clients} at a time")
-            turns = [[measure(port, what, clients, seconds) for port in ports] for _ in range(RUNS)]
-            rows += [[name, str(clients), *cells(turns, index)] for index, name in enumerate(names)]
-    progress.end()
+def compare(ports: dict[str, int], script: str, seconds: float) -> dict[str, dict[str, turns.Run]]:
+    """Prints the table of rates, and returns them. `ports`: of the engine and of Redis."""
+    works = {"SET": functools.partial(command_rate, "set"), "LPUSH": functools.partial(command_rate, "lpush"),
+             "BullMQ, adding jobs": functools.partial(job_rate, script, 0),
+             "BullMQ, running jobs": functools.partial(job_rate, script, 1)}
+    found = turns.medians({server: functools.partial(contextlib.nullcontext, port) for server, port in ports.items()},
+                          {f"{name}: {clients}": functools.partial(work, clients, seconds)
+                           for name, work in works.items() for clients in CLIENTS}, RUNS)
     story.say_head("", "at a time", "engine, a second", "Redis, a second", "ratio")
-    for row in rows:
-        story.say_row(*row)
+    for column in found["engine"]:
+        ours, theirs = (found[server][column]["tput"] for server in ports)
+        story.say_row(*column.split(": "), f"{ours:,.0f}", f"{theirs:,.0f}", f"{ours / theirs:.2f}")
+    return found
 
 
 def pause_s(place: Place, cluster: local.Cluster, name: str) -> float:
@@ -183,11 +178,12 @@ def main() -> int:
                         place.directory, "bullmq@6", "ioredis@5"], check=True, stdin=subprocess.DEVNULL)
         script = write(place.path("jobs.js"), BULLMQ)
         with member(place, cluster, "rates") as owner, redis(place) as port:
-            compare([owner.port, port], script, milliseconds / 1000)
+            rates = compare({"engine": owner.port, "redis": port}, script, milliseconds / 1000)
         pauses = [pause_s(place, cluster, f"pause{number}") for number in range(RUNS)]
         story.say(f"\npause after a kill of the owner: {median(pauses):.1f} s, at most {max(pauses):.1f} s")
         size, seconds = loading(place, cluster, megabytes)
         story.say(f"loading: {seconds * 1e9 / size:.1f} s a gigabyte, extrapolated from {size / 1e6:.0f} MB")
+    story.say(json.dumps({"rates": rates, "pause_s": median(pauses), "loaded_bytes": size, "loading_s": seconds}))
     return 0
 
 
