@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "smr/snapshot/checkpointer.h"
-#include "smr/snapshot/fetch.h"
 #include "smr/memory/memory_base.h"
 #include "smr/snapshot/snapshot.h"
 #include "smr/snapshot/streamer.h"
@@ -531,23 +530,6 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
     ck_assert(smr_memory_base_is_discarded(own) == (_i == 0));
 }
 
-/* The replica has got the slots in another way meanwhile. */
-TEST(test_state_that_is_as_new_as_the_snapshot_makes_no_room)
-{
-    struct smr_fetch fetch;
-    struct smr_counters counted = {0};
-    snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT});
-    smr_fetch_init(&fetch, &fetcher->config, (struct smr_machine){.base = &own}, &counted);
-    smr_fetch_want(&fetch, 0, &FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = SLOT, .voters = 3}), &fetcher->out);
-    fetch.needs_room = true;
-    fetch.offers = 1u << 1 | 1u << 2;
-    smr_fetch_note_saved(&fetch, SLOT);
-    smr_fetch_wake(&fetch, fetch.deadline, &fetcher->out);
-    ck_assert(!smr_memory_base_is_discarded(own));
-    ck_assert_int_eq(fetch.state, SMR_FETCH_IDLE);
-    smr_fetch_free(&fetch);
-}
-
 TEST(test_old_state_makes_room_for_an_image_that_does_not_fit)
 {
     snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});
@@ -787,25 +769,6 @@ TEST(test_snapshot_left_for_a_newer_one_gives_a_dead_peer_no_more_time)
         stand_forget(fetcher);
     }
     ck_assert_uint_eq(counters()->servers_given_up, 1);
-}
-
-/* Both peers fall silent after the first piece, so the timeout doubles. Then only one of them lives. */
-TEST(test_snapshot_of_which_nothing_has_come_is_soon_asked_of_a_peer_that_offers_it)
-{
-    const struct wire_message *m = NULL;
-    stand_feed(fetcher, first_piece());
-    while (counters()->fetches_restarted == 0) {
-        want(WIRE_NO_REPLICA);
-        stand_forget(fetcher);
-        stand_pass(fetcher, WIRE_SECOND / 4);
-    }
-    end_server(await_ask()->snapshot_ask.peer);
-    for (wire_time end = fetcher->now + 2 * fetcher->config.timing.silence; m == NULL && fetcher->now < end;) {
-        want(WIRE_NO_REPLICA);
-        stand_pass(fetcher, WIRE_SECOND / 4);
-        m = carry_on(CARRIED_MAX);
-    }
-    ck_assert_ptr_nonnull(m);
 }
 
 /* The first piece took 9 s. Then a peer offers a newer snapshot, at once or after 3 s more. */

@@ -1,0 +1,63 @@
+/* Two decisions of a fetch that need a rare past. test_snapshot.c runs whole fetches. */
+#include "smr/memory/memory_base.h"
+#include "smr/snapshot/fetch.h"
+#include "tests/unit/smr/fixture.h"
+#include "tests/unit/smr/snapshot_states.h"
+#include "tests/unit/support/test.h"
+
+static struct smr_base base;
+static struct smr_counters counters;
+static struct smr_fetch fetch;
+static struct smr_out out;
+
+static void want(wire_time now)
+{
+    smr_fetch_want(
+        &fetch, now,
+        &FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = SLOT, .leader = WIRE_NO_REPLICA, .voters = 3}),
+        &out);
+}
+
+static void setup(void)
+{
+    const struct smr_config config = stand_config(3);
+    base = smr_memory_base_new();
+    counters = (struct smr_counters){0};
+    smr_fetch_init(&fetch, &config, (struct smr_machine){.base = &base}, &counters);
+    want(0);
+}
+
+static void teardown(void)
+{
+    smr_fetch_free(&fetch);
+    smr_out_free(&out);
+    smr_memory_base_free(&base);
+}
+
+TEST_CASE("snapshot", "fetch", .setup = setup, .teardown = teardown);
+
+/* Lost pieces have doubled the timeout four times. */
+TEST_LOOP(test_silent_peer_gets_no_extra_time_if_nothing_has_come_and_another_offers, 0, 2)
+{
+    fetch.lost = 4;
+    fetch.offers = _i == 0 ? 0 : 1U << 2;
+    while (fetch.deadline < 2 * fetch.timing.silence && counters.servers_given_up == 0) {
+        want(fetch.deadline);
+        smr_fetch_wake(&fetch, fetch.deadline, &out);
+    }
+    ck_assert_uint_eq(fetch.peer, _i == 0 ? 1 : 2);
+}
+
+/* Both peers have offered a snapshot, for which the disk had no room. */
+TEST_LOOP(test_state_that_has_become_as_new_as_the_snapshot_is_not_discarded, 0, 2)
+{
+    snapshot_fill(&base,
+                  &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});
+    fetch.needs_room = true;
+    fetch.offers = 1U << 1 | 1U << 2;
+    if (_i == 1)
+        smr_fetch_note_saved(&fetch, SLOT);
+    smr_fetch_wake(&fetch, fetch.deadline, &out);
+    ck_assert(smr_memory_base_is_discarded(base) == (_i == 0));
+    ck_assert((fetch.state == SMR_FETCH_IDLE) == (_i == 1));
+}
