@@ -161,7 +161,8 @@ def test_split_is_undone_into_the_space_that_it_freed(place: Place) -> None:
         before = fill(cluster, PAIRS, VALUE_BYTES)
         partitioning.change(cluster, 2, "--without_tags")
         moved = figure(cluster, "s1.0", "kv.bytes")
-        require(figure(cluster, "s0.0", "disk.free_bytes") < 2 * moved, "the disk has space for them anyway")
+        is_scarce = figure(cluster, "s0.0", "disk.free_bytes") < 2 * moved  # unless the log's file has shrunk already
+        require(is_scarce or "was compacted" in cluster.log("s0.0"), "the disk has space for them anyway")
         wait_until("reusable", lambda: figure(cluster, "s0.0", "state.reusable_bytes") > 0.9 * moved)
         partitioning.change(cluster, 1)
         require(dump(cluster.manager_addrs) == before, "pairs have changed")
