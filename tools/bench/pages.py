@@ -23,7 +23,8 @@ STORES = {  # as tools/rivals/run names them: as the pages do
     "nats": "NATS (no flush)",
     "redis": "Redis (one server)",
 }
-ROWS = {**dict(list(STORES.items())[:2]), "madkv-builtin": "with `--peer_sockets builtin`", **STORES}  # of their table
+ROWS = {"madkv": STORES["madkv"], "madkv-credentials": STORES["madkv-credentials"],
+        "madkv-builtin": "with `--peer_sockets builtin`", **STORES}  # of their table
 PROTOCOLS = {"multipaxos": "MultiPaxos", "raft": "Raft", "chain": "chain", "quepaxa": "QuePaxa"}
 
 

@@ -17,7 +17,8 @@ def medians(rows: Mapping[Row, Callable[[], contextlib.AbstractContextManager[An
             columns: Mapping[Column, Callable[[Any], Run]], runs: int) -> dict[Row, dict[Column, Run]]:
     """Returns the run of each cell that has the median rate, with all its runs under "runs".
 
-    A row starts what is measured, afresh for each run. A column measures that."""
+    For each run it calls a row's function, which starts a store. It then calls each column's function with that
+    store, to take one measurement."""
     taken: dict[Row, dict[Column, list[Run]]] = {row: {column: [] for column in columns} for row in rows}
     progress = Progress(runs * len(rows) * len(columns))
     for row in [*rows] * runs:
