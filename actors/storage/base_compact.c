@@ -73,6 +73,7 @@ static void reopen(struct base *self, const struct compaction_file *file)
     self->reader_runs.tree = 0;
     compaction_reopen(&self->compaction, file);
     pthread_mutex_unlock(&self->read_lock);
+    compaction_wait_for_space(&self->compaction, file);
     self->room.id = self->room.unused = self->room.usable = 0;
     self->room.page_bytes = database_page_bytes(self->env);
     atomic_store(&self->unused, 0);

@@ -24,6 +24,7 @@ enum {
     LAST_BYTES = 1024 * 1024,     /* disk space that even the smallest copy leaves free */
     COPY_SLACK_BYTES = 131072,    /* of a copy: LMDB's own pages */
     TRANSACTION_BYTES = 16 << 20, /* of the copy; LMDB holds them in memory */
+    AMPLE_BYTES = 512 << 20,      /* of disk space: writes go on without any free page in a file */
 };
 
 /* --- when -------------------------------------------------------------------------------------- */
@@ -446,6 +447,12 @@ void compaction_reopen(struct compaction *self, const struct compaction_file *fi
         close(self->old_file);
     wire_say("'%s/data.mdb' was compacted from %" PRIu64 " MB to %" PRIu64 " MB", file->directory,
              old_bytes / MEGABYTE, database_extent(*file->env) / MEGABYTE);
+}
+
+void compaction_wait_for_space(struct compaction *self, const struct compaction_file *file)
+{
+    if (disk_free_bytes(file->directory) < AMPLE_BYTES)
+        join_closer(self);
 }
 
 void compaction_end(struct compaction *self)

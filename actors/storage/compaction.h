@@ -95,6 +95,9 @@ bool compaction_replace(struct compaction *self, const struct compaction_file *f
 /* Closes the old file, in which no transaction may be open, and opens the new one. Ends the process
  * if that fails. */
 void compaction_reopen(struct compaction *self, const struct compaction_file *file);
+/* Call it after compaction_reopen, while the old file's free pages still count as room. On a nearly
+ * full disk it waits until that file's blocks are free, so that no write is refused in between. */
+void compaction_wait_for_space(struct compaction *self, const struct compaction_file *file);
 
 /* Removes the copy, if there is one. */
 void compaction_abandon(struct compaction *self);

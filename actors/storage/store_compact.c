@@ -40,6 +40,7 @@ static void reopen(struct store *self, const struct compaction_file *file)
     database_close(NULL, self->reader);
     self->reader = NULL;
     compaction_reopen(&self->compaction, file);
+    compaction_wait_for_space(&self->compaction, file);
     self->tables.log = file->tables[0];
     self->tables.meta = file->tables[1];
     self->unused[0] = self->unused[1] = 0;

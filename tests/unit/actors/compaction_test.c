@@ -312,6 +312,26 @@ TEST(test_compaction_waits_for_disk_space_and_yields_it_to_the_log)
     small_disk_run(compact_on_a_small_disk, NULL);
 }
 
+static void replace_on_a_small_disk(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 128 * MB);
+    fill_state();
+    delete_most();
+    state_leave_free(24 * MB);
+    for (int i = 0; i < STEPS_MAX && is_state_large(); i++)
+        step_state();
+    ck_assert_uint_gt(disk_free_bytes(base_directory), 72 * MB);
+    base_close(&lmdb);
+}
+
+/* The free pages of the old file counted as room. The replica refuses writes while it has neither
+ * those nor their blocks. */
+TEST(test_compaction_on_a_nearly_full_disk_ends_only_when_the_old_file_is_freed)
+{
+    small_disk_run(replace_on_a_small_disk, NULL);
+}
+
 static void copy_on_a_shared_disk(void *context)
 {
     (void)context;
