@@ -7,11 +7,16 @@
  * A copy has the session and number of its write, so the write applies once. The first result ends
  * the call. A refusal of a copy changes nothing: the first send may still succeed.
  *
+ * So a copy puts its write in doubt, and only the session can end that doubt. An idle session may
+ * have ended. The client then hedges with an empty command, so that a leader that is merely slow
+ * does not make the outcome unknown.
+ *
  * The leader may be silent only because the call waits for a lock. So the client also asks it who
  * leads, which it answers at once. Copies become urgent only while even that goes unanswered. */
 #include "client/core/core_inside.h"
 
 #define GAP_MAX (100 * WIRE_MS) /* between two copies, once each replica has had one */
+#define IDLE_AFTER WIRE_SECOND  /* a session that no answer has shown for so long may have ended */
 
 /* Far replicas and busy groups answer late, so the delay follows the recent answers. */
 static wire_time delay(const struct client_core *core, const struct group *group)
@@ -39,6 +44,24 @@ wire_time hedge_deadline(const struct client_core *core, const struct group *gro
     return oldest->copies == 0 ? first : wire_time_max(first, oldest->copied_at + gap);
 }
 
+static bool may_copy(const struct client_core *core, const struct group *group,
+                     const struct request *request)
+{
+    return request->kind != WIRE_CALL_WRITE || request->in_doubt ||
+           (session_is_current(group, request) && core->now - group->session_seen < IDLE_AFTER);
+}
+
+static struct wire_message *send_empty_command(struct client_core *core, const struct group *group,
+                                               wire_replica to)
+{
+    uint8_t *nothing;
+    struct wire_message *message = group_message(core, group, to);
+    message->request.tag = REQUEST_LEADER_TAG;
+    message->request.kind = WIRE_CALL_CLOSE;
+    message->payload = buf_new(0, &nothing);
+    return message;
+}
+
 void hedge_send(struct client_core *core, struct group *group)
 {
     if (core->now < hedge_deadline(core, group))
@@ -50,15 +73,19 @@ void hedge_send(struct client_core *core, struct group *group)
         group->unanswered_since = core->now;
         group->unanswered_by = request->to;
     }
+    bool is_copied = may_copy(core, group, request);
+    if (!is_copied && request->copies == 0)
+        leader_ask_next(core, group); /* the empty command ends before its proposer leads */
     if (request->copies >= others)
         leader_send_question(core, group, request->to, (struct wire_ballot){0});
     bool is_urgent =
         core->hedges_at_once || core->now - group->unanswered_since >= CLIENT_URGENT_AFTER;
     uint32_t to = (request->to + 1u + request->copies++ % others) % group->replica_count;
-    request_copy(core, group, request, (wire_replica)to)->request.kind |=
-        WIRE_CALL_HEDGED | (is_urgent ? WIRE_CALL_URGENT : 0);
+    struct wire_message *hedge = is_copied ? request_copy(core, group, request, (wire_replica)to)
+                                           : send_empty_command(core, group, (wire_replica)to);
+    hedge->request.kind |= WIRE_CALL_HEDGED | (is_urgent ? WIRE_CALL_URGENT : 0);
     request->copied_at = core->now;
-    request->in_doubt |= request_changes(request);
+    request->in_doubt |= is_copied && request_changes(request);
     core->counters.hedges++;
 }
 

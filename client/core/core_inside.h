@@ -121,6 +121,7 @@ struct group {
     struct request_queue watches; /* questions of watches, to any replica, by `due` */
     struct request *opening;      /* the OPEN on its way, or NULL */
     uint64_t session;             /* the open session, or 0 */
+    wire_time session_seen;       /* when an answer last showed that it exists */
     uint64_t life;                /* sessions opened so far: tells two apart whatever their ids */
     uint64_t next_number;         /* next to be given, from 1 */
     uint64_t lowest;              /* lowest number without an end; <= next_number */
@@ -346,6 +347,8 @@ void leader_heard(struct client_core *core, struct group *group, wire_replica fr
 wire_time leader_deadline(const struct group *group);
 /* Asks it, if it is. */
 void leader_ask(struct client_core *core, struct group *group);
+/* Asks the next replica in turn, whether a question is due or not. */
+void leader_ask_next(struct client_core *core, struct group *group);
 /* Asks that replica, which answers once it knows a newer leader than `known`. */
 void leader_send_question(struct client_core *core, const struct group *group, wire_replica to,
                           struct wire_ballot known);

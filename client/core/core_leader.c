@@ -74,7 +74,7 @@ void leader_send_question(struct client_core *core, const struct group *group, w
     core->counters.questions++;
 }
 
-static void ask(struct client_core *core, struct group *group)
+void leader_ask_next(struct client_core *core, struct group *group)
 {
     do {
         group->ask_turn = (wire_replica)((group->ask_turn + 1) % group->replica_count);
@@ -89,7 +89,7 @@ void leader_ask(struct client_core *core, struct group *group)
 {
     if (core->now < leader_deadline(group))
         return;
-    ask(core, group);
+    leader_ask_next(core, group);
     group->asked = core->now;
     group->ask_gap = group->ask_gap == 0 ? GAP_MIN : group->ask_gap * 3 / 2;
     if (group->ask_gap > GAP_MAX)

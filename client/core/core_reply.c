@@ -92,6 +92,8 @@ static void on_ok(struct client_core *core, const struct answer *answer)
         group_well(answer->group);
     if (answer->request->kind == WIRE_CALL_READ)
         turn_learn(core, answer->group, answer->message->reply.session != 0);
+    if (session_is_current(answer->group, answer->request))
+        answer->group->session_seen = core->now;
     if (answer->last && answer->request->watch == NULL)
         hedge_note_answer(core, answer->group, answer->request);
     if (answer->last && answer->request->spread)

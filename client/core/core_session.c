@@ -61,6 +61,7 @@ void session_opened(struct client_core *core, struct group *group, uint64_t sess
     assert(group->session == 0 && session != 0);
     request_free(core, &group->opening);
     group->session = session;
+    group->session_seen = core->now;
     group->life++;
     group->next_number = group->lowest = 1;
     group->ended = 0;

@@ -90,6 +90,7 @@ QUEPAXA_MUTANTS: list[tuple[str, ...]] = [("QuePaxa: " + name, *rest) for name, 
      "quepaxa"),
     ("call of a batch that lost is dropped", WINDOW, "    smr_calls_move(&calls, &self->base.submits);\n", "",
      "unit-smr"),
-    ("hedged write is not in doubt", HEDGE, "    request->in_doubt |= request_changes(request);\n", "", "quepaxa"),
+    ("hedged write is not in doubt", HEDGE, "    request->in_doubt |= is_copied && request_changes(request);\n", "",
+     "unit-client-core"),
     ("client never hedges", HEDGE, "oldest == NULL || !hedges(core, group)", "true", "unit-client-core"),
 ]]

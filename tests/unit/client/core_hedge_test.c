@@ -18,6 +18,26 @@ static void send_put(enum wire_protocol protocol)
     first = world_sent_kind(world, WIRE_CALL_WRITE, 0);
 }
 
+/* The next put, after a pause. */
+static void send_put_after(wire_time pause)
+{
+    world_reply_value(world, &first, WIRE_KV_PUT, NULL);
+    world_expect_done(world, put, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&first);
+    world_pass(world, pause);
+    put = world_call(world, WIRE_KV_PUT, "k", "v");
+    first = world_sent_kind(world, WIRE_CALL_WRITE, 0);
+}
+
+static void expect_empty_command(void)
+{
+    world_until_send(world);
+    struct sent empty = world_sent_kind(world, WIRE_CALL_CLOSE | WIRE_CALL_HEDGED, 0);
+    ck_assert_uint_eq(empty.message.request.session, 0);
+    ck_assert_uint_ne(empty.to.replica, first.to.replica);
+    sent_free(&empty);
+}
+
 static void teardown(void)
 {
     sent_free(&first);
@@ -106,6 +126,42 @@ TEST(test_core_does_not_report_a_hedged_write_as_undone)
     world_carry_out(world);
     world_expect_done(world, put, CLIENT_UNKNOWN, CLIENT_REASON_TIMEOUT);
     sent_free(&copy);
+}
+
+TEST(test_core_copies_writes_for_as_long_as_answers_show_their_session)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    for (int i = 0; i < 5; i++)
+        send_put_after(WIRE_SECOND / 2);
+    struct sent copy = next_copy();
+    sent_free(&copy);
+}
+
+TEST(test_core_repeats_a_slow_write_whose_idle_session_has_ended)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    send_put_after(WIRE_SECOND);
+    expect_empty_command();
+    world_reply(world, &first, WIRE_STATUS_GONE);
+    world_until_send(world);
+    world_give_session(world, 0, 10);
+    struct sent again = world_sent_kind(world, WIRE_CALL_WRITE, 0);
+    world_reply_value(world, &again, WIRE_KV_PUT, NULL);
+    world_expect_done(world, put, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&again);
+}
+
+TEST(test_core_moves_the_write_of_an_idle_session_to_a_new_leader_at_once)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    send_put_after(WIRE_SECOND);
+    expect_empty_command();
+    ck_assert_uint_eq(world->questions, 1);
+    wire_replica leader = world->question.to.replica;
+    world_name_leader(world, leader, 7);
+    struct sent moved = world_sent_kind(world, WIRE_CALL_WRITE, 0);
+    ck_assert_uint_eq(moved.to.replica, leader);
+    sent_free(&moved);
 }
 
 TEST(test_core_puts_no_write_in_doubt_that_no_replica_has_got)
