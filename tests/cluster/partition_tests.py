@@ -1,14 +1,12 @@
 """A cluster gets more partitions, and fewer, while it serves."""
 
 import contextlib
-import math
 import os
 import pathlib
 import random
 import re
 import shutil
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -21,16 +19,16 @@ from nodes import come_back
 from madkv_redis.resp import Speaker, madkv_redis
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
-from lab.guests import GUESTS, UNKNOWN, Bank, Guest, Mirrored, Programs, mirrored
+from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
 from lab.processes import Ended, running
+from lab.upkeep import Emptied
 
 CALLS = 100
 PAIRS = 300
 FAULTS = 4        # at random, amid each change
 BALLAST = 4000    # pairs of 1 KB: at --rate_mb 1 a move of them lasts for seconds
 PAUSE_S = 0.2     # between two uses of a guest, to spare the processors
-MOVED_IN_DOUBT = f"the key moved to another group while the call was in doubt: {UNKNOWN}"
 
 
 def fill(cluster: local.Cluster, count: int = PAIRS, size: int = 10) -> str:
@@ -114,19 +112,12 @@ def guests(cluster: local.Cluster, place: Place,
 
 
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
-    """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes.
-
-    A client with an old table cannot learn the outcome of a write that arrives just while an emptied partition stops
-    (server/operating.md). That partition owns no key, so such a write must have no effect.
-    """
-    stopped_ns = 0.0   # when the last emptied server ended: 0 before they stop, and infinite while they do
-
-    def is_refused(began_ns: int, error: str) -> bool:
-        return MOVED_IN_DOUBT in error and began_ns < stopped_ns
+    """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
+    emptied = Emptied()
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
-        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1, is_refused=is_refused) as load, \
-                guests(cluster, place, is_refused):
+        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1, is_refused=emptied.is_refused) as load, \
+                guests(cluster, place, emptied.is_refused):
             for count, victims in ((2, ["s1"]), (4, ["s0", "m"]), (1, ["s0"])):
                 partitioning.start(cluster, partitioning.order(cluster, count, "--without_tags", "--rate_mb", "1"))
                 wait_copying(cluster, f"s{count - 1}")
@@ -135,9 +126,8 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                 torment(cluster, load, count)
                 partitioning.run(cluster, count, "--rate_mb", "0")
                 if count == 1:
-                    stopped_ns = math.inf
-                    partitioning.stop_emptied(cluster, count)
-                    stopped_ns = time.monotonic_ns()
+                    with emptied.stopping():
+                        partitioning.stop_emptied(cluster, count)
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
                 load.wait(CALLS)
 

@@ -5,18 +5,20 @@ tools/torment makes its faults in the same thread, so nothing here blocks while 
 `wants_calm` asks for a break in the faults; they go on as soon as the managers have logged it.
 """
 
+import contextlib
 import dataclasses
 import json
+import math
 import shlex
 import shutil
 import time
-from collections.abc import Callable, Generator, Sequence
+from collections.abc import Callable, Generator, Iterator, Sequence
 from typing import Any, TypeVar
 
 from lab import cluster as local
 from lab.changes import Change, Replace, Replicate, Resize, Restore
 from lab.checks import Place, require
-from lab.guests import run
+from lab.guests import UNKNOWN, run
 from lab.processes import Ended, read, running, write
 
 LIMIT_S = 300.0   # for each wait; only ends a change that hangs
@@ -24,6 +26,8 @@ AGAIN_S = 0.5     # before a refused command is repeated
 NOT_DONE = 1      # exit status of a command that may be repeated
 MARKS = [f"restored/{number}" for number in range(50)]   # keys whose values name the backup
 UNKNOWN_ADDRESS = "ADDRESS-OF-"   # in a start line, if the node that knows it was slow to answer
+STRANDED = [f"{why} while the call was in doubt: {UNKNOWN}"
+            for why in ("the key moved to another group", "the session ended")]   # the second: it has begun anew
 
 Result = TypeVar("Result")
 Steps = Generator[None, None, Result]
@@ -68,6 +72,28 @@ class Past:
     version: int = 0   # the highest that a restored cluster gave
 
 
+class Emptied:
+    """When the servers of emptied partitions were stopped.
+
+    A client with an old table cannot learn the outcome of a write that arrives just then (server/operating.md). Such a
+    partition owns no key, so the write must have no effect.
+    """
+
+    def __init__(self) -> None:
+        self._stopped_ns = 0.0   # when the last server ended; infinite while they stop
+
+    @contextlib.contextmanager
+    def stopping(self) -> Iterator[None]:
+        """Around the kills."""
+        self._stopped_ns = math.inf
+        yield
+        self._stopped_ns = time.monotonic_ns()
+
+    def is_refused(self, began_ns: int, error: str) -> bool:
+        """For Load and Guest: returns true if this error has just ended such a write."""
+        return began_ns < self._stopped_ns and any(text in error for text in STRANDED)
+
+
 class Upkeep:
     """The operator of one cluster."""
 
@@ -77,6 +103,7 @@ class Upkeep:
         self.wants_calm = False         # no new fault may begin
         self.leaving: set[str] = set()  # servers that the change under way takes out of use
         self.new: set[str] = set()      # nodes on a new machine that may not vote yet
+        self.emptied = Emptied()
         self._place = place
         self._is_calm = is_calm
         self._past = Past()
@@ -139,13 +166,17 @@ class Upkeep:
         lines = yield from self._admin(*words)
         require(lines[-1]["step"] == "done", f"{' '.join(words)} ended with {lines[-1]}")
 
-    def _take_out(self, leaves_running: bool = False) -> None:
+    def _take_out(self) -> None:
         """The servers that the command has called stoppable."""
         for name in sorted(self.leaving):
-            if not leaves_running:
-                self.cluster.kill(name)
             self.cluster.set_aside(name)
         self.leaving.clear()
+
+    def _stop_emptied(self, names: Sequence[str]) -> None:
+        if names:
+            with self.emptied.stopping():
+                for name in names:
+                    self.cluster.kill(name)
 
     # -- changes
 
@@ -156,9 +187,7 @@ class Upkeep:
                  for replica in range(len(topology.group("s0")))]
         fresh = [name for name in added if group_of(name) not in change.reused]
         yield from self._calm()
-        for name in self.cluster.aside:
-            if group_of(name) in map(group_of, fresh):
-                self.cluster.kill(name)
+        self._stop_emptied([name for name in self.cluster.aside if group_of(name) in map(group_of, fresh)])
         starts = yield from self._order(["--no_wait", "--without_tags", "partitions", str(change.count)], fresh)
         self.leaving.update(name for name in self.cluster.servers if group_of(name) not in groups)
         for name in added:
@@ -168,7 +197,8 @@ class Upkeep:
                 self.cluster.take_back(name)
         topology.partitions = max(topology.partitions, change.count)
         yield from self._finish("partitions", str(change.count))
-        self._take_out(change.leaves_running)
+        self._stop_emptied([] if change.leaves_running else sorted(self.leaving))
+        self._take_out()
         topology.partitions = change.count
 
     def _replicate(self, change: Replicate) -> Steps[None]:
@@ -180,6 +210,8 @@ class Upkeep:
         for name in added:
             self.cluster.add(name, *starts[name])
         yield from self._finish("replicas", str(change.count))
+        for name in sorted(self.leaving):
+            self.cluster.kill(name)
         self._take_out()
 
     def _replace(self, change: Replace) -> Steps[None]:
