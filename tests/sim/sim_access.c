@@ -89,8 +89,10 @@ static void check(struct sim *sim, const struct wire_access *access)
 void sim_access_follow(struct sim *sim, const struct sim_node *manager)
 {
     const struct wire_access *access = map_machine_access(manager->machine);
-    if (access->version < sim->access.version)
+    /* A manager that died amid its step may have stored a version of a later slot. */
+    if (access->version < sim->access.followed)
         sim_fail(sim, "%s has lost versions of the access list", manager->name);
+    sim->access.followed = access->version;
     check(sim, access);
 }
 

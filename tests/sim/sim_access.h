@@ -15,6 +15,7 @@ enum { SIM_ACCESS_VERSIONS = 24 }; /* the operator orders fewer */
 /* A set of clients has a bit for each. Zero-initialised: the managers keep no list. */
 struct sim_access {
     uint64_t version;                      /* the managers' newest */
+    uint64_t followed;                     /* as of the last slot that was followed */
     uint64_t listed[SIM_ACCESS_VERSIONS];  /* by version: its clients */
     uint64_t removed[SIM_ACCESS_VERSIONS]; /* by version: all that it or an earlier one removed */
 };
