@@ -154,6 +154,15 @@ static void repeat_requests(struct quepaxa *self, wire_time now, struct smr_out 
     phases_resend(self, now, ~0u, out);
 }
 
+/* A leader whose seat has lost its vote hands over to a voter that has caught up. There may never be
+ * one, since voters learn only from each other. They decide the open slots again once nobody leads. */
+static void leave_seat(struct proposer *base, wire_time now, struct smr_out *out)
+{
+    if (base->state == PROPOSER_LEADING && base->hand.step == HAND_OVER_NONE &&
+        base->self.replica >= wire_electorate_seats(&base->known))
+        proposer_give_up(base, now, WIRE_LOSS_ELECTORATE, out);
+}
+
 static void wake(void *role, wire_time now, struct smr_out *out)
 {
     struct quepaxa *self = role;
@@ -162,13 +171,16 @@ static void wake(void *role, wire_time now, struct smr_out *out)
         hedging_end_grace(self, out);
     if (now >= self->resend_at)
         repeat_requests(self, now, out);
-    if (base->state == PROPOSER_LEADING && now >= base->heartbeat_deadline) {
+    bool beats = base->state == PROPOSER_LEADING && now >= base->heartbeat_deadline;
+    if (beats) {
         window_tell_recorders(self, out);
         if (base->own_chosen > base->chosen)
             phases_resend(self, now, 1u << base->self.replica, out);
         window_watch_log(self, now, out);
     }
     proposer_step_wake(base, now, out);
+    if (beats)
+        leave_seat(base, now, out);
     follow_base(self, now, out);
 }
 

@@ -61,15 +61,21 @@ static void pass(wire_time time)
     settle();
 }
 
-/* Replica 0 follows replica 2. */
-static void setup(void)
+/* That replica follows replica 2. */
+static void setup_as(wire_replica own)
 {
     struct smr_config config = stand_config(3);
+    config.self.replica = own;
     config.protocol = WIRE_PROTOCOL_QUEPAXA;
     config.is_elastic = true;
     done = (struct done){0};
     stand = stand_new(&config, smr_quepaxa_proposer_new(&config), (struct smr_log){0});
-    feed(FROM(ACCEPTOR, 0, HEARD, .heard = {.leader = BALLOT(1, 2), .fit = true}));
+    feed(FROM(ACCEPTOR, own, HEARD, .heard = {.leader = BALLOT(1, 2), .fit = true}));
+}
+
+static void setup(void)
+{
+    setup_as(0);
 }
 
 static void teardown(void)
@@ -84,7 +90,7 @@ static void submit_body(uint8_t hedge, struct span body)
     struct wire_writer out = {0};
     wire_command_encode(&(struct wire_command){.kind = WIRE_CALL_PLAIN, .tag = 1, .body = body},
                         &out);
-    feed(FROM(API, 0, SUBMIT, .submit = {.tag = 1, .hedge = hedge},
+    feed(FROM(API, stand->config.self.replica, SUBMIT, .submit = {.tag = 1, .hedge = hedge},
               .payload = wire_writer_take(&out)));
     wire_writer_free(&out);
 }
@@ -164,7 +170,7 @@ static wire_slot take_over(void)
 {
     submit(WIRE_CALL_HEDGED);
     answer_barrier_without_leader();
-    pass(stand->config.timing.grace);
+    pass(stand->config.timing.grace * (stand->config.self.replica + 1));
     wire_slot slot = 1;
     for (; done.batches[slot] != NULL; slot++) {
         ck_assert(done.leads == (slot > W));
@@ -174,11 +180,10 @@ static wire_slot take_over(void)
     return slot;
 }
 
-static void begin_change_to_five(void)
+static void change_to(struct wire_electorate next)
 {
-    const struct wire_electorate five = {.number = 1, .voters = 5, .before = 3};
-    done.stamp = wire_electorate_stamp(&five);
-    feed(FROM(ACCEPTOR, 0, ELECTORATE, .electorate = {.known = five}));
+    done.stamp = wire_electorate_stamp(&next);
+    feed(FROM(ACCEPTOR, stand->config.self.replica, ELECTORATE, .electorate = {.known = next}));
 }
 
 TEST_CASE("quepaxa_proposer", "quepaxa_proposer", .setup = setup, .teardown = teardown);
@@ -303,7 +308,7 @@ TEST(test_change_drops_the_replies_in_hand_and_needs_both_majorities)
 {
     submit_urgent();
     answer(1, 1, 20, 0, NULL);
-    begin_change_to_five();
+    change_to((struct wire_electorate){.number = 1, .voters = 5, .before = 3});
     struct wire_message old = reply(1, 1, (struct wire_register){PHASE_0, 20, 0}, NULL);
     stand_feed(stand, old);
     for (wire_replica i = 2; i < 5; i++)
@@ -397,5 +402,17 @@ TEST(test_leader_steps_down_when_a_peer_names_a_newer_one)
 {
     take_over();
     feed(FROM(ACCEPTOR, 1, NACK, .nack = {.ballot = BALLOT(W, 0), .promised = BALLOT(99, 2)}));
+    ck_assert(!done.leads);
+}
+
+TEST(test_leader_without_a_vote_steps_down_although_no_voter_has_caught_up)
+{
+    teardown();
+    setup_as(1);
+    take_over();
+    change_to((struct wire_electorate){.number = 1, .voters = 1, .before = 3});
+    change_to((struct wire_electorate){.number = 1, .voters = 1});
+    ck_assert(done.leads);
+    pass(stand->config.timing.heartbeat);
     ck_assert(!done.leads);
 }
