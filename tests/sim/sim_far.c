@@ -56,12 +56,25 @@ static bool has_started_as_whole(const struct sim *sim, const struct sim_cluster
     return true;
 }
 
+/* QuePaxa's first bids begin when clients hedge, which they may do at several replicas at once. */
+static bool have_several_bid(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    const struct sim_node *nodes = &sim->nodes[group->first_node];
+    int bidders = 0;
+    for (int i = 0; i < group->plan.seats; i++)
+        bidders += sim_node_is_quepaxa(sim, &nodes[i]) && nodes[i].alive &&
+                   nodes[i].roles.proposer.ops != NULL &&
+                   smr_group_proposer_counters(&nodes[i].roles)->bids > 0;
+    return bidders > 1;
+}
+
 /* Whether candidates had no turns after that reign. */
 static bool is_contested(const struct sim *sim, const struct sim_cluster_group *group)
 {
     const struct sim_reign *last = &group->reign;
     if (last->leader == NULL)
-        return group->died_at != 0 || !has_started_as_whole(sim, group);
+        return group->died_at != 0 || !has_started_as_whole(sim, group) ||
+               have_several_bid(sim, group);
     return last->leader->alive ||
            group->died_at < last->began + sim->weather.distance + WIRE_SECOND / 20;
 }
