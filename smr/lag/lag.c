@@ -177,7 +177,8 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
 
 /* A peer that waits as long in another part would serve no better. And threads also wait for an
  * overloaded disk, so that may be the same trouble. A round trip includes the threads' pauses at
- * both of its ends. A peer's first pause may begin the same trouble, which its peaks show later. */
+ * both of its ends, and the peer's commits would include its own. A peer's first pause may begin the
+ * same trouble, which its peaks show later. */
 static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *peer,
                       enum smr_lag_part part)
 {
@@ -188,8 +189,8 @@ static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *pee
     if (peer->paused_since != 0 &&
         peer->pinged_at - peer->paused_since < PEAK_SLICES * SMR_WAITS_SLICE)
         return false;
-    wire_time pauses =
-        part == SMR_LAG_NETWORK ? self->peaks[SMR_LAG_THREADS] + peer->peaks[SMR_LAG_THREADS] : 0;
+    wire_time pauses = (part != SMR_LAG_THREADS ? peer->peaks[SMR_LAG_THREADS] : 0) +
+                       (part == SMR_LAG_NETWORK ? self->peaks[SMR_LAG_THREADS] : 0);
     return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses;
 }
 

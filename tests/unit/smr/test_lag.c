@@ -298,9 +298,9 @@ TEST_LOOP(test_distance_that_the_operator_has_named_is_not_slowness, 0, 2)
     ck_assert(is_slow() == (_i == 0));
 }
 
-TEST(test_pauses_of_the_peers_are_not_blamed_on_the_network)
+TEST_LOOP(test_pauses_of_the_peers_excuse_the_network_and_the_disk, 0, 2)
 {
-    world.trip = SLOW;
+    *(_i == 0 ? &world.trip : &world.commit) = SLOW;
     world.peers[1].threads = world.peers[2].threads = SLOW * 2 / 3;
     live(EVIDENCE);
     ck_assert(!is_slow());
