@@ -265,6 +265,9 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         return;
     struct span body = buf_span(request->payload);
     bool is_new = wire_kv_is_any(body) || wire_kv_needs(body) != 0;
+    /* The map may name that address for ever, if the partition is not in use. */
+    if (wrong_group && !is_meant(core, answer))
+        group_retreat(core, answer->group, request->epoch, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
     request_hold(core, request);
     if (wrong_group && stays_in_doubt(core, answer))
         call_fail(core, request->call, CLIENT_REASON_MOVED);

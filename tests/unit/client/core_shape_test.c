@@ -220,8 +220,9 @@ TEST(test_shape_lets_an_emptied_partition_end_the_doubt)
     finish_put(call, 0, 10, 1);
 }
 
-/* Refuses all sends to servers, and answers the managers' with a single partition. */
-static void stop_second_partition(void)
+/* Refuses all sends to servers, and answers the managers' with a single partition. is_reused: servers
+ * of the first partition have taken the addresses. */
+static void stop_second_partition(bool is_reused)
 {
     for (int i = 0; i < 1000 && world->done_count == 0; i++) {
         if (world->send_count == 0)
@@ -234,15 +235,18 @@ static void stop_second_partition(void)
             continue;
         }
         expect((enum wire_call_kind)world->sends[0].message.request.kind, 1);
-        world_unsent(world, &sent);
+        if (is_reused)
+            refuse_with(&sent, 0, span_text(""));
+        else
+            world_unsent(world, &sent);
     }
 }
 
-TEST(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped)
+TEST_LOOP(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped, 0, 2)
 {
     uint64_t call = put_in_doubt(2);
-    world_unsent(world, &sent);
-    stop_second_partition();
+    world_reply(world, &sent, WIRE_STATUS_BUSY);
+    stop_second_partition(_i == 1);
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_MOVED);
 }
 
@@ -250,7 +254,7 @@ TEST(test_shape_takes_other_writes_away_from_a_stopped_partition)
 {
     uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
     give_shape(1, 2, 3);
-    stop_second_partition();
+    stop_second_partition(false);
     world_give_session(world, 0, 10);
     finish_put(call, 0, 10, 1);
     world_pass(world, 60 * WIRE_SECOND);
