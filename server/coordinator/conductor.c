@@ -234,6 +234,15 @@ static void wait_for_reign(struct conductor *self, struct txn_request *request)
     self->wants_reign = true;
 }
 
+/* The API hands over only calls that have keys elsewhere, so then the table is out of date. The API
+ * would hand over the LOOK to this partition, too, and so on without end. */
+static bool is_all_here(const struct conductor *self, const struct parts *parts)
+{
+    struct wire_partitions here = {0};
+    wire_partitions_add(&here, self->partition);
+    return memcmp(&here, &parts->all, sizeof here) == 0;
+}
+
 static void begin_request(struct conductor *self, struct txn_request *request)
 {
     if (wait_end_overdue(self, request))
@@ -245,6 +254,11 @@ static void begin_request(struct conductor *self, struct txn_request *request)
     const struct wire_shape *shape = client_core_shape(self->caller.core);
     parts_divide(&request->parts, shape == NULL ? &self->founded : &shape->table,
                  shape != NULL && shape->has_tags);
+    if (request->reads && is_all_here(self, &request->parts)) {
+        conductor_doubt_table(self);
+        conductor_answer(self, request, WIRE_STATUS_BUSY, span_of(NULL, 0));
+        return;
+    }
     if (request->reads && !request->looked && look_begin(self, request))
         return;
     request->waits = false;

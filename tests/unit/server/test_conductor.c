@@ -151,6 +151,16 @@ TEST(test_read_that_ends_before_its_first_rpc_is_freed)
     ck_assert_uint_eq(conductor_open(conductor), 0);
 }
 
+TEST(test_read_is_not_sent_back_whole_while_the_table_is_older_than_a_move)
+{
+    const struct wire_check read = {.effect_count = 1,
+                                    .effects = {{.kind = WIRE_EFFECT_GET, .key = key_of(0)}}};
+    begin();
+    conduct_check((struct wire_conduct_body){.tag = CALL, .reads = true}, &read);
+    ck_assert_uint_eq(expect_api(CALL, false).conducted.status, WIRE_STATUS_BUSY);
+    ck_assert_ptr_null(said());
+}
+
 TEST(test_read_looks_until_nothing_has_changed)
 {
     begin();
