@@ -49,18 +49,24 @@ void sim_damage_base(struct sim *sim, struct sim_node *node)
 }
 
 /* A peer may have lost its disk since it offered its state, so earlier disks count, too. */
+static int count_newer(const struct sim *sim, const struct sim_node *node, int voters)
+{
+    const struct sim_node *peers = &sim->nodes[sim->groups[node->group_index].first_node];
+    int newer = 0;
+    for (int i = 0; i < voters; i++)
+        newer += &peers[i] != node && peers[i].most_saved > node->dir.saved;
+    return newer;
+}
+
+/* The checkpointer may not have heard yet of a change that has just begun. */
 void sim_note_discarded_base(struct sim *sim, struct sim_node *node)
 {
-    const struct sim_cluster_group *group = &sim->groups[node->group_index];
     int voters = node->put_state.electorate.voters;
-    int newer = 0;
+    int before = node->put_state.electorate.before;
     if (voters == 0)
         voters = node->dir.identity.replica_count;
-    for (int i = 0; i < voters; i++) {
-        const struct sim_node *peer = &sim->nodes[group->first_node + i];
-        newer += peer != node && peer->most_saved > node->dir.saved;
-    }
-    if (2 * newer <= voters)
+    int newer = count_newer(sim, node, voters);
+    if (2 * newer <= voters && 2 * count_newer(sim, node, before) <= before)
         sim_fail(sim, "node %d: discards its state, but only %d of %d replicas have a newer one",
                  node->index, newer, voters);
     sim->happenings->bases_discarded++;
