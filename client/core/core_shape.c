@@ -391,6 +391,8 @@ void shape_answered(struct client_core *core, struct request *request, struct sp
         adopt(core, &shape);
     } else {
         bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;
+        if (!stays)
+            set_question(request, false); /* the plain map of rebuilt managers looks foreign */
         group_retreat(core, &core->managers, request->epoch, stays ? request->to : WIRE_NO_REPLICA,
                       trouble);
         request_enqueue(core, request);

@@ -146,6 +146,17 @@ TEST(test_shape_is_asked_by_the_older_call_of_older_managers)
     expect(WIRE_CALL_READ, 0);
 }
 
+TEST(test_shape_is_asked_again_of_a_single_manager_whose_plain_map_was_of_no_use)
+{
+    world_call(world, WIRE_KV_GET, "k", NULL);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    world_reply(world, &sent, WIRE_STATUS_MALFORMED);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    world_reply_bytes(world, &sent, span_text("no map"));
+    give_shape(0, 1, 3);
+    expect(WIRE_CALL_READ, 0);
+}
+
 TEST(test_shape_refusal_of_its_partition_sends_a_doubtful_write_to_the_new_owner)
 {
     uint64_t call = put_in_doubt(1);
