@@ -94,7 +94,7 @@ class Emptied:
         return began_ns < self._stopped_ns and any(text in error for text in STRANDED)
 
 
-class Upkeep:
+class Upkeep:  # pylint: disable=too-many-instance-attributes
     """The operator of one cluster."""
 
     def __init__(self, cluster: local.Cluster, place: Place, is_calm: Callable[[], bool]) -> None:
