@@ -22,7 +22,7 @@ from lab.checks import Place, figure, kill, require, wait_until
 from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
 from lab.processes import Ended, running
-from lab.upkeep import Emptied
+from lab.upkeep import MOVED_IN_DOUBT, Emptied
 
 CALLS = 100
 PAIRS = 300
@@ -113,7 +113,7 @@ def guests(cluster: local.Cluster, place: Place,
 
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
     """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
-    emptied = Emptied()
+    emptied = Emptied(MOVED_IN_DOUBT)
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
         with judged_load(place, cluster, clients=2, keys=20, fresh=0.1, is_refused=emptied.is_refused) as load, \

@@ -26,8 +26,8 @@ AGAIN_S = 0.5     # before a refused command is repeated
 NOT_DONE = 1      # exit status of a command that may be repeated
 MARKS = [f"restored/{number}" for number in range(50)]   # keys whose values name the backup
 UNKNOWN_ADDRESS = "ADDRESS-OF-"   # in a start line, if the node that knows it was slow to answer
-STRANDED = [f"{why} while the call was in doubt: {UNKNOWN}"
-            for why in ("the key moved to another group", "the session ended")]   # the second: it has begun anew
+MOVED_IN_DOUBT = f"the key moved to another group while the call was in doubt: {UNKNOWN}"
+ENDED_IN_DOUBT = f"the session ended while the call was in doubt: {UNKNOWN}"   # if the partition has begun anew
 
 Result = TypeVar("Result")
 Steps = Generator[None, None, Result]
@@ -79,7 +79,9 @@ class Emptied:
     partition owns no key, so the write must have no effect.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, *errors: str) -> None:
+        """`errors`: with which such a write may end."""
+        self._errors = errors
         self._stopped_ns = 0.0   # when the last server ended; infinite while they stop
 
     @contextlib.contextmanager
@@ -91,7 +93,7 @@ class Emptied:
 
     def is_refused(self, began_ns: int, error: str) -> bool:
         """For Load and Guest: returns true if this error has just ended such a write."""
-        return began_ns < self._stopped_ns and any(text in error for text in STRANDED)
+        return began_ns < self._stopped_ns and any(text in error for text in self._errors)
 
 
 class Upkeep:  # pylint: disable=too-many-instance-attributes
@@ -103,7 +105,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self.wants_calm = False         # no new fault may begin
         self.leaving: set[str] = set()  # servers that the change under way takes out of use
         self.new: set[str] = set()      # nodes on a new machine that may not vote yet
-        self.emptied = Emptied()
+        self.emptied = Emptied(MOVED_IN_DOUBT, ENDED_IN_DOUBT)
         self._place = place
         self._is_calm = is_calm
         self._past = Past()

@@ -256,7 +256,10 @@ static void stop_second_partition(bool is_reused)
 TEST_LOOP(test_shape_leaves_a_doubtful_write_unknown_if_its_emptied_partition_was_stopped, 0, 2)
 {
     uint64_t call = put_in_doubt(2);
-    world_reply(world, &sent, WIRE_STATUS_BUSY);
+    if (_i == 0)
+        world_unsent(world, &sent);
+    else
+        world_reply(world, &sent, WIRE_STATUS_BUSY);
     stop_second_partition(_i == 1);
     world_expect_done(world, call, CLIENT_UNKNOWN, CLIENT_REASON_MOVED);
 }
