@@ -154,8 +154,9 @@ static void repeat_requests(struct quepaxa *self, wire_time now, struct smr_out 
     phases_resend(self, now, ~0u, out);
 }
 
-/* A leader whose seat has lost its vote hands over to a voter that has caught up. There may never be
- * one, since voters learn only from each other. They decide the open slots again once nobody leads. */
+/* A leader that is no voter any more steps down if no voter has caught up to take over. Voters learn
+ * only from each other, so waiting may never help. Without a leader, a voter decides the missing
+ * slots again. */
 static void leave_seat(struct proposer *base, wire_time now, struct smr_out *out)
 {
     if (base->state == PROPOSER_LEADING && base->hand.step == HAND_OVER_NONE &&
