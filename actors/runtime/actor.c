@@ -12,6 +12,7 @@
 #include "actors/os/process.h"
 #include "actors/os/selector.h"
 #include "actors/net/socket.h"
+#include "smr/config.h"
 
 struct actor *actor_new(const struct actor_config *config)
 {
@@ -359,7 +360,7 @@ static wire_time commit_due(const struct actor *self)
     if (self->full)
         return self->retry;
     bool lazy = self->held.count == 0 && self->dirty_bytes < ACTOR_LAZY_BYTES;
-    return lazy ? self->dirty_since + ACTOR_LAZY_TIME : 0;
+    return lazy ? self->dirty_since + SMR_LATE_COMMIT : 0;
 }
 
 static void commit(struct actor *self)

@@ -53,8 +53,7 @@
                                                    looks at how much room is left */
 #define ACTOR_BIRTH_PATIENCE (3 * WIRE_SECOND)  /* then it is said who has not admitted a new disk */
 #define ACTOR_WATCH_BYTES (1024 * 1024)         /* batches made durable between two such looks, at most */
-#define ACTOR_LAZY_TIME (20 * WIRE_MS)          /* a commit that nobody waits for may wait so long */
-#define ACTOR_LAZY_BYTES (1024 * 1024)          /* with no more batches than this in it */
+#define ACTOR_LAZY_BYTES (1024 * 1024)          /* a commit with more batches does not wait for SMR_LATE_COMMIT */
 #define ACTOR_LINK_PATIENCE (3 * WIRE_SECOND)   /* a peer that is sent to and says nothing for so long is
                                                    connected to afresh */
 #define ACTOR_HELD_MAX 4096                     /* held messages; more while full: see above */

@@ -14,7 +14,9 @@
 
 enum { REPLAY_BYTES = 2048 }; /* of the command that replays a seed */
 
-enum { PAIRS_SEEDS = 1000 };  /* in so many seeds each pair of faults and features must meet */
+/* In so many seeds all pairs of faults and features must meet but a few. By chance about three of the rarest do not, and
+ * each change of the code makes them other ones. tests/sim/nightly allows none. */
+enum { PAIRS_SEEDS = 1000, UNMET_PAIRS_MAX = 20 };
 
 static volatile uint64_t current_seed;
 static const char *commit; /* of the sources, if given */
@@ -79,6 +81,22 @@ static int report(const struct smr_counters *counters, const struct sim_happenin
     return missing.count;
 }
 
+static void print_if_zero(void *context, const char *name, uint64_t value)
+{
+    (void)context;
+    if (value == 0)
+        printf("%s never happened\n", name);
+}
+
+/* For tests/sim/nightly, whose many seeds must reach the rare events, too. */
+static void print_missing(const struct smr_counters *counters, const struct sim_happenings *happenings)
+{
+#define X(name) print_if_zero(NULL, #name, happenings->name);
+    SIM_HAPPENINGS(X)
+#undef X
+    smr_counters_each(counters, print_if_zero, NULL);
+}
+
 /* One line for people, and for those who watch how fast this is. */
 static void print_speed(uint64_t seeds, uint64_t first, double took, uint64_t simulated_ms)
 {
@@ -103,12 +121,16 @@ static void take_names(const struct wire_program *program, const char *flag, con
                         "none, or names that --features prints, between commas");
 }
 
-static void set_replay_command(const char *path, const char *protocol, const char *only)
+static void set_replay_command(const char *path, const char *protocol, const char *only, const char *always)
 {
     static char replay[REPLAY_BYTES];
     snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", path, protocol != NULL ? " --protocol " : "",
              protocol != NULL ? protocol : "", sim_only_fault != NULL ? " --fault " : "",
              sim_only_fault != NULL ? sim_only_fault : "");
+    if (sim_only_scenario != NULL)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --scenario %s", sim_only_scenario);
+    if (always != NULL)
+        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --always %s", always);
     if (only != NULL)
         snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --only %s", only);
     if (sim_selection.variant != 0)
@@ -119,7 +141,7 @@ static void set_replay_command(const char *path, const char *protocol, const cha
 int main(int argc, char **argv)
 {
     uint64_t seed = 1, seeds = 300, lives = 0;
-    const char *protocol = NULL, *events = NULL, *only = NULL, *with = NULL;
+    const char *protocol = NULL, *events = NULL, *only = NULL, *with = NULL, *always = NULL;
     bool verbose = false, pairs = false, quiet = false, seeds_given = false, seed_given = false;
     const struct wire_flag flags[] = {
         {.name = "seed", .argument = "N", .help = "the first seed", .number = &seed,
@@ -136,10 +158,13 @@ int main(int argc, char **argv)
         {.name = "only", .argument = "NAME,...|none",
          .help = "leave out all other faults and features that a seed has (tests/sim/sim_features.c)", .text = &only},
         {.name = "with", .argument = "NAME,...", .help = "skip the seeds that lack one of these", .text = &with},
+        {.name = "scenario", .argument = "NAME", .help = "of every life (tests/sim/sim_scenarios.c; default: by the seed)",
+         .text = &sim_only_scenario},
+        {.name = "always", .argument = "NAME,...", .help = "let every seed draw these", .text = &always},
         {.name = "variant", .argument = "N", .help = "begin as the seed says, and then draw other numbers",
          .number = &sim_selection.variant, .max = UINT64_MAX},
         {.name = "features", .help = "print the faults and features of each seed", .on = &sim_selection.prints},
-        {.name = "pairs", .help = "print the pairs of them that met in no seed", .on = &pairs},
+        {.name = "pairs", .help = "print the pairs of them that met in no seed, and the events that never happened", .on = &pairs},
         {.name = "verbose", .help = "print who said what", .on = &verbose},
         {.name = "events", .argument = "FILE", .help = "write the events of one seed there, as JSON lines",
          .text = &events},
@@ -165,15 +190,18 @@ int main(int argc, char **argv)
         sim_protocol = sim_scene->protocol;
     if (sim_only_fault != NULL && sim_scene == NULL && sim_kind_of(sim_only_fault) == 0 && !sim_operator_has_lesson(sim_only_fault))
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
+    if (sim_only_scenario != NULL && !sim_scenario_exists(sim_only_scenario))
+        wire_flags_fail(&program, "scenario", sim_only_scenario, "a name that tests/sim/sim_scenarios.c lists");
     take_names(&program, "only", only, sim_features_keep_only);
     take_names(&program, "with", with, sim_features_require);
+    take_names(&program, "always", always, sim_features_force);
     if (events != NULL && seeds != 1)
         wire_flags_fail(&program, "events", events, "it together with one --seed");
     struct sim_outputs outputs = {.transcript = verbose ? stdout : NULL};
     if (events != NULL && (outputs.events = fopen(events, "w")) == NULL)
         wire_flags_fail(&program, "events", events, "a file that can be written (%s)", strerror(errno));
     sim_set_commit(commit);
-    set_replay_command(argv[0], protocol, only);
+    set_replay_command(argv[0], protocol, only, always);
     signal(SIGABRT, on_abort);
     keep_freed_memory();
     struct smr_counters counters = {0};
@@ -188,10 +216,16 @@ int main(int argc, char **argv)
         fclose(outputs.events); /* every line was flushed, and checked then */
     clock_gettime(CLOCK_MONOTONIC, &end);
     double took = (double)(end.tv_sec - begin.tv_sec) + (double)(end.tv_nsec - begin.tv_nsec) / 1e9;
-    int missing = quiet || seeds < 100 || with != NULL ? 0 : report(&counters, &happenings);
-    bool needs_pairs = !quiet && seeds >= PAIRS_SEEDS && only == NULL && with == NULL && sim_only_fault == NULL && protocol == NULL;
-    int unmet = pairs || needs_pairs ? sim_features_print_pairs() : 0;
-    missing += needs_pairs ? unmet : 0;
+    bool is_narrowed = with != NULL || always != NULL || sim_only_scenario != NULL;
+    int missing = quiet || lives < 100 || is_narrowed ? 0 : report(&counters, &happenings);
+    bool is_whole = !quiet && lives >= PAIRS_SEEDS && !is_narrowed && only == NULL && sim_only_fault == NULL && protocol == NULL;
+    int unmet = pairs || is_whole ? sim_features_print_pairs() : 0;
+    if (pairs)
+        print_missing(&counters, &happenings);
+    if (is_whole) {
+        printf("%" PRIu64 " of %" PRIu64 " seeds ran with the shipped settings; at least half must\n", happenings.shipped_lives, lives);
+        missing += (unmet > UNMET_PAIRS_MAX) + (2 * happenings.shipped_lives < lives);
+    }
     print_speed(lives, seed, took, happenings.simulated_ms);
     printf("%s\n", missing > 0 ? "; but not everything happened that should" : "");
     return missing > 0 ? 1 : 0;

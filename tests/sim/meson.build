@@ -6,7 +6,7 @@ sim_exe = executable('madkv-sim', files(
   'sim_raft.c',
   'sim_rest.c', 'sim_restore.c', 'sim_roles.c', 'sim_serial.c', 'sim_shares.c', 'sim_slow.c', 'sim_stage.c', 'sim_truth.c',
   'sim_values.c', 'sim_versions.c', 'sim_waits.c', 'sim_weather.c', 'sim_wipes.c', 'sim_wire.c',
-  'sim_scene.c', 'sim_scene_steps.c',
+  'sim_scenarios.c', 'sim_scene.c', 'sim_scene_steps.c',
   'sim_trace.c', 'sim_trace_calls.c', 'sim_trace_origin.c', 'sim_trace_state.c', 'sim_trace_transaction.c',
 ), include_directories: root_inc,
   dependencies: [smr_dep, server_dep, manager_dep, client_dep, monitor_dep, madkv_check_dep])

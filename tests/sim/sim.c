@@ -392,31 +392,18 @@ static bool is_absent(const struct sim *sim, const struct sim_node *node)
            node->replica == count - 1;
 }
 
-/* Of each 1,200 seeds the last 300 are QuePaxa's, and the other protocols take turns before. */
-static enum wire_protocol protocol_of(uint64_t seed)
-{
-    static const enum wire_protocol by_seed[] = {WIRE_PROTOCOL_CHAIN, WIRE_PROTOCOL_MULTIPAXOS, WIRE_PROTOCOL_RAFT};
-    return seed % 1200 >= 900 ? WIRE_PROTOCOL_QUEPAXA : by_seed[seed % 3];
-}
-
 static void draw(struct sim *sim)
 {
-    enum wire_protocol protocol = sim_protocol == WIRE_PROTOCOLS ? protocol_of(sim->seed) : sim_protocol;
-    sim->quepaxa = protocol == WIRE_PROTOCOL_QUEPAXA;
+    sim->protocol = sim_protocol != WIRE_PROTOCOLS ? sim_protocol : (enum wire_protocol)sim_draw(sim, "protocol", WIRE_PROTOCOLS);
+    sim->quepaxa = sim->protocol == WIRE_PROTOCOL_QUEPAXA;
     sim->happenings->quepaxa_lives += sim->quepaxa;
-    sim->chain = protocol == WIRE_PROTOCOL_CHAIN;
-    sim->raft = protocol == WIRE_PROTOCOL_RAFT;
+    sim->chain = sim->protocol == WIRE_PROTOCOL_CHAIN;
+    sim->raft = sim->protocol == WIRE_PROTOCOL_RAFT;
     sim->happenings->chain_lives += sim->chain;
     sim->happenings->raft_lives += sim->raft;
-    sim->is_dense = sim_chance(sim, 40);
-    sim_operator_draw(sim);
-    sim_weather_draw(sim);
-    sim_workload_draw(sim);
-    sim->weather.diverges = sim_only_fault == NULL && sim_draws(sim, 60);
-    sim_slow_draw(sim);
-    if (sim->quepaxa)
-        sim_weather_draw_hedging(sim);
+    sim_scenario_draw(sim);
     sim_features_restrict(sim);
+    assert(sim->random.state == sim->seed); /* else a new draw would change the course of every life */
 }
 
 bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings *happenings,
@@ -432,6 +419,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
         free(sim);
         return false;
     }
+    happenings->shipped_lives += sim_weather_is_shipped(sim);
     sim->history = history_new();
     sim_operator_begin(sim);
     if (sim->workload.guarded > 0 || sim->workload.watches || sim->admin.changes_partitions || sim->admin.restores)
@@ -461,7 +449,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_check_history(sim);
     sim_backup_check(sim);
     happenings->simulated_ms += (uint64_t)(sim->now / WIRE_MS);
-    sim_features_end();
+    sim_features_end(sim);
     sim_trace_end(sim);
     sim_clients_free(sim);
     for (int i = 0; i < sim->node_count; i++)
@@ -470,6 +458,7 @@ bool sim_run(uint64_t seed, struct smr_counters *counters, struct sim_happenings
     sim_network_free(sim);
     sim_check_free(sim);
     sim_backup_free(sim);
+    sim_access_free(sim);
     sim_mirrors_free(sim);
     sim_heap_free(&sim->heap);
     smr_out_free(&sim->spare_out);

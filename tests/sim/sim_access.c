@@ -3,15 +3,11 @@
 
 #include "manager/map_machine.h"
 #include "tests/sim/sim_cluster.h"
+#include "tests/sim/sim_features.h"
 
 enum { CLIENTS = 32 };
 
 static struct sim *life; /* for `put`, whose context is the node */
-
-static bool has_keys(const struct sim *sim)
-{
-    return sim->seed % 64 == 39 && sim_has_managers(sim) && sim_only_fault == NULL;
-}
 
 static struct wire_listed client_of(unsigned index)
 {
@@ -41,8 +37,8 @@ static uint64_t admitted(const struct sim *sim, const struct wire_access *access
 void sim_access_order(struct sim *sim)
 {
     const struct sim_access *self = &sim->access;
-    if (!has_keys(sim) || sim->now >= sim->faults_end || self->version + 1 == SIM_ACCESS_VERSIONS ||
-        !sim_chance(sim, 200))
+    if (!sim->admin.changes_access || sim->now >= sim->faults_end ||
+        self->version + 1 == SIM_ACCESS_VERSIONS || !sim_chance(sim, 200))
         return;
     const uint64_t old = sim_below(sim, self->version + 1);
     const uint64_t seen = sim_chance(sim, 200) ? old : self->version;
@@ -77,6 +73,9 @@ static void check(struct sim *sim, const struct wire_access *access)
         self->listed[version] = listed;
         self->removed[version] = self->removed[self->version] | gone;
         self->version = version;
+        wire_writer_clear(&self->lists[version]);
+        wire_access_encode(access, &self->lists[version]);
+        sim_features_note("access");
         sim->happenings->keys_removed += gone != 0;
     }
     if (version > self->version || listed != self->listed[version])
@@ -117,11 +116,32 @@ static void put(void *context, const struct wire_access *access)
 struct wire_access_store sim_access_store(struct sim *sim, struct sim_node *node)
 {
     life = sim;
-    return (struct wire_access_store){.put = has_keys(sim) ? put : NULL, .context = node};
+    return (struct wire_access_store){.put = sim->admin.changes_access ? put : NULL,
+                                      .context = node};
 }
 
 bool sim_access_is_behind(const struct sim *sim, const struct sim_node *node)
 {
     bool follows = node->group == WIRE_GROUP_MANAGERS || node->conductor.ops != NULL;
     return follows && node->dir.access_version != sim->access.version;
+}
+
+struct wire_access sim_access_stored(const struct sim *sim, const struct sim_node *node)
+{
+    struct wire_access access = {0};
+    const struct wire_writer *list = &sim->access.lists[node->dir.access_version];
+    if (list->size > 0 && wire_access_decode(wire_writer_span(list), &access) != WIRE_OK)
+        sim_fail(sim, "%s: its stored access list does not decode", node->name);
+    return access;
+}
+
+void sim_access_rebuild(struct sim *sim, uint64_t version)
+{
+    sim->access.version = sim->access.followed = version;
+}
+
+void sim_access_free(struct sim *sim)
+{
+    for (int i = 0; i < SIM_ACCESS_VERSIONS; i++)
+        wire_writer_free(&sim->access.lists[i]);
 }

@@ -1,44 +1,13 @@
 /* Replicas that are far from each other, with times for that distance (smr_timing_far).
  *
- * In some lives anything may go wrong, as in others, and the distance is any that there may be.
- *
- * In the others nothing goes wrong but that leaders die. So no leader may be replaced that lives:
- * at the start of a group, and after each death, the first candidate must win before the next one
- * begins.
+ * If nothing goes wrong but that leaders die, no leader may be replaced that lives: at the start of
+ * a group, and after each death, the first candidate must win before the next one begins.
  *
  * There are no turns in three cases, and two may stand at the same time. Where a replica starts
  * late or again before there is a first leader, its turn comes later. Where a dead leader's process is back
  * before there is another one, followers go by its silence, which ends at random. And where a
  * leader dies before its first heartbeat has come, acceptors wait for it as for a candidate. */
 #include "tests/sim/sim.h"
-
-void sim_far_move(struct sim *sim)
-{
-    struct sim_weather *w = &sim->weather;
-    wire_time far = (1 + (wire_time)sim_below(sim, 6)) * SMR_FAR_MAX / 6;
-    struct smr_timing near = w->timing;
-    sim->happenings->moved_lives++;
-    w->distance = far / 2;
-    w->timing = smr_timing_far(far);
-    w->timing.own_vote = near.own_vote;
-    w->timing.gather = near.gather;
-    w->timing.company = near.company;
-    w->own_leases = w->session_count_max = 0; /* nobody has the time to open one again and again */
-    w->checkpointing.piece_bytes = 4000;      /* each takes a round trip */
-}
-
-void sim_far_draw(struct sim *sim)
-{
-    struct sim_weather *w = &sim->weather;
-    wire_time far = (1 + (wire_time)sim_below(sim, 3)) * 50 * WIRE_MS;
-    sim->happenings->far_lives++;
-    w->distance = far / 2;
-    w->timing = smr_timing_far(far);
-    w->delay_max = 300;
-    w->commit_max = 10 * WIRE_MS;
-    w->old = w->own_leases = w->session_count_max = 0;
-    w->lie_gap = 0;
-}
 
 /* The first turns count from each replica's own start, and servers join one by one. Returns true
  * if all starts lie within the time that a turn has to spare. */

@@ -21,7 +21,7 @@
  *                                      fill_disks: sim_fill              small file systems
  *     slow disk                      slow_disk; weather.stall            cluster disk: delays by the shim
  *     stalled disk of a leader       stall_leader; lives of nothing      cluster disk: the same
- *                                      else: sim_weather draw_stalls
+ *                                      else: sim_scenarios stalls
  *     damage at rest                 damage_record                       cluster inspect: flipped bits,
  *                                                                          truncated files
  *     damaged record of the base     damage_base; sim_node_lose_base     cluster repair: flipped bits
@@ -55,7 +55,7 @@
  *     clients cut off                cut_client                          -
  *     clogged links                  clog_links; sim_network held_up     -
  *     refused sends in a replica     weather.inproc_loss                 unit tests of the actor
- *     overload                       sim_weather draw_overload           bench with an open loop
+ *     overload                       sim_scenarios overload              bench with an open loop
  *     client vanishes                client_crash                        killed by hand only
  *     client leaves in good order    client_leave                        STOP: cluster client
  *     resizes, mistakes              sim_operator, sim_machines          cluster resize
@@ -581,42 +581,42 @@ static void client_leave(struct sim *sim)
 
 /* --- the kinds -------------------------------------------------------------------------------------- */
 
-/* (function, of how many lives in a thousand it is part) */
+/* By their functions. sim_features.c says how many lives have each. */
 #define FAULT_KINDS(X)                                                                             \
-    X(crash, 600)                                                                                  \
-    X(crash_leader, 500)                                                                           \
-    X(crash_group, 120)                                                                            \
-    X(crash_amid, 350)                                                                             \
-    X(crash_reborn, 350)                                                                           \
-    X(pause_replica, 350)                                                                          \
-    X(slow_replica, 200)                                                                           \
-    X(slow_disk, 200)                                                                              \
-    X(stall_leader, 200)                                                                           \
-    X(sync_error, 200)                                                                             \
-    X(full_disk, 200)                                                                              \
-    X(damage_record, 200)                                                                          \
-    X(damage_base, 250)                                                                            \
-    X(clock_jump, 250)                                                                             \
-    X(split, 450)                                                                                  \
-    X(one_way, 350)                                                                                \
-    X(isolate, 450)                                                                                \
-    X(cut_from_managers, 300)                                                                      \
-    X(ring, 150)                                                                                   \
-    X(cut_client, 120)                                                                             \
-    X(clog_links, 250)                                                                             \
-    X(order, 350)                                                                                  \
-    X(back_up, 300)                                                                                \
-    X(end_leader, 250)                                                                             \
-    X(end_anybody, 100)                                                                            \
-    X(client_crash, 200)                                                                           \
-    X(client_leave, 150)                                                                           \
-    X(fill_disks, 80)                                                                              \
-    X(copy_disk, 150)                                                                              \
-    X(monitor, 300)                                                                                \
-    X(lose_disk, 0) /* by --fault alone */
+    X(crash)                                                                                       \
+    X(crash_leader)                                                                                \
+    X(crash_group)                                                                                 \
+    X(crash_amid)                                                                                  \
+    X(crash_reborn)                                                                                \
+    X(pause_replica)                                                                               \
+    X(slow_replica)                                                                                \
+    X(slow_disk)                                                                                   \
+    X(stall_leader)                                                                                \
+    X(sync_error)                                                                                  \
+    X(full_disk)                                                                                   \
+    X(damage_record)                                                                               \
+    X(damage_base)                                                                                 \
+    X(clock_jump)                                                                                  \
+    X(split)                                                                                       \
+    X(one_way)                                                                                     \
+    X(isolate)                                                                                     \
+    X(cut_from_managers)                                                                           \
+    X(ring)                                                                                        \
+    X(cut_client)                                                                                  \
+    X(clog_links)                                                                                  \
+    X(order)                                                                                       \
+    X(back_up)                                                                                     \
+    X(end_leader)                                                                                  \
+    X(end_anybody)                                                                                 \
+    X(client_crash)                                                                                \
+    X(client_leave)                                                                                \
+    X(fill_disks)                                                                                  \
+    X(copy_disk)                                                                                   \
+    X(monitor)                                                                                     \
+    X(lose_disk) /* by --fault alone */
 
 enum fault_kind {
-#define X(name, lives) KIND_##name,
+#define X(name) KIND_##name,
     FAULT_KINDS(X)
 #undef X
     KIND_COUNT
@@ -625,14 +625,13 @@ enum fault_kind {
 static const struct {
     void (*strike)(struct sim *sim); /* what happens */
     const char *name;                /* of that function */
-    unsigned lives;                  /* in how many of a thousand */
 } kinds[KIND_COUNT] = {
-#define X(name, lives) {name, #name, lives},
+#define X(name) {name, #name},
     FAULT_KINDS(X)
 #undef X
 };
 
-static_assert(KIND_COUNT <= 64, "a bit each");
+static_assert(KIND_COUNT < 64, "a bit each");
 
 uint64_t sim_kind_of(const char *name)
 {
@@ -643,16 +642,7 @@ uint64_t sim_kind_of(const char *name)
     return 0;
 }
 
-uint64_t sim_kinds_draw(struct sim *sim)
-{
-    uint64_t drawn = 0;
-    if (sim_chance(sim, 50))
-        return 0; /* nothing but the weather */
-    for (int kind = 0; kind < KIND_COUNT; kind++)
-        drawn |= (uint64_t)(kinds[kind].lives > 0 && sim_draws(sim, kinds[kind].lives)) << kind;
-    return drawn;
-}
-
+const uint64_t sim_kinds_all = (UINT64_C(1) << KIND_COUNT) - 1;
 const uint64_t sim_kinds_cuts = UINT64_C(1) << KIND_split | UINT64_C(1) << KIND_one_way | UINT64_C(1) << KIND_isolate;
 const uint64_t sim_kinds_deaths = UINT64_C(1) << KIND_crash_leader;
 const uint64_t sim_kinds_fills = UINT64_C(1) << KIND_fill_disks;
@@ -677,7 +667,7 @@ static void strike(struct sim *sim)
 
 void sim_faults_begin(struct sim *sim)
 {
-    sim->faults_end = (5 + up_to(sim, sim->admin.changes_partitions ? 30 : 15)) * WIRE_SECOND;
+    sim->faults_end = sim_draw_time(sim, "end of faults", 5, sim->admin.changes_partitions ? 34 : 19, WIRE_SECOND);
     if (sim_only_fault != NULL || sim->weather.slow_only)
         sim->faults_end = 12 * WIRE_SECOND;
     sim->deadline = sim->faults_end + 40 * WIRE_SECOND;
@@ -692,7 +682,7 @@ void sim_faults_begin(struct sim *sim)
     if (sim->weather.replay > 0)
         schedule_fault(sim, 0, FAULT_REPLAY, -1);
     if (sim->weather.wipes > 0 && sim_only_fault == NULL &&
-        sim_chance(sim, sim->admin.replicas_max == 1 ? 300 : sim->chain ? 80 : 30))
+        sim_draws(sim, "too many wipes", sim->admin.replicas_max == 1 ? 300 : sim->chain ? 80 : 30))
         schedule_fault(sim, up_to(sim, sim->faults_end), FAULT_DOOM, -1);
 }
 

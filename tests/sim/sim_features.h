@@ -1,5 +1,8 @@
-/* The faults and features that a life may have, by name. A run can leave any of them out, which is
- * how tests/sim/shrink finds those that a failure needs. */
+/* The faults and features that a life may have, by name.
+ *
+ * A life draws each from a hash of its seed and that name. So a new row in the table changes only the
+ * lives that draw it. A run can leave any of them out, which is how tests/sim/shrink finds those
+ * that a failure needs. */
 #ifndef MADKV_TESTS_SIM_SIM_FEATURES_H
 #define MADKV_TESTS_SIM_SIM_FEATURES_H
 
@@ -18,7 +21,11 @@ extern struct sim_selection sim_selection;
 bool sim_features_keep_only(const char *list, struct span *unknown);
 /* Likewise, for those that a life must have drawn, or it is skipped. */
 bool sim_features_require(const char *list, struct span *unknown);
+/* Likewise, for those that every life draws. Its scenario may still take them away. */
+bool sim_features_force(const char *list, struct span *unknown);
 bool sim_features_suffice(const struct sim *sim);
+/* Draws all of them. The settings must have their shipped values before. */
+void sim_features_draw(struct sim *sim);
 /* Removes the drawn faults and features that the selection leaves out. */
 void sim_features_restrict(struct sim *sim);
 /* Notes what this life has, and turns to its variant. After all is drawn, before any node starts. */
@@ -26,8 +33,9 @@ void sim_features_begin(struct sim *sim);
 /* That fault has struck, or the operator has done that. */
 void sim_features_note(const char *name);
 /* Counts the pairs that have met in this life. */
-void sim_features_end(void);
-/* Prints the pairs that have met in no life of this process, and returns their number. */
+void sim_features_end(const struct sim *sim);
+/* Prints the pairs that have met in no life of this process, and returns their number. Each feature
+ * is also to meet each protocol that can have it. */
 int sim_features_print_pairs(void);
 
 #endif

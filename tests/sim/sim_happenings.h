@@ -7,6 +7,7 @@
 
 struct sim_happenings {
 #define SIM_HAPPENINGS(X)                                                                          \
+    X(shipped_lives)                                                                               \
     /* processes */                                                                                \
     X(crashes)                                                                                     \
     X(restarts)                                                                                    \

@@ -417,7 +417,7 @@ static struct join_flags flags_of(struct sim *sim, struct sim_node *node)
                                       ? group->voters[0]
                                       : sim->shape.map.server_rf;
     bool has_none = sim->admin.omits_directory && is_added && identity->birth.generation == 0 &&
-                    sim->now < sim->faults_end && sim_chance(sim, 400);
+                    sim->now < sim->faults_end && sim_chance(sim, 700);
     if (has_none)
         sim_features_note("no_directory");
     return (struct join_flags){.partition = node->group,

@@ -4,18 +4,12 @@
 #include "manager/rebuild.h"
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_features.h"
+#include "wire/base/figures.h"
 
 enum { MANAGERS_MAX = 5 };
 
 #define REBUILD_WITHIN                                                                             \
     (5 * WIRE_SECOND) /* after faults end; later the clients' waits would count */
-
-void sim_managers_draw(struct sim *sim)
-{
-    sim->admin.changes_managers = sim->seed % 32 == 0 || sim->seed % 32 == 20;
-    sim->admin.loses_managers = sim->seed % 32 == 23 || sim->seed % 128 == 0;
-    sim->is_dense |= sim->seed % 64 == 23; /* else so few lives would not meet each other feature */
-}
 
 uint8_t sim_managers_max(const struct sim *sim)
 {
@@ -194,7 +188,10 @@ static struct rebuild_server ask_server(struct sim *sim, const struct wire_map *
 {
     const struct sim_cluster_group *group = sim_group_newest(sim, index / map->server_rf);
     const struct sim_node *seat = &sim->nodes[group->first_node + (int)(index % map->server_rf)];
-    *status = sim_health_status(sim, sim_node_at(sim, sim_host_of(map->servers[index].address)));
+    const struct sim_node *asked = sim_node_at(sim, sim_host_of(map->servers[index].address));
+    *status = sim_health_status(sim, asked);
+    if (asked != NULL && sim->admin.changes_access) /* as actors/net/key_list.c does */
+        wire_figure_number(&status->figures, "keys.version", asked->dir.access_version);
     return (struct rebuild_server){.is_lost = seat->dir.identity.cluster == 0,
                                    .sender = status->sender,
                                    .figures = wire_writer_span(&status->figures)};
@@ -223,7 +220,8 @@ static void try_to_rebuild(struct sim *sim)
     struct client_status statuses[SIM_NODES_MAX] = {0};
     struct rebuild_server servers[SIM_NODES_MAX];
     struct wire_seats managers = choose_managers(sim);
-    const struct rebuild_input in = {&stored.shape, &(struct wire_access){0}, servers, &managers};
+    struct wire_access access = sim_access_stored(sim, any);
+    const struct rebuild_input in = {&stored.shape, &access, servers, &managers};
     struct rebuild_output out = {0};
     for (uint32_t i = 0; i < stored.shape.map.server_count; i++)
         servers[i] = ask_server(sim, &stored.shape.map, i, &statuses[i]);
@@ -231,15 +229,18 @@ static void try_to_rebuild(struct sim *sim)
     if (is_rebuilt && !wire_table_equal(&out.shape.table, &sim->shape.table))
         sim_fail(sim,
                  "the rebuilt managers give hash slots to other partitions than the lost ones");
-    if (is_rebuilt && !has_lost_orders(sim, &out.shape))
+    if (is_rebuilt && !has_lost_orders(sim, &out.shape)) {
         begin_anew(sim, &out);
-    else if (out.problem[0] != '\0')
+        sim_access_rebuild(sim, access.version);
+    } else if (out.problem[0] != '\0') {
         sim_note(sim, "---- ******** the managers are not rebuilt: %s", out.problem);
+    }
     for (uint32_t i = 0; i < stored.shape.map.server_count; i++)
         wire_writer_free(&statuses[i].figures);
     wire_writer_free(&out.command);
     wire_shape_free(&out.shape);
     wire_seats_free(&managers);
+    wire_access_free(&access);
     wire_topology_free(&stored);
 }
 

@@ -30,7 +30,7 @@ bool sim_operator_has_lesson(const char *fault)
     return find_lesson(fault) != NULL;
 }
 
-static void draw_lesson(struct sim *sim)
+void sim_operator_draw_lesson(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
     const struct lesson *lesson = find_lesson(sim_only_fault);
@@ -59,46 +59,39 @@ static uint8_t any_size(struct sim *sim, uint8_t most)
 static void draw_size(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
-    if (sim_operator_has_work(self) || sim->chain || sim_chance(sim, sim->quepaxa ? 700 : 200))
-        self->managers = sim_chance(sim, 500) ? 3 : 1;
-    self->partitions_max = self->managers > 0 && sim_chance(sim, 350) ? 2 : 1;
+    if (sim_operator_has_work(self) || self->changes_access || sim->chain ||
+        sim_draws(sim, "has managers", sim->quepaxa ? 700 : 200))
+        self->managers = sim_draws(sim, "three managers", 500) ? 3 : 1;
+    self->partitions_max = self->managers > 0 && sim_draws(sim, "two partitions", 350) ? 2 : 1;
     if (self->changes_partitions)
-        self->partitions_max = sim_chance(sim, 600)   ? 2
-                               : sim_chance(sim, 800) ? 3
-                                                      : SIM_PARTITIONS_MAX;
-    self->partitions = self->changes_partitions ? 1 + (uint32_t)sim_below(sim, self->partitions_max)
-                                                : self->partitions_max;
-    self->replicas_max = !sim_chance(sim, self->partitions_max > 1 ? 150 : 500) ? 3
-                         : sim_chance(sim, 930)                                 ? 5
-                                                                                : SIM_REPLICAS_MAX;
-    if (!self->changes_replicas && sim_chance(sim, self->changes_partitions ? 400 : 150))
+        self->partitions_max = sim_draws(sim, "up to two partitions", 600)     ? 2
+                               : sim_draws(sim, "up to three partitions", 800) ? 3
+                                                                               : SIM_PARTITIONS_MAX;
+    self->partitions = self->changes_partitions
+                           ? sim_draw_between(sim, "first partitions", 1, self->partitions_max)
+                           : self->partitions_max;
+    self->replicas_max = 3;
+    if (sim_draws(sim, "five replicas", self->partitions_max > 1 ? 150 : 500))
+        self->replicas_max = sim_draws(sim, "seven replicas", 70) ? SIM_REPLICAS_MAX : 5;
+    if (!self->changes_replicas &&
+        sim_draws(sim, "one replica", self->changes_partitions ? 400 : 150))
         self->replicas_max = 1;
-    self->replicas =
-        self->changes_replicas ? any_size(sim, self->replicas_max) : self->replicas_max;
+    self->replicas = self->replicas_max;
+    if (self->changes_replicas)
+        self->replicas -= 2 * sim_draw(sim, "first replicas", self->replicas_max / 2U + 1);
+}
+
+void sim_operator_rest(struct sim_operator *self)
+{
+    self->changes_replicas = self->changes_partitions = self->changes_managers = false;
+    self->replaces = self->restores = self->loses_managers = false;
 }
 
 void sim_operator_draw(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
-    if (sim_only_fault != NULL) {
-        draw_lesson(sim);
-        return;
-    }
-    sim_managers_draw(sim);
-    self->changes_replicas = sim_draws(sim, 200);
-    self->changes_partitions = sim_draws(sim, 150);
-    self->replaces = sim_draws(sim, 70);
-    self->wants_tags = sim_draws(sim, 300);
-    self->restores = sim_draws(sim, 40);
-    self->stops_early = sim_draws(sim, 300);
-    self->leaves_running = sim_draws(sim, 400);
-    self->reuses_directories = sim_draws(sim, 500);
-    self->forgets = sim_draws(sim, 300);
-    self->omits_directory = sim_draws(sim, 300);
-    self->strikes = sim_draws(sim, 500) ? 50 + (unsigned)sim_below(sim, 700) : 0;
     self->wishes_left = 16;
-    self->next_wish = (wire_time)sim_below(sim, 3 * WIRE_SECOND);
-    sim_features_restrict(sim);
+    self->next_wish = sim_draw_time(sim, "first wish", 0, 3000, WIRE_MS);
     draw_size(sim);
 }
 
@@ -115,9 +108,10 @@ void sim_operator_begin(struct sim *sim)
     if (!sim_has_managers(sim))
         return;
     self->wished_managers = self->managers;
-    self->founds_with_tags = self->wants_tags && !has_old && sim_chance(sim, 500);
+    self->founds_with_tags =
+        self->wants_tags && !has_old && sim_draws(sim, "founded with tags", 500);
     self->has_old_managers = has_old && !self->changes_replicas && !self->changes_managers &&
-                             !self->loses_managers && sim_chance(sim, 500);
+                             !self->loses_managers && sim_draws(sim, "old managers", 500);
     if (self->restores)
         self->restore = sim_restore_new(sim);
     /* The real bound has room for all coordinators. Without it they end each other's sessions. */

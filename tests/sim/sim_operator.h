@@ -16,7 +16,7 @@ struct sim_node;
 struct sim_operator {
     /* What it does in this life: sim_features.c has the words. */
     bool changes_replicas, changes_partitions, replaces, wants_tags, restores;
-    bool changes_managers, loses_managers;
+    bool changes_managers, loses_managers, changes_access;
     bool stops_early, leaves_running, reuses_directories, forgets, omits_directory;
     unsigned strikes; /* of a step of a change to meet a fault, per thousand */
 
@@ -39,8 +39,12 @@ struct sim_operator {
 
 /* Returns true if that --fault is an order. */
 bool sim_operator_has_lesson(const char *fault);
-/* Draws the operator's actions and the size of the cluster. Call it first. */
+/* It changes no machine in this life. */
+void sim_operator_rest(struct sim_operator *self);
+/* Draws the size of the cluster, which depends on what the operator does. */
 void sim_operator_draw(struct sim *sim);
+/* Likewise, for a life with --fault. */
+void sim_operator_draw_lesson(struct sim *sim);
 /* After the weather and the workload were drawn: fits them and the operator to each other. */
 void sim_operator_begin(struct sim *sim);
 /* SIM_OPERATOR: it looks at the cluster. */
@@ -67,7 +71,6 @@ static inline bool sim_operator_has_work(const struct sim_operator *self)
 
 /* --- sim_managers.c --------------------------------------------------------------------------- */
 
-void sim_managers_draw(struct sim *sim);
 /* Returns how many managers the life may come to have. */
 uint8_t sim_managers_max(const struct sim *sim);
 /* A manager's process begins: it completes its directory. */

@@ -119,7 +119,8 @@ static void make_server(struct sim *sim, struct sim_node *node, struct smr_confi
 static void make_manager(struct sim *sim, struct sim_node *node, struct smr_config *config)
 {
     const struct sim_cluster_group *first = &sim->groups[1];
-    config->is_elastic = sim->admin.changes_managers || sim->shape.managers.version != 0;
+    config->is_elastic = sim->weather.has_elastic_managers || sim->admin.changes_managers ||
+                         sim->shape.managers.version != 0;
     config->opening = wire_writer_span(&sim->opening);
     node->machine = map_machine_new(&(struct map_flags){.access = sim_access_store(sim, node),
                                                         .base = &node->dir.base,

@@ -10,16 +10,6 @@
 static const char *const kind_words[SIM_SLOW_KINDS] = {"process", "role", "disk", "network"};
 static const char *const blamed_parts[SIM_SLOW_KINDS] = {"threads", "threads", "disk", "network"};
 
-/* Pings multiply the events of an idle cluster, so only a third of each protocol's lives has them. */
-void sim_slow_draw(struct sim *sim)
-{
-    struct sim_weather *w = &sim->weather;
-    bool is_wanted = sim_only_fault == NULL ? sim->seed / 3 % 3 == 0 : w->kinds == sim_kinds_stalls;
-    if (is_wanted || w->stalls_only || w->slow_only)
-        w->timing.ping = SMR_PING;
-    w->timing.hold_max = 8 * WIRE_SECOND;
-}
-
 /* --- the fault -------------------------------------------------------------------------------- */
 
 static wire_time draw_ms(struct sim *sim, uint64_t least, uint64_t most)

@@ -37,8 +37,6 @@ struct sim_slow_scene {
     uint64_t allowed; /* changes of all groups so far, and those that the victim may cause */
 };
 
-/* Decides whether the replicas of this life measure their waits. Call it after all other draws. */
-void sim_slow_draw(struct sim *sim);
 /* Makes a part of the node slow until then. */
 void sim_slow_strike(struct sim *sim, struct sim_node *node, wire_time until);
 /* Begins the scene once all groups are led, and then judges it. Call it ten times a second, until

@@ -138,7 +138,7 @@ struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node)
         timing.ping = 0;
     if (sim->weather.own_leases == 0)
         return timing;
-    timing.lease = sim_lease_draw(sim);
+    timing.lease = (50 + (wire_time)sim_below(sim, SMR_LEASE_MAX / WIRE_MS - 49)) * WIRE_MS;
     node->has_one_lease = sim_chance(sim, sim->weather.own_leases);
     if (node->has_one_lease)
         timing.lease = SMR_LEASE_MAX;

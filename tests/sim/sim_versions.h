@@ -33,13 +33,7 @@ void sim_version_upgrade(struct sim *sim, struct sim_node *node);
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node);
 /* Call it at each start: the value of smr_config.is_founder. */
 bool sim_version_is_founder(const struct sim *sim, struct sim_node *node);
-/* How long a lease a leader may want. */
-wire_time sim_lease_draw(struct sim *sim);
 
-/* Replicas are far from each other, whatever goes wrong. */
-void sim_far_move(struct sim *sim);
-/* Likewise, for a life in which leaders die and nothing else goes wrong. */
-void sim_far_draw(struct sim *sim);
 /* That node leads. */
 void sim_far_elected(struct sim *sim, const struct sim_node *node);
 

@@ -6,6 +6,11 @@
 
 struct sim;
 
+/* The times that a varied life draws anew. */
+struct sim_variations {
+    bool lease, step_down, resend, heartbeat, fetch;
+};
+
 /* How bad it is: drawn per seed, so that some lives are calm and some are wild (swarm testing, Groce
  * et al., ISSTA 2012). Probabilities per thousand. */
 struct sim_weather {
@@ -54,13 +59,22 @@ struct sim_weather {
     uint32_t transactions_max;              /* of a coordinator; 0: the real bounds */
     size_t page_bytes;                      /* that a mover reads at a time */
     struct smr_timing timing;               /* of the protocol: safety must not depend on it */
-    bool diverges; /* in the end a replica's state goes wrong (sim_copies.c) */
+    struct sim_variations varies;           /* from the shipped timing */
+    bool diverges;             /* in the end a replica's state goes wrong (sim_copies.c) */
+    bool has_small_limits;     /* so that a life of seconds reaches them */
+    bool has_elastic_managers; /* even if their number never changes */
 };
 
+/* Sets what real clusters run with. Call it first. */
+void sim_weather_ship(struct sim *sim);
+/* Goes back to the shipped timing, for replicas that are a round trip of `far` apart. */
+void sim_weather_ship_timing(struct sim *sim, wire_time far);
+/* Returns true if the life runs with the settings of real clusters. Its limits may be smaller. */
+bool sim_weather_is_shipped(const struct sim *sim);
+/* Draws the rest of the weather and the workload, after the features. */
 void sim_weather_draw(struct sim *sim);
-void sim_workload_draw(struct sim *sim);
-/* QuePaxa's part, after both. */
-void sim_weather_draw_hedging(struct sim *sim);
+/* After the scenario and the size of the cluster: fits the features to each other. */
+void sim_weather_fit(struct sim *sim);
 /* For the transcript: what was drawn. */
 void sim_weather_note(const struct sim *sim);
 

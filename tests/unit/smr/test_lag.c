@@ -138,7 +138,7 @@ static struct smr_config config_of(enum smr_reads reads)
 {
     struct smr_config config = stand_config(REPLICAS);
     config.reads = reads;
-    config.timing.ping = SMR_PING;
+    config.timing.ping = smr_timing_default().ping;
     world.commit = QUICK;
     world.is_stuck = false;
     world.trip = world.silent = 0;

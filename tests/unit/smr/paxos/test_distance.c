@@ -13,6 +13,7 @@ static void begin(wire_time far)
 {
     struct smr_config config = stand_config(REPLICAS);
     config.timing = smr_timing_far(far);
+    config.timing.ping = config.timing.own_vote = 0; /* as in stand_config */
     stand = stand_new(&config, smr_paxos_proposer_new(&config), (struct smr_log){0});
     stand_forget(stand);
     ballot = campaign_open(stand, 0, 7);
