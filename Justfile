@@ -109,7 +109,7 @@ check *args:
 unit name='' *rest:
     @exec tests/unit/run "$@"
 
-# run both tiers of tests, or those that pytest's arguments select (`-k expiry`, a path)
+# run the two tiers of tests that CI runs, or those that pytest's arguments select (`-k expiry`, a path)
 [group('3 test'), no-exit-message]
 test *args:
     @exec tests/run "$@"
@@ -132,7 +132,7 @@ torment seconds='600' rf='3' *args:
     @tools/build rel
     @exec tools/torment "$@"
 
-# run all tests with all their repetitions, sizes and protocols, and the long ones
+# run all three tiers of tests, with mutants, fresh seeds and all repetitions; `--part 2/8` or `--only STAGE` runs a part
 [group('4 test for longer'), no-exit-message]
 test-nightly *args:
     @exec tests/run --nightly "$@"

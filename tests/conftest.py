@@ -1,11 +1,14 @@
 """Selects and orders the tests, and gives each its environment. summary.py reports the results."""
 
+import argparse
 import ctypes
 import fcntl
 import os
+import re
 import shutil
 import signal
 import sys
+import zlib
 
 import pytest
 
@@ -24,12 +27,21 @@ pytest_plugins = ["summary"]
 PR_SET_PDEATHSIG = 1  # of prctl(2)
 COURSE_LOGS = [f"/tmp/madkv-{project}/{kind}" for project in ("p1", "p2", "p3") for kind in ("bench", "fuzz", "tests")]
 SPARED = ".spared"  # behind the name of such a folder, while a test runs
+NIGHTLY_STAGES = ("mutants", "models", "seeds", "clang", "arm64")  # of the third tier
+
+
+def part(text):
+    found = re.fullmatch(r"([0-9]{1,4})/([0-9]{1,4})", text)
+    if not found or not 1 <= int(found[1]) <= int(found[2]):
+        raise argparse.ArgumentTypeError(f"given '{text}', expected K/N with K from 1 to N, such as 2/8")
+    return int(found[1]), int(found[2])
 
 
 def pytest_addoption(parser):
     option = parser.getgroup("madkv").addoption
     option("--stage", action="append", default=[], help="only the tests of this stage (repeatable)")
-    option("--tier", choices=("1", "2"), help="only the tests of this tier")
+    option("--tier", choices=("1", "2", "3"), help="only the tests of this tier")
+    option("--part", type=part, default=(1, 1), metavar="K/N", help="only the K-th of N parts of the selected tests")
     option("--named", action="append", default=[], metavar="TEXT", help="only tests whose name holds TEXT (repeatable)")
     option("--long", action="store_true", help="the long tests instead of the others")
     option("--repeat", type=int, default=1, metavar="N", help="run each test N times")
@@ -39,17 +51,34 @@ def has(item, marker):
     return item.get_closest_marker(marker) is not None
 
 
+def stage_of(item):
+    return item.get_closest_marker("stage").args[0]
+
+
+def tier_of(item):
+    if has(item, "nightly") or has(item, "long") or stage_of(item) in NIGHTLY_STAGES:
+        return "3"
+    return "2" if has(item, "slow") or has(item, "npm") else "1"
+
+
+def is_in_part(item, number, count):
+    """Goes by the name alone, so that the parts fit together even if each runs on another machine."""
+    return zlib.crc32(item.nodeid.encode()) % count == number - 1
+
+
 def is_selected(item, option):
-    """Does not look at the tier."""
-    if option.stage and item.get_closest_marker("stage").args[0] not in option.stage:
+    """The third tier runs only if the command asks for it: as a whole, or by the name of a test or a stage."""
+    if option.stage and stage_of(item) not in option.stage:
         return False
     if option.named and not any(text in item.name for text in option.named):
         return False
+    if option.tier not in (None, tier_of(item)) or not is_in_part(item, *option.part):
+        return False
     if option.long:
         return has(item, "long")
-    if os.environ.get("MADKV_NIGHTLY") == "1":
+    if tier_of(item) != "3" or option.tier == "3" or os.environ.get("MADKV_NIGHTLY") == "1":
         return True
-    return not has(item, "long") and (bool(option.named) or not has(item, "nightly"))
+    return not has(item, "long") and bool(option.named or (option.stage and stage_of(item) in NIGHTLY_STAGES))
 
 
 def rank(item):
@@ -80,8 +109,7 @@ def pytest_collection_modifyitems(config, items):
         for group in ("course", "alone"):
             if has(item, group):
                 item.add_marker(pytest.mark.xdist_group(group))
-        tier = "2" if has(item, "slow") or has(item, "npm") else "1"
-        (chosen if is_selected(item, config.option) and config.option.tier in (None, tier) else left_out).append(item)
+        (chosen if is_selected(item, config.option) else left_out).append(item)
     items[:] = sorted(chosen, key=rank)
     config.hook.pytest_deselected(items=left_out)
 

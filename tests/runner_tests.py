@@ -18,6 +18,10 @@ pytestmark = pytest.mark.stage("style")
 def test_sound(): pass
 @pytest.mark.slow
 def test_costly(): pass
+@pytest.mark.nightly
+def test_repeated(): pass
+@pytest.mark.stage("mutants")
+def test_mutant(): pass
 def test_broken(): assert 1 == 2, "planted"
 def test_skipped(): raise unittest.SkipTest("no such disk")
 @pytest.mark.xfail(raises=KeyError, reason="known")
@@ -31,16 +35,18 @@ class TestFault:
 
 @pytest.fixture(name="run")
 def small_tree(tmp_path):
-    """Gives a function that runs the tests there, and requires an exit status, a last line and some texts."""
+    """Gives a function that runs the tests there, and requires an exit status, a last line and some texts.
+    The function returns how many tests passed."""
     (tmp_path / "tests").mkdir()
     for name in COPIED:
         shutil.copy(os.path.join(local.ROOT, "tests", name), tmp_path / "tests")
     (tmp_path / "tests" / "planted_tests.py").write_text(PLANTED)
 
     def run(words, status, last, *texts):
-        said = execute([str(tmp_path / "tests" / "run"), "--only=style", "-n0", *words.split()],
+        said = execute([str(tmp_path / "tests" / "run"), "--only=style", "-n0", *words.split()], joined=True,
                        env={"PYTEST_ADDOPTS": ""}).ended_with(status)
-        assert said.splitlines()[-1] == last and all(re.search(text, said, re.M) for text in texts), said
+        assert re.fullmatch(last, said.splitlines()[-1]) and all(re.search(text, said, re.M) for text in texts), said
+        return last and int(said.splitlines()[-1].split()[0])
     return run
 
 
@@ -78,6 +84,22 @@ def test_file_that_cannot_be_imported_fails(run, tmp_path):
 def test_second_tier_adds_to_the_results_of_the_first(run):
     run("--results=results --tier=1", 1, "1 passed, 4 failed", "^Not run: the second tier")
     run("--results=results --tier=2", 1, "2 passed, 4 failed")
+
+
+def test_third_tier_runs_only_if_asked_for(run):
+    run("--only=style,mutants --tier=3", 0, "2 passed, 0 failed")
+    run("--only=style,mutants -k mutant", 0, "1 passed, 0 failed")
+    run("--named=repeated", 0, "1 passed, 0 failed")
+    run("-k repeated", 1, "0 passed, 1 failed", "no test was selected")
+
+
+def test_parts_have_each_test_once(run):
+    words = "-k sound --repeat=12 --part="
+    first, second = (run(f"{words}{number}/2", 0, "([1-9]|1[01]) passed, 0 failed") for number in (1, 2))
+    assert first + second == 12
+    run(f"{words}1/2 --results=results", 0, f"{first} passed, 0 failed")
+    run(f"{words}2/2 --results=results", 0, "12 passed, 0 failed")
+    run(f"{words}3/2", 2, "", "given '3/2', expected K/N")
 
 
 def test_lists_of_markers_name_only_what_exists():

@@ -62,7 +62,6 @@ class Summary:
     def __init__(self, option):
         self.option = option
         self.results = {}
-        self.notes = collections.Counter()
         if option.results and os.path.exists(option.results):
             with open(option.results, encoding="utf-8") as file:
                 self.results = {name: Result(**fields) for name, fields in json.load(file).items()}
@@ -76,7 +75,6 @@ class Summary:
             result.outcome, result.reason = outcome, reason
         if report.when == "call":
             result.seconds, result.processor_s = report.duration, report.processor_s
-            self.notes.update(text for key, text in report.user_properties if key == "note")
 
     def pytest_collectreport(self, report):
         if not report.passed:
@@ -117,12 +115,15 @@ class Summary:
     def pytest_unconfigure(self):
         """pytest has printed its own last line by now."""
         self.print_costs()
-        print(*(f"\n{count} times: {text}" for text, count in self.notes.items()))
+        print()
         for outcome in (XFAILED, SKIPPED, FAILED):
             for name, result in self.having(outcome).items():
                 print(f"{outcome.upper()} {name}: {result.reason}")
         if self.option.tier == "1":
-            print("Not run: the second tier, with the costlier cluster tests, chaos, TSan, clang, arm64, the viewer, "
-                  "linters and mutants. `tools/bootstrap test --tier 2` runs it.")
+            print("Not run: the second tier, with the costlier cluster tests, upgrades, packages, chaos, sanitizers, "
+                  "the viewer and linters. `tools/bootstrap test --tier 2` runs it.")
+        if self.option.tier in ("1", "2"):
+            print("Not run: the third tier, with mutants, fresh seeds, models, clang, arm64 and all repetitions. "
+                  "`just test-nightly` runs it.")
         print(f"{len(self.having(SKIPPED))} skipped, {len(self.having(XFAILED))} expected to fail")
         print(f"{len(self.having(PASSED))} passed, {len(self.having(FAILED))} failed", flush=True)

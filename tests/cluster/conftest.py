@@ -38,10 +38,11 @@ MARKED = {
     "slow": "test_metrics_are_what_prometheus_reads",  # needs promtool
 }
 # The files X_tests.py that are in the second tier: they are costly, or need more packages or released programs.
-SLOW_FILES = """apply backup benchmark chain checkpoint claim course crash disk failover feature fuzz handover hostile
-    hosts inspect lifecycle load measure metrics mixed mixed_deal outage partition rebirth recovery repair replace
-    resize rolling runs service snapshot sockets space spread engine_data engine_outage engine_program redis_failover
-    redis_history redis_limit redis_mixed redis_notify redis_partition redis_script""".split()
+SLOW_FILES = """apply backup bench benchmark chain checkpoint claim course crash disk failover feature fuzz handover
+    hostile hosts inspect lifecycle load measure metrics mixed mixed_deal outage package partition rebirth recovery repair
+    replace report resize rolling runs service snapshot sockets space spread upgrade ycsb engine_data engine_outage
+    engine_program redis_failover redis_history redis_limit redis_mixed redis_notify redis_partition
+    redis_script""".split()
 # Of those files, these tests are in the first tier, so that it has one for each promise.
 PROMISES = """test_leader_killed_under_load_is_replaced_and_catches_up
     test_leader_of_raft_killed_again_and_again_loses_nothing test_chain_whose_head_is_killed_goes_on

@@ -196,9 +196,9 @@ def tool_module(name):
     return module_of(tool(name)[1])
 
 
-def need_build(kind):
-    """Brings a build up to date. Skips the test if this machine cannot have that build."""
-    done = execute([os.path.join(local.ROOT, "tools", "build"), kind])
+def need_build(kind, targets=()):
+    """Brings a build up to date, or only these files of it. Skips the test if this machine cannot have that build."""
+    done = execute([os.path.join(local.ROOT, "tools", "build"), kind, *(f"--target={path}" for path in targets)])
     if done.status == NO_SUCH_BUILD_HERE:
         raise Skip(done.stderr.strip())
     require(done.status == EXIT_OK, done.stderr)

@@ -9,7 +9,7 @@ from harness import module_of
 
 workshop = module_of("tests/mutants/run")
 GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", "")))
-KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)})
+KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)} - set(workshop.PROFILES))
 
 pytestmark = pytest.mark.stage("mutants")
 
@@ -21,12 +21,10 @@ def test_mutants_fit_the_code():
 
 @pytest.mark.parametrize("killer", KILLERS)
 def test_killer_passes_without_a_mutant(killer):
-    """Otherwise its hints would notice any mutant."""
+    """Otherwise it would notice any mutant."""
     assert workshop.sound(killer) is None
 
 
-@pytest.mark.slow
 @pytest.mark.parametrize("mutant", MUTANTS, ids=lambda mutant: mutant[0])
-def test_mutant_is_noticed(mutant, record_property):
-    if note := workshop.judge(mutant, GIVEN):
-        record_property("note", note)
+def test_mutant_is_noticed(mutant):
+    print(workshop.judge(mutant, GIVEN))

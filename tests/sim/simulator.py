@@ -1,4 +1,4 @@
-"""What tests/sim/nightly and tests/sim/shrink share: running madkv-sim, and reading its verdict."""
+"""What tests/sim/nightly, tests/sim/shrink and tests/mutants/run share: running madkv-sim, and reading its verdict."""
 import argparse
 import os
 import re
@@ -6,7 +6,7 @@ import shlex
 import signal
 import subprocess
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from typing import NamedTuple, NoReturn, Optional
 
 TOP = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -86,3 +86,20 @@ def run(*command: str) -> Outcome:
         return Outcome(f"it has not ended after {LIMIT_S} s of processor time", None, done.stdout)
     how = signal.Signals(-done.returncode).name if done.returncode < 0 else f"status {done.returncode}"
     return Outcome(f"the simulator ended with {how}", None, done.stdout)
+
+
+def sweep(command: list[str], seeds: range) -> Iterator[tuple[int, Outcome]]:
+    """A failure ends the process, so another one goes on behind it. Yields for each process how many seeds passed, and
+    its outcome. Each failure names its seed."""
+    while seeds:
+        outcome = run(*command, "--seed", str(seeds[0]), "--seeds", str(len(seeds)))
+        if outcome.failure is None:
+            yield len(seeds), outcome
+            return
+        if outcome.seed is None and len(seeds) > 1:  # it died without naming the seed
+            for single in seeds:
+                yield from sweep(command, range(single, single + 1))
+            return
+        failed = seeds[0] if outcome.seed is None else outcome.seed
+        yield failed - seeds[0], outcome._replace(seed=failed)
+        seeds = range(failed + 1, seeds.stop)

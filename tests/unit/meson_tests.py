@@ -14,12 +14,16 @@ from lab.processes import read
 AT_A_TIME = os.cpu_count() + 1  # programs with threads and disks mostly wait
 TOLD = 6000  # characters of each stream of a program that failed
 OTHER_BUILDS = {  # the arguments of `meson test`
-    "asan": ["--no-suite=lives"],
+    "asan": ["--no-suite=lives", *([] if IS_NIGHTLY else ["--no-suite=models"])],
     "tsan": ["--suite=threads"],
-    "clang": ["--no-suite=sim", "--no-suite=threads", "--no-suite=lives"],
+    "clang": ["--no-suite=sim", "--no-suite=threads", "--no-suite=lives", "--no-suite=fuzz"],
     # Tests without LMDB, which maps its file into more addresses than the emulator has.
     "arm64": ["unit-wire", "unit-smr", "unit-manager", "check", "fuzz-replay", "fuzz-lines-replay"],
 }
+NO_NIGHTLY_SUITE = "--no-suite=none" if IS_NIGHTLY else "--no-suite=nightly"
+FUZZERS = [f"tests/fuzz/fuzz-{name}" for name in ("decoders", "replay", "lines", "handshake")]
+MARKS = {"madkv:slow": pytest.mark.lengthy, "madkv:lives": pytest.mark.lengthy,
+         "madkv:models": pytest.mark.stage("models")}  # by meson's suite
 
 
 def release_tests():
@@ -27,9 +31,8 @@ def release_tests():
     path = os.path.join(local.build_directory("rel"), "meson-info", "intro-tests.json")
     if not os.path.exists(path):  # tests/run builds first, unless it only lists tests or checks the style
         return ["not built yet"]
-    tests = json.loads(read(path))
-    return [pytest.param(test["name"], marks=[pytest.mark.lengthy] if {"madkv:slow", "madkv:lives"} & set(test["suite"])
-                         else []) for test in sorted(tests, key=lambda test: -test["priority"])]
+    return [pytest.param(test["name"], marks=[MARKS[suite] for suite in test["suite"] if suite in MARKS])
+            for test in sorted(json.loads(read(path)), key=lambda test: -test["priority"])]
 
 
 def meson_test(directory, *arguments):
@@ -56,9 +59,8 @@ def test_release_build(name):
 
 
 @pytest.mark.early
-@pytest.mark.parametrize("kind", [
-    pytest.param(kind, marks=[pytest.mark.stage(kind), *([] if kind == "asan" else [pytest.mark.slow])])
-    for kind in OTHER_BUILDS])
+@pytest.mark.slow
+@pytest.mark.parametrize("kind", [pytest.param(kind, marks=pytest.mark.stage(kind)) for kind in OTHER_BUILDS])
 def test_other_build(kind):
     need_build(kind)
     if not IS_NIGHTLY:
@@ -67,5 +69,12 @@ def test_other_build(kind):
         os.environ["CK_FORK"] = "no"  # where a suite does without: each process looks for leaks, 0.1 s
     if kind == "arm64":  # an emulator forks slowly, and takes ten times as long for the rest
         os.environ.update(CK_FORK="no", CK_EXCLUDE_TAGS="long")
-    meson_test(local.build_directory(kind), "--no-suite=none" if IS_NIGHTLY else "--no-suite=nightly",
-               *OTHER_BUILDS[kind])
+    meson_test(local.build_directory(kind), NO_NIGHTLY_SUITE, *OTHER_BUILDS[kind])
+
+
+@pytest.mark.early
+@pytest.mark.slow
+@pytest.mark.stage("fuzz")
+def test_fuzzers():
+    need_build("clang", FUZZERS)
+    meson_test(local.build_directory("clang"), NO_NIGHTLY_SUITE, "--suite=fuzz")

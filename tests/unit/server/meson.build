@@ -17,8 +17,8 @@ endif
 
 # Likewise of one move of hash slots, on a model.
 move_model = executable('move-model', 'move_model.c', dependencies: [wire_dep])
-test('move-model', move_model, timeout: 300)
+test('move-model', move_model, timeout: 300, suite: 'models')
 
 # Likewise of a key with a TTL that moves while the two log times go on independently.
 expiry_model = executable('expiry-model', 'expiry_model.c', dependencies: [wire_dep])
-test('expiry-model', expiry_model, timeout: 120)
+test('expiry-model', expiry_model, timeout: 120, suite: 'models')

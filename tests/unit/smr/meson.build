@@ -11,5 +11,5 @@ test('unit-smr', unit_smr, timeout: 120)
 
 # Every order of events while the number of replicas changes.
 if is_plain_release
-  test('electorate-model', executable('electorate-model', 'electorate_model.c'), timeout: 600, suite: 'slow')
+  test('electorate-model', executable('electorate-model', 'electorate_model.c'), timeout: 600, suite: 'models')
 endif
