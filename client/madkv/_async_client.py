@@ -52,6 +52,10 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
                         trace: types.TracebackType | None) -> None:
         await self.close()
 
+    def begin_as_child(self) -> None:
+        """As `Client.begin_as_child`. The client also forgets the parent's event loop."""
+        self._transport.begin_as_child()
+
     async def put(self, key: bytes | str, value: bytes | str, ttl: Ttl = None, *,
                   timeout: Seconds | None = None) -> bool:
         return await self._calls(timeout).put(key, value, ttl)

@@ -64,7 +64,7 @@ class Blocking(Transport):
         return (kind, threading.get_native_id()) if _gevent() else kind
 
     def can_wait(self) -> bool:
-        if sys.is_finalizing() or threading.get_ident() in ThreadDriver.threads:
+        if sys.is_finalizing() or ThreadDriver.is_caller():
             return False
         return not (gevent := _gevent()) or gevent.getcurrent() is not gevent.get_hub()
 

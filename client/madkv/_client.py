@@ -70,6 +70,10 @@ class Client:  # pylint: disable=too-many-public-methods
                  trace: types.TracebackType | None) -> None:
         self.close()
 
+    def begin_as_child(self) -> None:
+        """Forgets the parent's connections and calls in flight. `os.fork` calls it; call it after a fork in C."""
+        self._transport.begin_as_child()
+
     # -- calls that wait for their answer
 
     def put(self, key: bytes | str, value: bytes | str, ttl: Ttl = None, *, timeout: Seconds | None = None) -> bool:

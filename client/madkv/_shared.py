@@ -170,7 +170,12 @@ class Driver(abc.ABC):
 class ThreadDriver(Driver):
     """A thread; under gevent a greenlet."""
 
-    threads: set[int] = set()  # of all drivers. A finalizer or a signal's handler may run in one
+    _threads: set[tuple[int, int]] = set()  # of all drivers, with the process id: a forked child reuses thread ids
+
+    @classmethod
+    def is_caller(cls) -> bool:
+        """Whether the caller runs in a driver's thread, as a finalizer or a signal's handler may."""
+        return (os.getpid(), threading.get_ident()) in cls._threads
 
     def __init__(self, shared: Shared) -> None:
         super().__init__(shared)
@@ -181,7 +186,7 @@ class ThreadDriver(Driver):
             _thread.start_new_thread(self._run, (0,))  # under gevent, a Thread that ends in a forked child raises
 
     def stop(self, waits: bool) -> None:
-        if waits and not sys.is_finalizing() and threading.get_ident() not in self.threads:
+        if waits and not sys.is_finalizing() and not self.is_caller():
             self._run(1)  # a signal's handler may have interrupted a call that the thread waits for
 
     def call(self, function: Job) -> None:
@@ -190,9 +195,9 @@ class ThreadDriver(Driver):
     def _run(self, patience: float) -> None:
         if not self._running.acquire(timeout=patience):  # pylint: disable=consider-using-with
             return
-        shared, failure = self.shared, None
+        shared, failure, thread = self.shared, None, (os.getpid(), threading.get_ident())
         try:
-            self.threads.add(threading.get_ident())
+            self._threads.add(thread)
             while not shared.is_closed and not shared.is_inherited:  # a greenlet outlives a fork
                 for descriptor in wait_for(self.descriptors, None):
                     if not shared.is_inherited:
@@ -200,13 +205,10 @@ class ThreadDriver(Driver):
         except BaseException as error:  # pylint: disable=broad-except  # its users get it
             failure = error
         shared.end(failure)
-        self.threads.discard(threading.get_ident())
+        self._threads.discard(thread)
         self._running.release()
         if failure is not None and not isinstance(failure, Exception):
             raise failure  # gevent passes Ctrl-C on to the main greenlet
-
-
-os.register_at_fork(after_in_child=ThreadDriver.threads.clear)
 
 
 class LoopDriver(Driver):

@@ -56,7 +56,9 @@ class Transport(abc.ABC):
     def begin_as_child(self) -> None:
         """After a fork. What the parent has, its other threads may have locked, or may have been changing."""
         self.service.begin_as_child()
-        self._shared.clear()
+        for key, shared in list(self._shared.items()):
+            if shared.is_inherited:  # a program may call this after it has begun watches or locks
+                del self._shared[key]
 
     def close(self) -> None:
         self.service.close()

@@ -61,6 +61,10 @@ class _WatchState(abc.ABC):
         """The number of the last `sync` that a CURRENT has answered."""
         return self._feed.synced
 
+    @synced.setter
+    def synced(self, number: int) -> None:
+        self._feed.synced = number
+
     @property
     def place(self) -> str:
         """Just behind the last event. `watch(place=...)` goes on there, also in another process."""
@@ -96,6 +100,10 @@ class Watch(_WatchState):
     def wait(self, timeout: float | None = None) -> Event | None:
         """The next event. None: none came in `timeout` seconds, or the watch is closed."""
         return finish(self._wait(timeout))
+
+    def skip_to_current(self) -> None:
+        """Waits for the next CURRENT, and drops the events before it. That CURRENT is then the next event."""
+        self._feed.first = next((event for event in self if event.kind == Kind.CURRENT), None)
 
     def __iter__(self) -> "Watch":
         return self
