@@ -13,6 +13,7 @@ import os
 import shutil
 import subprocess
 import tarfile
+import unittest.mock
 
 from harness import Skip, nobody
 from lab import cluster as local
@@ -20,7 +21,7 @@ from lab.checks import SANITIZER_ENV, Failure, judged, require
 from lab.processes import read, running, write
 
 # The released commits, by their record format.
-FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8 = "d6bf024", "c9a539e", "3015e02", "f13f9c0"
+ALL = FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9 = "d6bf024", "c9a539e", "3015e02", "f13f9c0", "744dade"
 # Begins the names of their builds, which are not optimized: `tools/bench/measure regress c9a539e` must not find one.
 RELEASED = "released-"
 DIRECTORIES = os.path.join(os.path.dirname(os.path.abspath(__file__)), "directories")
@@ -28,7 +29,8 @@ PROGRAMS = ("manager/madkv-manager", "server/madkv-server", "client/madkv-client
             "tools/monitor/madkv-monitor")
 LATER_PROGRAMS = ("client/libmadkv.so.0.1.0", "client/redis/madkv-redis", "tools/admin/madkv-admin")
 MORE_PROGRAMS = {FORMAT_3: (), FORMAT_4: LATER_PROGRAMS, FORMAT_6: LATER_PROGRAMS,
-                 FORMAT_8: ("client/libmadkv.so.0.2.0", *LATER_PROGRAMS[1:])}
+                 FORMAT_8: ("client/libmadkv.so.0.2.0", *LATER_PROGRAMS[1:]),
+                 FORMAT_9: ("client/libmadkv.so.0.3.0", *LATER_PROGRAMS[1:])}
 
 
 # -- its programs
@@ -52,6 +54,17 @@ def python(build):
             "LD_LIBRARY_PATH": os.path.join(top, "client"), "PYTHONDONTWRITEBYTECODE": "1"}
 
 
+def unpack_source(release, directory, *paths):
+    """Writes a release's source, or only these paths of it, into a new directory. Skips the test if git lacks it."""
+    os.makedirs(directory)
+    archive = directory + ".tar"
+    _run(["git", "-C", local.ROOT, "archive", "-o", archive, release, *paths],
+         Skip(f"git has no commit {release} here (no clone, or a shallow one), so its programs cannot be built"))
+    with tarfile.open(archive) as packed:
+        packed.extractall(directory)
+    os.remove(archive)
+
+
 def _is_complete(release, directory):
     """Whether all programs were built that tests use by now."""
     try:
@@ -64,13 +77,7 @@ def _build(release, directory):
     source = directory + ".source"
     for path in (directory, source):   # what an earlier attempt left
         shutil.rmtree(path, ignore_errors=True)
-    os.makedirs(source)
-    archive = source + ".tar"
-    _run(["git", "-C", local.ROOT, "archive", "-o", archive, release],
-         Skip(f"git has no commit {release} here (no clone, or a shallow one), so its programs cannot be built"))
-    with tarfile.open(archive) as packed:
-        packed.extractall(source)
-    os.remove(archive)
+    unpack_source(release, source)
     failure = Failure(f"the programs of {release} cannot be built")
     _run(["meson", "setup", "-Doptimization=0", directory, source], failure)
     _run(["ninja", "-C", directory, *PROGRAMS, *MORE_PROGRAMS[release]], failure)
@@ -99,6 +106,12 @@ def value_of(told):
     return (text * (size // len(text) + 1))[:size]
 
 
+def keys_in(directory):
+    """The environment in which nodes use the key files in `directory`/keys, if any, and clients are the admin."""
+    keys = os.path.join(directory, "keys")
+    return {"MADKV_KEYS": keys, "MADKV_KEY_FILE": os.path.join(keys, "admin.key")} if os.path.exists(keys) else {}
+
+
 class Directories:
     """All directories of one cluster, as a released version left them, and what its clients know."""
 
@@ -120,9 +133,10 @@ class Directories:
         told = self.manifest
         cluster = local.Cluster(told["managers"], told["partitions"], told["rf"], protocol=told["protocol"],
                                 ports=told["ports"], directory=directory, build=build, env=SANITIZER_ENV)
-        (cluster.start if started else cluster.prepare)()
-        with judged(cluster):
-            yield cluster
+        with unittest.mock.patch.dict(os.environ, keys_in(directory)):
+            (cluster.start if started else cluster.prepare)()
+            with judged(cluster):
+                yield cluster
 
     def require_pairs(self, client):
         """Every answered write is there. A call that was under way when the cluster died may have taken effect."""
