@@ -15,14 +15,16 @@ import pytest
 import releases
 from harness import EXIT_IDENTITY, EXIT_STORAGE, EXIT_TOPOLOGY, in_own_network, run
 from nodes import come_back, die_at, flags_of, run_node
-from releases import FORMAT_3, FORMAT_4, FORMAT_6
-from lab.checks import require, wait_level, wait_until
+from releases import FORMAT_3, FORMAT_4, FORMAT_6, FORMAT_8, FORMAT_9
+from lab.checks import figure, require, wait_level, wait_until
 from lab.load import judged_load
+from lab.processes import read
 
 CALLS = 100
 MOUNT_BYTES = 256 << 20
 SPARE_BYTES = 9 << 20   # enough to start with, too little for a second log
 PLACES = ("convert.before", "convert.copied", "convert.after")
+LARGE_PARTS, ACCESS, NOTES, MANAGERS = (1 << bit for bit in (13, 15, 16, 17))   # wire/log/feature.h
 
 
 def require_life(cluster):
@@ -30,6 +32,14 @@ def require_life(cluster):
     dumped = run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "dump", "--lives"]).stdout
     left = re.search(r"^\S+ lives long (\d+)$", dumped, re.M)
     require(left and 0 < int(left[1]) <= 1_000_000_000, f"how long it lives: {dumped[:300]}")
+
+
+def require_features(cluster):
+    """The groups still use the features of format 9, and the managers still know the last backup."""
+    for name, features in (("m.0", ACCESS | NOTES | MANAGERS), ("s0.0", LARGE_PARTS), ("s1.0", LARGE_PARTS)):
+        used = figure(cluster, name, "applier.features")
+        require(used & features == features, f"{name} uses the features {used:#x}, expected {features:#x} among them")
+    require(figure(cluster, "m.0", "map.backup_time_s") > 0, "the managers have forgotten the backup")
 
 
 def wait_logged(cluster, words):
@@ -62,6 +72,11 @@ def wait_logged(cluster, words):
     # Its hard state holds an electorate.
     test_released_partition_of_format_6_that_was_resized_is_served=("resized", FORMAT_6),
     test_released_chain_of_commit_3015e02_that_was_killed_under_load_is_served=("chain-3", FORMAT_6),
+    test_released_founder_of_format_7_is_joined_by_its_peers=("founder", FORMAT_8),
+    # With its key files.
+    test_released_cluster_of_format_8_that_retired_a_partition_is_served=("repartitioned", FORMAT_8),
+    test_released_quepaxa_replicas_that_were_killed_under_load_are_served=("quepaxa-3", FORMAT_9),
+    test_released_cluster_that_used_each_feature_of_format_9_is_served=("features", FORMAT_9),
 )
 @in_own_network
 def test_directories(place, name, release):
@@ -73,8 +88,10 @@ def test_directories(place, name, release):
             if name == "snapshot":
                 wait_logged(cluster, "from where it was left")
             made.require_pairs(cluster.client())
-            if release != FORMAT_3:
+            if "lives" in made.manifest["pairs"]:
                 require_life(cluster)
+            if name == "features":
+                require_features(cluster)
             with judged_load(place, cluster, f"history{life}", clients=2, prefix=f"life{life}-", fresh=0.3) as load:
                 load.wait(CALLS)
     for node in cluster.names:
@@ -96,6 +113,8 @@ def test_released_service_without_managers_is_served(place):
     "release",
     test_backup_of_a_released_version_is_restored=FORMAT_4,
     test_backup_of_commit_3015e02_is_restored=FORMAT_6,
+    test_backup_of_commit_f13f9c0_is_restored=FORMAT_8,
+    test_backup_of_commit_744dade_is_restored=FORMAT_9,
 )
 def test_restore(place, release):
     """A backup of two partitions into one."""
@@ -104,6 +123,17 @@ def test_restore(place, release):
     with place.cluster(managers=1, partitions=1, rf=1) as cluster:
         run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "restore", place.path("data")]).succeeded()
         made.require_pairs(cluster.client())
+
+
+@pytest.mark.parametrize("release", [FORMAT_8, FORMAT_9])
+def test_dump_of_a_released_version_is_loaded(place, release):
+    made = releases.Directories("backup", release)
+    made.unpack(place.directory)
+    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
+        run("madkv-client", ["--manager_addrs", cluster.manager_addrs, "load"],
+            stdin=read(place.path("dump"))).succeeded()
+        made.require_pairs(cluster.client())
+        require_life(cluster)
 
 
 # -- deaths in the middle
