@@ -290,9 +290,10 @@ def test_example_of_service_discovery_survives_each_death(place):
 
 
 @pytest.mark.slow
-def test_released_and_new_clients_exclude_each_other(place):
+@pytest.mark.parametrize("release", [releases.FORMAT_8, releases.FORMAT_9])
+def test_released_and_new_clients_exclude_each_other(place, release):
     """While leaders die and holders are stopped. Tokens rise with the count."""
-    builds = {"threads": releases.programs(releases.FORMAT_8), "tasks": "rel"}
+    builds = {"threads": releases.programs(release), "tasks": "rel"}
     paths = [place.path(mode) for mode in builds]
     with place.cluster(1, 2, 3) as cluster, contextlib.ExitStack() as stack:
         flags = ["--manager_addrs", cluster.manager_addrs]

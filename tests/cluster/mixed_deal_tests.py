@@ -112,9 +112,10 @@ def test_refusal_until_the_upgrade(place: Place, replicas: int) -> None:
         require(answer == [2, 2], f"after the upgrade EXEC said {answer!r}")
 
 
-def test_released_clients_check_keys_of_two_partitions(place: Place) -> None:
-    """The library with its module, and madkv-redis."""
-    released = releases.programs(releases.FORMAT_4)
+@pytest.mark.parametrize("release", releases.ALL[1:])
+def test_released_clients_check_keys_of_two_partitions(place: Place, release: str) -> None:
+    """The library with its module, and madkv-redis. The first release had neither."""
+    released = releases.programs(release)
     with place.cluster(1, 2, 1) as cluster, Adder(cluster.manager_addrs, released) as adder, \
             madkv_redis(place, "--manager_addrs", cluster.manager_addrs, build=released) as port, \
             Speaker(port) as speaker:

@@ -31,6 +31,16 @@ def test_released_cluster_of_format_6_is_upgraded_under_load_and_a_server_goes_b
     upgrade_all(place, releases.FORMAT_6, local.MULTIPAXOS, True, is_small=True)
 
 
+def test_released_cluster_of_format_8_is_upgraded_under_load(place):
+    """Managers first."""
+    upgrade_all(place, releases.FORMAT_8, local.MULTIPAXOS, True, is_small=True)
+
+
+def test_released_quepaxa_replicas_of_format_9_are_upgraded_under_load(place):
+    """Servers first."""
+    upgrade_all(place, releases.FORMAT_9, local.QUEPAXA, False, is_small=True)
+
+
 def test_released_raft_replicas_are_upgraded_under_load(place):
     """Managers first."""
     upgrade_all(place, releases.FORMAT_4, local.RAFT, True, is_small=True)

@@ -43,13 +43,13 @@ def test_quepaxa_refuses_reads_that_need_a_lease(place):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [releases.FORMAT_3, releases.FORMAT_4, releases.FORMAT_6, releases.FORMAT_8])
+@pytest.mark.parametrize("release", releases.ALL)
 def test_released_clients_call_quepaxa_while_its_leader_dies(place, release):
     released = releases.programs(release)
     with place.cluster(managers=1, partitions=2, protocol=local.QUEPAXA) as cluster:
         new = cluster.build
         require_programs(cluster, released, release)
-        if release == releases.FORMAT_8:
+        if release in (releases.FORMAT_8, releases.FORMAT_9):
             require_backup(cluster, released, place.path("backup"))
         with judged_load(place, cluster, clients=2, fresh=0.1) as load:
             load.wait(200)

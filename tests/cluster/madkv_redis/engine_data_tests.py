@@ -9,6 +9,8 @@ import re
 import shutil
 import socket
 
+import pytest
+
 import releases
 from backup_tests import admin
 from disk_tests import on_small_disks
@@ -263,11 +265,12 @@ def test_engine_takes_a_snapshot_after_costly_work(place):
         require(shown(cluster, lambda engine: engine["snapshot_bytes"])["log_records"] < 1000, "the log is long")
 
 
-# -- the release before
+# -- released versions
 
-def test_engine_of_the_first_format_opens_and_its_processes_work_beside_new_ones(place):
+@pytest.mark.parametrize("release", [releases.FORMAT_8, releases.FORMAT_9])
+def test_engine_of_the_first_format_opens_and_its_processes_work_beside_new_ones(place, release):
     """Workers use an old and a new process, while the owner is an old and a new one in turn."""
-    old = releases.programs(releases.FORMAT_8)
+    old = releases.programs(release)
     with service_flags() as store, Engine(place, store, **OFTEN) as engine:
         first = engine.add(build=old)
         with first.speaker() as speaker:
