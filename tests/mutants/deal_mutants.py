@@ -99,5 +99,5 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
     ("deals: transactions take the mover's places", "server/coordinator/conductor.c", "!has_place(self) || ",
      "(!has_place(self) && false) || ", "unit-conductor"),
     ("deals: nobody asks after a dead leader's deals", "server/coordinator/conductor_known.c",
-     "            ask_home(self, &known.deal);\n", "", "simulator"),
+     "            ask_home(self, &known.deal);\n", "", "transactions"),
 ]

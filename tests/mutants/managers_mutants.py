@@ -12,7 +12,7 @@ MANAGERS_MUTANTS: list[tuple[str, ...]] = [("managers: " + name, *rest) for name
      "self->electorate.number * GENERATIONS", "1", "unit-smr"),
     ("new disk takes its generation amid a change", "smr/keeper/birth.c", " && self->electorate.before == 0;", ";",
      "unit-smr"),
-    ("new disk ends at its predecessor's name", "smr/keeper/electorate.c", "!takes_own_birth)", "true)", "simulator"),
+    ("new disk ends at its predecessor's name", "smr/keeper/electorate.c", "!takes_own_birth)", "true)", "resized managers"),
     ("lost disk may return", REBUILD, "newest + GAP * (shape->managers.rebuilds + 1)", "0 * newest", "unit-manager"),
     ("chain is rebuilt without a lost replica", REBUILD, "server->is_lost || ((answering", "((answering",
      "unit-manager"),

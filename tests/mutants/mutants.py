@@ -1,8 +1,8 @@
 """One-line breakages of the protocol, each of which the tests must notice.
 
 A mutant is (name, file, old text, new text), or the same with a fifth member, who must notice it: the
-simulator if none is named, else a program of unit tests (see KILLERS in run), or "one or other" in that
-order. Unit tests are for what the simulator comes to rarely or never, such as a foreign message or a
+simulator if none is named, else one of its profiles (profiles.py) or a program of unit tests (see KILLERS
+in run), or "one or other" in that order. Unit tests are for what the simulator comes to rarely or never, such as a foreign message or a
 promise of several megabytes, and for what breaks no promise at once, such as a client that asks too
 often. The old text must occur exactly
 once in the file, so a mutant that no longer fits the code is an error, never a silent pass. The names
@@ -68,7 +68,7 @@ MUTANTS = [
     ("spinning for a client with calls in flight", "smr/api/lone.c",
      "others > 0 || ", "", "unit-smr"),
     ("read without asking a majority", "smr/proposer/reads.c",
-     "    if (!proposer_is_majority(self, self->read_acks))\n        return;\n", ""),
+     "    if (!proposer_is_majority(self, self->read_acks))\n        return;\n", "", "reads without leases"),
     ("read confirmed by an older round", "smr/proposer/reads.c",
      "    if (self->read_round == 0 || round < self->read_round)\n        return;\n",
      "    if (self->read_round == 0)\n        return;\n",
@@ -78,7 +78,7 @@ MUTANTS = [
     ("heartbeat acknowledged below the promise", "smr/keeper/leases.c",
      "    struct wire_ballot ballot = m->heartbeat.ballot;\n"
      "    if (keeper_is_past(self, ballot)) {",
-     "    struct wire_ballot ballot = m->heartbeat.ballot;\n    if (false) {"),
+     "    struct wire_ballot ballot = m->heartbeat.ballot;\n    if (false) {", "reads without leases"),
     ("ballot spoken before it is durable", "smr/proposer/election.c",
      "    self->protocol->request_vote(self, self->self.replica, out);\n}",
      "    for (wire_replica i = 0; i < self->replica_count; i++)\n"
@@ -99,7 +99,7 @@ MUTANTS = [
      "    if (slot != self->applied + 1 || self->freeze_until != 0) {\n", "    if (self->freeze_until != 0) {\n"),
     ("applier keeps what is too far ahead", "smr/applier/applier_slots.c",
      "        self->counters.applier_gaps++;\n        return;", "        self->counters.applier_gaps++;",
-     "simulator or unit-smr"),
+     "unit-smr"),
     ("slots that the proposer handed over never fed", "smr/keeper/learner.c",
      "        self->handed_from = 0;\n        self->feed_deadline", "        self->feed_deadline",
      "simulator or unit-smr"),
@@ -127,7 +127,7 @@ MUTANTS = [
      "    for (wire_slot slot = self->base; slot < self->next; slot++) {\n"
      "        struct proposal *p = proposer_place(self, slot);\n"
      "        if (p->batch == NULL)\n            continue;\n"
-     "        struct buf *value = p->batch;"),
+     "        struct buf *value = p->batch;", "short reigns"),
     ("promise of part of the log taken for a promise of all", "smr/keeper/votes.c",
      "    wire_slot through = keeper_list(self, from, self->highest, false, &damaged, out);",
      "    wire_slot through = keeper_list(self, from + 1, self->highest, false, &damaged, out);"),
@@ -178,7 +178,7 @@ MUTANTS = [
     ("read joins a round already sent", "smr/proposer/proposer.c",
      "    smr_calls_push(reads ? &self->reads : &self->submits, &call);\n",
      "    smr_calls_push(!reads ? &self->submits : self->read_round != 0 ? &self->confirming : &self->reads,\n"
-     "                    &call);\n"),
+     "                    &call);\n", "reads without leases"),
 
     # --- state, sessions, answers --------------------------------------------------------------------
     ("log time of the own clock", "smr/applier/applier_batch.c",
@@ -217,7 +217,7 @@ MUTANTS = [
     ("doubtful write called refused", "smr/api/api_calls.c",
      "call->read ? WIRE_STATUS_NOT_LEADER\n"
      "                                                                      : WIRE_STATUS_IN_DOUBT",
-     "call->read ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_NOT_LEADER"),
+     "call->read ? WIRE_STATUS_NOT_LEADER : WIRE_STATUS_NOT_LEADER", "few sessions"),
     ("sessions left out of the checkpoint", "smr/applier/applier_checkpoint.c",
      "    smr_sessions_encode(self->sessions, &sessions);\n", ""),
     ("log time left out of the checkpoint", "smr/applier/applier_restore.c",
@@ -261,7 +261,7 @@ MUTANTS = [
      "    request->in_doubt = request_changes(request);\n", ""),
     ("IN_DOUBT treated as refused", "client/core/core_reply.c",
      "    if (in_doubt && request_changes(answer->request))\n"
-     "        answer->request->in_doubt = true;\n", ""),
+     "        answer->request->in_doubt = true;\n", "", "unit-client-core"),
     ("calls of one client on one key sent at once", "client/core/core.c",
      "    if (call_is_ordered(call) && call_same_key(core, call) != NULL) {",
      "    if (false) {"),
@@ -340,7 +340,7 @@ MUTANTS = [
      "           true;", "unit-smr"),
     ("reborn counts itself", "smr/keeper/birth.c",
      "    if (!self->adopted && may_ask(self) && count_answers(self, true) >= others_needed(self))",
-     "    if (!self->adopted && may_ask(self) && count_answers(self, true) + 1 >= others_needed(self))"),
+     "    if (!self->adopted && may_ask(self) && count_answers(self, true) + 1 >= others_needed(self))", "unit-smr"),
     ("reborn believes those who forgot", "smr/keeper/birth.c",
      "counts(self, i) && (self->answers[i].votes || !of_voters);", "counts(self, i);",
      "unit-smr or simulator"),
@@ -358,9 +358,9 @@ MUTANTS = [
      "", "unit-smr"),
     ("reborn votes before it holds the slots", "smr/keeper/birth.c",
      "    if (self->adopted && self->hard.chosen >= self->wanted && now >= self->helps_after)",
-     "    if (self->adopted && now >= self->helps_after)"),
+     "    if (self->adopted && now >= self->helps_after)", "unit-smr"),
     ("reborn told of what is chosen only, not of votes", "smr/keeper/birth.c",
-     "    n->birth_known.highest = self->highest;", "    n->birth_known.highest = self->hard.chosen;"),
+     "    n->birth_known.highest = self->highest;", "    n->birth_known.highest = self->hard.chosen;", "unit-smr"),
     ("reborn votes from before its birth was recorded", "smr/keeper/birth.c",
      "    self->votes = self->hard.admitted;\n", "    self->votes = true;\n"),
     ("vote of an older disk than another vote names counted", "smr/proposer/births.c",
@@ -378,14 +378,15 @@ MUTANTS = [
      "if (self->chosen < self->opening_slot)"),
     ("lease taken for longer than it is granted", "smr/proposer/reads.c",
      "    wire_time held = smr_lease_held(self->timing.lease);",
-     "    wire_time held = 4 * self->timing.lease;"),
+     "    wire_time held = 4 * self->timing.lease;", "deposed leaders"),
     ("leader counts on a longer lease than it asks for", "smr/proposer/leading.c",
-     "smr_round(number, self->timing.lease)", "smr_round(number, self->timing.lease / 2)"),
+     "smr_round(number, self->timing.lease)", "smr_round(number, self->timing.lease / 2)", "unit-smr"),
     ("acceptor grants a lease as long as it would ask for itself", "smr/keeper/leases.c",
-     "grant(self, now, ballot, smr_round_lease(m->heartbeat.round));", "grant(self, now, ballot, self->timing.lease);"),
+     "grant(self, now, ballot, smr_round_lease(m->heartbeat.round));", "grant(self, now, ballot, self->timing.lease);",
+     "mixed leases"),
     ("stranger helped during a lease", "smr/paxos/acceptor.c",
      "    if (lease_binds(self, now, ballot.replica)) {",
-     "    if (false) {"),
+     "    if (false) {", "deposed leaders"),
     ("restarted acceptor does not wait out its leases", "smr/keeper/keeper.c",
      "        self->helps_after = now + smr_lease_granted(SMR_LEASE_MAX);",
      "        self->helps_after = 0;", "unit-smr"),
@@ -412,9 +413,9 @@ MUTANTS = [
      "        self->lease = (struct lease){0};\n", "", "unit-smr"),
     ("API told of a lease that ends too late", "smr/proposer/reads.c",
      "        wire_time end = self->acceptors[i].leased + smr_lease_held(self->timing.lease);",
-     "        wire_time end = self->acceptors[i].leased + 4 * self->timing.lease;"),
+     "        wire_time end = self->acceptors[i].leased + 4 * self->timing.lease;", "deposed leaders"),
     ("API told of the lease of one acceptor", "smr/proposer/reads.c",
-     "    return ends[smr_quorum(self->electorate.voters) - 1];", "    return ends[0];"),
+     "    return ends[smr_quorum(self->electorate.voters) - 1];", "    return ends[0];", "deposed leaders"),
     ("API told of a lease before the own no-op is chosen", "smr/proposer/reads.c",
      "    if (self->state != PROPOSER_LEADING || self->chosen < self->opening_slot)\n        return;\n",
      "    if (self->state != PROPOSER_LEADING)\n        return;\n"),
@@ -437,7 +438,7 @@ MUTANTS = [
      "    image.sessions = wire_writer_span(&live);\n"
      "    smr_image_encode(&image, &whole);\n"
      "    m->payload = wire_writer_take(&whole);\n"
-     "    wire_writer_free(&live);\n", "simulator or unit-smr"),
+     "    wire_writer_free(&live);\n", "unit-smr"),
     ("stored said of what is not in a checkpoint", "smr/keeper/leases.c",
      "self->stored < self->saved ? self->stored : self->saved;", "self->stored;"),
 
@@ -448,10 +449,10 @@ MUTANTS = [
      "    return pair->damaged || pair->hidden ? NULL : buf_ref(pair->value);",
      "    return buf_ref(pair->value);", "damaged states"),
     ("damaged record of the base taken for absent", "smr/memory/memory_base.c",
-     "    *base->lost |= pair->damaged || pair->hidden;\n    return", "    return"),
+     "    *base->lost |= pair->damaged || pair->hidden;\n    return", "    return", "snapshots"),
     ("snapshot with a damaged record shipped, and its pairs not compared", "smr/memory/memory_base.c",
      "        *base->lost |= pair->damaged || pair->hidden;\n        if (pair->damaged || pair->hidden || !visit(",
-     "        if (!visit(", "damaged states"),
+     "        if (!visit(", "unit-smr"),
     ("comparison that finds pairs missing, and nothing done about it", "smr/snapshot/scrub.c",
      "    if (fits)\n        return;\n", "    return;\n", "unit-smr"),
     ("part of a snapshot compared as if it were all of it", "smr/snapshot/streamer.c",
@@ -468,7 +469,7 @@ MUTANTS = [
     ("view kept that leaves checkpoints no room", "smr/snapshot/streamer.c",
      "               self->base->ops->view_starves(self->view)) {", "               false) {", "unit-smr"),
     ("snapshot taken that the own log does not lead on from", "smr/keeper/learner_snapshot.c",
-     "from = self->stateless ? self->hard.cut : 0;", "from = self->stateless ? 1 : 0;"),
+     "from = self->stateless ? self->hard.cut : 0;", "from = self->stateless ? 1 : 0;", "snapshots"),
     ("replica leads that has no state", "smr/keeper/keeper.c",
      "self->votes && !self->stateless &&", "self->votes &&", "unit-smr"),
     ("snapshot for who lost its state never made", "smr/snapshot/streamer.c",
@@ -488,7 +489,7 @@ MUTANTS = [
     ("slots that came early kept beside a snapshot", "smr/applier/applier_restore.c",
      "        applier_reach(self);\n        applier_drop_early(self);\n", "        applier_reach(self);\n", "unit-smr"),
     ("older snapshot installed", "smr/applier/applier_restore.c",
-     "    bool yes = slot > self->applied;\n", "    bool yes = true;\n"),
+     "    bool yes = slot > self->applied;\n", "    bool yes = true;\n", "unit-smr"),
     ("install answered before it is durable", "smr/snapshot/checkpointer.c",
      "outcome = install(self, now, slot, out);", "outcome = WIRE_OK;"),
     ("end of a snapshot never made durable", "smr/snapshot/fetch.c",
@@ -505,7 +506,7 @@ MUTANTS = [
      "    self->hard.cut = slot;\n    self->hard.promised = (struct wire_ballot){0};\n"
      "    if (slot > self->hard.chosen)"),
     ("pairs of a snapshot not compared with its image", "smr/snapshot/receiver.c",
-     "    if (at->whole && !machine->fits(parts.part, &at->totals))\n", "    if (false)\n"),
+     "    if (at->whole && !machine->fits(parts.part, &at->totals))\n", "    if (false)\n", "snapshots"),
     ("applier goes on while a snapshot is installed", "smr/applier/applier_slots.c",
      "    if (slot <= self->applied || self->installing != 0)\n",
      "    if (slot <= self->applied)\n", "unit-smr"),
@@ -523,7 +524,7 @@ MUTANTS = [
      "unit-smr"),
     ("bad piece of a snapshot handed on", "smr/keeper/keeper.c",
      "        return m->snapshot.checksum == smr_snapshot_checksum(m);\n", "        return true;\n",
-     "simulator or unit-smr"),
+     "unit-smr"),
     ("checkpoint of who is behind as of anybody", "smr/applier/applier_checkpoint.c",
      "    if (self->is_behind)\n", "    if (false)\n", "unit-smr"),
     ("snapshot that spares nobody", "smr/snapshot/pace.c",
@@ -567,7 +568,7 @@ MUTANTS = [
     ("reads put off what a leader looks after", "smr/proposer/leading.c",
      "safe_slot(self);\n    }\n}",
      "safe_slot(self);\n    }\n"
-     "    self->heartbeat_deadline = now + self->timing.heartbeat;\n}"),
+     "    self->heartbeat_deadline = now + self->timing.heartbeat;\n}", "unit-smr"),
     ("call left waiting for a stalled disk", "smr/proposer/proposer.c",
      "                      self->hand.why != WIRE_LOSS_SLOW;", "                      true;", "unit-smr"),
     ("room on the own disk heard of once at most", "smr/proposer/leading.c",
@@ -579,7 +580,7 @@ MUTANTS = [
     ("expired pairs wait for room on full disks", "smr/api/api_requests.c", "s->submit.frees = ",
      "s->submit.frees = command->kind != WIRE_CALL_PLAIN && ", "unit-smr"),
     ("deletes wait for room on full disks", "server/machine/kv_frees.c",
-     "    if (call->op == WIRE_KV_DELETE)\n        return true;\n", ""),
+     "    if (call->op == WIRE_KV_DELETE)\n        return true;\n", "", "full disks"),
     ("log on a full disk cut only when something is put", "smr/keeper/keeper.c",
      "    if (self->put_this_round || self->full ||", "    if (self->put_this_round ||", "unit-smr"),
     ("log that can store nothing keeps its tail", "smr/keeper/slots.c", " || must_give_up_tail(self, now))", ")", "unit-smr"),
@@ -588,12 +589,12 @@ MUTANTS = [
     # --- chains ---
     ("chain: read without a lease", "smr/chain/forwarder_reads.c",
      "    return is_current(self) && chain_epoch_holds_lease(self, now);",
-     "    return is_current(self);", "chains"),
+     "    return is_current(self);", "long leases of chains"),
     ("chain: tail answers before it has acknowledged what it holds", "smr/chain/forwarder_reads.c",
      "self->leaving_since == 0 &&\n           (!forwarder_is_tail(self) || forwarder_vouches(self));",
      "self->leaving_since == 0;", "unit-smr or chains"),
     ("chain: read by one that says it leaves", "smr/chain/forwarder_reads.c",
-     " && self->leaving_since == 0 &&", " &&", "chains"),
+     " && self->leaving_since == 0 &&", " &&", "cut chains"),
     ("chain: lease counted from the answer", "smr/chain/forwarder_epoch.c",
      "        self->pulse_sent[number & (FORWARDER_PULSES - 1)] + smr_lease_held(self->timing.chain_lease);",
      "        now + smr_lease_held(self->timing.chain_lease);", "unit-smr"),
@@ -645,7 +646,7 @@ MUTANTS = [
      "        smr_out_send(out, SMR_SEND, &self->self,", "unit-smr"),
     ("chain: member cut out while its lease runs", "manager/oracle.c",
      "    wire_time granted = smr_lease_granted(SMR_CHAIN_LEASE_MAX);",
-     "    wire_time granted = SMR_CHAIN_LEASE_MAX / 4;", "chains"),
+     "    wire_time granted = SMR_CHAIN_LEASE_MAX / 4;", "long leases of chains"),
     ("chain: member whose process seems to have ended cut out while its lease runs", "manager/oracle.c",
      "has_ended(seen, now) && now >= seen->leased;", "has_ended(seen, now);", "chains"),
     ("chain: last lease taken for the longest", "manager/oracle.c",
@@ -654,7 +655,7 @@ MUTANTS = [
      "seen->ended > seen->asked && now < seen->ended + ORACLE_ENDED;", "seen->ended > seen->asked;", "unit-manager"),
     ("chain: new manager forgets the leases of old ones", "manager/oracle.c",
      "    return now >= self->taken_at + granted && (ended || now >= asked + granted);",
-     "    return ended || now >= asked + granted;", "chains"),
+     "    return ended || now >= asked + granted;", "long leases of chains"),
     ("chain: answer to whom a change under way drops", "manager/oracle.c",
      "    if (!self->leading || !self->taken || answer.term != self->term || dropping || avoided) {",
      "    if (!self->leading || !self->taken || answer.term != self->term || avoided) {", "unit-manager"),
@@ -706,7 +707,7 @@ MUTANTS = [
      "chains"),
     ("chain: read at the old bar after the tail was asked", "smr/chain/forwarder_reads.c",
      "    chain_slots_learn_acked(self, chosen < self->last ? chosen : self->last, out);\n"
-     "    if (m->tail_tell.round", "    if (m->tail_tell.round", "chains"),
+     "    if (m->tail_tell.round", "    if (m->tail_tell.round", "unit-smr"),
     ("chain: answer of the tail to an earlier question", "smr/chain/forwarder_reads.c",
      "    if (m->tail_tell.round != self->ask_round)\n        return;\n", "", "unit-smr"),
     ("chain: tail answers for a read when its lease is over", "smr/chain/forwarder_reads.c",
@@ -827,7 +828,8 @@ MUTANTS = [
 
     # --- long keys -------------------------------------------------------------------------------
     ("key of more than 255 bytes sent to another partition", "client/core/core_route.c",
-     "wire_shape_owner(&core->shape, key)", "wire_shape_owner(&core->shape, span_of(key.data, (uint8_t)key.size))"),
+     "wire_shape_owner(&core->shape, key)", "wire_shape_owner(&core->shape, span_of(key.data, (uint8_t)key.size))",
+     "unit-client-core"),
     ("snapshot goes on behind the first 255 bytes of a key", "smr/snapshot/receiver.c",
      "at->key_size = last.size;", "at->key_size = (uint8_t)last.size;"),
 
@@ -840,11 +842,12 @@ MUTANTS = [
      "                                                       self->leader.replica == self->hand.wanted);", "true;",
      "unit-smr or simulator"),
     ("order to move to replica 0 done though nobody leads", "smr/proposer/proposer.c",
-     "bool succeeded = !ballot_is_none(self->leader) && (", "bool succeeded = ("),
+     "bool succeeded = !ballot_is_none(self->leader) && (", "bool succeeded = (", "unit-smr"),
 
     # --- features ---------------------------------------------------------------------------------------
     ("feature used before all replicas know it", "smr/api/quest.c",
-     "            known &= self->answers[i].known;\n", "            known &= self->answers[self->self.replica].known;\n"),
+     "            known &= self->answers[i].known;\n", "            known &= self->answers[self->self.replica].known;\n",
+     "old versions"),
     ("feature used by a founder without a majority that knows it", "smr/api/quest.c",
      "    return count >= smr_quorum(self->replica_count);", "    return count > 0;", "unit-smr"),
     ("founder leaves undone what a lost first leader began", "smr/api/quest.c",
@@ -910,7 +913,7 @@ MUTANTS = [
 
     # --- backups ------------------------------------------------------------------------------------------
     ("answers leave a paused group", "smr/applier/applier_pause.c",
-     "if (self->pause.id == 0 || is_free)", "if (true)"),
+     "if (self->pause.id == 0 || is_free)", "if (true)", "backups"),
     ("reads of a paused group answered", "smr/applier/applier_reads.c",
      "self->installing == 0 && self->pause.id == 0", "self->installing == 0", "unit-smr"),
     ("pause found in force though its time was over", "smr/applier/pause.c",
@@ -923,7 +926,7 @@ MUTANTS = [
      "slot != self->applied + 1 || self->freeze_until != 0", "slot != self->applied + 1", "unit-smr"),
     ("log time stands still while a group is paused", "smr/api/api_own.c",
      "    if (self->leading)\n        api_submit(self, now, &(struct wire_command){.kind = WIRE_CALL_RESUME}, out);",
-     "    (void)self, (void)now, (void)out;"),
+     "    (void)self, (void)now, (void)out;", "backups"),
 
     ("restore into a partition that holds data", "server/machine/kv_fill.c",
      "    if (!goes_on && store->records > 0)\n        return WIRE_FILL_REFUSED;\n", "", "unit-kv"),
@@ -956,7 +959,7 @@ MUTANTS = [
     ("pairs from before a restart never swept", "server/machine/kv_sweep.c",
      "return !self->has_walked &&", "return false &&", "unit-kv"),
     ("readers find a pair until something is ordered", "server/store/kv_store.c",
-     "    self->meets_end |= expiry != 0 && expiry <= self->asked_ms && !gone;\n", "", "simulator"),
+     "    self->meets_end |= expiry != 0 && expiry <= self->asked_ms && !gone;\n", "", "expiry"),
     ("pairs are gone by the clock of a replica", "server/store/kv_store.c",
      "bool gone = expiry != 0 && expiry <= self->now_ms;", "bool gone = expiry != 0 && expiry <= self->asked_ms;",
      "unit-kv"),
@@ -965,7 +968,7 @@ MUTANTS = [
     ("readers keep the pairs that they wait for from being swept", "smr/applier/applier_chores.c",
      "    if (!for_reads)\n", "", "unit-smr"),
     ("no clock while nothing is ordered", "smr/applier/applier_slots.c",
-     "    self->timed_at = next->made != 0 ? (wire_time)next->made : self->now;\n", "", "simulator"),
+     "    self->timed_at = next->made != 0 ? (wire_time)next->made : self->now;\n", "", "expiry"),
     ("clock that stands still while a batch is on its way", "smr/applier/applier_slots.c",
      "next->made != 0 ? (wire_time)next->made : self->now", "self->now", "unit-smr"),
     ("reads wait for a time that no batch reaches", "smr/applier/applier_reads.c",
@@ -1003,7 +1006,7 @@ MUTANTS = [
     ("leader lets go of its lease before what it lent is over", "smr/proposer/handover.c",
      "    if (now >= self->lent_until)\n        release(self, now, out);\n"
      "    else if (self->lent_until < self->hand.deadline)\n        self->hand.deadline = self->lent_until;\n",
-     "    self->lent_until = now;\n    release(self, now, out);\n"),
+     "    self->lent_until = now;\n    release(self, now, out);\n", "reads without leases"),
     ("follower that one leader refused sends reads away under the next", "smr/proposer/proposer.c",
      "        self->spread_rest = now; /* this leader may answer what the last one refused */\n", "", "unit-smr"),
     ("follower reads without waiting for the leader's bar", "smr/proposer/spread.c",
@@ -1013,7 +1016,8 @@ MUTANTS = [
      "    while (self->confirming.count > 0) {\n        self->counters.spread_reads++;\n"
      "        reads_release(self, now, smr_calls_pop(&self->confirming),",
      "    while (self->confirming.count + self->reads.count > 0) {\n        self->counters.spread_reads++;\n"
-     "        reads_release(self, now, smr_calls_pop(self->confirming.count > 0 ? &self->confirming : &self->reads),"),
+     "        reads_release(self, now, smr_calls_pop(self->confirming.count > 0 ? &self->confirming : &self->reads),",
+     "reads without leases"),
     ("lease of an earlier ballot let go with a later one", "smr/proposer/handover.c",
      "    if (now < self->api_until || now < self->lent_until)\n        return;\n", "", "unit-smr"),
     ("refused checkpoint tried again as it is though pairs of it are gone", "smr/applier/applier_checkpoint.c",
@@ -1043,7 +1047,7 @@ MUTANTS = [
     ("entry counted at a disk that is gone", "smr/proposer/births.c",
      "    case WIRE_MESSAGE_APPENDED:\n        return &m->appended.births;\n", "", "unit-smr"),
     ("check known by its first key only", "server/machine/kv_machine.c",
-     "    if (!wire_kv_has_one_key(call->op))\n", "    if (call->op == WIRE_KV_SCAN)\n", "chains"),
+     "    if (!wire_kv_has_one_key(call->op))\n", "    if (call->op == WIRE_KV_SCAN)\n", "unit-server"),
     ("sweep that goes on in another state where it was", "server/machine/kv_sweep.c",
      "    wire_writer_clear(&self->walked);\n", "", "unit-kv"),
     ("new life without a new version", "server/machine/kv_check.c",

@@ -78,7 +78,7 @@ RAFT_MUTANTS: list[tuple[str, ...]] = [
      "    } else if (!take(self, now, m, out)) {\n        keep_early(self, m);\n",
      "    } else if (!take(self, now, m, out)) {\n", "unit-smr"),
     ("Raft: a tail that lost is kept", ACCEPTOR,
-     "    if (error == WIRE_OK)\n        keeper_drop(self, slot - 1, out);\n", "", "raft"),
+     "    if (error == WIRE_OK)\n        keeper_drop(self, slot - 1, out);\n", "", "unit-smr"),
     ("Raft: a repeated entry takes those behind it along", ACCEPTOR,
      "        self->counters.accepts_again++;\n        return true;\n",
      "        self->counters.accepts_again++;\n        keeper_drop(self, slot, out);\n"

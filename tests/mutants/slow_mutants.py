@@ -4,7 +4,7 @@ LAG, PINGS, EPOCH = "smr/lag/lag.c", "smr/keeper/pings.c", "smr/chain/forwarder_
 SLOW, HAND, UNIT = "smr/proposer/slow.c", "smr/proposer/handover.c", "unit-smr"
 
 SLOW_MUTANTS = [
-    ("slow: peers are not compared with", LAG, " && is_faster(self, &self->peers[i], part)", ""),
+    ("slow: peers are not compared with", LAG, " && is_faster(self, &self->peers[i], part)", "", "slow machines"),
     ("slow: a peer's other parts do not matter", LAG,
      " && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses", " + 0 * pauses", UNIT),
     ("slow: pauses are blamed on the network", LAG, "< lag - pauses", "< lag - 0 * pauses", UNIT),
@@ -15,13 +15,13 @@ SLOW_MUTANTS = [
     ("slow: a held peer is fast", LAG, "peer->is_slow ? SLOW_PEER_WAITS : 0", "0", UNIT),
     ("slow: distance is slowness", LAG, "self->timing.far + ", "", UNIT),
     ("slow: short pauses hide between ticks", LAG, "bool is_close = looks_closely(self, now);",
-     "bool is_close = false;"),
+     "bool is_close = false;", "unit-smr"),
     ("slow: a stuck sibling is overlooked", LAG, "    note_silences(self, now, stood_still);\n", "", UNIT),
     ("slow: a late answer counts", LAG, "m->pong.at <= (uint64_t)peer->pinged_at || ", "", UNIT),
     ("slow: a commit's size is not excused", "smr/keeper/slots.c",
      "    self->pings.put_bytes += entry->batch->size;\n", "", UNIT),
-    ("slow: the thread is blamed for commits", PINGS, "    pings->steps.last = now;", "    (void)0;"),
-    ("slow: leader stays", SLOW, "leads && smr_lag_gives_way(&self->lag)", "false"),
+    ("slow: the thread is blamed for commits", PINGS, "    pings->steps.last = now;", "    (void)0;", "slow machines"),
+    ("slow: leader stays", SLOW, "leads && smr_lag_gives_way(&self->lag)", "false", "slow machines"),
     ("slow: follower answers reads", "smr/proposer/spread.c", "!smr_lag_gives_way(&self->lag)", "true", UNIT),
     ("slow: any follower succeeds", SLOW, "smr_lag_fastest(&self->lag, now, bits)", "WIRE_NO_REPLICA", UNIT),
     ("slow: slow replicas pass the leadership around", SLOW, "smr_lag_well_bits(&self->lag, now) & ", "", UNIT),

@@ -96,19 +96,22 @@ class Commands(unittest.TestCase):
         self.assertIn("given seed 1, which passes", done.stderr)
 
     def test_pairs_that_never_met_are_counted(self):
-        printed = run(PROGRAM, "--seeds", "40", "--only", "loss,crash,replicas", "--pairs").stdout
+        three = "loss,crash,drift"
+        printed = run(PROGRAM, "--seeds", "10", "--scenario", "mixture", "--protocol", "raft", "--only", three,
+                      "--always", three, "--pairs").stdout
         never, pairs = map(int, re.search(r"(\d+) of (\d+) pairs", printed).groups())
-        self.assertEqual(pairs - never, 3)
+        self.assertEqual(pairs - never, 3 + 3)  # each also meets the protocol
 
-    def test_a_sweep_fails_if_a_pair_never_met(self):
-        script = 'echo "loss never met: crash $([ $2 = 1 ] || echo drift)"'
-        done = run(NIGHTLY, "10000", "--seed", "1", *self.fake(script))
-        self.assertEqual((done.returncode, re.findall(".* never met .*", done.stdout)), (1, ["loss never met crash"]))
+    def test_a_sweep_fails_if_a_pair_never_met_or_an_event_never_happened(self):
+        for line in ("loss never met: crash", "crashes never happened"):
+            script = f'echo "{line}"; [ $2 = 1 ] || echo "loss never met: drift"'
+            done = run(NIGHTLY, "10000", "--seed", "1", *self.fake(script))
+            self.assertEqual((done.returncode, re.findall(".* never .*", done.stdout)), (1, [line]))
 
     def test_seeds_without_a_wanted_feature_are_skipped(self):
-        printed = run(PROGRAM, "--seeds", "60", "--with", "restore", "--features").stdout
+        printed = run(PROGRAM, "--seeds", "60", "--with", "replicas", "--features").stdout
         count = int(re.search(r"(\d+) seeds from", printed)[1])
-        self.assertEqual(printed.count("has restore:"), count)
+        self.assertEqual(printed.count("has replicas:"), count)
         self.assertIn(count, range(1, 30))
 
     def test_a_mutant_is_found_and_shrunk(self):

@@ -82,6 +82,35 @@ static void large_values(struct sim *sim)
     sim->weather.short_reigns = sim_draws(sim, "short reigns amid large values", 600);
 }
 
+/* Clients send more bytes at once than a replica may have on their way to a peer. */
+static void flood(struct sim *sim)
+{
+    large_values(sim);
+    sim->client_count_max = SIM_CLIENTS_MAX;
+    sim->workload.large = 1000;
+    sim->workload.calls_more = 6;
+    sim->workload.guarded = 0;
+}
+
+/* Replicas crash often, and come back on damaged or empty disks. */
+static void bad_disks(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    w->kinds = sim_kind_of("crash") | sim_kind_of("crash_reborn") | sim_kind_of("damage_record") |
+               sim_kind_of("damage_base");
+    w->fault_gap = 400 * WIRE_MS;
+    w->wipes = sim_draws(sim, "wipes of bad disks", 600) ? 600 : 0;
+}
+
+/* The operator changes the number of partitions in a cluster that is well enough to follow. It
+ * forgets to start servers, and starts others without a directory. */
+static void careless_operator(struct sim *sim)
+{
+    sim->admin.changes_partitions = sim->admin.forgets = sim->admin.omits_directory = true;
+    sim->weather.old = 0;
+    sim->weather.loss /= 4;
+}
+
 /* Leaders lose office and win it back at once, amid old votes. */
 static void quick_elections(struct sim *sim)
 {
@@ -311,7 +340,10 @@ static const struct scenario {
     {"overload", 50, OPERATED, overload},
     {"long_log", 45, OPERATED, long_log},
     {"very_long_log", 3, 0, very_long_log},
-    {"large_values", 40, OPERATED, large_values},
+    {"large_values", 30, OPERATED, large_values},
+    {"flood", 30, 0, flood},
+    {"bad_disks", 45, 0, bad_disks},
+    {"careless_operator", 35, OPERATED | MIXED, careless_operator},
     {"quick_elections", 70, OPERATED | MIXED | VARIED, quick_elections},
     {"short_reigns", 100, OPERATED | ELECTED | VARIED, short_reigns},
     {"far", 50, OPERATED, far},
