@@ -38,18 +38,19 @@ static void asked(uint32_t partition, enum wire_watch_mode mode, uint64_t positi
     ck_assert_uint_eq(question.progress.place.position, position);
 }
 
-/* key: NULL, or of a change just before that position. */
-static void tell(enum wire_watch_outcome outcome, uint64_t position, const char *key)
+/* The page has a change of the key at each of the `count` positions just before that one. */
+static void tell_changes(enum wire_watch_outcome outcome, uint64_t position, const char *key,
+                         uint64_t count)
 {
     struct wire_writer bytes = {0};
     struct wire_message reply = {
         .type = WIRE_MESSAGE_REPLY,
         .sender = {.cluster = WORLD_CLUSTER, .group = sent.to.group},
         .reply = {.tag = sent.message.request.tag, .leader = WIRE_NO_REPLICA, .session = spreads}};
-    if (key != NULL)
+    for (uint64_t at = position - count; at < position; at++)
         wire_event_add(&(struct wire_event){.kind = WIRE_EVENT_REMOVED,
                                             .key = span_text(key),
-                                            .behind = {position - 1, 1, 0}},
+                                            .behind = {at, 1, 0}},
                        &bytes);
     wire_news_end(outcome, &(struct wire_progress){.place.position = position, .listed = true},
                   &bytes);
@@ -58,6 +59,12 @@ static void tell(enum wire_watch_outcome outcome, uint64_t position, const char 
     wire_message_clear(&reply);
     wire_writer_free(&bytes);
     world_carry_out(world);
+}
+
+/* key: NULL, or of a change just before that position. */
+static void tell(enum wire_watch_outcome outcome, uint64_t position, const char *key)
+{
+    tell_changes(outcome, position, key, key != NULL);
 }
 
 static void resume(void)
@@ -164,6 +171,34 @@ TEST(test_watch_is_synced_by_no_answer_to_an_earlier_question)
     ck_assert_uint_eq(sent.message.request.number, number);
     tell(WIRE_WATCH_CURRENT, 20, NULL);
     assert_event(CLIENT_EVENT_CURRENT);
+}
+
+/* The page lacks the writes that were acknowledged between its answer and the sync. */
+TEST(test_watch_is_not_synced_by_a_page_that_came_before_the_sync)
+{
+    begin_current(false);
+    tell(WIRE_WATCH_CURRENT, 20, "ka");
+    client_core_sync(world->core, world->now, watch, &world->out);
+    world_carry_out(world);
+    assert_event(CLIENT_EVENT_REMOVED);
+    asked(0, WIRE_WATCH_SYNC, 20);
+    tell(WIRE_WATCH_CURRENT, 30, NULL);
+    assert_event(CLIENT_EVENT_CURRENT);
+}
+
+/* A caller that saves its place amid a page must get no event twice, and miss none. */
+TEST(test_watch_resumes_just_behind_the_last_event_that_the_caller_took)
+{
+    struct wire_writer place = {0};
+    begin_current(false);
+    tell_changes(WIRE_WATCH_CURRENT, 20, "ka", 2);
+    world_expect_done(world, watch, CLIENT_OK, CLIENT_REASON_NONE);
+    ck_assert(client_core_next_event(world->core, watch, &(struct client_event){0}));
+    ck_assert(client_core_place(world->core, watch, &place));
+    teardown();
+    begin(1, (struct client_watching){.place = (const char *)place.data});
+    asked(0, WIRE_WATCH_SYNC, 18);
+    wire_writer_free(&place);
 }
 
 TEST(test_watch_with_a_place_of_another_cluster_is_reset)

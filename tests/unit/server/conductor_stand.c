@@ -11,6 +11,7 @@ static size_t next; /* the first effect that no test has looked at */
 wire_time now;
 struct wire_errand errand;
 int polls;
+struct wire_deal prepared;
 
 /* --- the world
  * ------------------------------------------------------------------------------------ */
@@ -63,6 +64,15 @@ static void give_map(const struct wire_message *request)
     wire_writer_free(&answer);
 }
 
+static void list_prepared(const struct wire_message *request)
+{
+    struct wire_writer answer = {0};
+    wire_deals_begin(&answer, 0, 0, 1);
+    wire_deals_add(&answer, &(struct wire_known_deal){.deal = prepared});
+    reply(request, WIRE_STATUS_OK, 0, wire_writer_span(&answer));
+    wire_writer_free(&answer);
+}
+
 const struct wire_message *said(void)
 {
     static struct wire_message kept;
@@ -79,6 +89,8 @@ const struct wire_message *said(void)
             reply(&kept, WIRE_STATUS_OK, 5, span_of(NULL, 0));
         else if (!is_known)
             return &kept;
+        else if (prepared.reign != 0)
+            list_prepared(&kept);
     }
     return NULL;
 }
@@ -121,6 +133,7 @@ void begin(void)
     now = WIRE_SECOND;
     next = 0;
     errand = (struct wire_errand){0};
+    prepared = (struct wire_deal){0};
     conductor = conductor_new(&config, managers, 1);
     lead(true);
 }

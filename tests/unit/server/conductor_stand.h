@@ -13,13 +13,15 @@ extern struct smr_role conductor;
 extern wire_time now;
 extern struct wire_errand errand; /* the errand that the managers have for the mover */
 extern int polls;                 /* how often the mover has asked for it */
+extern struct wire_deal prepared; /* partition 0 has prepared a part of it; reign 0: of none */
 
 void pass(wire_time time);
 /* The answer of a partition, or of the managers, to what was sent to it. */
 void reply(const struct wire_message *request, enum wire_status status, uint64_t session,
            struct span body);
 /* Returns the conductor's next message to the API or to a partition, or NULL if there is none. It
- * answers requests for the map and for sessions itself, and skips STATUS and DEALS. */
+ * answers requests for the map and for sessions itself, and skips STATUS. It answers DEALS if a
+ * part is `prepared`, and else skips it. */
 const struct wire_message *said(void);
 /* The next one, which must be that call on that partition. */
 struct wire_message expect_call(uint32_t partition, enum wire_kv_op op);

@@ -372,6 +372,26 @@ TEST(test_committed_transaction_is_ended_when_its_silent_partition_returns)
     ck_assert_int_gt(locked.calls[WIRE_KV_END], 0);
 }
 
+/* The home's leader died before it sent END. Unless the participant asks, its keys stay locked. */
+TEST_LOOP(test_participant_asks_the_home_about_a_part_that_stays_prepared_and_ends_it, 0, 2)
+{
+    struct wire_writer decision = {0};
+    struct wire_deal ended;
+    bool yes;
+    begin();
+    prepared = (struct wire_deal){.home = 1, .reign = REIGN, .number = 3};
+    pass(0);
+    ck_assert_ptr_null(said()); /* the END may still come */
+    pass(60 * WIRE_MS);
+    struct wire_message how = expect_call(1, WIRE_KV_HOW);
+    wire_decision_encode(_i == 1 ? WIRE_DECISION_YES : WIRE_DECISION_NO, &decision);
+    reply(&how, WIRE_STATUS_OK, 0, wire_writer_span(&decision));
+    wire_writer_free(&decision);
+    struct wire_message end = expect_call(0, WIRE_KV_END);
+    ck_assert_int_eq(wire_end_decode(call_of(&end).value, &ended, &yes), WIRE_OK);
+    ck_assert(wire_deal_equal(&ended, &prepared) && yes == (_i == 1));
+}
+
 TEST(test_no_transaction_begins_while_its_partition_is_silent)
 {
     struct locked locked = {.is_silent = true};

@@ -74,6 +74,18 @@ TEST_LOOP(test_returning_partition_takes_no_server_without_a_directory, 0, 2)
     ck_assert_int_eq(run(), _i == 1 ? JOIN_REFUSE : JOIN_SERVE);
 }
 
+/* An empty state claims the hash slots that its partition began with, so two would own them. */
+TEST_LOOP(test_lone_replica_takes_no_empty_disk_once_its_hash_slots_have_moved, 0, 2)
+{
+    begin(1, "d");
+    joiner.flags.accept_data_loss = true;
+    servers[OWN].birth = (struct wire_birth){1, 9};
+    shape.orders = 1;
+    if (_i == 1)
+        wire_table_found(&shape.table, 1);
+    ck_assert_int_eq(run(), _i == 1 ? JOIN_REFUSE : JOIN_SERVE);
+}
+
 TEST_LOOP(test_flags_stand_for_the_plan_only_in_a_cluster_that_never_changed, 0, 2)
 {
     begin(3, "d");

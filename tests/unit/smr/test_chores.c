@@ -155,3 +155,23 @@ TEST(test_api_has_chores_ordered_one_at_a_time_while_it_leads)
     ck_assert_uint_eq(smr_api_counters(api->role)->results_unclaimed, 0);
     stand_free(api);
 }
+
+/* A paused applier sends empty chores. Its pause ends by log time, which only batches advance. */
+TEST(test_api_orders_a_tick_for_an_empty_chore_while_it_leads)
+{
+    static const struct smr_machine_ops machine = {.describe = counting_machine_describe};
+    struct smr_config config = stand_config(3);
+    struct wire_command tick;
+    api = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    stand_feed(api, FROM(APPLIER, 0, CHORE, .payload = no_bytes()));
+    stand_nothing(api);
+    lead(3);
+    stand_feed(api, FROM(APPLIER, 0, CHORE, .payload = no_bytes()));
+    const struct wire_message *m = stand_sent(api, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
+    struct buf *bytes = wire_batch_build(&(struct wire_batch){0}, &m->payload, 1);
+    struct wire_batch batch = wire_batch_open(buf_span(bytes));
+    ck_assert(wire_batch_next(&batch, &tick));
+    ck_assert(tick.kind == WIRE_CALL_RESUME && tick.session == 0); /* it names no pause */
+    buf_unref(&bytes);
+    stand_free(api);
+}

@@ -110,6 +110,22 @@ TEST(test_late_answer_does_not_turn_the_witness_back)
                       9);
 }
 
+static struct wire_ballot promise_told_to_witness(void)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM(LEARNER, 1, COMPARE, .compare = {.slot = SLOT}));
+    return stand_find(stand, WIRE_MESSAGE_COMPARED)->compared.promised;
+}
+
+/* A crash may undo the promise, and the witness would then take a sound disk for an old copy. */
+TEST(test_witness_hears_of_a_promise_only_once_it_is_durable)
+{
+    stand_feed(stand, FROM(PROPOSER, 1, PREPARE, .prepare = {BALLOT(4, 1), .from = 1}));
+    assert_ballot(promise_told_to_witness(), 3, 1);
+    stand_commit(stand);
+    assert_ballot(promise_told_to_witness(), 4, 1);
+}
+
 /* Replica 1 asks, and repeats that answer of this process. Returns true if it is reminded. */
 static bool is_reminded(uint64_t serial)
 {

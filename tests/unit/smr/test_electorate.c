@@ -288,6 +288,38 @@ TEST(test_change_is_settled_once_a_majority_holds_the_opening_batch)
     ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_SETTLE);
 }
 
+/* Acceptors report what they hold only with a vote, so an idle group would never settle. */
+TEST(test_idle_leader_orders_an_empty_batch_to_settle_a_change)
+{
+    lead(&shrinking);
+    plan(&shrinking, 3, 5);
+    acknowledge(037);
+    stand_settle(stand);
+    const struct wire_message *accept = stand_find(stand, WIRE_MESSAGE_ACCEPT);
+    ck_assert_uint_eq(accept->accept.slot, 2);
+    assert_batch(accept->payload, NULL);
+    for (wire_replica i = 0; i < 3; i++)
+        accepted(i, 2, 1);
+    ck_assert_uint_eq(next_call().op, WIRE_ELECTORATE_SETTLE);
+}
+
+/* The seats that are to go retire only once a voter leads. */
+TEST(test_leader_without_a_vote_hands_over_once_the_change_is_settled)
+{
+    begin_proposer(4, &shrinking);
+    win();
+    for (wire_replica i = 0; i < 3; i++)
+        accepted(i, 1, 0);
+    know(&shrunk);
+    tell(037, &shrunk);
+    for (int i = 0; i < 3 && smr_proposer_leads(stand->role); i++) {
+        acknowledge(037);
+        stand_settle(stand);
+    }
+    ck_assert(!smr_proposer_leads(stand->role));
+    stand_find(stand, WIRE_MESSAGE_LEASE_OVER);
+}
+
 TEST(test_leader_of_the_electorate_before_settles_nothing)
 {
     lead(&five);
@@ -476,4 +508,18 @@ TEST(test_disk_ends_that_an_electorate_puts_out_of_date)
     stand->role.ops->durable(stand->role.self, stand->now, &out);
     ck_assert_int_eq(out.fatal, WIRE_IDENTITY);
     smr_out_free(&out);
+}
+
+/* A manager's new disk learns its generation from its peers. Until then a higher one names the disk
+ * that it replaces. If it ended there, the manager could never return. */
+TEST(test_new_disk_of_a_manager_outlives_an_electorate_that_names_its_predecessor)
+{
+    struct wire_electorate named = grown;
+    named.disks[0] = 3;
+    group = WIRE_GROUP_MANAGERS;
+    begin_acceptor(&three, 2);
+    feed(FROM(PROPOSER, 1, ELECTORATE, .electorate = {.known = named}));
+    stand_commit(stand);
+    ck_assert_int_eq(stand->out.fatal, WIRE_OK);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.voters"), 5);
 }

@@ -241,6 +241,18 @@ TEST(test_one_long_pause_of_the_process_is_no_evidence_but_two_are)
     ck_assert(is_slow());
 }
 
+/* A throttled process stands still often, but briefly. Most such pauses fall between two of the
+ * sparse ticks of an idle replica. */
+TEST(test_replica_that_often_pauses_briefly_finds_itself_slow)
+{
+    for (int i = 0; i < 40; i++) {
+        stand->now += 45 * WIRE_MS;
+        live(WIRE_SECOND);
+    }
+    ck_assert(is_slow());
+    ck_assert_uint_eq(stand_figure(stand, "slow.count"), 1);
+}
+
 TEST(test_slow_replica_stays_slow_while_one_peer_is_clearly_faster)
 {
     world.commit = SLOW;
@@ -371,6 +383,22 @@ TEST_LOOP(test_commit_is_timed_and_its_size_is_excused, 0, 2)
     stand_commit(stand);
     ck_assert_uint_eq((pinged_by(0)->commit + WIRE_MS / 2) / WIRE_MS, _i == 0 ? 50 : 30);
     ck_assert_uint_eq(pinged_by(0)->commit, 0);
+}
+
+/* Else a slow disk would pass for slow threads, and a large commit would not be excused. */
+TEST(test_ping_that_waits_behind_a_commit_reports_no_pause_of_the_thread)
+{
+    stand_feed(stand, FROM(PROPOSER, 1, ACCEPT, .accept = {BALLOT(1, 1), .slot = 1},
+                           .payload = batch_of("x")));
+    stand_settle(stand);
+    const struct wire_message ping = FROM(PROPOSER, 0, PING, .ping = {.at = (uint64_t)stand->now});
+    stand->now += SLOW;
+    stand_commit(stand);
+    stand_feed(stand, ping);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PONG)->pong.waited, 0);
+    stand->now += SLOW; /* without a commit */
+    stand_feed(stand, ping);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PONG)->pong.waited, SLOW);
 }
 
 TEST(test_peers_hear_what_the_proposer_has_measured_or_that_it_is_stuck)

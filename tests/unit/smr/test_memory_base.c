@@ -114,6 +114,24 @@ TEST(test_memory_base_loses_a_checkpoint_in_the_making_in_a_crash)
     assert_value("a", "1");
 }
 
+/* Snapshots are read from views. A damaged pair in one would spread to a sound replica. */
+TEST(test_memory_base_ends_a_scan_of_a_view_at_a_damaged_pair_and_is_lost)
+{
+    base.ops->begin(base.self);
+    put("a", "1");
+    put("b", "2");
+    put("c", "3");
+    commit("first");
+    ck_assert(smr_memory_base_damage(base, 500));
+    ck_assert(!smr_memory_base_is_lost(base));
+    void *view = base.ops->view_open(base.self);
+    struct listed listed = {.left = 9};
+    base.ops->view_scan(view, span_text("a"), false, list, &listed);
+    base.ops->view_close(view);
+    ck_assert_str_eq(listed.text, "a=1 ");
+    ck_assert(smr_memory_base_is_lost(base));
+}
+
 /* A view misses it; the base itself must not be asked for it any more. */
 TEST(test_memory_base_hides_a_pair_until_it_is_put_again)
 {

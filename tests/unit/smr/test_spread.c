@@ -205,6 +205,27 @@ TEST(test_leader_lends_what_is_left_of_its_lease_and_reads_by_its_bar)
     stand_nothing(stand);
 }
 
+/* Else its successor could acknowledge a write while a follower still answers from before it. */
+TEST(test_leader_that_hands_over_keeps_its_lease_until_the_time_that_it_lent_is_over)
+{
+    struct wire_ballot ballot = lead(SMR_READS_SPREAD);
+    acks(ballot, 1);
+    be_asked(4, ballot);
+    wire_time lent = lent_to(4);
+    stand->role.ops->leave(stand->role.self, stand->now, &stand->out);
+    uint64_t round = stand_find(stand, WIRE_MESSAGE_HEARTBEAT)->heartbeat.round;
+    for (wire_replica i = 0; i < 5; i++)
+        stand_feed(stand, FROM(ACCEPTOR, i, HEARTBEAT_ACK,
+                               .heartbeat_ack = {ballot, round, .chosen = 8, .ready = true}));
+    stand_settle(stand);
+    stand_pass(stand, lent - 1);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_LEASE_OVER), 0);
+    stand_until(stand, WIRE_MESSAGE_LEASE_OVER);
+    stand_feed(stand, FROM(API, 0, LEASE_OVER, .lease_over = {.ballot = ballot}));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RELEASE), 5);
+}
+
 TEST(test_leader_that_spreads_no_reads_says_so)
 {
     struct wire_ballot ballot = lead(SMR_READS_LEASE);

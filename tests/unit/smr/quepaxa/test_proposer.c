@@ -19,7 +19,8 @@ static struct done {
     struct wire_read_at_body read;        /* the newest that went to the applier */
     unsigned refusals;
     bool leads;
-    uint32_t stamp; /* of the configuration that the recorders answer in */
+    uint32_t stamp;   /* of the configuration that the recorders answer in */
+    wire_slot stored; /* the recorders say that they durably know the decisions up to here */
 } done;
 
 static void note(const struct wire_message *m)
@@ -118,6 +119,7 @@ static struct wire_message reply(wire_replica from, wire_slot slot, struct wire_
     return FROM(ACCEPTOR, from, RECORDED,
                 .recorded = {.slot = slot,
                              .author = done.asked[slot].author,
+                             .stored = done.stored,
                              .asked = done.asked[slot].step,
                              .summary = wire_register_pack(have),
                              .checksum = wire_batch_checksum(buf_span(batch))},
@@ -286,6 +288,18 @@ TEST(test_proposer_has_the_top_priority_only_while_it_has_won_a_whole_window)
     assert_asked(slot + W + 1, PHASE_0, TOP, "own");
 }
 
+/* The seat's last process may have used the top priority in the next slots, with other batches. */
+TEST(test_batch_of_an_earlier_process_of_the_own_seat_is_no_win)
+{
+    teardown();
+    setup_as(1); /* the seat of the rival's batches */
+    wire_slot slot = take_over();
+    submit(0);
+    decide(slot, "earlier");
+    pass(WIRE_MS);
+    assert_asked(slot + 1, PHASE_0, 0, "own");
+}
+
 /* --- barriers --------------------------------------------------------------------------------- */
 
 TEST(test_read_waits_for_the_highest_slot_of_a_quorum_that_is_asked_after_it_came)
@@ -319,6 +333,44 @@ TEST(test_change_drops_the_replies_in_hand_and_needs_both_majorities)
     assert_asked(1, PHASE_1, 20, "own");
     answer(3, 1, 20, 0, NULL);
     assert_asked(1, PHASE_2, 20, "own");
+}
+
+/* Three recorders, a quorum of both configurations, decide the slot and know all before it. */
+static void decide_in_change(wire_slot slot)
+{
+    ck_assert_ptr_nonnull(done.batches[slot]);
+    done.stored = slot - 1;
+    for (wire_replica i = 0; i < 3; i++)
+        answer(i, slot, TOP, 0, NULL);
+    ck_assert_uint_eq(done.decided, slot);
+}
+
+/* Returns what the leader asks of the managers next. */
+static enum wire_electorate_op next_step(void)
+{
+    stand_until(stand, WIRE_MESSAGE_CONSULT);
+    enum wire_electorate_op op = stand_find(stand, WIRE_MESSAGE_CONSULT)->consult.op;
+    settle();
+    ck_assert(done.leads);
+    return op;
+}
+
+/* The old voters alone may have decided slots that the leader has not heard of. */
+TEST(test_change_is_settled_only_once_the_new_voters_know_all_slots_up_to_a_barrier)
+{
+    const struct wire_electorate growing = {.number = 1, .voters = 5, .before = 3};
+    wire_slot slot = take_over();
+    change_to(growing);
+    feed(FROM(COURIER, 0, PLAN, .plan = {growing, 5, 5, 3, 0}));
+    submit(0);
+    decide_in_change(slot);
+    ck_assert_int_eq(next_step(), WIRE_ELECTORATE_ASK);
+    for (wire_replica i = 0; i < 3; i++)
+        answer_barrier(i, (struct wire_highest_body){.slot = slot + 1});
+    decide_in_change(slot + 1);
+    ck_assert_int_eq(next_step(), WIRE_ELECTORATE_ASK);
+    decide_in_change(slot + 2); /* an empty batch, for the recorders to report with */
+    ck_assert_int_eq(next_step(), WIRE_ELECTORATE_SETTLE);
 }
 
 /* --- hedged calls ----------------------------------------------------------------------------- */
