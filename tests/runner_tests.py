@@ -86,7 +86,9 @@ def test_second_tier_adds_to_the_results_of_the_first(run):
     run("--results=results --tier=2", 1, "2 passed, 4 failed")
 
 
-def test_third_tier_runs_only_if_asked_for(run):
+def test_third_tier_runs_only_if_asked_for(run, tmp_path):
+    (tmp_path / "tools").mkdir()
+    (tmp_path / "tools" / "build").symlink_to(shutil.which("true"))
     run("--only=style,mutants --tier=3", 0, "2 passed, 0 failed")
     run("--only=style,mutants -k mutant", 0, "1 passed, 0 failed")
     run("--named=repeated", 0, "1 passed, 0 failed")

@@ -40,7 +40,8 @@ def test_seed_that_fails_without_the_mutant_is_no_kill(monkeypatch, capsys):
 
 @pytest.mark.stage("style")
 def test_each_profile_is_used():
-    assert set(workshop.PROFILES) <= {name for mutant in workshop.every_mutant() for name in workshop.killers_of(mutant)}
+    killers = {name for mutant in workshop.every_mutant() for name in workshop.killers_of(mutant)}
+    assert not set(workshop.PROFILES) - killers
 
 
 def test_each_profile_runs():

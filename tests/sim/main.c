@@ -40,18 +40,17 @@ struct missing {
     int count; /* counters that are zero */
 };
 
-/* What comes about in one of some thousand lives only; unit tests see to it. */
+/* Fewer than one life in 200 has these events, so 1,200 may lack one by chance. tests/sim/nightly requires them. */
 static bool may_be_zero(const char *name)
 {
     static const char *const names[] = {
         "snapshots_dropped", /* the log was quicker than a whole snapshot */
-        "fills", /* two slots of a deposed leader at one replica, all quiet since, and another reborn */
-        "chain_records_damaged", /* of a member that is down and can be spared: runs of chains alone see it */
-        "chains_rebuilt", /* no server of a chain may restart while the managers are lost */
-        "promise_chunks", /* an election of MultiPaxos finds megabytes of open slots */
-        "withheld_accepts", /* megabytes on their way to one acceptor ... */
-        "withheld_passes",  /* ... or successor */
-        "reads_overtaken", /* a later leader's slots come before a read that was on its way: in few lives */
+        "bases_discarded",   /* a snapshot finds no room beside the old state */
+        "withheld_passes",   /* megabytes are on their way to a chain's successor */
+        "lost_decisions",    /* QuePaxa: all messages with a decision get lost */
+        "losses_accepted",   /* a lone replica with managers goes on without its disk */
+        "move_renewals",     /* a move of hash slots outlasts the source's hold */
+        "reads_overtaken",   /* a later leader's slots come before a read that was on its way */
     };
     for (size_t i = 0; i < sizeof names / sizeof names[0]; i++) {
         if (strcmp(names[i], name) == 0)

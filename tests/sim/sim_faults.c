@@ -682,7 +682,7 @@ void sim_faults_begin(struct sim *sim)
     if (sim->weather.replay > 0)
         schedule_fault(sim, 0, FAULT_REPLAY, -1);
     if (sim->weather.wipes > 0 && sim_only_fault == NULL &&
-        sim_draws(sim, "too many wipes", sim->admin.replicas_max == 1 ? 300 : sim->chain ? 80 : 30))
+        sim_draws(sim, "too many wipes", sim->admin.replicas_max == 1 ? 300 : sim->chain ? 140 : 30))
         schedule_fault(sim, up_to(sim, sim->faults_end), FAULT_DOOM, -1);
 }
 

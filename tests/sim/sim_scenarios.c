@@ -90,6 +90,7 @@ static void flood(struct sim *sim)
     sim->workload.large = 1000;
     sim->workload.calls_more = 6;
     sim->workload.guarded = 0;
+    sim->weather.short_reigns = !sim->chain; /* the next leader finds them in open slots */
 }
 
 /* Replicas crash often, and come back on damaged or empty disks. */
@@ -144,6 +145,7 @@ static void lost_managers(struct sim *sim)
     sim->weather.kinds &= sim_kinds_cuts;
     sim->weather.amid_fetch = sim->weather.old = 0;
     sim->workload.absent = false;
+    sim->weather.loss /= 4;
 }
 
 /* --- lives in which little goes wrong --------------------------------------------------------- */
@@ -341,13 +343,13 @@ static const struct scenario {
     {"long_log", 45, OPERATED, long_log},
     {"very_long_log", 3, 0, very_long_log},
     {"large_values", 30, OPERATED, large_values},
-    {"flood", 30, 0, flood},
-    {"bad_disks", 45, 0, bad_disks},
+    {"flood", 35, 0, flood},
+    {"bad_disks", 80, 0, bad_disks},
     {"careless_operator", 35, OPERATED | MIXED, careless_operator},
     {"quick_elections", 70, OPERATED | MIXED | VARIED, quick_elections},
     {"short_reigns", 100, OPERATED | ELECTED | VARIED, short_reigns},
     {"far", 50, OPERATED, far},
-    {"lost_managers", 60, 0, lost_managers},
+    {"lost_managers", 90, 0, lost_managers},
     {"stalls", 30, 0, stalls},
     {"full_disks", 35, 0, full_disks},
     {"expiry", 20, 0, expiry},
