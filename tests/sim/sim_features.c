@@ -41,7 +41,7 @@ static const struct feature features[] = {
     ACTION("replicas", changes_replicas, 220, "the operator changes the number of replicas"),
     ACTION("partitions", changes_partitions, 180, "it changes the number of partitions"),
     ACTION("managers", changes_managers, 100, "it changes the number of managers"),
-    ACTION("rebuild", loses_managers, 50, "all managers are lost, and it tries to rebuild them"),
+    ACTION("rebuild", loses_managers, 50, "all managers are lost, and it rebuilds them"),
     ACTION("replace", replaces, 90, "it replaces machines"),
     ACTION("tags", wants_tags, 300, "it turns tags on"),
     ACTION("restore", restores, 50, "it restores a backup"),

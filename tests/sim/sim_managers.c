@@ -104,7 +104,6 @@ static void lose(struct sim *sim)
         if (sim->groups[i].doomed)
             return;
     }
-    sim_features_note("rebuild");
     sim->admin.loses_managers = false;
     set_doomed(sim, true);
     for (int i = 0; i < sim->groups[0].replica_count; i++)
@@ -147,6 +146,7 @@ static void begin_anew(struct sim *sim, struct rebuild_output *out)
 {
     struct sim_cluster_group *group = &sim->groups[0];
     sim_note(sim, "---- ******** the operator has rebuilt the managers");
+    sim_features_note("rebuild");
     sim->happenings->managers_rebuilt++;
     sim->happenings->chains_rebuilt += sim->chain;
     for (int i = 0; i < group->replica_count; i++)

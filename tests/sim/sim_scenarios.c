@@ -138,14 +138,16 @@ static void far(struct sim *sim)
         w->checkpointing.piece_bytes = 4000; /* each takes a round trip */
 }
 
-/* All managers are lost, and no server dies. A chain can be rebuilt only then. */
+/* All managers are lost. A chain can be rebuilt only if none of its servers dies meanwhile. */
 static void lost_managers(struct sim *sim)
 {
     sim->admin.loses_managers = true;
+    sim->weather.loss /= 4;
+    if (!sim->chain)
+        return;
     sim->weather.kinds &= sim_kinds_cuts;
     sim->weather.amid_fetch = sim->weather.old = 0;
     sim->workload.absent = false;
-    sim->weather.loss /= 4;
 }
 
 /* --- lives in which little goes wrong --------------------------------------------------------- */
@@ -349,7 +351,7 @@ static const struct scenario {
     {"quick_elections", 70, OPERATED | MIXED | VARIED, quick_elections},
     {"short_reigns", 100, OPERATED | ELECTED | VARIED, short_reigns},
     {"far", 50, OPERATED, far},
-    {"lost_managers", 90, 0, lost_managers},
+    {"lost_managers", 100, MIXED, lost_managers},
     {"stalls", 30, 0, stalls},
     {"full_disks", 35, 0, full_disks},
     {"expiry", 20, 0, expiry},
