@@ -19,7 +19,7 @@ const char *sim_only_fault;
 #include "smr/keeper/keeper.h"
 
 enum { LINE_BYTES_MAX = 1024 }; /* of a note or a failure */
-enum { NEW_CLIENT_CALLS = 8, LOCKED_ROUND_TRIPS = 16 };
+enum { NEW_CLIENT_CALLS = 8, LOCKED_ROUND_TRIPS = 16, LOCKED_COMMITS = 8 };
 #define ORDERS_WITHIN (60 * WIRE_SECOND)    /* after the last call */
 #define CONVERGED_WITHIN (32 * WIRE_SECOND) /* after the last order */
 #define WITNESSED_WITHIN (3 * WIRE_SECOND)  /* peers have compared a replica with themselves */
@@ -226,14 +226,15 @@ static bool is_served(struct sim *sim)
     return all || (is_doomed(sim) && sim->now > sim->faults_end + 8 * WIRE_SECOND);
 }
 
-/* A transaction over partitions holds its locks for several round trips, and all open calls may queue behind each
- * other. That counts only between far replicas. */
+/* A transaction over partitions holds its locks for several round trips and commits, and all open calls may queue
+ * behind each other. That counts only between far replicas, or where all disks are slow. */
 static wire_time answer_within(const struct sim *sim)
 {
     wire_time calls = 0;
     for (int i = 0; i < sim->client_count && sim->workload.guarded > 0 && sim->admin.partitions_max > 1; i++)
         calls += sim->clients[i].pipeline;
-    return SIM_ANSWER_WITHIN + calls * LOCKED_ROUND_TRIPS * 2 * sim->weather.distance;
+    return SIM_ANSWER_WITHIN +
+           calls * (LOCKED_ROUND_TRIPS * 2 * sim->weather.distance + LOCKED_COMMITS * sim->weather.commit_min);
 }
 
 /* A life may have more work than fits into its time. So each call is judged by its own wait. */

@@ -37,6 +37,17 @@ static bool have_several_bid(const struct sim *sim, const struct sim_cluster_gro
     return bidders > 1;
 }
 
+/* Returns true if a replica of QuePaxa has come back since the last death. The others may have
+ * been bidding without a majority, and its own bid meets theirs. */
+static bool has_bidder_returned(const struct sim *sim, const struct sim_cluster_group *group)
+{
+    const struct sim_node *nodes = &sim->nodes[group->first_node];
+    bool has_returned = false;
+    for (int i = 0; i < group->plan.seats; i++)
+        has_returned |= nodes[i].serves_since > group->died_at;
+    return has_returned && have_several_bid(sim, group);
+}
+
 /* Whether candidates had no turns after that reign. */
 static bool is_contested(const struct sim *sim, const struct sim_cluster_group *group)
 {
@@ -44,7 +55,7 @@ static bool is_contested(const struct sim *sim, const struct sim_cluster_group *
     if (last->leader == NULL)
         return group->died_at != 0 || !has_started_as_whole(sim, group) ||
                have_several_bid(sim, group);
-    return last->leader->alive ||
+    return last->leader->alive || has_bidder_returned(sim, group) ||
            group->died_at < last->began + sim->weather.distance + WIRE_SECOND / 20;
 }
 

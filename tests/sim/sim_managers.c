@@ -163,6 +163,7 @@ static void begin_anew(struct sim *sim, struct rebuild_output *out)
                                         .voters = {sim->admin.managers}};
     sim_check_add_group(group);
     sim->admin.wished_managers = sim->admin.managers;
+    sim->admin.rebuilds_first = false;
     wire_shape_free(&sim->shape);
     wire_writer_free(&sim->opening);
     sim->shape = out->shape;
@@ -253,13 +254,14 @@ void sim_managers_look(struct sim *sim)
             try_to_rebuild(sim);
         return;
     }
-    bool is_due = !sim->is_dense || sim->now > sim->faults_end * 3 / 4; /* after some resizes */
+    bool is_due = self->rebuilds_first || !sim->is_dense ||
+                  sim->now > sim->faults_end * 3 / 4; /* after some resizes */
     if (self->loses_managers && !is_healed && is_due && self->restore == NULL &&
-        sim_chance(sim, 15)) {
+        sim_chance(sim, self->rebuilds_first ? 100 : 15)) {
         lose(sim);
         return;
     }
-    if (self->changes_managers && !is_healed)
+    if (self->changes_managers && !is_healed && !self->rebuilds_first)
         wish(sim);
     if (self->wished_managers != sim->groups[0].plan.wish && sim_chance(sim, 300))
         order(sim);

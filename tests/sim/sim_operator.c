@@ -90,6 +90,7 @@ void sim_operator_rest(struct sim_operator *self)
 void sim_operator_draw(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
+    self->rebuilds_first &= self->loses_managers;
     self->wishes_left = 16;
     self->next_wish = sim_draw_time(sim, "first wish", 0, 3000, WIRE_MS);
     draw_size(sim);
@@ -190,7 +191,7 @@ static void wish_in_time(struct sim *sim)
 {
     struct sim_operator *self = &sim->admin;
     int left = self->wishes_left;
-    if (sim->now < self->next_wish || left <= 0 ||
+    if (sim->now < self->next_wish || left <= 0 || self->rebuilds_first ||
         (sim_operator_awaits(sim) != NULL && !sim_chance(sim, 25)))
         return;
     sim_operator_wish(sim);
@@ -304,7 +305,7 @@ static void give_orders(struct sim *sim)
     const struct sim_operator *self = &sim->admin;
     const struct wire_shape *shape = &sim->shape;
     bool is_healed = sim->now >= sim->faults_end;
-    if (self->replaces && !is_healed && sim_chance(sim, 25))
+    if (self->replaces && !is_healed && !self->rebuilds_first && sim_chance(sim, 25))
         replace_machine(sim);
     sim_access_order(sim);
     if (shape->has_tags)

@@ -23,6 +23,7 @@ struct sim_operator {
     uint8_t managers;        /* at the founding; 0: one group of servers runs by itself */
     uint8_t wished_managers; /* it orders so many, or has */
     bool has_lost_managers;  /* and has not rebuilt them yet */
+    bool rebuilds_first;     /* it changes no machine until it has lost and rebuilt the managers */
     uint8_t replicas_max;    /* that it may order */
     uint32_t partitions_max; /* likewise */
     bool founds_with_tags;   /* else it orders them later, if it wants them */

@@ -150,6 +150,17 @@ static void lost_managers(struct sim *sim)
     sim->workload.absent = false;
 }
 
+/* The operator rebuilds the managers, and then does all that it can. The other order is rare,
+ * because a rebuild is refused amid a change. */
+static void rebuilt_managers(struct sim *sim)
+{
+    lost_managers(sim);
+    sim->admin.rebuilds_first = true;
+    sim->workload.absent = false;
+    sim->weather.fault_gap = 3 * WIRE_SECOND;
+    sim->weather.old = sim->weather.wipes = 0;
+}
+
 /* --- lives in which little goes wrong --------------------------------------------------------- */
 
 /* The timing is that of real clusters, and nothing goes wrong at random. */
@@ -351,7 +362,8 @@ static const struct scenario {
     {"quick_elections", 70, OPERATED | MIXED | VARIED, quick_elections},
     {"short_reigns", 100, OPERATED | ELECTED | VARIED, short_reigns},
     {"far", 50, OPERATED, far},
-    {"lost_managers", 100, MIXED, lost_managers},
+    {"lost_managers", 90, MIXED, lost_managers},
+    {"rebuilt_managers", 35, OPERATED | MIXED | DENSE | ELECTED, rebuilt_managers},
     {"stalls", 30, 0, stalls},
     {"full_disks", 35, 0, full_disks},
     {"expiry", 20, 0, expiry},
