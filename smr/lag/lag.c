@@ -287,6 +287,14 @@ static wire_time draw_around(struct smr_lag *self, wire_time mean)
     return mean - mean / 4 + (wire_time)wire_random_below(&self->random, (uint64_t)mean / 2);
 }
 
+/* Sparse rounds are the only samples of the siblings. If their gaps varied by less than their mean,
+ * pauses in a similar rhythm could fall between them for seconds. */
+static wire_time draw_round_gap(struct smr_lag *self)
+{
+    wire_time mean = self->timing.ping;
+    return mean / 2 + (wire_time)wire_random_below(&self->random, (uint64_t)mean);
+}
+
 bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t sending_bytes,
                   struct smr_out *out)
 {
@@ -299,7 +307,7 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
     if (is_round) {
         measure(self, now, voters);
         judge(self, now, voters, out);
-        self->round_at = now + draw_around(self, self->timing.ping);
+        self->round_at = now + draw_round_gap(self);
         self->allowance = self->timing.far + (wire_time)sending_bytes / LINK_BYTES_PER_US;
         for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
             if ((pingable_bits(self, now, voters) >> i & 1) != 0)

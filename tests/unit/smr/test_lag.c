@@ -30,6 +30,7 @@ static struct {
     struct wire_leadership_body api; /* the last message to its API */
     struct wire_chain_call pulse;    /* the last call to the managers, about itself ... */
     uint64_t ended;                  /* ... and of members that have ended */
+    wire_time pinged_api;            /* when it has sent its API a PING */
 } sent;
 
 static struct wire_message pong_to(const struct smr_effect *ping)
@@ -68,6 +69,8 @@ static struct wire_message answer_to(const struct smr_effect *effect)
         return (struct wire_message){0};
     switch (m->type) {
     case WIRE_MESSAGE_PING:
+        if (effect->to == WIRE_ROLE_API)
+            sent.pinged_api = stand->now;
         return pong_to(effect);
     case WIRE_MESSAGE_HEARTBEAT:
         return FROM(
@@ -251,6 +254,21 @@ TEST(test_replica_that_often_pauses_briefly_finds_itself_slow)
     }
     ck_assert(is_slow());
     ck_assert_uint_eq(stand_figure(stand, "slow.count"), 1);
+}
+
+/* With more even gaps, a sibling that pauses in a similar rhythm is always asked between pauses. */
+TEST(test_gaps_between_the_pings_of_an_idle_replica_vary_by_about_their_mean)
+{
+    wire_time least = WIRE_NEVER, most = 0;
+    live(WIRE_SECOND);
+    for (int i = 0; i < 100; i++) {
+        wire_time before = sent.pinged_api;
+        while (sent.pinged_api == before)
+            live(STEP);
+        least = wire_time_min(least, sent.pinged_api - before);
+        most = wire_time_max(most, sent.pinged_api - before);
+    }
+    ck_assert_int_ge(most - least, stand->config.timing.ping * 3 / 4);
 }
 
 TEST(test_slow_replica_stays_slow_while_one_peer_is_clearly_faster)
