@@ -28,14 +28,14 @@ def test_new_feature_changes_no_other_draw():
     assert is_same, "the transcripts differ"
 
 
-def test_seed_that_fails_without_the_mutant_is_no_kill(monkeypatch, capsys):
+def test_seed_that_fails_without_the_mutant_is_no_kill(monkeypatch):
     given, (mutant,) = workshop.parse(["--only", OBVIOUS, "--seed", "1", "--seeds", "40"])
     with workshop.compiled(mutant) as linked:
         program, _ = linked("simulator")
         assert workshop.run_seeds("short reigns", program, given) is not None
         monkeypatch.setattr(workshop, "program_of", lambda _: (program, {}))
-        assert workshop.run_seeds("short reigns", program, given) is None
-    assert "fails without the mutant" in capsys.readouterr().out
+        with pytest.raises(AssertionError, match="^just sim .* fails without the mutant"):
+            workshop.run_seeds("short reigns", program, given)
 
 
 @pytest.mark.stage("style")

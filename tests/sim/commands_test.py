@@ -57,6 +57,7 @@ class Commands(unittest.TestCase):
         for command, words in ((NIGHTLY, ["0"]), (NIGHTLY, ["-5"]), (NIGHTLY, ["0m"]), (NIGHTLY, ["2h"]),
                                (NIGHTLY, [""]), (NIGHTLY, ["5", "6"]), (NIGHTLY, ["--seed", "x"]),
                                (NIGHTLY, ["--protocol", "zab"]), (NIGHTLY, ["--simulator", "/"]),
+                               (NIGHTLY, ["--scenario", "rain"]), (SHRINK, ["1", "--always", "rain"]),
                                (SHRINK, ["x"]), (SHRINK, ["1", "--tries", "0"])):
             done = run(command, "--simulator", PROGRAM, *words)
             self.assertEqual((done.returncode, done.stdout), (2, ""), words)

@@ -14,9 +14,9 @@
 
 enum { REPLAY_BYTES = 2048 }; /* of the command that replays a seed */
 
-/* In so many seeds all pairs of faults and features must meet but a few. By chance about three of the rarest do not, and
+/* In so many seeds all pairs of faults and features must meet but a few. By chance some of the rarest do not, and
  * each change of the code makes them other ones. tests/sim/nightly allows none. */
-enum { PAIRS_SEEDS = 1000, UNMET_PAIRS_MAX = 20 };
+enum { PAIRS_SEEDS = 1000, UNMET_PAIRS_MAX = 10 };
 
 static volatile uint64_t current_seed;
 static const char *commit; /* of the sources, if given */
@@ -191,6 +191,8 @@ int main(int argc, char **argv)
         wire_flags_fail(&program, "fault", sim_only_fault, "a kind that tests/sim/sim_faults.c lists");
     if (sim_only_scenario != NULL && !sim_scenario_exists(sim_only_scenario))
         wire_flags_fail(&program, "scenario", sim_only_scenario, "a name that tests/sim/sim_scenarios.c lists");
+    if (sim_only_fault != NULL && (sim_only_scenario != NULL || always != NULL))
+        wire_flags_fail(&program, "fault", sim_only_fault, "it without --scenario and --always");
     take_names(&program, "only", only, sim_features_keep_only);
     take_names(&program, "with", with, sim_features_require);
     take_names(&program, "always", always, sim_features_force);
@@ -218,12 +220,12 @@ int main(int argc, char **argv)
     bool is_narrowed = with != NULL || always != NULL || sim_only_scenario != NULL;
     int missing = quiet || lives < 100 || is_narrowed ? 0 : report(&counters, &happenings);
     bool is_whole = !quiet && lives >= PAIRS_SEEDS && !is_narrowed && only == NULL && sim_only_fault == NULL && protocol == NULL;
-    int unmet = pairs || is_whole ? sim_features_print_pairs() : 0;
+    struct sim_unmet unmet = pairs || is_whole ? sim_features_print_pairs() : (struct sim_unmet){0};
     if (pairs)
         print_missing(&counters, &happenings);
     if (is_whole) {
         printf("%" PRIu64 " of %" PRIu64 " seeds ran with the shipped settings; at least half must\n", happenings.shipped_lives, lives);
-        missing += (unmet > UNMET_PAIRS_MAX) + (2 * happenings.shipped_lives < lives);
+        missing += unmet.protocols + (unmet.features > UNMET_PAIRS_MAX) + (2 * happenings.shipped_lives < lives);
     }
     print_speed(lives, seed, took, happenings.simulated_ms);
     printf("%s\n", missing > 0 ? "; but not everything happened that should" : "");

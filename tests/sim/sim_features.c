@@ -8,7 +8,8 @@
 struct sim_selection sim_selection;
 
 enum { DENSE = 700 }; /* a dense life has each feature at least so often, per thousand */
-enum { QUEPAXA = 1 << WIRE_PROTOCOL_QUEPAXA, ALL_PROTOCOLS = (1 << WIRE_PROTOCOLS) - 1 };
+enum { CHAIN = 1 << WIRE_PROTOCOL_CHAIN, QUEPAXA = 1 << WIRE_PROTOCOL_QUEPAXA };
+enum { ALL_PROTOCOLS = (1 << WIRE_PROTOCOLS) - 1 };
 
 /* A feature is a field of struct sim that is zero without it, or else the kind of fault that has its
  * name (sim_faults.c). */
@@ -110,11 +111,11 @@ static const struct feature features[] = {
     {"hunted_leaders", "new leaders of QuePaxa stand still at once", AT(weather.hunts_leaders), 200,
      ON, .unfit = ~QUEPAXA},
     FIELD("late_start", workload.absent, 40, ON, "a replica starts only when faults end"),
-    FIELD("bare_majority", workload.bare_majority, 200, ON,
-          "only a majority goes on when faults end"),
+    {"bare_majority", "only a majority goes on when faults end", AT(workload.bare_majority), 200,
+     ON, .unfit = CHAIN},
     FIELD("amid_join", weather.amid_join, 200, FROM_TO(1, 50), "servers crash while they start"),
-    FIELD("loss", weather.loss, 750, FROM_TO(1, 130), "messages are lost"),
-    FIELD("duplication", weather.duplication, 750, FROM_TO(1, 220), "messages arrive twice"),
+    FIELD("loss", weather.loss, 750, FROM_TO(1, 180), "messages are lost"),
+    FIELD("duplication", weather.duplication, 750, FROM_TO(1, 300), "messages arrive twice"),
     FIELD("corruption", weather.corruption, 300, FROM_TO(1, 60), "messages are damaged"),
     FIELD("replay", weather.replay, 400, FROM_TO(5, 105), "old messages arrive again"),
     FIELD("stragglers", weather.straggle, 500, FROM_TO(1, 50),
@@ -322,35 +323,34 @@ void sim_features_end(const struct sim *sim)
     }
 }
 
-struct pairs {
-    int possible, unmet;
-};
-
-static void count_pair(struct pairs *pairs, const char *one, const char *other, bool has_met)
+/* Returns 1 if they never met. */
+static int judge_pair(const char *one, const char *other, bool has_met, int *pair_count)
 {
-    pairs->possible++;
-    pairs->unmet += !has_met;
+    ++*pair_count;
     if (!has_met)
         printf("%s never met: %s\n", one, other);
+    return !has_met;
 }
 
-int sim_features_print_pairs(void)
+struct sim_unmet sim_features_print_pairs(void)
 {
-    struct pairs pairs = {0};
+    struct sim_unmet unmet = {0};
+    int count = 0;
     for (int i = 0; i < COUNT; i++) {
-        int fit = ALL_PROTOCOLS & ~features[i].unfit;
+        int fit = (sim_protocol == WIRE_PROTOCOLS ? ALL_PROTOCOLS : 1 << sim_protocol) &
+                  ~features[i].unfit;
         for (enum wire_protocol protocol = 0; protocol < WIRE_PROTOCOLS; protocol++) {
-            bool is_run = sim_protocol == WIRE_PROTOCOLS || sim_protocol == protocol;
-            fit &= ~(!is_run << protocol);
             if ((fit >> protocol & 1) != 0)
-                count_pair(&pairs, features[i].name, wire_protocol_text(protocol),
-                           (protocols_met[i] >> protocol & 1) != 0);
+                unmet.protocols += judge_pair(features[i].name, wire_protocol_text(protocol),
+                                              (protocols_met[i] >> protocol & 1) != 0, &count);
         }
         for (int k = i + 1; k < COUNT; k++) {
             if ((fit & ~features[k].unfit) != 0)
-                count_pair(&pairs, features[i].name, features[k].name, met[i][k] > 0);
+                unmet.features +=
+                    judge_pair(features[i].name, features[k].name, met[i][k] > 0, &count);
         }
     }
-    printf("%d of %d pairs never happened in the same seed\n", pairs.unmet, pairs.possible);
-    return pairs.unmet;
+    printf("%d of %d pairs never happened in the same seed\n", unmet.protocols + unmet.features,
+           count);
+    return unmet;
 }

@@ -34,8 +34,14 @@ void sim_features_begin(struct sim *sim);
 void sim_features_note(const char *name);
 /* Counts the pairs that have met in this life. */
 void sim_features_end(const struct sim *sim);
-/* Prints the pairs that have met in no life of this process, and returns their number. Each feature
- * is also to meet each protocol that can have it. */
-int sim_features_print_pairs(void);
+
+/* Pairs that have met in no life of this process. */
+struct sim_unmet {
+    int features;  /* of two features */
+    int protocols; /* of a feature and a protocol that can have it */
+};
+
+/* Prints them, and returns their numbers. */
+struct sim_unmet sim_features_print_pairs(void);
 
 #endif

@@ -173,6 +173,16 @@ static void quiet(struct sim *sim)
     w->hunts_leaders = sim->workload.absent = false;
 }
 
+/* For a life that does not promise how soon a call is answered, or who leads. */
+static void quiet_but_for_hedging(struct sim *sim)
+{
+    struct sim_weather *w = &sim->weather;
+    bool is_hasty = w->is_hasty, hunts_leaders = w->hunts_leaders;
+    quiet(sim);
+    w->is_hasty = is_hasty;
+    w->hunts_leaders = hunts_leaders;
+}
+
 /* Leaders' disks stall, one after the other, under calls that never end. */
 static void stalls(struct sim *sim)
 {
@@ -265,7 +275,8 @@ static void slow_disks(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
     sim->happenings->slow_disk_lives++;
-    quiet(sim);
+    quiet_but_for_hedging(sim);
+    w->is_hasty = false; /* contested slots would take seconds */
     w->kinds = sim_kinds_deaths;
     w->fault_gap = 8 * WIRE_SECOND;
     w->wipes = 0;
@@ -281,7 +292,7 @@ static void thin_links(struct sim *sim)
     struct sim_weather *w = &sim->weather;
     sim->happenings->slow_link_lives++;
     large_values(sim);
-    quiet(sim);
+    quiet_but_for_hedging(sim);
     w->kinds = sim_kinds_deaths;
     w->fault_gap = 8 * WIRE_SECOND;
     w->commit_max = WIRE_MS;
@@ -296,7 +307,7 @@ static void short_reigns(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
     sim->happenings->short_reign_lives++;
-    quiet(sim);
+    quiet_but_for_hedging(sim);
     w->short_reigns = true;
     w->kinds = sim_draws(sim, "cuts amid short reigns", 500) ? sim_kinds_cuts : 0;
     w->wipes = 0;

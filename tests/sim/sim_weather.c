@@ -8,6 +8,7 @@ void sim_weather_ship_timing(struct sim *sim, wire_time far)
 {
     struct sim_weather *w = &sim->weather;
     w->timing = smr_timing_far(far);
+    w->timing.hold_max = 8 * WIRE_SECOND; /* so that `status` is healthy before the life ends */
     w->varies = (struct sim_variations){0};
     w->is_hasty = false;
     w->distance = far / 2;
@@ -105,6 +106,9 @@ static void draw_workload(struct sim *sim)
 void sim_weather_draw(struct sim *sim)
 {
     struct sim_weather *w = &sim->weather;
+    unsigned storm = sim_draw_between(sim, "storm", 1, 3); /* high rates are rarer, and come together */
+    w->loss = (w->loss * storm + 2) / 3;
+    w->duplication = (w->duplication * storm + 2) / 3;
     w->replay_gap = sim_draw_time(sim, "replay gap", 1, 30, WIRE_MS);
     w->fault_gap = sim_draw_time(sim, "fault gap", 1, sim->is_dense ? 10 : 25, 100 * WIRE_MS);
     w->delay_max = sim_draws(sim, "quick network", 500) ? 300 : 30 * WIRE_MS;
@@ -138,6 +142,8 @@ static void fit_workload(struct sim *sim)
     }
     if (sim->weather.old > 0 && !sim->admin.changes_partitions)
         work->guarded /= 8; /* each may take a second there to be refused */
+    if (work->guarded == 0)
+        sim->weather.transactions_max = 0;
 }
 
 void sim_weather_fit(struct sim *sim)
@@ -150,7 +156,6 @@ void sim_weather_fit(struct sim *sim)
         limits->unsaved_bytes_max = 32 * WIRE_VALUE_BYTES_MAX;
         limits->piece_bytes = limits->stage_bytes = limits->pace_bytes = 0; /* the real ones */
     }
-    w->timing.hold_max = 8 * WIRE_SECOND; /* so that `status` is healthy before the life ends */
     /* Without delays, full links let no leader last for the round trips of a transaction over partitions. */
     if (w->bandwidth > 0 && sim->workload.guarded > 0 && sim->admin.partitions_max > 1)
         w->is_hasty = false;

@@ -23,8 +23,20 @@ class Parser(argparse.ArgumentParser):
         super().__init__(prog=prog, description=description, allow_abbrev=False,
                          formatter_class=argparse.RawDescriptionHelpFormatter)
         self.add_argument("--protocol", type=protocol, help="multipaxos, raft, chain or quepaxa (default: by the seed)")
+        self.add_argument("--scenario", metavar="NAME", help="of tests/sim/sim_scenarios.c (default: by the seed)")
+        self.add_argument("--always", metavar="NAME,...", help="faults and features that every seed draws")
         self.add_argument("--simulator", type=program, default=PROGRAM, metavar="PROGRAM",
                           help="another build of madkv-sim")
+
+    def parse(self) -> argparse.Namespace:
+        """Only the simulator knows the names of scenarios and features, so it checks them."""
+        given = self.parse_args()
+        if given.scenario or given.always:
+            done = subprocess.run([given.simulator, *narrowing_flags(given), "--seed", "1", "--quiet"],
+                                  capture_output=True, text=True, check=False)
+            if done.returncode == 2:
+                self.error(done.stderr.strip().removeprefix("madkv-sim: "))
+        return given
 
     def error(self, message: str) -> NoReturn:
         message = re.sub(r"^unrecognized arguments: (.*)", r"given '\1', expected only what --help lists", message)
@@ -53,14 +65,15 @@ def program(path: str) -> str:
     return os.path.abspath(path)
 
 
-def protocol_flags(given: argparse.Namespace) -> list[str]:
-    return ["--protocol", given.protocol] if given.protocol else []
+def narrowing_flags(given: argparse.Namespace) -> list[str]:
+    flags = {"--protocol": given.protocol, "--scenario": given.scenario, "--always": given.always}
+    return [word for flag in flags.items() if flag[1] for word in flag]
 
 
 def replay(given: argparse.Namespace, seed: int, *flags: str) -> str:
     """The command line that shows one run."""
     start = ["just", "sim"] if given.simulator == PROGRAM else [given.simulator, "--verbose", "--seed"]
-    return shlex.join([*start, str(seed), *protocol_flags(given), *flags])
+    return shlex.join([*start, str(seed), *narrowing_flags(given), *flags])
 
 
 class Outcome(NamedTuple):

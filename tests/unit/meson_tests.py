@@ -76,5 +76,8 @@ def test_other_build(kind):
 @pytest.mark.slow
 @pytest.mark.stage("fuzz")
 def test_fuzzers():
+    need_build("clang", ["build.ninja"])
+    if FUZZERS[0] not in read(os.path.join(local.build_directory("clang"), "meson-info", "intro-targets.json")):
+        pytest.skip("this clang has no libFuzzer: run tools/deps test")
     need_build("clang", FUZZERS)
     meson_test(local.build_directory("clang"), NO_NIGHTLY_SUITE, "--suite=fuzz")

@@ -12,7 +12,6 @@
 #include "tests/unit/support/test.h"
 
 #define MB ((uint64_t)1 << 20)
-/* Many small cases, so that a mutant's hint names few tests. */
 #define RUNS_CASE(name)                                                                            \
     TEST_CASE("runs", name, .setup = base_setup, .teardown = state_teardown, .timeout_s = 120,     \
               .tags = "disk")
