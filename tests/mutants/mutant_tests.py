@@ -9,7 +9,7 @@ from harness import module_of
 
 workshop = module_of("tests/mutants/run")
 GIVEN, MUTANTS = workshop.parse(shlex.split(os.environ.get("MADKV_MUTANTS", "")))
-KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)} - set(workshop.PROFILES))
+KILLERS = sorted({killer for mutant in MUTANTS for killer in workshop.killers_of(mutant)})
 
 pytestmark = pytest.mark.stage("mutants")
 

@@ -45,5 +45,4 @@ def test_each_profile_is_used():
 
 
 def test_each_profile_runs():
-    for flags in workshop.PROFILES.values():
-        printed(workshop.program_of("simulator")[0], "--seed", "1", *flags)
+    assert not list(filter(None, map(workshop.sound, workshop.PROFILES)))
