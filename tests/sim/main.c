@@ -120,21 +120,33 @@ static void take_names(const struct wire_program *program, const char *flag, con
                         "none, or names that --features prints, between commas");
 }
 
+static void add_flag(char replay[REPLAY_BYTES], const char *flag, const char *value)
+{
+    size_t used = strlen(replay);
+    if (value != NULL)
+        snprintf(replay + used, REPLAY_BYTES - used, " --%s %s", flag, value);
+}
+
 static void set_replay_command(const char *path, const char *protocol, const char *only, const char *always)
 {
     static char replay[REPLAY_BYTES];
-    snprintf(replay, sizeof replay, "%.200s%s%.20s%s%.50s", path, protocol != NULL ? " --protocol " : "",
-             protocol != NULL ? protocol : "", sim_only_fault != NULL ? " --fault " : "",
-             sim_only_fault != NULL ? sim_only_fault : "");
-    if (sim_only_scenario != NULL)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --scenario %s", sim_only_scenario);
-    if (always != NULL)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --always %s", always);
-    if (only != NULL)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --only %s", only);
-    if (sim_selection.variant != 0)
-        snprintf(replay + strlen(replay), sizeof replay - strlen(replay), " --variant %" PRIu64, sim_selection.variant);
+    char variant[24];
+    snprintf(replay, sizeof replay, "%.200s", path);
+    snprintf(variant, sizeof variant, "%" PRIu64, sim_selection.variant);
+    add_flag(replay, "protocol", protocol);
+    add_flag(replay, "fault", sim_only_fault);
+    add_flag(replay, "scenario", sim_only_scenario);
+    add_flag(replay, "always", always);
+    add_flag(replay, "only", only);
+    add_flag(replay, "variant", sim_selection.variant != 0 ? variant : NULL);
     sim_replay_command = replay;
+}
+
+/* Of a run that no flag has narrowed. Returns how many demands on its coverage it misses. */
+static int judge_coverage(struct sim_unmet unmet, uint64_t shipped, uint64_t lives)
+{
+    printf("%" PRIu64 " of %" PRIu64 " seeds ran with the shipped settings; at least half must\n", shipped, lives);
+    return unmet.protocols + (unmet.features > UNMET_PAIRS_MAX) + (2 * shipped < lives);
 }
 
 int main(int argc, char **argv)
@@ -223,10 +235,8 @@ int main(int argc, char **argv)
     struct sim_unmet unmet = pairs || is_whole ? sim_features_print_pairs() : (struct sim_unmet){0};
     if (pairs)
         print_missing(&counters, &happenings);
-    if (is_whole) {
-        printf("%" PRIu64 " of %" PRIu64 " seeds ran with the shipped settings; at least half must\n", happenings.shipped_lives, lives);
-        missing += unmet.protocols + (unmet.features > UNMET_PAIRS_MAX) + (2 * happenings.shipped_lives < lives);
-    }
+    if (is_whole)
+        missing += judge_coverage(unmet, happenings.shipped_lives, lives);
     print_speed(lives, seed, took, happenings.simulated_ms);
     printf("%s\n", missing > 0 ? "; but not everything happened that should" : "");
     return missing > 0 ? 1 : 0;

@@ -2,6 +2,7 @@
 import argparse
 import os
 import re
+import secrets
 import shlex
 import signal
 import subprocess
@@ -63,6 +64,11 @@ def program(path: str) -> str:
     if not (os.path.isfile(path) and os.access(path, os.X_OK)):
         raise argparse.ArgumentTypeError(f"given '{path}', expected a program, such as `just build` makes")
     return os.path.abspath(path)
+
+
+def fresh_seed() -> int:
+    """Lies far above the fixed seeds of the tests."""
+    return 10**9 + secrets.randbelow(10**12)
 
 
 def narrowing_flags(given: argparse.Namespace) -> list[str]:
