@@ -94,7 +94,15 @@ enum madkv_outcome madkv_open(const struct madkv_options *options, struct madkv 
  * there is one; its text about a bad file is good until the thread's next madkv_open. Calls fail while a majority of a
  * group refuses the key. */
 enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file);
-/* Another client of the model's cluster, with the model's key: it reads no file and no variable of the environment.
+/* Names the only cluster that the client may use, by the 16 hex digits that `madkv-admin status` shows. With "any" it joins
+ * whichever cluster answers; with "" it stays with the first one. madkv_open has taken MADKV_CLUSTER from the environment,
+ * or else "". Call it before the first call and before madkv_clone. MADKV_INVALID: madkv_problem says what is wrong.
+ *
+ * Calls fail, and name both clusters, once only another cluster has answered for 3 seconds; watches and locks wait. The
+ * client follows a completed restore of its cluster, unless that cluster has answered it since the restore. */
+enum madkv_outcome madkv_expect_cluster(struct madkv *kv, const char *cluster);
+/* Another client of the model's cluster, with the model's key: it reads no file and no variable of the environment. The two
+ * share what they learn of the cluster, so it needs no manager if the model has reached one.
  * options: NULL for those of the model; their addresses are ignored. Any thread may call it while another one makes calls
  * on the model, and so may a child after a fork. MADKV_OK: *kv is the caller's, to be closed. MADKV_INVALID: *kv is NULL,
  * because the model is NULL or the time-out is out of range. MADKV_FAILED: likewise, for lack of memory. */

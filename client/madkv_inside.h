@@ -45,7 +45,7 @@ struct madkv {
         options;     /* it was opened with them; their list of addresses is `addresses` */
     char *addresses; /* the managers or the servers, as they were given; owned */
     struct client_service service;   /* the parsed addresses */
-    struct client_net_config config; /* of `net` */
+    struct client_net_config config; /* of `net`; it has a reference to the cache */
     struct wire_keys *keys;          /* read for this handle, and in `config`; NULL: none were */
     wire_time timeout;               /* of each call; 0: none */
     struct buf *result;        /* the last call's result; bytes given to the caller point into it */

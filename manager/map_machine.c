@@ -25,6 +25,7 @@ struct map_machine {
     struct chains chains;      /* likewise; none for servers that need no oracle */
     struct wire_restore_lock restore; /* likewise */
     struct wire_notes notes;   /* likewise */
+    struct wire_origin origin; /* likewise */
     struct old_calls old_calls; /* this process has answered; no part of the state */
     struct wire_map flags;     /* what the command line said; no part of the state */
     bool compares;             /* flags were given */
@@ -206,6 +207,7 @@ static void run_shape_call(struct map_machine *self, const struct wire_shape_cal
 static enum smr_body map_classify(struct span body)
 {
     struct wire_note_call of_note;
+    struct wire_origin origin;
     struct wire_restore_call of_restore;
     struct wire_map_call call;
     struct wire_chain_call of_chain;
@@ -223,6 +225,8 @@ static enum smr_body map_classify(struct span body)
         return of_restore.op == WIRE_RESTORE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_note_call_decode(body, &of_note) == WIRE_OK)
         return of_note.op == WIRE_NOTE_ASK ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
+    if (wire_origin_decode(body, &origin) == WIRE_OK)
+        return SMR_BODY_PLAIN;
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)
         return of_seat.op == WIRE_SEAT_LIST ? SMR_BODY_QUERY : SMR_BODY_PLAIN;
     if (wire_chain_call_decode(body, &of_chain) == WIRE_OK)
@@ -251,6 +255,7 @@ static void answer_call(const struct map_machine *self, const struct wire_map_ca
 static uint64_t needed_to_apply(struct span body)
 {
     struct wire_note_call of_note;
+    struct wire_origin origin;
     struct wire_restore_call of_restore;
     struct wire_seat_call call;
     struct wire_electorate_call of_electorate;
@@ -272,6 +277,8 @@ static uint64_t needed_to_apply(struct span body)
         return of_restore.op == WIRE_RESTORE_ASK ? 0 : WIRE_FEATURE_RESTORE;
     if (wire_note_call_decode(body, &of_note) == WIRE_OK)
         return of_note.op == WIRE_NOTE_ASK ? 0 : WIRE_FEATURE_NOTES;
+    if (wire_origin_decode(body, &origin) == WIRE_OK)
+        return WIRE_FEATURE_ORIGIN;
     bool moves = wire_seat_call_decode(body, &call) == WIRE_OK && call.op == WIRE_SEAT_MOVE;
     return moves ? WIRE_FEATURE_SEATS : 0;
 }
@@ -350,6 +357,7 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
     struct wire_electorate_call of_electorate;
     struct wire_restore_call of_restore;
     struct wire_note_call of_note;
+    struct wire_origin origin;
     if (moment != NULL && (needed_to_apply(body) & ~moment->features) != 0)
         return WIRE_STATUS_MALFORMED;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK) {
@@ -381,6 +389,12 @@ static enum wire_status run_body(void *self, const struct smr_moment *moment, st
             machine->changes++;
         }
         wire_notes_encode(&machine->notes, answer);
+        return WIRE_STATUS_OK;
+    }
+    if (wire_origin_decode(body, &origin) == WIRE_OK) {
+        restores_note_origin(&machine->origin, &origin);
+        machine->changes++;
+        wire_origin_encode(&machine->origin, answer);
         return WIRE_STATUS_OK;
     }
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK) {
@@ -430,7 +444,7 @@ static uint64_t map_digest(const void *self)
     struct wire_map founded = shape_founded_map(&machine->shape);
     wire_map_answer_encode(WIRE_MAP_OK, &founded, &text);
     notes_encode(&machine->notes, &text);
-    restores_encode(&machine->restore, &text);
+    restores_encode(&machine->restore, &machine->origin, &text);
     chains_encode(&machine->chains, &text);
     shape_encode(&machine->shape, &text);
     access_encode(&machine->access, &text);
@@ -464,6 +478,7 @@ static void map_figures(const void *self, struct wire_writer *out)
     wire_figure_number(out, "map.moving", wire_shape_is_moving(all));
     if (machine->restore.backup != 0)
         wire_figure_number(out, "map.restoring", 1);
+    wire_origin_figures(&machine->origin, out);
     wire_figure_number(out, "map.backup_time_s", machine->notes.backup_time_s);
     old_calls_figures(&machine->old_calls, out);
     lifecycle_figures(&machine->shape, out);
@@ -500,7 +515,7 @@ void map_machine_encode(const struct map_state *state, struct wire_writer *part)
     access_encode(&state->access, part);
     wire_map_answer_encode(founded.cluster != 0 ? WIRE_MAP_OK : WIRE_MAP_NOT_FOUNDED, &founded, &map);
     notes_encode(&state->notes, part);
-    restores_encode(&state->restore, part);
+    restores_encode(&state->restore, &state->origin, part);
     wire_write_bin(part, wire_writer_span(&map));
     chains_encode(&state->chains, part);
     shape_encode(&state->shape, part);
@@ -511,7 +526,8 @@ void map_machine_encode(const struct map_state *state, struct wire_writer *part)
 static void map_freeze(void *self, struct wire_writer *part)
 {
     struct map_machine *machine = self;
-    const struct map_state state = {machine->shape, machine->access, machine->chains, machine->restore, machine->notes};
+    const struct map_state state = {machine->shape, machine->access, machine->chains, machine->restore, machine->notes,
+                                    machine->origin};
     machine->changes = 0;
     map_machine_encode(&state, part);
 }
@@ -542,10 +558,11 @@ static bool read_part(struct span bytes, struct map_state *part)
     struct wire_reader in = wire_reader_of(bytes);
     struct wire_access access = access_read(&in);
     struct wire_notes notes = wire_notes_read(&in);
-    struct wire_restore_lock restore = restores_read(&in);
+    struct wire_origin origin;
+    struct wire_restore_lock restore = restores_read(&in, &origin);
     struct span text = wire_read_bin(&in, bytes.size);
     struct wire_map founded = {0};
-    *part = (struct map_state){.access = access, .restore = restore, .notes = notes};
+    *part = (struct map_state){.access = access, .restore = restore, .notes = notes, .origin = origin};
     bool sound = chains_decode(&part->chains, &in) && wire_map_answer_decode(text, &verdict, &founded) == WIRE_OK;
     shape_found(&part->shape, &founded, false);
     sound = sound && shape_decode(&part->shape, &in);
@@ -568,6 +585,7 @@ static bool map_restore(void *self, struct span bytes)
     machine->chains = part.chains;
     machine->restore = part.restore;
     machine->notes = part.notes;
+    machine->origin = part.origin;
     machine->changes = 0;
     compare_with_flags(machine); /* a snapshot may stand in for the FOUND that would have */
     tell_moves(machine);
@@ -589,7 +607,7 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
-                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS,
+                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN,
         .describe = map_describe,
         .summarize = map_summarize,
         .apply = map_apply,

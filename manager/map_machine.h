@@ -25,6 +25,7 @@
 #include "wire/cluster/chain.h"
 #include "wire/cluster/map.h"
 #include "wire/cluster/note.h"
+#include "wire/cluster/origin.h"
 #include "wire/cluster/restore.h"
 
 /* All that the managers replicate. */
@@ -34,6 +35,7 @@ struct map_state {
     struct chains chains;             /* none for servers that need no oracle */
     struct wire_restore_lock restore; /* held during a restore */
     struct wire_notes notes;          /* for the operators' tools */
+    struct wire_origin origin;        /* of a restored cluster */
 };
 
 /* Encodes a state as a checkpoint holds it, and as the command REBUILD does. */

@@ -41,8 +41,17 @@ bool restores_exclude(const struct wire_restore_lock *lock, const struct wire_sh
            order->partitions != shape->wished_partitions;
 }
 
-void restores_encode(const struct wire_restore_lock *lock, struct wire_writer *out)
+void restores_note_origin(struct wire_origin *origin, const struct wire_origin *told)
 {
+    if (origin->cluster != told->cluster)
+        *origin = *told;
+}
+
+void restores_encode(const struct wire_restore_lock *lock, const struct wire_origin *origin,
+                     struct wire_writer *out)
+{
+    if (origin->cluster != 0)
+        wire_origin_encode(origin, out);
     if (lock->turn == 0)
         return;
     wire_write_nil(out);
@@ -50,9 +59,10 @@ void restores_encode(const struct wire_restore_lock *lock, struct wire_writer *o
     wire_write_uint(out, lock->backup);
 }
 
-struct wire_restore_lock restores_read(struct wire_reader *in)
+struct wire_restore_lock restores_read(struct wire_reader *in, struct wire_origin *origin)
 {
     struct wire_restore_lock lock = {0};
+    *origin = wire_origin_read(in);
     if (wire_read_nil(in)) {
         lock.turn = wire_read_uint(in, UINT64_MAX);
         lock.backup = wire_read_uint(in, UINT64_MAX);

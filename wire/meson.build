@@ -3,7 +3,7 @@ wire_sources = files( # by name, as the fuzzer compiles them once more with inst
   'base/address.c', 'base/buf.c', 'base/codec.c', 'base/error.c', 'base/figures.c', 'base/hash.c', 'base/histogram.c',
   'base/pack.c', 'base/slots.c', 'base/version.c',
   'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/say.c', 'cli/text.c', 'cli/words.c',
-  'cluster/chain.c', 'cluster/managers.c', 'cluster/map.c', 'cluster/note.c', 'cluster/restore.c', 'cluster/seat.c',
+  'cluster/chain.c', 'cluster/managers.c', 'cluster/map.c', 'cluster/note.c', 'cluster/origin.c', 'cluster/restore.c', 'cluster/seat.c',
   'cluster/shape.c', 'cluster/topology.c',
   'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/watch.c',
   'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/journal.c', 'log/message.c', 'log/record.c',

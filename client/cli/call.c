@@ -1,6 +1,23 @@
 #include "client/cli/call.h"
 
 #include <assert.h>
+#include <poll.h>
+
+/* Input that comes sooner than this costs no work for the handle's descriptor. */
+enum { BUSY_MS = 1000 };
+
+bool call_await_input(struct madkv *kv, int descriptor)
+{
+    struct pollfd polls[] = {{.fd = descriptor, .events = POLLIN}, {.events = POLLIN}};
+    struct madkv_result none;
+    int ready = poll(polls, 1, BUSY_MS);
+    while (ready >= 0 && polls[0].revents == 0) {
+        polls[1].fd = madkv_descriptor(kv);
+        madkv_wait(kv, 0, &none);
+        ready = poll(polls, 2, -1);
+    }
+    return ready >= 0;
+}
 
 static void get(struct madkv *kv, struct span key, bool with_version, struct call_answer *answer)
 {

@@ -43,6 +43,10 @@ static inline bool call_has_value(const struct line_call *call, const struct cal
            (answer->found && (call->verb == VERB_GET || call->verb == VERB_SWAP));
 }
 
+/* Waits until the descriptor has input, and keeps the handle's topology current meanwhile. Returns
+ * false if a signal ended the wait. */
+bool call_await_input(struct madkv *kv, int descriptor);
+
 /* Why a check did not hold, for people. */
 const char *call_end_text(enum madkv_end end);
 

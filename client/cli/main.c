@@ -160,14 +160,10 @@ static void do_input(struct program *self)
 {
     static uint8_t input[INPUT_BYTES];
     while (!self->ended) {
+        call_await_input(self->kv, STDIN_FILENO);
         ssize_t size = read(STDIN_FILENO, input, sizeof input);
-        if (size < 0 && errno == EINTR)
+        if (size < 0 && (errno == EINTR || errno == EAGAIN || errno == EWOULDBLOCK))
             continue;
-        if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK)) {
-            struct pollfd more = {.fd = STDIN_FILENO, .events = POLLIN};
-            poll(&more, 1, -1);
-            continue;
-        }
         if (size < 0) { /* a line that was begun may have gone on: it is not made */
             wire_say("cannot read the calls from stdin: %s", strerror(errno));
             self->any_error = true;

@@ -22,8 +22,10 @@
 #include <sys/stat.h>
 #include <termios.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "client/net/clock.h"
+#include "client/net/service.h"
 #include "client/cli/line.h"
 #include "client/cli/show.h"
 #include "client/cli/state.h"
@@ -47,6 +49,7 @@ struct shell {
     char path[PATH_BYTES];        /* of the history; empty: it is not kept */
     char prompt[PROMPT_BYTES];    /* what stands before the cursor */
     struct wire_writer out;       /* what is about to be printed */
+    struct wire_writer managers;  /* of `options`, once they differ from the given ones */
     size_t pairs;                 /* of the scan at hand, shown so far */
     bool keys_only;               /* it shows no values */
     bool untimed;                 /* timing off */
@@ -144,6 +147,32 @@ static void open_service(struct shell *self)
         wire_say_die(WIRE_EXIT_USAGE, "%s", problem);
 }
 
+/* Replaces a handle that has hung up. The new one belongs to the same cluster. */
+static void renew_service(struct shell *self)
+{
+    struct madkv *old = self->kv;
+    if (madkv_clone(old, NULL, &self->kv) != MADKV_OK)
+        wire_say_die(WIRE_EXIT_FAILED, "out of memory");
+    madkv_close(&old);
+}
+
+/* The prompt, `status` and `where` ask the managers that the handle has found. */
+static void follow_managers(struct shell *self)
+{
+    struct wire_writer list = {0};
+    bool is_known = client_service_managers(self->kv, &list);
+    wire_write_raw(&list, span_of("", 1));
+    if (!is_known || strcmp((const char *)list.data, self->options.manager_addrs) == 0) {
+        wire_writer_free(&list);
+        return;
+    }
+    wire_writer_free(&self->managers);
+    self->managers = list;
+    self->options.manager_addrs = (const char *)list.data;
+    state_free(&self->state);
+    self->state = state_new(self->options.manager_addrs, NULL);
+}
+
 /* From now on Ctrl-C ends a call: the library watches a pipe whose other end the handler closes. */
 static void allow_interrupt(const struct shell *self)
 {
@@ -188,8 +217,7 @@ static void watch(struct shell *self, const struct line_call *call)
     if (!interrupted)
         return;
     add(self, "\n");
-    madkv_close(&self->kv);
-    open_service(self);
+    renew_service(self);
 }
 
 static void make_call(struct shell *self, const struct line_call *call)
@@ -210,10 +238,8 @@ static void make_call(struct shell *self, const struct line_call *call)
     if (!self->untimed)
         wire_write_format(&self->out, "  (%.1f ms)", (double)(client_clock() - began) / (double)WIRE_MS);
     add(self, "\n");
-    if (answer.outcome == MADKV_HUNG_UP) {
-        madkv_close(&self->kv);
-        open_service(self);
-    }
+    if (answer.outcome == MADKV_HUNG_UP)
+        renew_service(self);
 }
 
 /* --- commands --------------------------------------------------------------------------------- */
@@ -319,6 +345,32 @@ static char *prompt_of(EditLine *editor)
     return self->prompt;
 }
 
+/* Reads a typed character as libedit would, but keeps the handle's topology current while it waits. Returns 1; 0 at the end
+ * of the input; -1 after a signal or an error. */
+static int read_character(EditLine *editor, wchar_t *character)
+{
+    struct shell *self;
+    mbstate_t state = {0};
+    el_get(editor, EL_CLIENTDATA, &self);
+    for (;;) {
+        char byte;
+        ssize_t size = call_await_input(self->kv, STDIN_FILENO) && !interrupted ? read(STDIN_FILENO, &byte, 1) : -1;
+        if (size == 0 || (size < 0 && (interrupted || (errno != EINTR && errno != EAGAIN)))) {
+            *character = L'\0';
+            return (int)size;
+        }
+        size_t used = size < 0 ? (size_t)-2 : mbrtowc(character, &byte, 1, &state);
+        if (used == (size_t)-1) { /* the bytes before it are dropped, and it may begin a character */
+            state = (mbstate_t){0};
+            used = mbrtowc(character, &byte, 1, &state);
+        }
+        if (used == (size_t)-1)
+            state = (mbstate_t){0};
+        if (used <= 1)
+            return 1;
+    }
+}
+
 /* Completes the first word if only one command begins like it. */
 static unsigned char complete(EditLine *editor, int key)
 {
@@ -369,6 +421,7 @@ static void begin_editing(struct shell *self)
                      "this terminal cannot be edited on: use a pipe, or one call");
     el_set(self->editor, EL_CLIENTDATA, self);
     el_set(self->editor, EL_PROMPT, prompt_of);
+    el_wset(self->editor, EL_GETCFN, read_character);
     el_set(self->editor, EL_EDITOR, "emacs");
     history(self->history, &event, H_SETSIZE, HISTORY_LINES);
     history(self->history, &event, H_SETUNIQUE, 1);
@@ -404,6 +457,7 @@ static void end_editing(struct shell *self)
 static void make_prompt(struct shell *self)
 {
     char state[STATE_TEXT_BYTES];
+    follow_managers(self);
     snprintf(self->prompt, sizeof self->prompt, "madkv %s> ", state_ask(self->state, state));
 }
 
@@ -431,6 +485,7 @@ static void take_line(struct shell *self)
         keep_history(self);
     }
     interrupted = 0;
+    follow_managers(self);
     do_line(self, text);
     free(text);
 }
@@ -456,5 +511,6 @@ int shell_run(const struct madkv_options *options)
     madkv_close(&self.kv);
     close(self.options.watched);
     wire_writer_free(&self.out);
+    wire_writer_free(&self.managers);
     return WIRE_EXIT_OK;
 }

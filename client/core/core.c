@@ -92,6 +92,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->fixed = config->manager_count == 0;
     core->hedges_at_once = config->hedges_at_once;
     core->follows = config->follows;
+    client_home_init(&core->home, config->follows != 0 ? config->follows : config->cluster, config->takes_any_cluster);
     core->keeps_list = config->keeps_list;
     core->refresh_due = config->follows != 0 ? 0 : WIRE_NEVER;
     core->fixed_partition = config->partition;
@@ -105,6 +106,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
         group_init(core, core->servers[0], 0, core->list.count);
     } else {
         client_managers_init(&core->list, config->managers, config->manager_count);
+        core->list.room = CLIENT_MANAGER_PLACES;
     }
     group_init(core, &core->managers, WIRE_GROUP_MANAGERS, core->list.count);
     return core;
@@ -164,6 +166,7 @@ static struct call *call_new(struct client_core *core, const struct client_call 
     call->one_partition = from->one_partition;
     call->limit = from->limit;
     call->unordered = from->unordered;
+    call->outwaits_others = from->outwaits_others;
     call->context = from->context;
     call->key = span_of(bytes, from->key.size);
     call->value = span_of(bytes + from->key.size, from->value.size);
@@ -234,19 +237,30 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
     }
 }
 
-void call_fail(struct client_core *core, struct call *call, enum client_reason reason)
+void call_fail_with(struct client_core *core, struct call *call, enum client_reason reason, struct buf *sentence)
 {
     bool maybe = call->request != NULL && request_maybe_proposed(call->request);
-    call_end(core, call, maybe ? CLIENT_UNKNOWN : CLIENT_FAILED, reason, NULL);
+    call_end(core, call, maybe ? CLIENT_UNKNOWN : CLIENT_FAILED, reason, &(struct client_done){.result = sentence});
 }
 
-/* What the servers said last of why they do not take it. */
-static enum client_reason late_because(struct client_core *core, const struct call *call)
+void call_fail(struct client_core *core, struct call *call, enum client_reason reason)
+{
+    call_fail_with(core, call, reason, NULL);
+}
+
+static bool is_astray(const struct client_core *core)
+{
+    return client_home_astray_since(&core->home, core->now) != WIRE_NEVER;
+}
+
+/* Its time is over. The reason is what the servers said last of why they do not take it. */
+static void call_time_out(struct client_core *core, struct call *call)
 {
     const struct group *group =
         call->request == NULL ? NULL : group_find(core, call->request->group);
-    return group != NULL && group->trouble == CLIENT_TROUBLE_FULL ? CLIENT_REASON_NO_ROOM
-                                                                  : CLIENT_REASON_TIMEOUT;
+    bool is_full = group != NULL && group->trouble == CLIENT_TROUBLE_FULL;
+    call_fail_with(core, call, is_full ? CLIENT_REASON_NO_ROOM : CLIENT_REASON_TIMEOUT,
+                   is_astray(core) ? home_explain(core) : NULL);
 }
 
 struct call *call_behind(struct client_core *core, uint64_t id)
@@ -270,7 +284,7 @@ static void time_out_calls(struct client_core *core)
             next_timeout = call->deadline < next_timeout ? call->deadline : next_timeout;
             call = TAILQ_NEXT(call, link);
         } else {
-            call_fail(core, call, late_because(core, call));
+            call_time_out(core, call);
             call = call_behind(core, id);
         }
     }
@@ -290,6 +304,7 @@ void core_begin(struct client_core *core, wire_time now, struct client_out *out)
 void core_finish(struct client_core *core)
 {
     if (!core->closed) {
+        refresh_advance(core);
         shape_advance(core);
         if (!core->fixed)
             group_pump(core, &core->managers);
@@ -345,23 +360,15 @@ void client_core_cancel(struct client_core *core, wire_time now, uint64_t id, st
     core_begin(core, now, out);
     struct call *call = call_behind(core, id - 1);
     if (call != NULL && call->id == id)
-        call_fail(core, call, late_because(core, call));
+        call_time_out(core, call);
     core_finish(core);
-}
-
-/* Returns true for a server of an earlier incarnation of that partition, which was left running. */
-static bool is_left_over(const struct client_core *core, const struct group *group,
-                         const struct wire_sender *sender)
-{
-    return group != &core->managers && sender->group == group->id && sender->cluster == core->shape.map.cluster &&
-           sender->incarnation < core->shape.lifecycles[group->id].incarnation;
 }
 
 static bool is_reply_of(const struct client_core *core, const struct group *group,
                         const struct wire_message *message)
 {
     const struct wire_sender *sender = &message->sender;
-    if (message->type != WIRE_MESSAGE_REPLY || is_left_over(core, group, sender))
+    if (message->type != WIRE_MESSAGE_REPLY || home_is_left_over(core, group->id, sender))
         return false;
     /* Whoever is there instead of who was meant may be of any group and cluster, and says just that. */
     if (message->reply.status == WIRE_STATUS_WRONG_GROUP)
@@ -369,8 +376,8 @@ static bool is_reply_of(const struct client_core *core, const struct group *grou
     if (sender->group != (core->fixed ? core->fixed_partition : group->id))
         return false;
     /* Managers speak without a cluster id until it is founded. */
-    return group == &core->managers || core->shape.map.cluster == 0 || sender->cluster == 0 ||
-           sender->cluster == core->shape.map.cluster;
+    return group == &core->managers || home_addressee(core) == 0 || sender->cluster == 0 ||
+           sender->cluster == home_addressee(core);
 }
 
 static void receive_reply(struct client_core *core, struct group *group, wire_replica from,
@@ -411,9 +418,11 @@ void client_core_receive(struct client_core *core, wire_time now, struct client_
     } else if (group == &core->managers) {
         const struct wire_message translated = seats_translate(core, from.replica, message);
         receive_reply(core, group, from.replica, &translated);
-    } else {
+    } else if (!refresh_hear(core, from, message)) {
         receive_reply(core, group, from.replica, message);
     }
+    if (from.group != WIRE_GROUP_MANAGERS)
+        home_hear_server(core, &message->sender);
     core_finish(core);
 }
 
@@ -438,6 +447,7 @@ void client_core_lost(struct client_core *core, wire_time now, struct client_end
     struct group *group = group_find(core, endpoint.group);
     if (group != NULL)
         group_lose(core, group, endpoint.replica);
+    refresh_alert(core);
     core_finish(core);
 }
 
@@ -477,6 +487,7 @@ wire_time client_core_deadline(const struct client_core *core)
     if (core->closed)
         return WIRE_NEVER;
     wire_time deadline = wire_time_min(core->next_timeout, shape_deadline(core));
+    deadline = wire_time_min(deadline, refresh_deadline(core));
     wire_time of_managers = group_deadline(core, &core->managers);
     if (of_managers < deadline)
         deadline = of_managers;
@@ -563,6 +574,8 @@ static void take_older(struct client_health *health, const struct group *group)
 struct client_health client_core_health(const struct client_core *core)
 {
     struct client_health health = {.trouble = CLIENT_TROUBLE_NONE};
+    if (is_astray(core) && core->call_count + core->watch_count > 0)
+        return (struct client_health){CLIENT_TROUBLE_OTHER_CLUSTER, WIRE_GROUP_MANAGERS, core->home.astray_since};
     if (core->wrong_groups > 0 && core->call_count > 0)
         health = (struct client_health){CLIENT_TROUBLE_WRONG_GROUP, WIRE_GROUP_MANAGERS,
                                         core->wrong_since};

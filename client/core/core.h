@@ -29,6 +29,7 @@
  *   - Where every replica answers reads, they take turns: one that refuses a read or is silent rests for a while, the
  *     longer the longer it is silent, and the read is soon asked elsewhere. Only if all rest do reads go where writes
  *     go. Of a chain the map says so, of other groups the last answer to a read.
+ *   - The client stays with its first cluster (home.h), and asks a server now and then whether the topology has changed.
  *   - Calls of one client on the same key are sent one after the other, in the order submitted, but for
  *     those that are said to be unordered.
  *
@@ -37,6 +38,7 @@
 #ifndef MADKV_CLIENT_CORE_H
 #define MADKV_CLIENT_CORE_H
 
+#include "client/core/home.h"
 #include "client/core/managers.h"
 #include "wire/kv/kv.h"
 #include "wire/log/message.h"
@@ -51,6 +53,8 @@
 #define CLIENT_URGENT_AFTER (1 * WIRE_SECOND) /* of that leader's answering nothing at all: the copies are urgent */
 #define CLIENT_BACKOFF_MIN (5 * WIRE_MS)     /* first pause after a refusal, before jitter */
 #define CLIENT_BACKOFF_MAX (250 * WIRE_MS)   /* longest ordinary pause, before jitter */
+#define CLIENT_REFRESH_BUSY WIRE_SECOND        /* between two questions for the topology while there are calls */
+#define CLIENT_REFRESH_IDLE (10 * WIRE_SECOND) /* likewise while there are none */
 #define CLIENT_SCAN_BYTES_MAX (1024u * 1024 * 1024) /* a scan's result past it: FAILED, TOO_LARGE  \
                                                      */
 
@@ -72,6 +76,8 @@ struct client_core_config {
     wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
     bool hedges_at_once;         /* for tests: both delays of hedging are zero */
     uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
+    uint64_t cluster;            /* of a client: the one that its user expects; 0: the first one that answers */
+    bool takes_any_cluster;      /* of a client: it joins whichever cluster answers */
     bool keeps_list;             /* the transport has one connection for each given manager: none is added */
 };
 
@@ -88,6 +94,7 @@ struct client_call {
     uint64_t limit;     /* of SCAN: end after so many pairs; 0: do not */
     bool peeks;         /* of LOOK: as of struct wire_kv_call */
     bool unordered;     /* it may pass other calls on its key: the caller keeps what order it needs */
+    bool outwaits_others; /* it waits for the client's cluster, and does not fail, while only another one answers */
     void *context;      /* handed back with the end of the call */
 };
 
@@ -131,6 +138,7 @@ enum client_outcome {
     X(DENIED, "this client's key lacks the right for the call")                                    \
     X(PREFIX, "the prefix of this client's right does not cover the call")                         \
     X(KEY, "the service refuses this client's key, or requires one")                               \
+    X(OTHER_CLUSTER, "the addresses lead to another cluster")                                      \
     X(CLOSED, "the client was closed")
 
 enum client_reason {
@@ -151,8 +159,8 @@ struct client_done {
     struct span value;           /* OK, GET and SWAP where found: the value; CHECK and LOOK: the answer
                                   * (wire/kv/check.h); points into result */
     struct buf *result;          /* OK: the bytes of value, of SCAN the pairs; one reference, owned;
-                                  * of an ask NULL if the answer has no bytes. With the reason PREFIX: the
-                                  * server's sentence, for client_reason_explain */
+                                  * of an ask NULL if the answer has no bytes. Else NULL, or a sentence for
+                                  * client_reason_explain */
 };
 
 enum client_effect_kind {
@@ -246,6 +254,43 @@ struct client_freshness client_core_freshness(const struct client_core *core);
 /* The caller has a sign that the shape has changed: the managers are asked for it soon. */
 void client_core_doubt_shape(struct client_core *core, wire_time now, struct client_out *out);
 
+/* What a server tells its clients of the topology. The caller frees its managers. */
+struct wire_summary client_core_summary(const struct client_core *core);
+
+/* --- who answers ------------------------------------------------------------------------------ */
+
+/* Sets the date, in microseconds since 1970, by which the core judges a restore. */
+void client_core_set_date(struct client_core *core, wire_time now, wire_time date);
+const struct client_home *client_core_home(const struct client_core *core);
+/* Returns true if the message comes from another node than the one that the endpoint names. The transport then closes
+ * that connection, and resolves its address again. */
+bool client_core_is_wrong_node(const struct client_core *core, struct client_endpoint from,
+                               const struct wire_message *message);
+/* Returns true if closing the connection to that endpoint would leave a write in doubt. */
+bool client_core_awaits_write(struct client_core *core, struct client_endpoint endpoint);
+
+/* --- several cores of one client (client/net/cache.h) ------------------------------------------ */
+
+/* What a core knows of its cluster. Zero-initialised: nothing. */
+struct client_known {
+    struct client_lineage lineage; /* its cluster */
+    struct buf *topology;          /* encoded (wire/cluster/topology.h); NULL: it has no shape of that cluster */
+    wire_time asked;               /* the shape is at least as new as of then; -1 without one */
+};
+
+/* A number that rises whenever client_core_known may have changed. */
+uint64_t client_core_changes(const struct client_core *core);
+/* The caller owns the reference to its topology. */
+struct client_known client_core_known(const struct client_core *core);
+/* Returns true if `self` is at least as new as `other`. Of two unrelated clusters `other` stays, unless the client
+ * takes any. */
+bool client_known_replaces(const struct client_known *self, const struct client_known *other, bool takes_any);
+/* Takes the cluster of another core, and whatever is newer of its topology. */
+void client_core_learn(struct client_core *core, wire_time now, const struct client_known *known,
+                       struct client_out *out);
+/* See client_home_note_served. */
+void client_core_note_served(struct client_core *core, wire_time sent);
+
 /* --- how things stand, for people ------------------------------------------------------------- */
 
 #define CLIENT_TROUBLES(X)                                                                         \
@@ -260,6 +305,7 @@ void client_core_doubt_shape(struct client_core *core, wire_time now, struct cli
     X(NOT_FOUNDED, "the managers have no cluster map yet")                                         \
     X(WRONG_GROUP, "the servers and the cluster map disagree")                                     \
     X(SESSION, "the service ends the client's session again and again")                            \
+    X(OTHER_CLUSTER, "the addresses lead to another cluster")                                      \
     X(STRANGE, "these addresses belong to something else")
 
 enum client_trouble {
@@ -294,6 +340,7 @@ struct client_health client_core_health(const struct client_core *core);
     X(wrong_group, "answers: not the group of that key")                                           \
     X(sessions, "sessions opened")                                                                 \
     X(maps, "cluster maps received")                                                               \
+    X(refreshes, "questions to a server whether the topology has changed")                         \
     X(moved, "addresses of managers that were added to the given ones")                            \
     X(late, "answers to an earlier send of a request that was still open, used")                   \
     X(duplicates, "answers to requests already finished, or refusals of earlier sends, dropped")   \
@@ -311,7 +358,7 @@ const struct client_counters *client_core_counters(const struct client_core *cor
 
 const char *client_outcome_text(enum client_outcome outcome);
 const char *client_reason_text(enum client_reason reason);
-/* Likewise, but it prefers the server's sentence. result: of the call's end, or NULL; the text lives as long. */
+/* Likewise, but it prefers the sentence that came with the reason. result: of the call's end, or NULL; the text lives as long. */
 const char *client_reason_explain(enum client_reason reason, const struct buf *result);
 const char *client_trouble_text(enum client_trouble trouble);
 

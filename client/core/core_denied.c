@@ -5,8 +5,8 @@
 
 const char *client_reason_explain(enum client_reason reason, const struct buf *result)
 {
-    return reason == CLIENT_REASON_PREFIX && result != NULL ? (const char *)result->data
-                                                            : client_reason_text(reason);
+    return reason != CLIENT_REASON_NONE && result != NULL ? (const char *)result->data
+                                                          : client_reason_text(reason);
 }
 
 /* The server's sentence as a string that a terminal may get. */

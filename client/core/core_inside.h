@@ -10,6 +10,9 @@
  *     core_session.c  sessions: numbers, window, opening, losing, closing
  *     core_route.c    which group a call belongs to
  *     core_shape.c    the cluster's shape: asking for it, and living with another one
+ *     core_refresh.c  asking a server now and then whether the topology has changed
+ *     core_home.c     which cluster and which node has answered
+ *     core_known.c    what the cores of one client tell each other
  *     core_turns.c    reads where every replica answers them
  *     core_scan.c     scans: pages of every partition merged into one result
  *     core_watch.c    watches: questions to every partition, and their events
@@ -64,6 +67,7 @@ struct request {
     uint64_t newest_serial;       /* of its last send or hedged copy */
     uint64_t last_serial;         /* of its last send */
     wire_time sent;               /* when that was */
+    wire_time first_sent;         /* of MAP: no send was earlier */
     wire_time due;                /* for how long its answer is waited for */
     wire_replica to;              /* to which replica */
     uint64_t epoch;               /* of the group at that time */
@@ -81,7 +85,7 @@ TAILQ_HEAD(request_queue, request);
 
 struct group {
     uint32_t id;               /* partition, or WIRE_GROUP_MANAGERS */
-    uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX */
+    uint8_t replica_count;     /* 1 .. WIRE_REPLICA_COUNT_MAX; of the managers: places in their list */
     bool has_founded_slots;    /* the table gives it those of its founding, so a scan need not name them */
     bool is_empty;             /* the table gives it no hash slot, so scans and watches leave it out */
     uint64_t share;            /* that scans and watches expect of it (wire/kv/move.h) */
@@ -90,8 +94,8 @@ struct group {
     unsigned skipped;          /* a bit for each that has no turn: a former address of a manager */
     bool spreads;              /* every replica answers reads */
     wire_replica read_turn;    /* whose turn it was last, of reads */
-    wire_time rests[WIRE_REPLICA_COUNT_MAX];       /* by replica: how long it rests from reads; 0: it does not */
-    wire_time rests_until[WIRE_REPLICA_COUNT_MAX]; /* ... and when one is to try it */
+    wire_time rests[CLIENT_MANAGER_PLACES];        /* by replica: how long it rests from reads; 0: it does not */
+    wire_time rests_until[CLIENT_MANAGER_PLACES];  /* ... and when one is to try it */
     unsigned hushed;           /* a bit for each that rests for its silence, and was not tried since */
     wire_time patience;        /* with a replica whose turn it is; see turn_patience */
     struct wire_ballot ballot; /* newest one heard of in a hint */
@@ -158,6 +162,7 @@ struct call {
     enum wire_call_kind kind; /* of an ask */
     uint32_t group;          /* of an ask: for whom */
     bool unordered;          /* may pass others on its key */
+    bool outwaits_others;    /* as submitted */
     void *context;           /* the caller's */
     enum wire_kv_op op;      /* which */
     bool peeks;              /* of LOOK: as submitted */
@@ -183,7 +188,22 @@ static inline bool call_is_for_managers(const struct call *call)
     return call->is_ask && call->group == WIRE_GROUP_MANAGERS;
 }
 
+/* The questions to servers for a summary of the topology. */
+struct refresh {
+    struct client_endpoint to; /* the server that answered last */
+    uint64_t tag;              /* of the last question; 0: it was answered */
+    wire_time asked;           /* when that was sent */
+    uint64_t calls;            /* id of the newest call at that time */
+    uint32_t misses;           /* questions in a row that got no answer */
+    wire_time alert_end;       /* until then an idle client asks as often as a busy one */
+    uint64_t digest;           /* of the core's shape; 0: it has none */
+    uint64_t doubted;          /* the managers were asked because a server had this one */
+};
+
 struct client_core {
+    struct client_home home;     /* its cluster */
+    struct refresh refresh;      /* see there */
+    uint64_t changes;            /* counts new shapes and clusters */
     struct client_managers list; /* the managers, or the fixed servers */
     uint64_t follows;      /* see config */
     bool keeps_list;       /* see config */
@@ -216,6 +236,7 @@ struct client_core {
     wire_time wrong_since;       /* when the first came */
     wire_time map_not_before;    /* do not ask for the map again before */
     wire_time map_time;          /* when the last one came */
+    wire_time map_asked;         /* the shape is at least as new as of then */
     uint64_t map_calls;          /* id of the newest call at that time */
     bool is_refused;             /* a server has answered WRONG_GROUP since then */
     bool doubts_map;             /* there is a sign that it is out of date */
@@ -264,6 +285,8 @@ void call_end(struct client_core *core, struct call *call, enum client_outcome o
 /* Ends a call that did not get what it wanted: UNKNOWN if a write of it is in doubt, else FAILED.
  */
 void call_fail(struct client_core *core, struct call *call, enum client_reason reason);
+/* Likewise, with a sentence for client_reason_explain, whose reference it takes. */
+void call_fail_with(struct client_core *core, struct call *call, enum client_reason reason, struct buf *sentence);
 /* The oldest call younger than that one, or NULL. Ending a call may end another one, which waited for it: its keys
  * belong to different partitions. So links are not good for going on from there. */
 struct call *call_behind(struct client_core *core, uint64_t id);
@@ -379,6 +402,8 @@ void reply_handle(struct client_core *core, struct request *request, wire_replic
 void seats_ask(struct client_core *core);
 /* A manager's answer. */
 void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status);
+/* A server has named the managers. */
+void seats_take_summary(struct client_core *core, const struct wire_summary *summary);
 /* A shape has come: takes the managers that were moved, and asks for those that the list may lack. */
 void seats_follow_shape(struct client_core *core);
 /* The list has changed: the managers' group follows. */
@@ -386,6 +411,36 @@ void seats_fit_group(struct client_core *core);
 /* A manager's REPLY, with places in the list for the numbers of its sender and of the leader. A leader without a place
  * is one beyond the group. The copy shares the payload. */
 struct wire_message seats_translate(struct client_core *core, wire_replica from, const struct wire_message *reply);
+
+/* --- core_home.c --- */
+/* The client belongs to that cluster from now on, if it did not before. */
+void home_enter(struct client_core *core, uint64_t cluster);
+/* Returns the cluster that requests name; 0: any. */
+uint64_t home_addressee(const struct client_core *core);
+/* A node of that cluster has answered. Calls fail if only other clusters have for long. */
+void home_meet(struct client_core *core, uint64_t cluster);
+/* Returns a sentence that names the client's cluster and the other one; one reference. */
+struct buf *home_explain(const struct client_core *core);
+/* Returns true if a manager's STATUS is of the client's cluster, or of a restore that the client now follows. */
+bool home_judge_status(struct client_core *core, const struct wire_message *status);
+/* A message has come over the connection to a server. */
+void home_hear_server(struct client_core *core, const struct wire_sender *sender);
+/* Returns true for a server of an earlier incarnation of that partition, which was left running. */
+bool home_is_left_over(const struct client_core *core, uint32_t group, const struct wire_sender *sender);
+/* Returns true if the sender is of the group that was meant, and not another process at its address. */
+bool home_is_meant(const struct client_core *core, uint32_t group, const struct wire_sender *sender);
+
+/* --- core_refresh.c --- */
+/* When the next question is due; WIRE_NEVER: none is. */
+wire_time refresh_deadline(const struct client_core *core);
+/* Asks it, if it is. */
+void refresh_advance(struct client_core *core);
+/* There is a sign that machines are being replaced. */
+void refresh_alert(struct client_core *core);
+/* The core has a new shape, which it asked for at that time. */
+void refresh_follow_shape(struct client_core *core, wire_time asked);
+/* Takes the answer to a question. Returns false if the reply is of something else. */
+bool refresh_hear(struct client_core *core, struct client_endpoint from, const struct wire_message *reply);
 
 /* --- core_session.c --- */
 /* Numbers waiting writes as far as the window goes; opens a session if there is none. */
@@ -447,8 +502,10 @@ wire_time shape_deadline(const struct client_core *core);
 void shape_doubt(struct client_core *core);
 /* A server has answered WRONG_GROUP: the shape is asked for after a pause, which grows with each round. */
 void shape_refused(struct client_core *core);
-/* The answer to the MAP request, which it frees or sends again. */
-void shape_answered(struct client_core *core, struct request *request, struct span answer);
+/* The answer to the MAP request, which it frees or sends again. last: it is of the last send. */
+void shape_answered(struct client_core *core, struct request *request, bool last, struct span answer);
+/* Routes by *shape from now on, and takes it. asked: it is at least as new as of then. */
+void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time asked);
 /* A manager did not understand the MAP request. True: it is asked again, as an older one knows it. */
 bool shape_ask_plainly(struct client_core *core, struct request *request);
 /* The call's last send was not delivered. Unless it is in doubt, it goes to the partition that owns its key now. */

@@ -29,7 +29,8 @@ static void note_place(struct client_core *core, struct group *group, wire_repli
     wire_replica leader = message->reply.leader;
     if (group != &core->managers && leader != WIRE_NO_REPLICA && leader >= group->replica_count)
         shape_doubt(core);
-    if (message->reply.status != WIRE_STATUS_WRONG_GROUP && message->sender.replica != from)
+    if (core->fixed && message->reply.status != WIRE_STATUS_WRONG_GROUP &&
+        message->sender.replica != from)
         group->misplaced = true;
 }
 

@@ -84,8 +84,12 @@ static void on_ok(struct client_core *core, const struct answer *answer)
 {
     core->counters.late += !answer->last;
     if (answer->request->purpose == REQUEST_FOR_MAP) {
-        shape_answered(core, answer->request, payload_of(answer));
+        shape_answered(core, answer->request, answer->last, payload_of(answer));
         return;
+    }
+    if (answer->last && answer->group != &core->managers) {
+        client_home_note_served(&core->home, answer->request->sent);
+        core->refresh.to = (struct client_endpoint){answer->group->id, answer->from};
     }
     /* A new session proves nothing yet: clients that end each other's sessions must back off. */
     if (answer->request->purpose != REQUEST_FOR_OPEN || answer->group->trouble != CLIENT_TROUBLE_SESSION)
@@ -210,11 +214,20 @@ static void refuse_session(struct client_core *core, struct group *group)
     }
 }
 
-/* The answer comes from the partition that was meant, not from another process at its address. */
 static bool is_meant(const struct client_core *core, const struct answer *answer)
 {
-    const struct wire_sender *sender = &answer->message->sender;
-    return core->fixed || (sender->group == answer->group->id && sender->cluster == core->shape.map.cluster);
+    return home_is_meant(core, answer->group->id, &answer->message->sender);
+}
+
+/* Another process has the replica's address. The other replicas may be right, so the request waits for no new map. */
+static void on_stranger(struct client_core *core, const struct answer *answer)
+{
+    struct request *request = answer->request;
+    if (!group_shun(core, answer->group, request, false))
+        again(core, answer, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
+    shape_doubt(core);
+    if (request->purpose == REQUEST_FOR_CALL)
+        shape_reroute(core, request->call);
 }
 
 /* Whether that partition has refused the request for good. */
@@ -228,8 +241,8 @@ static bool has_moved(const struct client_core *core, const struct answer *answe
 static bool stays_in_doubt(const struct client_core *core, const struct answer *answer)
 {
     const struct request *request = answer->request;
-    return request->in_doubt && request->purpose == REQUEST_FOR_CALL && is_meant(core, answer) &&
-           !has_moved(core, answer) && request->group != route_group_of_key(core, request->call->key);
+    return request->in_doubt && request->purpose == REQUEST_FOR_CALL && !has_moved(core, answer) &&
+           request->group != route_group_of_key(core, request->call->key);
 }
 
 /* MALFORMED and WRONG_GROUP. */
@@ -241,6 +254,10 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         return;
     core->counters.wrong_group += wrong_group;
     core->counters.malformed += !wrong_group;
+    if (wrong_group && answer->group != &core->managers && !is_meant(core, answer)) {
+        on_stranger(core, answer);
+        return;
+    }
     if (wrong_group && request->purpose == REQUEST_FOR_OPEN) {
         refuse_session(core, answer->group);
         return;
@@ -265,9 +282,6 @@ static void on_misfit(struct client_core *core, const struct answer *answer)
         return;
     struct span body = buf_span(request->payload);
     bool is_new = wire_kv_is_any(body) || wire_kv_needs(body) != 0;
-    /* The map may name that address for ever, if the partition is not in use. */
-    if (wrong_group && !is_meant(core, answer))
-        group_retreat(core, answer->group, request->epoch, WIRE_NO_REPLICA, CLIENT_TROUBLE_WRONG_GROUP);
     request_hold(core, request);
     if (wrong_group && stays_in_doubt(core, answer))
         call_fail(core, request->call, CLIENT_REASON_MOVED);

@@ -10,9 +10,10 @@
 
 #define SERIAL_MAX ((UINT64_C(1) << (64 - REQUEST_PLACE_BITS)) - 1)
 
-/* An OPEN per group, the MAP, per call and watch a request to each partition at most, and the place of the questions who leads. */
+/* An OPEN per group, the MAP, per call and watch a request to each partition at most, and the places of the questions who leads
+ * and for the topology. */
 static_assert(REQUEST_PLACE_COUNT >
-                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 1) * WIRE_PARTITION_COUNT_MAX + 2,
+                  (CLIENT_CALLS_MAX + WIRE_CLIENT_WATCHES_MAX + 1) * WIRE_PARTITION_COUNT_MAX + 3,
               "places never run out");
 /* A newer ballot makes pauses short again at most that often: elections are no more frequent. */
 #define RENEWAL_TIME WIRE_SECOND
@@ -274,7 +275,7 @@ struct wire_message *group_message(struct client_core *core, const struct group 
     message->type = WIRE_MESSAGE_REQUEST;
     message->sender.role = WIRE_ROLE_CLIENT;
     message->sender.group = core->fixed ? core->fixed_partition : group->id;
-    message->sender.cluster = core->shape.map.cluster;
+    message->sender.cluster = home_addressee(core);
     core->counters.sends++;
     return message;
 }

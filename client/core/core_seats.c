@@ -3,7 +3,6 @@
  * trouble reaching them, and once if its list looks short. So one living manager is enough. See
  * core_inside.h. */
 #include "client/core/core_inside.h"
-#include "wire/base/figures.h"
 
 #define ASK_EVERY WIRE_SECOND
 /* After trouble for this long, the client tries a silent manager at the address that the others
@@ -57,23 +56,31 @@ void seats_follow_shape(struct client_core *core)
     }
 }
 
-static bool is_foreign(const struct client_core *core, struct span figures)
+/* See client_managers_learn. */
+static wire_time silent_since(const struct client_core *core)
 {
-    struct wire_figure cluster;
-    return core->follows != 0 && wire_figure_find(figures, "map.cluster", &cluster) &&
-           cluster.number != core->follows;
+    const struct group *group = &core->managers;
+    bool is_stuck =
+        group->trouble != CLIENT_TROUBLE_NONE && core->now - group->trouble_since >= SILENCE;
+    return is_stuck ? core->now - 2 * ASK_EVERY : -1;
 }
 
 void seats_learn(struct client_core *core, wire_replica from, const struct wire_message *status)
 {
-    const struct group *group = &core->managers;
-    const struct span figures = buf_span(status->payload);
-    if (core->keeps_list || is_foreign(core, figures))
+    if (core->keeps_list)
         return;
-    bool is_stuck =
-        group->trouble != CLIENT_TROUBLE_NONE && core->now - group->trouble_since >= SILENCE;
-    client_managers_heard(&core->list, from, status->sender.replica, core->now);
-    client_managers_read_status(&core->list, figures, is_stuck ? core->now - 2 * ASK_EVERY : -1);
+    if (home_judge_status(core, status)) {
+        client_managers_heard(&core->list, from, status->sender.replica, core->now);
+        client_managers_read_status(&core->list, buf_span(status->payload), silent_since(core));
+    } else {
+        client_managers_disown(&core->list, from);
+    }
+    seats_fit_group(core);
+}
+
+void seats_take_summary(struct client_core *core, const struct wire_summary *summary)
+{
+    client_managers_take_summary(&core->list, summary, silent_since(core));
     seats_fit_group(core);
 }
 
@@ -88,7 +95,7 @@ struct wire_message seats_translate(struct client_core *core, wire_replica from,
     translated.sender.replica = from;
     if (reply->reply.leader != WIRE_NO_REPLICA) {
         wire_replica place = client_managers_place(&core->list, reply->reply.leader);
-        translated.reply.leader = place == WIRE_NO_REPLICA ? WIRE_REPLICA_COUNT_MAX : place;
+        translated.reply.leader = place == WIRE_NO_REPLICA ? CLIENT_MANAGER_PLACES : place;
     }
     return translated;
 }

@@ -102,6 +102,7 @@ void shape_advance(struct client_core *core)
         return;
     core->map_request =
         request_new(core, REQUEST_FOR_MAP, WIRE_CALL_READ, WIRE_GROUP_MANAGERS, question(false));
+    core->map_request->first_sent = core->now;
     request_enqueue(core, core->map_request);
 }
 
@@ -303,15 +304,17 @@ static bool is_same_cluster(const struct wire_shape *a, const struct wire_shape 
            a->founded_partitions == b->founded_partitions;
 }
 
-/* Takes *shape. */
-static void adopt(struct client_core *core, struct wire_shape *shape)
+void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time asked)
 {
     bool is_other = !is_same_cluster(&core->shape, shape);
     bool slots_moved =
         !wire_table_equal(&core->shape.table, &shape->table) ||
         (core->shape.has_tags != shape->has_tags && wire_table_reach(&shape->table) > 1);
     core->counters.maps++;
-    request_free(core, &core->map_request);
+    core->changes++;
+    if (core->map_request != NULL)
+        request_free(core, &core->map_request);
+    group_well(&core->managers);
     forget_bygone(core, shape);
     wire_shape_free(&core->shape);
     core->shape = *shape;
@@ -328,10 +331,12 @@ static void adopt(struct client_core *core, struct wire_shape *shape)
     drop_idle_opens(core);
     core->is_refused = core->doubts_map = false;
     core->map_time = core->now;
+    core->map_asked = asked;
     core->map_calls = core->last_call;
-    core->map_not_before = core->now + MAP_AGAIN; /* unless there is a sign that it is wrong */
+    core->map_not_before = asked + MAP_AGAIN; /* unless there is a sign that it is wrong */
     if (core->follows != 0)
         core->refresh_due = core->now + refresh_period(core);
+    refresh_follow_shape(core, asked);
     seats_follow_shape(core);
     route_house_calls(core);
     watches_house(core);
@@ -349,8 +354,10 @@ void client_core_restore(struct client_core *core, struct wire_topology *stored)
         return;
     core->shape = stored->shape;
     stored->shape = (struct wire_shape){0};
+    core->changes++;
     fit_groups(core);
     name_shares(core);
+    refresh_follow_shape(core, 0);
 }
 
 /* Decodes the answer to SHAPE or MAP. Returns false if it is neither. Without a cluster *shape
@@ -373,13 +380,15 @@ static enum client_trouble judge_shape(const struct client_core *core,
 {
     if (shape->map.cluster == 0)
         return CLIENT_TROUBLE_NOT_FOUNDED;
-    bool is_foreign =
-        core->follows != 0 && (shape->map.cluster != core->follows ||
-                               shape->managers.rebuilds < core->shape.managers.rebuilds);
-    return is_foreign ? CLIENT_TROUBLE_STRANGE : CLIENT_TROUBLE_NONE;
+    if (!client_home_admits(&core->home, shape->map.cluster))
+        return CLIENT_TROUBLE_OTHER_CLUSTER;
+    bool is_before_rebuild = shape->map.cluster == core->shape.map.cluster &&
+                             shape->managers.rebuilds < core->shape.managers.rebuilds;
+    return is_before_rebuild ? CLIENT_TROUBLE_STRANGE : CLIENT_TROUBLE_NONE;
 }
 
-void shape_answered(struct client_core *core, struct request *request, struct span answer)
+void shape_answered(struct client_core *core, struct request *request, bool last,
+                    struct span answer)
 {
     struct wire_shape shape = {0};
     bool sound = read_answer(answer, &shape);
@@ -387,8 +396,11 @@ void shape_answered(struct client_core *core, struct request *request, struct sp
     core->counters.malformed += !sound;
     core->is_map_malformed = !sound;
     if (trouble == CLIENT_TROUBLE_NONE) {
-        group_well(&core->managers);
-        adopt(core, &shape);
+        wire_time asked = last ? request->sent : request->first_sent;
+        home_enter(core, shape.map.cluster);
+        client_home_hear(&core->home);
+        client_home_note_served(&core->home, asked);
+        shape_adopt(core, &shape, asked);
     } else {
         bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;
         if (!stays)
@@ -396,6 +408,7 @@ void shape_answered(struct client_core *core, struct request *request, struct sp
         group_retreat(core, &core->managers, request->epoch, stays ? request->to : WIRE_NO_REPLICA,
                       trouble);
         request_enqueue(core, request);
+        home_meet(core, shape.map.cluster);
     }
     wire_shape_free(&shape);
 }

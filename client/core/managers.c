@@ -13,7 +13,8 @@ static void set_address(struct client_manager *place, const char *address)
 void client_managers_init(struct client_managers *self, const char *const *addresses, size_t count)
 {
     assert(count >= 1 && count <= WIRE_REPLICA_COUNT_MAX);
-    *self = (struct client_managers){.count = (uint8_t)count, .given_count = (uint8_t)count};
+    *self = (struct client_managers){
+        .room = WIRE_REPLICA_COUNT_MAX, .count = (uint8_t)count, .given_count = (uint8_t)count};
     for (size_t i = 0; i < count; i++)
         set_address(&self->places[i], addresses[i]);
 }
@@ -64,15 +65,22 @@ wire_replica client_managers_place(const struct client_managers *self, wire_repl
     return place == WIRE_NO_REPLICA && may_guess ? number : place;
 }
 
-/* In a full list the address replaces its manager's last address, or one without a number. One of
- * these exists, since there are no more numbers than places. */
+/* Returns the place that a full list gives up for that manager: a learned one that is its own or
+ * has no number, or else such a given one. There is one, since no two places share a number. */
+static wire_replica place_to_reuse(const struct client_managers *self, wire_replica number)
+{
+    for (wire_replica i = self->given_count; i < self->count; i++) {
+        if (self->places[i].number == number || self->places[i].number == WIRE_NO_REPLICA)
+            return i;
+    }
+    wire_replica place = client_managers_place(self, number);
+    return place != WIRE_NO_REPLICA ? place : place_with_number(self, WIRE_NO_REPLICA);
+}
+
 static wire_replica add_address(struct client_managers *self, const struct wire_seat *seat)
 {
-    wire_replica place = self->count;
-    if (self->count < WIRE_REPLICA_COUNT_MAX)
-        self->count++;
-    else if ((place = client_managers_place(self, seat->replica)) == WIRE_NO_REPLICA)
-        place = place_with_number(self, WIRE_NO_REPLICA);
+    wire_replica place =
+        self->count < self->room ? self->count++ : place_to_reuse(self, seat->replica);
     set_address(&self->places[place], seat->api);
     return place;
 }
@@ -86,6 +94,23 @@ void client_managers_heard(struct client_managers *self, wire_replica place, wir
         return;
     self->places[place].heard = now;
     set_number(self, place, number);
+}
+
+void client_managers_disown(struct client_managers *self, wire_replica place)
+{
+    if (place >= self->count)
+        return;
+    self->places[place].number = WIRE_NO_REPLICA;
+    self->places[place].heard = -1;
+}
+
+void client_managers_start_over(struct client_managers *self)
+{
+    for (wire_replica i = 0; i < self->count; i++)
+        client_managers_disown(self, i);
+    memset(self->moves, 0, sizeof self->moves);
+    self->total = 0;
+    self->version = 0;
 }
 
 static void learn_seat(struct client_managers *self, const struct wire_seat *seat,
@@ -153,6 +178,13 @@ void client_managers_read_status(struct client_managers *self, struct span figur
                   wire_figure_find(figures, "map.managers_version", &version) ? version.number : 0);
     client_managers_learn(self, &seats, silent_since);
     wire_seats_free(&seats);
+}
+
+void client_managers_take_summary(struct client_managers *self, const struct wire_summary *summary,
+                                  wire_time silent_since)
+{
+    set_total(self, summary->manager_count, summary->version);
+    client_managers_learn(self, &summary->managers, silent_since);
 }
 
 void client_managers_restore(struct client_managers *self, const struct wire_topology *stored,

@@ -5,12 +5,15 @@
  * *number*, by which the others name their leader. At most one place has each number: the one where
  * that manager answered last, or where it is said to be.
  *
- * Addresses are added and not replaced while there is room. A given address may be the only one
- * that works from here, as with a tunnel. Pure. */
+ * Addresses are added and not replaced while there is room, and given ones are replaced last. A
+ * given address may be the only one that works from here, as with a tunnel. Pure. */
 #ifndef MADKV_CLIENT_MANAGERS_H
 #define MADKV_CLIENT_MANAGERS_H
 
 #include "wire/cluster/topology.h"
+
+/* Enough for all given addresses, and another one of each manager. */
+enum { CLIENT_MANAGER_PLACES = 2 * WIRE_REPLICA_COUNT_MAX };
 
 struct client_manager {
     char address[WIRE_ADDRESS_TEXT_MAX]; /* host:port */
@@ -19,7 +22,8 @@ struct client_manager {
 };
 
 struct client_managers {
-    struct client_manager places[WIRE_REPLICA_COUNT_MAX]; /* the given ones first */
+    struct client_manager places[CLIENT_MANAGER_PLACES];  /* the given ones first */
+    uint8_t room; /* places that may be used; at first WIRE_REPLICA_COUNT_MAX */
     uint8_t count;                                        /* places in use */
     uint8_t given_count;                                  /* addresses that were given */
     uint8_t total;                                        /* managers that exist; 0: not known */
@@ -34,6 +38,10 @@ void client_managers_init(struct client_managers *self, const char *const *addre
 /* The manager with that number has answered at that place. */
 void client_managers_heard(struct client_managers *self, wire_replica place, wire_replica number,
                            wire_time now);
+/* Another cluster's manager has answered at that place. */
+void client_managers_disown(struct client_managers *self, wire_replica place);
+/* The client has entered another cluster: forgets all but the addresses. */
+void client_managers_start_over(struct client_managers *self);
 /* Learns the managers' addresses among the seats. Adds an address if its manager was moved, or if
  * the given list is too short to name all. silent_since: a manager that has not answered since then
  * is tried at the named address in any case; -1 turns that off. */
@@ -44,6 +52,9 @@ void client_managers_follow(struct client_managers *self, const struct wire_shap
 /* Likewise from a manager's STATUS. */
 void client_managers_read_status(struct client_managers *self, struct span figures,
                                  wire_time silent_since);
+/* Likewise from a server's summary. */
+void client_managers_take_summary(struct client_managers *self, const struct wire_summary *summary,
+                                  wire_time silent_since);
 /* Likewise from a stored topology. */
 void client_managers_restore(struct client_managers *self, const struct wire_topology *stored,
                              wire_time silent_since);

@@ -293,6 +293,7 @@ bool lease_advance(struct lease *self, wire_time now, struct wire_writer *body,
         return false;
     *call = step == LEASE_SCAN ? scan_call(self) : check_call(self, step, body);
     call->timeout = timeout_of(self, now);
+    call->outwaits_others = true; /* a standby goes on after a restore */
     self->flight = step;
     self->sent = now;
     self->values_sent = self->values;

@@ -34,9 +34,10 @@ class AsyncClient:  # pylint: disable=too-many-public-methods
 
     def __init__(self, manager_addrs: str | Sequence[str] | None = None, *,
                  server_addrs: str | Sequence[str] | None = None, timeout: Seconds | None = 0,
-                 notice: Callable[[str], None] | None = tell, key_file: str | os.PathLike[str] | None = None) -> None:
+                 notice: Callable[[str], None] | None = tell, key_file: str | os.PathLike[str] | None = None,
+                 cluster: str | None = None) -> None:
         self._transport = Looped(Service(Settings(to_addresses(manager_addrs), to_addresses(server_addrs),
-                                                  to_timeout(timeout), notice, None, to_path(key_file))))
+                                                  to_timeout(timeout), notice, None, to_path(key_file), cluster)))
 
     def _calls(self, timeout: Seconds | None) -> Calls:
         return Calls(self._transport, timeout)

@@ -35,7 +35,7 @@ class Client:  # pylint: disable=too-many-public-methods
     def __init__(self, manager_addrs: str | Sequence[str] | None = None, *,
                  server_addrs: str | Sequence[str] | None = None, timeout: Seconds | None = 0,
                  notice: Callable[[str], None] | None = tell, watched: int | None = None,
-                 key_file: str | os.PathLike[str] | None = None) -> None:
+                 key_file: str | os.PathLike[str] | None = None, cluster: str | None = None) -> None:
         """`manager_addrs`: host:port of the managers, as a list or with commas between.
 
         `server_addrs`: instead, the servers of a service that has no managers. Without either, MADKV_MANAGER_ADDRS in
@@ -43,10 +43,11 @@ class Client:  # pylint: disable=too-many-public-methods
         gives up; 0: never. `notice` is told when the service cannot be reached, and when it can be again; unless given,
         that goes to stderr, and None turns it off. `watched`: a descriptor; calls end when it hangs up.
         `key_file`: this client's key, for a cluster with keys; by default MADKV_KEY_FILE in the environment names it.
-        The key is read once, here.
+        The key is read once, here. `cluster`: the id of the only cluster to use, or "any"; by default MADKV_CLUSTER
+        names it, or else the client stays with the first cluster that answers.
         """
         self._service = Service(Settings(to_addresses(manager_addrs), to_addresses(server_addrs),
-                                           to_timeout(timeout), notice, watched, to_path(key_file)))
+                                           to_timeout(timeout), notice, watched, to_path(key_file), cluster))
         self._transport = Blocking(self._service)
 
     @property

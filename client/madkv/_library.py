@@ -120,6 +120,7 @@ def _load() -> ctypes.CDLL:
     for name, result, arguments in (
             ("open", ctypes.c_int, [pointer(RawOptions), pointer(handle), pointer(ctypes.c_char_p)]),
             ("close", None, [pointer(handle)]),
+            ("expect_cluster", ctypes.c_int, [handle, ctypes.c_char_p]),
             ("use_key", ctypes.c_int, [handle, ctypes.c_char_p]),
             ("start", ctypes.c_int, [handle, ctypes.c_int, ctypes.c_char_p, size, ctypes.c_char_p, size,
                                      pointer(ctypes.c_uint64)]),

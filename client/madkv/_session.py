@@ -32,19 +32,22 @@ class Settings:
     notice: Callable[[str], None] | None
     watched: int | None
     key_file: bytes | None
+    cluster: str | None
 
     def __post_init__(self) -> None:
         if self.notice is not None:
             require_function(self.notice, "notice")
         if self.watched is not None and not isinstance(self.watched, int):
             raise wrong_type(self.watched, "a descriptor's number as watched")
+        if self.cluster is not None and not isinstance(self.cluster, str):
+            raise wrong_type(self.cluster, "a str as cluster")
 
 
 class Session:
     """A handle of the library. It belongs to one thread at a time."""
 
     def __init__(self, settings: Settings, model: "Session | None" = None) -> None:
-        """With a model, it takes addresses and key from there, and reads neither files nor the environment."""
+        """With a model, it takes addresses, key and topology from there, and reads no file or variable."""
         self.handle = ctypes.c_void_p()
         self.keys: dict[int, bytes] = {}  # of calls in flight: the one that decides on their order
         self.notices: list[str | KeyboardInterrupt] = []  # that came during `take`
@@ -65,6 +68,8 @@ class Session:
             raise Invalid(bytes(problem.value or b"the client is closed").decode(errors="replace"), Outcome.INVALID)
         if model is None and settings.key_file is not None:
             self.require(LIBRARY.madkv_use_key(self.handle, settings.key_file))
+        if model is None and settings.cluster is not None:
+            self.require(LIBRARY.madkv_expect_cluster(self.handle, settings.cluster.encode(errors="replace")))
 
     def close(self) -> None:
         """Closes the handle. Calls in flight get no result."""

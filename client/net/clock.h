@@ -16,4 +16,13 @@ static inline wire_time client_clock(void)
     return (wire_time)time.tv_sec * WIRE_SECOND + time.tv_nsec / 1000;
 }
 
+/* Microseconds since 1970. It may be set back. */
+static inline wire_time client_date(void)
+{
+    struct timespec time;
+    int failed = clock_gettime(CLOCK_REALTIME, &time);
+    assert(!failed);
+    return (wire_time)time.tv_sec * WIRE_SECOND + time.tv_nsec / 1000;
+}
+
 #endif

@@ -16,6 +16,7 @@ enum { BACKLOG_BYTES = WIRE_SESSION_WINDOW * WIRE_COMMAND_BYTES_MAX };
 /* Between two attempts to connect, at first, and twice as long each time, up to that. */
 #define PAUSE_FIRST (50 * WIRE_MS)
 #define PAUSE_LAST (500 * WIRE_MS)
+#define REDIAL_GAP WIRE_SECOND /* the name may lead to the wrong node for long */
 
 struct client_link {
     struct client_alarm *alarm;        /* its own set and clock; NULL: it is in the caller's set */
@@ -27,6 +28,7 @@ struct client_link {
     bool is_starved;         /* the last attempt lacked a descriptor or memory */
     wire_time due;           /* of an attempt: its end, or its beginning; WIRE_NEVER: up */
     wire_time pause;         /* before the next one */
+    wire_time redial_after;  /* client_link_redial does nothing before */
     bool has_news;           /* there may be a whole message in what was received */
     bool has_ended;          /* nothing will follow it */
     bool is_dry;             /* the kernel had no more than that just now */
@@ -256,6 +258,21 @@ bool client_link_next(struct client_link *self, struct wire_message *message)
         return true;
     look(self);
     return false;
+}
+
+bool client_link_redial(struct client_link *self)
+{
+    char old[WIRE_ENDPOINT_BYTES];
+    wire_time now = client_clock();
+    if (!client_link_is_up(self) || now < self->redial_after)
+        return false;
+    self->redial_after = now + REDIAL_GAP;
+    wire_connection_close(&self->connection);
+    wire_dial_again(&self->dial, old);
+    self->due = now + PAUSE_FIRST; /* time for the look-up */
+    if (self->alarm != NULL)
+        client_alarm_set(self->alarm, self->due);
+    return true;
 }
 
 /* --- sending ---------------------------------------------------------------------------------- */

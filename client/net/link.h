@@ -41,6 +41,9 @@ bool client_link_send(struct client_link *self, const struct wire_message *messa
 /* The same for many: what is written leaves together, with the next flush. */
 bool client_link_write(struct client_link *self, const struct wire_message *message);
 void client_link_flush(struct client_link *self);
+/* The wrong node is at the other end: closes the connection, resolves the name again, and connects after a pause. It does
+ * nothing, and returns false, if it did so within the last second. */
+bool client_link_redial(struct client_link *self);
 /* How much was dropped. */
 uint64_t client_link_malformed(const struct client_link *self);
 /* Of a link that is not up: why this machine cannot even try to connect, a static text. NULL: it can, and no answer

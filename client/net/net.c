@@ -15,8 +15,8 @@
 enum {
     DRAIN_MESSAGES = 64, /* taken from one link before the others have their turn */
     GOODBYE_MS = 50,     /* what the CLOSE of a session may take at the end */
-    GROUP_BYTES = 128 + WIRE_REPLICA_COUNT_MAX * WIRE_ADDRESS_TEXT_MAX, /* the addresses of one */
-    LINE_BYTES = 2 * GROUP_BYTES + 128, /* a notice */
+    GROUP_BYTES = 128 + CLIENT_MANAGER_PLACES * WIRE_ADDRESS_TEXT_MAX, /* the addresses of one */
+    LINE_BYTES = 2 * GROUP_BYTES + CLIENT_HOME_TEXT_BYTES + 128, /* a notice */
 };
 #define OPENING_TIME (100 * WIRE_MS)    /* a link that is not up by then counts as down */
 #define NOTICE_AFTER (1 * WIRE_SECOND)  /* trouble shorter than that is not worth a line */
@@ -39,6 +39,7 @@ struct peer {
     bool is_quiet;                       /* nothing was there when it was last looked at: its descriptor tells of what
                                           * comes */
     bool has_hung_up;                    /* of UP: poll says that the server closed the connection; sends are refused */
+    bool is_wrong;                       /* of UP: another node than the endpoint's has answered */
     struct wire_message *held;           /* of OPENING: sends in order, owned */
     size_t held_count;                   /* how many */
     size_t held_room;                    /* room at held */
@@ -59,6 +60,7 @@ struct client_net {
     bool is_looped;                  /* an event loop of the caller waits on the alarm */
     bool more;                       /* the last round of work left some for another one */
     struct client_net_config config; /* notice and watch; the rest is not kept */
+    struct client_cache_mark mark;   /* of config.cache */
     enum client_trouble said;        /* what was said last; NONE: that all is well */
     wire_time said_at;               /* when */
     wire_time said_since;            /* since when, as it was said */
@@ -273,10 +275,15 @@ static void judge_refusal(struct client_net *self, const struct peer *peer, wire
 /* Takes note of what became of a link that has nothing more to receive. True: another round is due. */
 static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
 {
+    if (peer->is_wrong && !client_core_awaits_write(self->core, peer->endpoint)) {
+        peer->is_wrong = false;
+        client_link_redial(peer->link);
+    }
     bool up = client_link_is_up(peer->link);
     if (up && peer->state != PEER_UP) {
         peer->state = PEER_UP;
-        peer->has_hung_up = false;
+        peer->has_hung_up = peer->is_wrong = false;
+        client_core_set_date(self->core, client_clock(), client_date());
         peer_flush_held(self, peer, now);
     } else if (!up && peer->state == PEER_UP) {
         peer->state = PEER_DOWN;
@@ -305,6 +312,7 @@ static bool peer_receive(struct client_net *self, struct peer *peer, wire_time n
         if (peer->is_quiet)
             return false;
         client_core_receive(self->core, now, peer->endpoint, &message, &self->out);
+        peer->is_wrong = client_core_is_wrong_node(self->core, peer->endpoint, &message);
         wire_message_clear(&message);
     }
     return true;
@@ -336,14 +344,22 @@ static void carry_out(struct client_net *self, wire_time now)
     client_out_clear(&self->out);
 }
 
+/* Returns `now`. */
+static wire_time sync_cache(struct client_net *self, wire_time now)
+{
+    if (self->config.cache != NULL)
+        client_cache_sync(self->config.cache, &self->mark, self->core, now, &self->out);
+    return now;
+}
+
 uint64_t client_net_submit(struct client_net *self, wire_time now, const struct client_call *call)
 {
-    return client_core_submit(self->core, now, call, &self->out);
+    return client_core_submit(self->core, sync_cache(self, now), call, &self->out);
 }
 
 uint64_t client_net_ask(struct client_net *self, const struct client_ask *ask)
 {
-    return client_core_ask(self->core, client_clock(), ask, &self->out);
+    return client_core_ask(self->core, sync_cache(self, client_clock()), ask, &self->out);
 }
 
 void client_net_cancel(struct client_net *self, uint64_t call)
@@ -354,7 +370,7 @@ void client_net_cancel(struct client_net *self, uint64_t call)
 
 uint64_t client_net_watch(struct client_net *self, const struct client_watching *watching)
 {
-    return client_core_watch(self->core, client_clock(), watching, &self->out);
+    return client_core_watch(self->core, sync_cache(self, client_clock()), watching, &self->out);
 }
 
 void client_net_resume(struct client_net *self, uint64_t watch)
@@ -446,7 +462,10 @@ static void say_trouble(struct client_net *self, const struct client_health *hea
     else
         name_problems(self, health->group, missing, sizeof missing);
     name_refusal(self, health->group, missing, sizeof missing);
-    snprintf(line, sizeof line, "waiting for %s: %s%s", group, client_trouble_text(health->trouble), missing);
+    char both[CLIENT_HOME_TEXT_BYTES];
+    client_home_explain(client_core_home(self->core), both);
+    snprintf(line, sizeof line, "waiting for %s: %s%s", group,
+             health->trouble == CLIENT_TROUBLE_OTHER_CLUSTER ? both : client_trouble_text(health->trouble), missing);
     self->config.notice(self->config.notice_argument, line);
     self->said_since = self->said == CLIENT_TROUBLE_NONE ? health->since : self->said_since;
     self->said = health->trouble;
@@ -504,10 +523,12 @@ void client_net_send(struct client_net *self, wire_time now)
 static bool work(struct client_net *self, wire_time now)
 {
     bool more = false;
+    sync_cache(self, now);
     for (size_t i = 0; i < self->peer_count; i++) {
         if (!rests(self->peers[i]))
             more |= peer_receive(self, self->peers[i], now) || peer_look(self, self->peers[i], now);
     }
+    sync_cache(self, now);
     if (client_core_deadline(self->core) <= now) {
         carry_out(self, now); /* a send that no link takes must not time out: it would be in doubt */
         client_core_wake(self->core, now, &self->out);

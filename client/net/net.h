@@ -4,10 +4,11 @@
  *
  * A link that is being opened holds what is sent over it, for a moment; one that was lost or did
  * not come up takes nothing until it is up again, so that the core goes on to the next
- * replica. */
+ * replica. A link on which the wrong node answers is closed, and its name is resolved again. */
 #ifndef MADKV_CLIENT_NET_H
 #define MADKV_CLIENT_NET_H
 
+#include "client/net/cache.h"
 #include "client/net/clock.h"
 #include "client/core/core_watch.h"
 #include "wire/auth/keys.h"
@@ -21,6 +22,7 @@ struct client_net_config {
     bool watch;            /* give up when the descriptor below hangs up or fails */
     int watched;           /* of a pipe or socket whose reader matters */
     const struct wire_keys *keys; /* outlive it; NULL: those of the process */
+    struct client_cache *cache;   /* shared with the client's other connections; outlives it. NULL: there are none */
     bool waits_for_key;    /* calls wait, and do not fail, while a majority of a group refuses the key */
 };
 

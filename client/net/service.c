@@ -1,5 +1,12 @@
 #include "client/net/service.h"
 
+#include <stdlib.h>
+#include <strings.h>
+
+enum { ID_DIGITS = 16 };
+
+const char *client_service_cluster;
+
 const char *client_service_parse(struct client_service *self, const char *managers,
                                  const char *servers)
 {
@@ -20,6 +27,18 @@ const char *client_service_parse(struct client_service *self, const char *manage
     return NULL;
 }
 
+bool client_service_parse_cluster(struct client_core_config *core, const char *text)
+{
+    bool is_id = strlen(text) == ID_DIGITS && strspn(text, "0123456789abcdefABCDEF") == ID_DIGITS;
+    uint64_t cluster = is_id ? strtoull(text, NULL, 16) : 0;
+    bool takes_any = strcasecmp(text, "any") == 0;
+    if (cluster == 0 && !takes_any && text[0] != '\0')
+        return false;
+    core->cluster = cluster;
+    core->takes_any_cluster = takes_any;
+    return true;
+}
+
 void client_service_take(struct client_service *self, const struct wire_program *program,
                          const char *managers, const char *servers, const char *noun)
 {
@@ -34,4 +53,9 @@ void client_service_take(struct client_service *self, const struct wire_program 
     if (self->count == 0)
         wire_flags_fail(program, flag, servers == NULL ? managers : servers, "at least one %s",
                         noun);
+    if (client_service_cluster == NULL)
+        return;
+    if (!client_service_parse_cluster(&self->core, client_service_cluster))
+        wire_flags_fail(program, "cluster", client_service_cluster, CLIENT_CLUSTER_EXPECTED);
+    setenv("MADKV_CLUSTER", client_service_cluster, 1);
 }

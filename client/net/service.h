@@ -24,12 +24,24 @@ const char *client_service_parse(struct client_service *self, const char *manage
 void client_service_take(struct client_service *self, const struct wire_program *program,
                          const char *managers, const char *servers, const char *noun);
 
+/* Parses the cluster that a user expects into `core`: an id as `status` shows it, "any", or "" for
+ * the first one that answers. Returns false if the text is none of these. */
+bool client_service_parse_cluster(struct client_core_config *core, const char *text);
+#define CLIENT_CLUSTER_EXPECTED "the 16 hex digits that `madkv-admin status` shows, or any"
+
+/* What --cluster said; NULL: nothing. client_service_take passes it on in MADKV_CLUSTER. */
+extern const char *client_service_cluster;
+
+/* Writes the managers' addresses as a handle knows them now, with commas between. Returns false if
+ * it knows no more than its user gave. */
+struct madkv;
+bool client_service_managers(struct madkv *kv, struct wire_writer *list);
+
 /* Makes a handle without managers call that partition instead of partition 0. No call may be in
  * flight. */
-struct madkv;
 void client_service_call_partition(struct madkv *kv, uint32_t partition);
 
-/* Those two, for a program's table of flags. */
+/* Those two and --cluster, for a program's table of flags. */
 #define CLIENT_SERVICE_FLAGS(managers, servers)                                                    \
     {.name = "manager_addrs",                                                                      \
      .variable = "MADKV_MANAGER_ADDRS",                                                            \
@@ -37,11 +49,19 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition);
      .argument = "ADDRESSES",                                                                      \
      .help = "host:port of the managers, comma-separated; any one that lives is enough",           \
      .text = (managers)},                                                                          \
+        {.name = "server_addrs",                                                                   \
+         .choice = 1,                                                                              \
+         .argument = "ADDRESSES",                                                                  \
+         .help = "instead: the servers of a service that has no managers; if they are one "        \
+                 "partition of several, scans lack the other partitions' keys",                    \
+         .text = (servers)},                                                                       \
+        CLIENT_CLUSTER_FLAG
+
+#define CLIENT_CLUSTER_FLAG                                                                        \
     {                                                                                              \
-        .name = "server_addrs", .choice = 1, .argument = "ADDRESSES",                              \
-        .help = "instead: the servers of a service that has no managers; if they are one "         \
-                "partition of several, scans lack the other partitions' keys",                     \
-        .text = (servers)                                                                          \
+        .name = "cluster", .variable = "MADKV_CLUSTER", .argument = "ID|any",                      \
+        .help = "use only the cluster with this id, or any; by default the first that answers",    \
+        .text = &client_service_cluster                                                            \
     }
 
 #endif

@@ -289,6 +289,7 @@ static void pump(struct conductor *self)
         mover_pump(self->mover, self->now);
     }
     topology_look(&self->topology, self->now, self->caller.core, &self->self);
+    topology_tell_api(&self->topology, self->caller.core, &self->self, self->out);
     topology_tell_courier(&self->topology, self->caller.core, &self->self, self->out);
 }
 
@@ -514,6 +515,14 @@ const char *conductor_address(struct smr_role conductor, struct client_endpoint 
 {
     assert(conductor.ops == &conductor_ops);
     return client_core_address(((const struct conductor *)conductor.self)->caller.core, endpoint);
+}
+
+bool conductor_is_wrong_node(struct smr_role conductor, struct client_endpoint from,
+                             const struct wire_message *message)
+{
+    assert(conductor.ops == &conductor_ops);
+    return client_core_is_wrong_node(((const struct conductor *)conductor.self)->caller.core, from,
+                                     message);
 }
 
 void conductor_bound(struct smr_role conductor, size_t requests)

@@ -33,7 +33,7 @@
  * mover (server/coordinator/mover.h) runs in this role, too.
  *
  * Takes CONDUCT, ORDERED, PART, DIVISION and LEADERSHIP from the API, and REPLY from other groups,
- * over connections of its own. Sends CONDUCTED, and REQUEST to other groups. Pure. */
+ * over connections of its own. Sends CONDUCTED and TOPOLOGY, and REQUEST to other groups. Pure. */
 #ifndef MADKV_SERVER_CONDUCTOR_H
 #define MADKV_SERVER_CONDUCTOR_H
 
@@ -56,6 +56,9 @@ void conductor_poll_access(struct smr_role conductor, const struct access_poll *
 
 /* Returns an endpoint's address, or NULL. It is valid until the next event. */
 const char *conductor_address(struct smr_role conductor, struct client_endpoint endpoint);
+/* See client_core_is_wrong_node. */
+bool conductor_is_wrong_node(struct smr_role conductor, struct client_endpoint from,
+                             const struct wire_message *message);
 /* Returns the value that `client` must have in messages received from that endpoint. */
 struct wire_client conductor_connection(struct client_endpoint endpoint);
 

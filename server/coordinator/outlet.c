@@ -166,6 +166,8 @@ static bool outlet_receive(void *outlet, struct wire_message *message)
         while (connection->awake && connection->link != NULL) {
             if (!look(connection, message))
                 continue;
+            if (conductor_is_wrong_node(self->conductor, connection->to, message))
+                client_link_redial(connection->link);
             message->client = conductor_connection(connection->to);
             return true;
         }

@@ -53,6 +53,21 @@ void topology_look(struct topology *self, wire_time now, const struct client_cor
         self->store.restart(self->store.context);
 }
 
+void topology_tell_api(struct topology *self, const struct client_core *core,
+                       const struct wire_sender *own, struct smr_out *out)
+{
+    if (client_core_changes(core) == self->told_changes || client_core_shape(core) == NULL)
+        return;
+    struct wire_summary summary = client_core_summary(core);
+    struct wire_writer bytes = {0};
+    self->told_changes = client_core_changes(core);
+    wire_summary_encode(&summary, &bytes);
+    smr_out_tell(out, own, WIRE_MESSAGE_TOPOLOGY, WIRE_ROLE_API)->payload =
+        wire_writer_take(&bytes);
+    wire_writer_free(&bytes);
+    wire_seats_free(&summary.managers);
+}
+
 void topology_tell_courier(struct topology *self, const struct client_core *core,
                            const struct wire_sender *own, struct smr_out *out)
 {

@@ -27,6 +27,7 @@ struct topology {
     uint64_t list_changes;       /* likewise of the managers' addresses */
     uint64_t hash;               /* of the encoding that was put last */
     wire_time changed_at;        /* when that was; 0: none was */
+    uint64_t told_changes;       /* the core's, when the API was told last */
     uint8_t told_managers;       /* their number, as the courier was told last; 0: it was not */
 };
 
@@ -38,6 +39,10 @@ bool topology_is_left_over(const struct wire_shape *shape, const struct wire_sen
 /* After each event: puts the topology into the store if it has changed. */
 void topology_look(struct topology *self, wire_time now, const struct client_core *core,
                    const struct wire_sender *own);
+/* Likewise: gives the API the summary that it tells clients. It goes out again with each answer of
+ * the managers, since a full queue may drop it. */
+void topology_tell_api(struct topology *self, const struct client_core *core,
+                       const struct wire_sender *own, struct smr_out *out);
 /* Likewise: tells the courier if the number of managers has changed. */
 void topology_tell_courier(struct topology *self, const struct client_core *core,
                            const struct wire_sender *own, struct smr_out *out);

@@ -140,6 +140,10 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_DIVISION:
         api_take_division(self, m, out);
         break;
+    case WIRE_MESSAGE_TOPOLOGY:
+        buf_unref(&self->topology);
+        self->topology = buf_ref(m->payload);
+        break;
     case WIRE_MESSAGE_CHORE:
         api_receive_chore(self, now, m, out);
         api_remind_of_parts(self, now, out);
@@ -241,6 +245,7 @@ static void api_destroy(void *role)
     free(self->calls);
     api_free_watches(self);
     buf_unref(&self->division);
+    buf_unref(&self->topology);
     wire_writer_free(&self->scratch);
     if (self->overseer.ops != NULL)
         self->overseer.ops->destroy(self->overseer.self);

@@ -63,8 +63,8 @@ struct call *api_find_call(struct api *self, uint64_t tag)
     return call->open && call->generation == (uint32_t)(tag >> 32) ? call : NULL;
 }
 
-void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
-               const struct api_answer *answer, struct smr_out *out)
+void api_send_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
+                    const struct api_answer *answer, struct smr_out *out)
 {
     struct wire_message *m =
         smr_out_send(out, SMR_SEND, &self->self, WIRE_MESSAGE_REPLY, WIRE_ROLE_CLIENT, 0);
@@ -75,6 +75,12 @@ void api_reply(struct api *self, const struct wire_client *client, uint64_t clie
     m->reply.ballot = self->leader;
     m->reply.session = answer->session;
     m->payload = answer->payload == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(answer->payload);
+}
+
+void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
+               const struct api_answer *answer, struct smr_out *out)
+{
+    api_send_reply(self, client, client_tag, answer, out);
     if (answer->status == WIRE_STATUS_OK)
         self->counters.replies++;
 }

@@ -231,10 +231,25 @@ static bool is_judged(const struct api *self, wire_time now, const struct wire_m
     return judge(self, now, &request) == status;
 }
 
+/* Every key may ask this. It counts as no call, so that idle clients do not look like load. */
+static void tell_topology(struct api *self, const struct wire_message *m, struct smr_out *out)
+{
+    struct api_answer answer = {.status = WIRE_STATUS_OK, .payload = self->topology};
+    if (!api_means_us(self, m))
+        answer = (struct api_answer){.status = WIRE_STATUS_WRONG_GROUP};
+    else if (self->topology == NULL || m->payload->size > 0)
+        answer = (struct api_answer){.status = WIRE_STATUS_MALFORMED};
+    api_send_reply(self, &m->client, m->request.tag, &answer, out);
+}
+
 static void receive_request(struct api *self, wire_time now, const struct wire_message *m,
                             struct smr_out *out)
 {
     bool asks = m->request.kind == WIRE_CALL_LEADER;
+    if (m->request.kind == WIRE_CALL_TOPOLOGY) {
+        tell_topology(self, m, out);
+        return;
+    }
     self->counters.requests++;
     if (api_take_watch(self, m, out))
         return;

@@ -183,6 +183,7 @@ struct api {
     bool chore_open;             /* a chore of the machine is under way */
     uint32_t conducts;           /* as configured */
     struct buf *division;        /* as the applier told it last; NULL: it has not */
+    struct buf *topology;        /* as the conductor told it last; NULL: it has not */
     wire_time part_told;         /* when PART was last sent to the conductor */
     bool pressed_by_disk;        /* see pressed_until */
     bool vacant;                 /* the leader has died, and an election is under way */
@@ -237,6 +238,9 @@ void api_answer_call(struct api *self, uint64_t tag, enum wire_status status, ui
 void api_doubt_all(struct api *self, struct smr_out *out);
 void api_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
                const struct api_answer *answer, struct smr_out *out);
+/* Likewise, but it does not count the reply. */
+void api_send_reply(struct api *self, const struct wire_client *client, uint64_t client_tag,
+                    const struct api_answer *answer, struct smr_out *out);
 
 /* --- api_requests.c: from the client to the proposer ------------------------------------------ */
 

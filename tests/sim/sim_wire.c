@@ -66,7 +66,7 @@ static bool head_is_refused(struct span head, const struct wire_message *sent)
 static bool call_is_refused(struct span body, const struct wire_message *sent)
 {
     int kind = sent->request.kind & ~(WIRE_CALL_HEDGED | WIRE_CALL_URGENT);
-    if (kind == WIRE_CALL_OPEN || kind == WIRE_CALL_CLOSE || kind == WIRE_CALL_LEADER)
+    if (kind == WIRE_CALL_OPEN || kind == WIRE_CALL_CLOSE || kind == WIRE_CALL_LEADER || kind == WIRE_CALL_TOPOLOGY)
         return body.size > 0;
     struct wire_kv_call kv;
     if (sent->sender.group != WIRE_GROUP_MANAGERS)

@@ -4,6 +4,7 @@
 #include "wire/cluster/chain.h"
 #include "wire/log/electorate.h"
 #include "wire/cluster/note.h"
+#include "wire/cluster/origin.h"
 #include "wire/cluster/restore.h"
 #include "wire/cluster/shape.h"
 #include "wire/kv/kv.h"
@@ -38,6 +39,7 @@ enum wire_right wire_right_of_kind(enum wire_call_kind kind)
     switch (kind) {
     case WIRE_CALL_READ:
     case WIRE_CALL_LEADER:
+    case WIRE_CALL_TOPOLOGY:
         return WIRE_RIGHT_READ;
     case WIRE_CALL_WRITE:
     case WIRE_CALL_OPEN:
@@ -171,6 +173,7 @@ enum wire_right wire_right_of_map(struct span body)
     struct wire_access_call of_access;
     struct wire_restore_call of_restore;
     struct wire_note_call of_note;
+    struct wire_origin origin;
     struct wire_electorate_call of_electorate;
     struct wire_seat_call of_seat;
     struct wire_chain_call of_chain;
@@ -184,6 +187,8 @@ enum wire_right wire_right_of_map(struct span body)
         return right_of_restore(of_restore.op);
     if (wire_note_call_decode(body, &of_note) == WIRE_OK)
         return of_note.op == WIRE_NOTE_ASK ? WIRE_RIGHT_READ : WIRE_RIGHT_ADMIN;
+    if (wire_origin_decode(body, &origin) == WIRE_OK)
+        return WIRE_RIGHT_ADMIN;
     if (wire_access_call_decode(body, &of_access) == WIRE_OK)
         return right_of_access(of_access.op);
     if (wire_seat_call_decode(body, &of_seat) == WIRE_OK)

@@ -6,7 +6,7 @@
 #include "wire/base/codec.h"
 #include "wire/base/hash.h"
 
-enum { TOPOLOGY_VALUES = 3 };
+enum { TOPOLOGY_VALUES = 3, SUMMARY_VALUES = 4 };
 
 void wire_topology_free(struct wire_topology *self)
 {
@@ -26,17 +26,22 @@ void wire_topology_encode(const struct wire_topology *self, struct wire_writer *
         wire_shape_encode(&self->shape, out);
 }
 
+static void read_managers(struct wire_reader *in, struct wire_seats *managers)
+{
+    wire_seats_read(in, managers);
+    for (uint32_t i = 0; i < managers->count; i++) {
+        const struct wire_seat *seat = &managers->seats[i];
+        in->bad |= seat->group != WIRE_GROUP_MANAGERS || seat->api[0] == '\0';
+    }
+}
+
 enum wire_error wire_topology_decode(struct span bytes, struct wire_topology *self)
 {
     struct wire_reader in = wire_reader_of(bytes);
     *self = (struct wire_topology){0};
     uint32_t later = wire_code_open_array(wire_reading(&in), TOPOLOGY_VALUES);
     self->manager_count = (uint8_t)wire_read_uint(&in, WIRE_REPLICA_COUNT_MAX);
-    wire_seats_read(&in, &self->managers);
-    for (uint32_t i = 0; i < self->managers.count; i++) {
-        const struct wire_seat *seat = &self->managers.seats[i];
-        in.bad |= seat->group != WIRE_GROUP_MANAGERS || seat->api[0] == '\0';
-    }
+    read_managers(&in, &self->managers);
     if (!wire_read_nil(&in))
         wire_shape_read(&in, &self->shape);
     wire_read_skip(&in, later);
@@ -64,6 +69,46 @@ const char *wire_topology_founded_at(const struct wire_shape *shape, uint32_t pa
     const struct wire_seat *moved = wire_seats_find(&shape->seats, partition, replica);
     bool is_moved = moved != NULL && moved->number > 0;
     return is_moved ? moved->founded : wire_shape_address(shape, partition, replica);
+}
+
+/* --- the summary ------------------------------------------------------------------------------ */
+
+uint64_t wire_topology_digest(const struct wire_shape *shape)
+{
+    struct wire_writer bytes = {0};
+    wire_seats_encode(&shape->seats, &bytes);
+    wire_write_uint(&bytes, shape->managers.version);
+    for (uint32_t i = 0; i < wire_map_partition_count(&shape->map); i++)
+        wire_write_uint(&bytes, shape->bygone[i]);
+    uint64_t digest = wire_hash_seeded(wire_writer_span(&bytes), wire_topology_hash(shape));
+    wire_writer_free(&bytes);
+    return digest;
+}
+
+void wire_summary_encode(const struct wire_summary *self, struct wire_writer *out)
+{
+    wire_write_array(out, SUMMARY_VALUES);
+    wire_write_uint(out, self->digest);
+    wire_write_uint(out, self->version);
+    wire_write_uint(out, self->manager_count);
+    wire_seats_encode(&self->managers, out);
+}
+
+enum wire_error wire_summary_decode(struct span bytes, struct wire_summary *self)
+{
+    struct wire_reader in = wire_reader_of(bytes);
+    *self = (struct wire_summary){0};
+    uint32_t later = wire_code_open_array(wire_reading(&in), SUMMARY_VALUES);
+    self->digest = wire_read_uint(&in, UINT64_MAX);
+    self->version = (uint32_t)wire_read_uint(&in, UINT32_MAX);
+    self->manager_count = (uint8_t)wire_read_uint(&in, WIRE_REPLICA_COUNT_MAX);
+    read_managers(&in, &self->managers);
+    wire_read_skip(&in, later);
+    if (wire_read_end(&in) == WIRE_OK)
+        return WIRE_OK;
+    wire_seats_free(&self->managers);
+    *self = (struct wire_summary){0};
+    return WIRE_MALFORMED;
 }
 
 /* --- figures ---------------------------------------------------------------------------------- */

@@ -31,7 +31,8 @@
     X(ACCESS, 15)  /* of managers: the access list (wire/auth/access.h) */                         \
     X(NOTES,                                                                                       \
       16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */      \
-    X(MANAGERS, 17) /* of managers: their number changes (manager/own_group.h) */
+    X(MANAGERS, 17) /* of managers: their number changes (manager/own_group.h) */                  \
+    X(ORIGIN, 18)   /* of managers: the source of a restore (wire/cluster/origin.h) */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),
@@ -61,6 +62,10 @@ enum {
     /* Commit f13f9c0. A new group begins with these, and uses a later one once a call needs it. */
     WIRE_FEATURES_FORMAT_8 = WIRE_FEATURES_FORMAT_6 | WIRE_FEATURE_LIFE_CYCLE | WIRE_FEATURE_WAITS |
                              WIRE_FEATURE_RESTORE,
+    /* Commit 744dade. */
+    WIRE_FEATURES_FORMAT_9 = WIRE_FEATURES_FORMAT_8 | WIRE_FEATURE_LARGE_PARTS |
+                             WIRE_FEATURE_COMPARE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES |
+                             WIRE_FEATURE_MANAGERS,
 };
 
 #endif

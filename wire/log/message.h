@@ -240,6 +240,8 @@ struct wire_generations {
 /* Applier to API, and on to the conductor: this group's part of the state is not the one that it was founded with.
  * Payload: as the machine describes it (smr/machine.h). */
 #define WIRE_DIVISION_FIELDS(F)
+/* Conductor to API. Payload: the answer to calls of the kind TOPOLOGY. */
+#define WIRE_TOPOLOGY_FIELDS(F)
 /* --- clients <-> API ----------------------------------------------------------------------------- */
 /* kind: enum wire_call_kind. tag: the client's own, returned. lowest: the lowest number the client
  * has no answer to. number: of a watch, which of the client's. Payload: the machine's command or query. */
@@ -531,7 +533,8 @@ struct wire_generations {
     M(RECORDED, recorded, true)                                                                    \
     M(DECIDED, decided, false)                                                                     \
     M(BARRIER, barrier, false)                                                                     \
-    M(HIGHEST, highest, false)
+    M(HIGHEST, highest, false)                                                                     \
+    M(TOPOLOGY, topology, true)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -610,7 +613,10 @@ enum wire_call_kind {
     /* Never ordered: who leads? The head of every REPLY says it, so programs that do not know this kind answer it,
      * too, with MALFORMED. Those that do answer once they know a leader with a newer ballot than `number` (its round)
      * and `lowest` (its replica), but within a second. No body. */
-    WIRE_CALL_LEADER = 128
+    WIRE_CALL_LEADER = 128,
+    /* Never ordered: any server answers at once with a summary of its topology (wire/cluster/topology.h). One that has
+     * none, or does not know this kind, says MALFORMED. No body. */
+    WIRE_CALL_TOPOLOGY
 };
 
 /* Marks that a client may add to a kind, if the group runs QuePaxa (client/core/core_hedge.c). */

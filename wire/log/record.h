@@ -45,8 +45,10 @@
 #define WIRE_RECORD_FORMAT_RUNS 8
 /* Likewise for programs of commit f13f9c0: a note of a feature above bit 12 brings this one, and so does QuePaxa. */
 #define WIRE_RECORD_FORMAT_LARGE_PARTS 9
+/* Likewise for programs of commit 744dade: a note of a feature above bit 17 brings this one. */
+#define WIRE_RECORD_FORMAT_ORIGIN 10
 /* The highest format that this program reads. */
-#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_LARGE_PARTS
+#define WIRE_RECORD_FORMAT_NEWEST WIRE_RECORD_FORMAT_ORIGIN
 
 /* The format that the identity record needs before the log notes these features (wire/log/feature.h). */
 uint8_t wire_record_format_for(uint64_t features);

@@ -9,35 +9,33 @@ enum {
     LANES_MIN = 4,                            /* that may open, however many partitions there are */
     CALLS_MAX = LANES_MIN * CLIENT_CALLS_MAX, /* under way in all lanes */
 };
-#define PROBE_TIME (10 * WIRE_SECOND) /* then a lane that has no cluster map yet may ask anew */
 
 struct lane {
     struct client_net *net; /* a client of the store */
     size_t calls;           /* under way */
     size_t writes;          /* of them */
-    bool is_probing;        /* it has a read of its own under way, to learn the cluster map */
     bool is_due;            /* it may have something to do */
     bool is_unarmed;        /* its clock is not set */
 };
 
 struct lanes {
-    struct lane all[LANES]; /* each connects when it gets its first call */
-    uint32_t open;          /* the first so many take calls */
-    size_t calls;           /* under way in all of them */
-    bool needs_map;         /* there are managers */
+    struct lane all[LANES];     /* each connects when it gets its first call */
+    uint32_t open;              /* the first so many take calls */
+    size_t calls;               /* under way in all of them */
+    struct client_cache *cache; /* their cluster and its topology */
 };
 
 struct lanes *lanes_new(const struct client_net_config *config, int set)
 {
     struct lanes *self = wire_calloc(1, sizeof *self);
-    struct client_net_config quiet = *config;
-    quiet.notice = NULL; /* one of them tells enough: the first has calls whenever any has */
+    struct client_net_config own = *config;
     self->open = 1;
-    self->needs_map = config->core.server_count == 0;
+    self->cache = own.cache = client_cache_new();
     for (int i = 0; i < LANES; i++) {
         struct lane *lane = &self->all[i];
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = lane};
-        lane->net = client_net_new(i == 0 ? config : &quiet);
+        lane->net = client_net_new(&own);
+        own.notice = NULL; /* one of them tells enough: the first has calls whenever any has */
         lane->is_unarmed = true;
         int failed = epoll_ctl(set, EPOLL_CTL_ADD, client_net_descriptor(lane->net), &event);
         assert(failed == 0);
@@ -49,6 +47,7 @@ void lanes_free(struct lanes **self)
 {
     for (int i = 0; i < LANES; i++)
         client_net_destroy(&(*self)->all[i].net);
+    client_cache_unref(&(*self)->cache);
     free(*self);
     *self = NULL;
 }
@@ -63,7 +62,7 @@ bool lanes_wake(struct lanes *self, const void *who)
 
 _Static_assert(CLIENT_CALLS_MAX <= WIRE_CLIENT_WATCHES_MAX, "each call may be a watch");
 
-/* One place stays free for the probe, or for the watch of all keys. */
+/* One place stays free for the watch of all keys. */
 static bool is_full(const struct lane *lane)
 {
     return lane->calls + 1 >= CLIENT_CALLS_MAX;
@@ -128,7 +127,7 @@ static bool end_history(struct lane *lane, struct client_done *done)
     }
     client_core_place(core, done->call, &place);
     client_core_unwatch(core, done->call);
-    if (done->result == NULL) /* else it explains a denial */
+    if (done->outcome == CLIENT_OK) /* else the result explains the failure */
         done->result = wire_writer_take(&place);
     done->value = buf_span(done->result);
     wire_writer_free(&place);
@@ -160,11 +159,6 @@ struct client_net *lanes_for_watch(struct lanes *self)
     return self->all[0].net;
 }
 
-static const struct wire_map *map_of(const struct lane *lane)
-{
-    return client_core_map(client_net_core(lane->net));
-}
-
 /* A lane has a window for each partition, and connections to each: more partitions, fewer lanes. */
 static bool wants_another(const struct lanes *self)
 {
@@ -176,28 +170,12 @@ static bool wants_another(const struct lanes *self)
     return self->open < LANES_MIN || self->open * partitions < LANES;
 }
 
-/* Opens the next lane if the others are busy, but only once it has the cluster map: its calls would
- * fail while the managers are down. False: there was nothing to do. */
+/* Opens the next lane if the others are busy. False: there was nothing to do. */
 static bool widen(struct lanes *self)
 {
-    if (!wants_another(self))
-        return false;
-    struct lane *next = &self->all[self->open];
-    if (!self->needs_map || map_of(next) != NULL) {
-        self->open++;
-        return true;
-    }
-    if (next->is_probing)
-        return false;
-    const struct client_call probe = {.op = WIRE_KV_GET,
-                                      .key = span_text("first"),
-                                      .timeout = PROBE_TIME,
-                                      .unordered = true,
-                                      .context = next};
-    uint64_t id = client_net_submit(next->net, client_clock(), &probe);
-    assert(id != 0);
-    next->is_probing = next->is_due = true;
-    return true;
+    bool widens = wants_another(self);
+    self->open += widens;
+    return widens;
 }
 
 bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_done *done),
@@ -213,10 +191,7 @@ bool lanes_work(struct lanes *self, void (*take)(void *argument, struct client_d
         bool has_done = client_net_wait(lane->net, 0, &done) == CLIENT_NET_DONE;
         lane->is_due = has_done; /* then there may be more */
         while (has_done) {
-            if (done.context == lane) {
-                lane->is_probing = false;
-                buf_unref(&done.result);
-            } else if (done.op == WIRE_KV_WATCH && done.context == NULL) {
+            if (done.op == WIRE_KV_WATCH && done.context == NULL) {
                 take(argument, &done);
             } else if (done.op != WIRE_KV_WATCH || end_history(lane, &done)) {
                 self->calls--;
@@ -247,5 +222,5 @@ const struct wire_shape *lanes_shape(const struct lanes *self)
 
 const struct wire_map *lanes_map(const struct lanes *self)
 {
-    return map_of(&self->all[0]);
+    return client_core_map(client_net_core(self->all[0].net));
 }

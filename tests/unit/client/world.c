@@ -33,6 +33,23 @@ void world_free(struct world *world)
     free(world);
 }
 
+static struct wire_message reply_to(const struct sent *sent, enum wire_status status);
+
+/* Answers the last question for the topology as a server whose shape is the core's. */
+static void confirm_topology(struct world *world)
+{
+    struct wire_message reply = reply_to(&world->refresh, WIRE_STATUS_OK);
+    struct wire_summary summary = client_core_summary(world->core);
+    struct wire_writer bytes = {0};
+    wire_summary_encode(&summary, &bytes);
+    reply.sender.cluster = world->refresh.message.sender.cluster;
+    reply.payload = wire_writer_take(&bytes);
+    client_core_receive(world->core, world->now, world->refresh.to, &reply, &world->out);
+    wire_message_clear(&reply);
+    wire_writer_free(&bytes);
+    wire_seats_free(&summary.managers);
+}
+
 void world_carry_out(struct world *world)
 {
     for (size_t i = 0; i < world->out.count; i++) {
@@ -45,6 +62,12 @@ void world_carry_out(struct world *world)
             world->questions++;
             world->question = (struct sent){effect->to, effect->message};
             world->question.message.payload = NULL;
+        } else if (effect->kind == CLIENT_SEND && effect->message.request.kind == WIRE_CALL_TOPOLOGY) {
+            world->refreshes++;
+            world->refresh = (struct sent){effect->to, effect->message};
+            world->refresh.message.payload = NULL;
+            if (!world->ignores_refreshes)
+                confirm_topology(world);
         } else if (effect->kind == CLIENT_SEND) {
             ck_assert_int_eq(effect->message.type, WIRE_MESSAGE_REQUEST);
             ck_assert_ptr_nonnull(effect->message.payload);

@@ -25,6 +25,9 @@ struct world {
     uint32_t status_asks;      /* questions to managers for who was moved, so far */
     uint32_t questions;        /* who leads, so far */
     struct sent question;      /* the last of them; its payload is not kept */
+    uint32_t refreshes;        /* questions for the topology, so far */
+    struct sent refresh;       /* the last of them; its payload is not kept */
+    bool ignores_refreshes;    /* else the world answers each at once: nothing has changed */
     struct sent *sends;        /* not looked at yet, oldest first */
     size_t send_count;         /* how many */
     struct client_done *dones; /* likewise */

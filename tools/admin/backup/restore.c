@@ -2,7 +2,6 @@
  * clients' port (wire/kv/fill.h). */
 #include <inttypes.h>
 #include <stdlib.h>
-#include <time.h>
 
 #include "client/net/net.h"
 #include "server/store/kv_value.h"
@@ -16,6 +15,7 @@
 #include "tools/admin/cluster/reshape.h"
 #include "tools/admin/progress.h"
 #include "wire/cli/say.h"
+#include "wire/cluster/origin.h"
 #include "wire/kv/fill.h"
 #include "wire/kv/kv.h"
 
@@ -247,10 +247,7 @@ static void restore(struct restore *self, const struct archive_place *place, boo
 
 static uint64_t choose_floor(const struct archive *archive)
 {
-    struct timespec now;
-    clock_gettime(CLOCK_REALTIME, &now);
-    struct floor floor =
-        floor_choose(archive, (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec);
+    struct floor floor = floor_choose(archive, (uint64_t)client_date() * 1000);
     if (floor.is_doubtful)
         wire_say("the backup is ahead of this host's clock. New versions will be above those in "
                  "the backup, but may repeat others that were given since it was made");
@@ -294,6 +291,23 @@ static bool read_lock(const struct admin *admin, struct wire_restore_lock *lock)
     return is_founded && restore_lock_read(admin, lock);
 }
 
+/* Lets the source's running clients in. A failure is a warning, since all pairs are restored. */
+static void tell_origin(const struct restore *self)
+{
+    const struct wire_origin origin = {.cluster = self->archive->cluster,
+                                       .date_ms = (uint64_t)(client_date() / WIRE_MS)};
+    struct wire_writer body = {0}, answer = {0};
+    wire_origin_encode(&origin, &body);
+    const char *problem =
+        admin_ask(self->admin, WIRE_CALL_PLAIN, wire_writer_span(&body), ADMIN_QUEST_TIME, &answer);
+    if (problem != NULL)
+        wire_warn("the restore is complete, but running clients of the old cluster do not follow "
+                  "it until you repeat the command: %s",
+                  problem);
+    wire_writer_free(&body);
+    wire_writer_free(&answer);
+}
+
 static void restore_into(struct restore *self, const struct archive_place *place, bool *is_over)
 {
     struct wire_restore_lock lock = {0};
@@ -307,6 +321,8 @@ static void restore_into(struct restore *self, const struct archive_place *place
         return;
     }
     restore_locked(self, place, is_over);
+    if (self->status == WIRE_EXIT_OK && self->archive->cluster != 0)
+        tell_origin(self);
     bool keeps_lock = self->status != WIRE_EXIT_OK && self->is_unfinished;
     if (!keeps_lock && !restore_lock_free(self->admin, &lock))
         self->status = WIRE_EXIT_FAILED;
@@ -366,10 +382,13 @@ const struct admin_command admin_restore = {
     .arguments = "DIR",
     .argument_max = 1,
     .purpose = "write a backup into a new, empty cluster of any number of partitions and replicas",
-    .more = "Let clients in once it is done. If the command was interrupted, repeat it: it goes\n"
-            "on, unless a client has written meanwhile. Until it has ended, the cluster is not\n"
-            "healthy, and refuses a backup, another number of partitions and the restore of\n"
-            "another backup. --cancel gives it up, and leaves the keys that it wrote.\n"
+    .more = "Running clients of the backup's cluster follow once it is done; start others only\n"
+            "then.\n"
+            "\n"
+            "If the command was interrupted, repeat it: it goes on, unless a client has written\n"
+            "meanwhile. Until it has ended, the cluster is not healthy, and refuses a backup,\n"
+            "another number of partitions and the restore of another backup. --cancel gives it\n"
+            "up, and leaves the keys that it wrote.\n"
             "\n"
             "Keys keep their versions and remaining TTLs. New versions begin at this host's\n"
             "clock, in nanoseconds, so that none repeats; the clock has to be right. Such\n"

@@ -1,0 +1,126 @@
+/* Keeps the topology current before any call is in trouble. See core_inside.h.
+ *
+ * A cluster may replace all of its machines while a client's calls succeed. So the client asks a
+ * server now and then for a summary of the topology (WIRE_CALL_TOPOLOGY). The summary names the
+ * managers, and its digest shows whether the shape has changed. Only then does the client call the
+ * managers, so their load does not grow with the number of idle clients.
+ *
+ * A server's core asks the managers regularly anyway. It asks other servers only while it cannot
+ * reach the managers. */
+#include "client/core/core_inside.h"
+
+/* How long the quick pace lasts after a sign that machines are being replaced. */
+#define ALERT_TIME (30 * WIRE_SECOND)
+/* If the servers give no summary, as released ones do not, the managers are asked this often. */
+#define PLAIN_PERIOD (30 * WIRE_SECOND)
+/* No request has this place. */
+#define QUESTION_PLACE (REQUEST_PLACE_COUNT - 2)
+
+enum { MISSES_MAX = 2 }; /* after so many unanswered questions the managers are asked, too */
+
+static bool seeks_managers(const struct client_core *core)
+{
+    return core->map_request != NULL && core->managers.trouble != CLIENT_TROUBLE_NONE;
+}
+
+wire_time refresh_deadline(const struct client_core *core)
+{
+    const struct refresh *self = &core->refresh;
+    if (core->fixed || core->server_groups == 0)
+        return WIRE_NEVER;
+    if (seeks_managers(core))
+        return self->asked + CLIENT_REFRESH_BUSY;
+    if (core->follows != 0 || core->last_call == 0)
+        return WIRE_NEVER;
+    bool is_busy = self->tag != 0 || self->calls != core->last_call || self->asked < self->alert_end;
+    return self->asked + (is_busy ? CLIENT_REFRESH_BUSY : CLIENT_REFRESH_IDLE);
+}
+
+static struct client_endpoint any_server(struct client_core *core)
+{
+    uint32_t partitions = wire_map_partition_count(&core->shape.map);
+    const struct group *group = core->servers[wire_random_below(&core->random, partitions)];
+    return (struct client_endpoint){
+        group->id, (wire_replica)wire_random_below(&core->random, group->replica_count)};
+}
+
+void refresh_advance(struct client_core *core)
+{
+    struct refresh *self = &core->refresh;
+    if (core->now < refresh_deadline(core))
+        return;
+    self->misses = self->tag == 0 ? 0 : self->misses + 1;
+    if (self->misses >= MISSES_MAX)
+        shape_doubt(core);
+    /* A server that is cut off from the managers has old news of them, so another one is asked. */
+    if (self->misses > 0 || seeks_managers(core) || client_core_address(core, self->to) == NULL)
+        self->to = any_server(core);
+    uint8_t *nothing;
+    struct wire_message *message =
+        group_message(core, core->servers[self->to.group], self->to.replica);
+    message->request.kind = WIRE_CALL_TOPOLOGY;
+    message->request.tag = self->tag = ++core->last_serial << REQUEST_PLACE_BITS | QUESTION_PLACE;
+    message->payload = buf_new(0, &nothing);
+    self->asked = core->now;
+    self->calls = core->last_call;
+    core->counters.refreshes++;
+}
+
+void refresh_alert(struct client_core *core)
+{
+    core->refresh.alert_end = core->now + ALERT_TIME;
+}
+
+void refresh_follow_shape(struct client_core *core, wire_time asked)
+{
+    struct refresh *self = &core->refresh;
+    uint64_t digest = wire_topology_digest(&core->shape);
+    if (self->digest == 0)
+        self->asked = asked;
+    else if (digest != self->digest)
+        refresh_alert(core);
+    if (digest != self->digest)
+        self->doubted = digest;
+    self->digest = digest;
+}
+
+/* A server's summary may be older than the client's shape: then the managers are asked once. */
+static void take_summary(struct client_core *core, const struct wire_summary *summary)
+{
+    struct refresh *self = &core->refresh;
+    seats_take_summary(core, summary);
+    if (summary->digest == self->digest || summary->digest == self->doubted)
+        return;
+    self->doubted = summary->digest;
+    shape_doubt(core);
+}
+
+bool refresh_hear(struct client_core *core, struct client_endpoint from,
+                  const struct wire_message *reply)
+{
+    struct refresh *self = &core->refresh;
+    struct wire_summary summary;
+    if ((reply->reply.tag & (REQUEST_PLACE_COUNT - 1)) != QUESTION_PLACE)
+        return false;
+    if (!home_is_meant(core, from.group, &reply->sender))
+        return true;
+    if (reply->reply.tag == self->tag) {
+        self->tag = 0;
+        if (reply->reply.leader == reply->sender.replica)
+            client_home_note_served(&core->home, self->asked);
+    }
+    if (wire_summary_decode(buf_span(reply->payload), &summary) == WIRE_OK)
+        take_summary(core, &summary);
+    else if (core->now - core->map_time >= PLAIN_PERIOD)
+        shape_doubt(core);
+    wire_seats_free(&summary.managers);
+    return true;
+}
+
+struct wire_summary client_core_summary(const struct client_core *core)
+{
+    return (struct wire_summary){.digest = core->refresh.digest,
+                                 .version = (uint32_t)core->list.version,
+                                 .manager_count = core->list.total,
+                                 .managers = client_managers_seats(&core->list)};
+}

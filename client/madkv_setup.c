@@ -1,0 +1,69 @@
+/* Changes to what a handle connects with: its key, its cluster, and its partition. */
+#include "client/madkv_inside.h"
+
+#include <stdio.h>
+
+#include "wire/auth/key_files.h"
+#include "wire/cli/words.h"
+
+static bool is_in_use(const struct madkv *kv)
+{
+    return kv->in_flight > 0 || kv->open_watches > 0 || kv->leases.count > 0 || kv->is_looped;
+}
+
+enum madkv_outcome madkv_use_key(struct madkv *kv, const char *key_file)
+{
+    char problem[WIRE_KEYS_PROBLEM_BYTES];
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
+    if (key_file == NULL || is_in_use(kv))
+        return handle_invalid(
+            kv, "give a key file, before calls or watches begin, and before madkv_descriptor");
+    struct wire_keys *keys = key_files_read(key_file, false, problem);
+    if (keys == NULL)
+        return handle_invalid(kv, problem);
+    client_net_destroy(&kv->net);
+    wire_keys_free(&kv->keys);
+    kv->config.keys = kv->keys = keys;
+    kv->net = client_net_new(&kv->config);
+    return MADKV_OK;
+}
+
+enum madkv_outcome madkv_expect_cluster(struct madkv *kv, const char *cluster)
+{
+    char problem[HANDLE_PROBLEM_BYTES];
+    HANDLE_ENTER(kv, MADKV_HUNG_UP);
+    if (cluster == NULL || is_in_use(kv))
+        return handle_invalid(
+            kv, "give a cluster, before calls or watches begin, and before madkv_descriptor");
+    if (!client_service_parse_cluster(&kv->config.core, cluster)) {
+        snprintf(problem, sizeof problem, "cluster: given '%.40s', expected %s", cluster,
+                 CLIENT_CLUSTER_EXPECTED);
+        return handle_invalid(kv, problem);
+    }
+    struct client_cache *cache = client_cache_new();
+    client_net_destroy(&kv->net);
+    client_cache_unref(&kv->config.cache);
+    kv->config.cache = cache;
+    kv->net = client_net_new(&kv->config);
+    return MADKV_OK;
+}
+
+void client_service_call_partition(struct madkv *kv, uint32_t partition)
+{
+    handle_part_from_parent(kv);
+    client_net_destroy(&kv->net);
+    kv->config.core.partition = partition;
+    kv->net = client_net_new(&kv->config);
+}
+
+bool client_service_managers(struct madkv *kv, struct wire_writer *list)
+{
+    const struct client_managers *known = client_core_managers(client_net_core(kv->net));
+    const char *addresses[WIRE_REPLICA_COUNT_MAX];
+    if (known->count == known->given_count)
+        return false;
+    size_t count = client_managers_order(known, addresses);
+    for (size_t i = 0; i < count; i++)
+        wire_write_format(list, "%s%s", i == 0 ? "" : ",", addresses[i]);
+    return true;
+}
