@@ -249,8 +249,8 @@ MUTANTS = [
     ("key of another database not invalidated", "client/redis/commands/tracking.c",
      "struct span key = database_strip(stored);", "struct span key = stored;", "unit-redis"),
     ("unknown outcome reported as failure", "client/core/core.c",
-     "call_end(core, call, maybe ? CLIENT_UNKNOWN : CLIENT_FAILED, reason, NULL);",
-     "(void)maybe;\n    call_end(core, call, CLIENT_FAILED, reason, NULL);"),
+     "call_end(core, call, maybe ? CLIENT_UNKNOWN : CLIENT_FAILED, reason,",
+     "(void)maybe;\n    call_end(core, call, CLIENT_FAILED, reason,"),
     ("write sent again under a new number", "client/core/core_request.c",
      "    request->in_doubt = request_changes(request);\n",
      "    if (session_is_current(group, request)) {\n"

@@ -23,6 +23,8 @@ PROFILES = {
     "quepaxa": ["--protocol", "quepaxa"],
     "figure 8": ["--protocol", "raft", "--fault", "figure_8"],
     "expiry": ["--scenario", "expiry"],
+    "new machines": ["--scenario", "new_machines"],
+    "neighbours": focus("neighbour,replace,crash,crash_leader"),
     "full disks": ["--scenario", "full_disks"],
     "slow machines": ["--scenario", "slow_machine", "--protocol", "multipaxos"],
     "short reigns": ["--scenario", "short_reigns", "--protocol", "multipaxos"],

@@ -28,6 +28,13 @@ const char *sim_listed_address(const struct sim *sim, uint32_t group, wire_repli
     return moved->api[0] == '\0' ? NULL : moved->api;
 }
 
+void sim_given_managers(const struct sim *sim, const char *addresses[SIM_REPLICAS_MAX])
+{
+    for (wire_replica i = 0; i < sim->admin.managers; i++)
+        addresses[i] = sim->admin.replaces_all ? sim_listed_address(sim, WIRE_GROUP_MANAGERS, i)
+                                               : sim_first_addresses[i];
+}
+
 int sim_host_of(const char *address)
 {
     return address == NULL ? -1 : 10 * (address[1] - '0') + address[2] - '0';

@@ -30,6 +30,9 @@ struct sim_cluster_group *sim_group_newest(struct sim *sim, uint32_t partition);
 void sim_seat_place(struct wire_seat *seat, int host);
 /* Returns where the managers send clients of that seat, or NULL. */
 const char *sim_listed_address(const struct sim *sim, uint32_t group, wire_replica replica);
+/* Writes the managers' addresses that a new process is given: those of the founding, unless the
+ * operator replaces all machines. */
+void sim_given_managers(const struct sim *sim, const char *addresses[SIM_REPLICAS_MAX]);
 /* Returns -1 for NULL. */
 int sim_host_of(const char *address);
 /* Returns the node that serves at that host, or NULL. */
@@ -72,6 +75,13 @@ void sim_join_begin(struct sim *sim, struct sim_node *node);
 void sim_join_event(struct sim *sim, struct sim_node *node, const struct sim_event *event);
 /* Ends the node's joiner, if it has one. */
 void sim_join_free(struct sim_node *node);
+
+/* --- sim_neighbour.c -------------------------------------------------------------------------- */
+
+/* The second cluster gets a call that was meant for that endpoint. Returns true with its answer,
+ * which the caller clears. */
+bool sim_neighbour_answer(struct sim *sim, struct client_endpoint called,
+                          const struct wire_message *call, struct wire_message *answer);
 
 /* --- sim_electorates.c ------------------------------------------------------------------------ */
 

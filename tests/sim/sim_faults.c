@@ -670,6 +670,8 @@ void sim_faults_begin(struct sim *sim)
     sim->faults_end = sim_draw_time(sim, "end of faults", 5, sim->admin.changes_partitions ? 34 : 19, WIRE_SECOND);
     if (sim_only_fault != NULL || sim->weather.slow_only)
         sim->faults_end = 12 * WIRE_SECOND;
+    if (sim->admin.replaces_all)
+        sim->faults_end = 30 * WIRE_SECOND;
     sim->deadline = sim->faults_end + 40 * WIRE_SECOND;
     schedule_fault(sim, sim->faults_end, FAULT_HEAL, -1);
     if (sim->weather.kinds != 0)

@@ -51,6 +51,7 @@ static const struct feature features[] = {
     ACTION("old_directories", reuses_directories, 500, "it starts servers on old directories"),
     ACTION("forgotten", forgets, 300, "it forgets to start servers"),
     ACTION("no_directory", omits_directory, 300, "it starts new servers without a directory"),
+    ACTION("neighbour", has_neighbour, 150, "its second cluster takes every free address"),
     ACTION("access", changes_access, 200, "it adds and removes clients"),
     {"amid_change", "faults strike right after steps of a resize", AT(admin.strikes), 500,
      FROM_TO(50, 750), .is_event = true},

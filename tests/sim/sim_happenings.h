@@ -209,6 +209,8 @@ struct sim_happenings {
     X(servers_started_over)                                                                        \
     X(losses_accepted)                                                                             \
     X(calls_to_strangers)                                                                          \
+    X(calls_to_neighbour)                                                                          \
+    X(all_machines_replaced)                                                                       \
     X(stray_messages)                                                                              \
     /* watchers */                                                                                 \
     X(mirror_pairs)                                                                                \

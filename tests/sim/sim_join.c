@@ -431,7 +431,9 @@ static struct join_flags flags_of(struct sim *sim, struct sim_node *node)
 void sim_join_begin(struct sim *sim, struct sim_node *node)
 {
     const struct join_flags flags = flags_of(sim, node);
-    const struct client_core_config core = {.managers = sim_first_addresses,
+    const char *managers[SIM_REPLICAS_MAX];
+    sim_given_managers(sim, managers);
+    const struct client_core_config core = {.managers = managers,
                                             .manager_count = sim->admin.managers,
                                             .seed = wire_random_next(&sim->random)};
     struct sim_join *self = node->join = wire_calloc(1, sizeof *self);

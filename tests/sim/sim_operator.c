@@ -94,6 +94,10 @@ void sim_operator_draw(struct sim *sim)
     self->wishes_left = 16;
     self->next_wish = sim_draw_time(sim, "first wish", 0, 3000, WIRE_MS);
     draw_size(sim);
+    if (self->replaces_all) {
+        self->managers = self->replicas = self->replicas_max = 3;
+        self->next_wish = 4 * WIRE_SECOND; /* each client has made a call */
+    }
 }
 
 static void look_later(struct sim *sim)
@@ -264,21 +268,58 @@ static void order_size(struct sim *sim, uint8_t replicas, uint32_t partitions)
     send_order(sim, &call);
 }
 
-/* The managers' first two addresses stay: flags and clients have the list of the founding. */
-static void replace_machine(struct sim *sim)
+static void order_move(struct sim *sim, const struct sim_node *node, uint64_t taken)
 {
-    struct sim_node *node = &sim->nodes[sim_below(sim, (uint64_t)sim->node_count)];
     struct wire_seat_call call = {.op = WIRE_SEAT_MOVE,
                                   .seat = {.group = node->group, .replica = node->replica}};
     struct wire_writer body = {0};
-    uint64_t taken = 0;
+    sim_machine_choose(sim, &call.seat, &taken);
+    wire_seat_call_encode(&call, &body);
+    sim_call_managers(sim, &body);
+}
+
+/* Amid faults the managers' first two addresses stay: a client may be cut off for the whole life,
+ * and has only the list of the founding. */
+static void replace_machine(struct sim *sim)
+{
+    struct sim_node *node = &sim->nodes[sim_below(sim, (uint64_t)sim->node_count)];
     if (!sim_node_is_in_use(sim, node) || sim->groups[node->group_index].plan.seats == 1 ||
         (node->group == WIRE_GROUP_MANAGERS && node->replica < 2))
         return;
     sim_fault_crash(sim, node, "is stopped for its replacement");
-    sim_machine_choose(sim, &call.seat, &taken);
-    wire_seat_call_encode(&call, &body);
-    sim_call_managers(sim, &body);
+    order_move(sim, node, 0);
+}
+
+static bool do_all_vote(const struct sim *sim)
+{
+    for (int i = 0; i < sim->node_count; i++) {
+        if (!sim->nodes[i].alive || !sim_node_is_admitted(&sim->nodes[i]))
+            return false;
+    }
+    return true;
+}
+
+/* Replaces the nodes in any order, each some time after the last one votes. */
+static void replace_next_machine(struct sim *sim)
+{
+    struct sim_operator *self = &sim->admin;
+    const uint64_t all = (UINT64_C(1) << sim->node_count) - 1;
+    if (self->left_host >= 0 && sim->nodes[self->replacing].dir.host != self->left_host) {
+        self->replaced |= UINT64_C(1) << self->replacing;
+        self->left_host = -1;
+        sim->happenings->all_machines_replaced += self->replaced == all;
+    }
+    if (!do_all_vote(sim))
+        self->next_wish = wire_time_max(self->next_wish, sim->now + WIRE_SECOND);
+    if (sim->now < self->next_wish || self->replaced == all)
+        return;
+    while (self->left_host < 0) {
+        self->replacing = (int)sim_below(sim, (uint64_t)sim->node_count);
+        if ((self->replaced >> self->replacing & 1) == 0)
+            self->left_host = sim->nodes[self->replacing].dir.host;
+    }
+    order_move(sim, &sim->nodes[self->replacing], UINT64_C(1) << self->left_host);
+    self->next_wish = sim->now + WIRE_SECOND;
 }
 
 bool sim_operator_upgrades_all(const struct sim_operator *self)
@@ -305,7 +346,9 @@ static void give_orders(struct sim *sim)
     const struct sim_operator *self = &sim->admin;
     const struct wire_shape *shape = &sim->shape;
     bool is_healed = sim->now >= sim->faults_end;
-    if (self->replaces && !is_healed && !self->rebuilds_first && sim_chance(sim, 25))
+    if (self->replaces_all && !is_healed)
+        replace_next_machine(sim);
+    else if (self->replaces && !is_healed && !self->rebuilds_first && sim_chance(sim, 25))
         replace_machine(sim);
     sim_access_order(sim);
     if (shape->has_tags)

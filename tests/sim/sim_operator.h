@@ -18,12 +18,17 @@ struct sim_operator {
     bool changes_replicas, changes_partitions, replaces, wants_tags, restores;
     bool changes_managers, loses_managers, changes_access;
     bool stops_early, leaves_running, reuses_directories, forgets, omits_directory;
+    bool has_neighbour; /* it runs a second cluster: sim_neighbour.c */
     unsigned strikes; /* of a step of a change to meet a fault, per thousand */
 
     uint8_t managers;        /* at the founding; 0: one group of servers runs by itself */
     uint8_t wished_managers; /* it orders so many, or has */
     bool has_lost_managers;  /* and has not rebuilt them yet */
     bool rebuilds_first;     /* it changes no machine until it has lost and rebuilt the managers */
+    bool replaces_all;       /* it replaces each machine in turn, and keeps all flags current */
+    uint64_t replaced;       /* then a bit for each node that it has replaced, ... */
+    int replacing;           /* ... the node whose turn it is, ... */
+    int left_host;           /* ... and the host that this one leaves; -1: it is no node's turn */
     uint8_t replicas_max;    /* that it may order */
     uint32_t partitions_max; /* likewise */
     bool founds_with_tags;   /* else it orders them later, if it wants them */

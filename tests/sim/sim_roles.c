@@ -86,7 +86,9 @@ static void add_conductor(struct sim *sim, struct sim_node *node, const struct s
     const struct access_poll poll = {.store = sim_access_store(sim, node),
                                      .cluster = config->self.cluster};
     struct wire_topology stored = sim_roles_stored_topology(sim, node);
-    node->conductor = conductor_new(config, sim_first_addresses, sim->admin.managers);
+    const char *managers[SIM_REPLICAS_MAX];
+    sim_given_managers(sim, managers);
+    node->conductor = conductor_new(config, managers, sim->admin.managers);
     conductor_restore(node->conductor, &store, &stored);
     conductor_poll_access(node->conductor, &poll);
     wire_topology_free(&stored);

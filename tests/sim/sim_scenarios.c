@@ -198,6 +198,20 @@ static void stalls(struct sim *sim)
     sim->workload.think_max = 120 * WIRE_MS;
 }
 
+/* The operator replaces each machine in turn, under clients that began before. Some call seldom. */
+static void new_machines(struct sim *sim)
+{
+    quiet(sim);
+    sim->admin.replaces = sim->admin.replaces_all = true;
+    sim->admin.left_host = -1;
+    sim->weather.kinds = 0;
+    sim->weather.wipes = sim->weather.old = 0;
+    sim->workload.think_max = sim_draw_time(sim, "pause among new machines", 1, 8, WIRE_SECOND);
+    sim->workload.calls_min = (int)(60 * WIRE_SECOND / sim->workload.think_max);
+    sim->workload.calls_more = 1;
+    sim->workload.pipelined = 0;
+}
+
 /* The disks of all servers are nearly full now and then. */
 static void full_disks(struct sim *sim)
 {
@@ -375,6 +389,7 @@ static const struct scenario {
     {"far", 50, OPERATED, far},
     {"lost_managers", 90, MIXED, lost_managers},
     {"rebuilt_managers", 35, OPERATED | MIXED | DENSE | ELECTED, rebuilt_managers},
+    {"new_machines", 20, 0, new_machines},
     {"stalls", 30, 0, stalls},
     {"full_disks", 35, 0, full_disks},
     {"expiry", 20, 0, expiry},

@@ -104,7 +104,10 @@ static size_t count_ends(struct world *world)
     for (size_t i = 0; i < count; i++) {
         const struct client_done *done = &world->dones[i];
         ck_assert_int_eq(done->outcome == CLIENT_OK, done->reason == CLIENT_REASON_NONE);
-        ck_assert_int_eq(done->outcome == CLIENT_OK || done->reason == CLIENT_REASON_PREFIX, done->result != NULL);
+        bool has_result = done->outcome == CLIENT_OK || done->reason == CLIENT_REASON_PREFIX ||
+                          done->reason == CLIENT_REASON_OTHER_CLUSTER;
+        ck_assert(has_result == (done->result != NULL) || done->reason == CLIENT_REASON_TIMEOUT ||
+                  done->reason == CLIENT_REASON_NO_ROOM); /* these may name another cluster */
         ck_assert(done->outcome != CLIENT_UNKNOWN || !wire_kv_is_read(done->op));
         buf_unref(&world->dones[i].result);
     }

@@ -197,12 +197,14 @@ TEST(test_shape_with_a_second_partition_takes_a_read_there_before_any_refusal)
 TEST_LOOP(test_shape_keeps_a_doubtful_write_at_its_partition_until_that_answers, 0, 3)
 {
     uint64_t call = put_in_doubt(1);
-    if (_i == 0)
-        refuse(&sent, 1); /* another server at that address */
-    else if (_i == 1)
+    if (_i == 0) {
+        refuse(&sent, 1); /* another server at that address; the next replica is tried */
+        expect(WIRE_CALL_WRITE, 0);
+    } else if (_i == 1) {
         world_reply(world, &sent, WIRE_STATUS_WRONG_GROUP); /* not for good */
-    else
+    } else {
         doubt_shape();
+    }
     give_shape(1, 2, 3);
     finish_put(call, 0, 9, 1);
 }

@@ -7,8 +7,13 @@ static const char *const ADDRESSES[] = {"a:1", "b:1", "c:1", "d:1", "e:1"};
 
 struct world *world_new(uint32_t partitions, uint8_t rf)
 {
+    return world_new_with(partitions, rf, (struct client_core_config){0});
+}
+
+struct world *world_new_with(uint32_t partitions, uint8_t rf, struct client_core_config config)
+{
     struct world *world = wire_calloc(1, sizeof *world);
-    struct client_core_config config = {.seed = 42};
+    config.seed = 42;
     if (partitions == 0) {
         config.servers = ADDRESSES;
         config.server_count = rf;

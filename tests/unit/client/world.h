@@ -35,6 +35,8 @@ struct world {
 };
 
 struct world *world_new(uint32_t partitions, uint8_t rf);
+/* config: all but the addresses and the seed. */
+struct world *world_new_with(uint32_t partitions, uint8_t rf, struct client_core_config config);
 /* Fails the test if something was sent or done that nobody looked at. */
 void world_free(struct world *world);
 

@@ -100,6 +100,24 @@ TEST(test_backup_is_noted_beside_the_lock_of_a_restore)
     ck_assert_uint_eq(figure.number, 77);
 }
 
+TEST(test_origin_needs_its_feature_and_keeps_the_date_of_the_first_restore)
+{
+    wire_origin_encode(&(struct wire_origin){5, 100}, &body);
+    ck_assert_int_eq(machine.ops->describe(wire_writer_span(&body)).right, WIRE_RIGHT_ADMIN);
+    moment.features &= ~(uint64_t)WIRE_FEATURE_ORIGIN;
+    ck_assert_int_eq(apply(), WIRE_STATUS_MALFORMED);
+    moment.features = machine.ops->features;
+    call((struct wire_note_call){WIRE_NOTE_BACKUP, "", 77});
+    for (uint64_t date_ms = 200; date_ms <= 300; date_ms += 100) {
+        wire_origin_encode(&(struct wire_origin){5, date_ms}, &body);
+        ck_assert_int_eq(apply(), WIRE_STATUS_OK);
+    }
+    machine.ops->figures(machine.self, &body);
+    const struct wire_origin origin = wire_origin_of_figures(wire_writer_span(&body));
+    ck_assert_uint_eq(origin.cluster, 5);
+    ck_assert_uint_eq(origin.date_ms, 200);
+}
+
 TEST_LOOP(test_commands_need_the_feature_and_the_right_admin, WIRE_NOTE_ASK, WIRE_NOTE_OPS)
 {
     struct wire_note_call sent = {.op = (enum wire_note_op)_i};

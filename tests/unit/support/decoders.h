@@ -34,6 +34,8 @@
     X(shape_answer) \
     X(errand) \
     X(topology) \
+    X(summary) \
+    X(origin) \
     X(electorate_call)                                                                             \
     X(plan)                                                                                        \
     X(restore_call)                                                                                \

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "tests/unit/support/seeds.h"
+#include "wire/cluster/origin.h"
 #include "wire/cluster/topology.h"
 
 static struct wire_seats some_seats(struct wire_random *random)
@@ -67,6 +68,22 @@ void seed_topology(struct wire_random *random, struct wire_writer *out)
     wire_writer_free(&bytes);
 }
 
+void seed_summary(struct wire_random *random, struct wire_writer *out)
+{
+    const struct wire_seat manager = {.group = WIRE_GROUP_MANAGERS, .replica = 1, .api = "m:1"};
+    struct wire_summary summary = {.digest = wire_random_next(random), .manager_count = 3};
+    wire_seats_put(&summary.managers, &manager);
+    wire_summary_encode(&summary, out);
+    wire_seats_free(&summary.managers);
+}
+
+void seed_origin(struct wire_random *random, struct wire_writer *out)
+{
+    struct wire_origin origin = {.cluster = wire_random_next(random) | 1};
+    origin.date_ms = wire_random_next(random);
+    wire_origin_encode(&origin, out);
+}
+
 void seed_errand(struct wire_random *random, struct wire_writer *out)
 {
     struct wire_shape_answer answer = {.verdict = wire_random_below(random, WIRE_SHAPE_VERDICTS)};
@@ -111,6 +128,23 @@ enum wire_error run_topology(struct span input)
     assert(topology.managers.count <= WIRE_REPLICA_COUNT_MAX);
     wire_topology_free(&topology);
     return WIRE_OK;
+}
+
+enum wire_error run_summary(struct span input)
+{
+    struct wire_summary summary;
+    enum wire_error error = wire_summary_decode(input, &summary);
+    assert(summary.managers.count <= WIRE_REPLICA_COUNT_MAX);
+    wire_seats_free(&summary.managers);
+    return error;
+}
+
+enum wire_error run_origin(struct span input)
+{
+    struct wire_origin origin;
+    enum wire_error error = wire_origin_decode(input, &origin);
+    assert(error != WIRE_OK || origin.cluster != 0);
+    return error;
 }
 
 enum wire_error run_errand(struct span input)

@@ -10,5 +10,7 @@ enum wire_error run_shape_call(struct span input);
 enum wire_error run_shape_answer(struct span input);
 enum wire_error run_errand(struct span input);
 enum wire_error run_topology(struct span input);
+enum wire_error run_summary(struct span input);
+enum wire_error run_origin(struct span input);
 
 #endif
