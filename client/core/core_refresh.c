@@ -32,13 +32,15 @@ wire_time refresh_deadline(const struct client_core *core)
         return self->asked + CLIENT_REFRESH_BUSY;
     if (core->follows != 0 || core->last_call == 0)
         return WIRE_NEVER;
-    bool is_busy = self->tag != 0 || self->calls != core->last_call || self->asked < self->alert_end;
+    bool is_busy =
+        self->tag != 0 || self->calls != core->last_call || self->asked < self->alert_end;
     return self->asked + (is_busy ? CLIENT_REFRESH_BUSY : CLIENT_REFRESH_IDLE);
 }
 
 static struct client_endpoint any_server(struct client_core *core)
 {
     uint32_t partitions = wire_map_partition_count(&core->shape.map);
+    assert(partitions > 0);
     const struct group *group = core->servers[wire_random_below(&core->random, partitions)];
     return (struct client_endpoint){
         group->id, (wire_replica)wire_random_below(&core->random, group->replica_count)};

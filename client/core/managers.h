@@ -22,12 +22,12 @@ struct client_manager {
 };
 
 struct client_managers {
-    struct client_manager places[CLIENT_MANAGER_PLACES];  /* the given ones first */
-    uint8_t room; /* places that may be used; at first WIRE_REPLICA_COUNT_MAX */
-    uint8_t count;                                        /* places in use */
-    uint8_t given_count;                                  /* addresses that were given */
-    uint8_t total;                                        /* managers that exist; 0: not known */
-    uint64_t version;                       /* of that total (wire/cluster/managers.h) */
+    struct client_manager places[CLIENT_MANAGER_PLACES]; /* the given ones first */
+    uint8_t room;        /* places that may be used; at first WIRE_REPLICA_COUNT_MAX */
+    uint8_t count;       /* places in use */
+    uint8_t given_count; /* addresses that were given */
+    uint8_t total;       /* managers that exist; 0: not known */
+    uint64_t version;    /* of that total (wire/cluster/managers.h) */
     uint32_t moves[WIRE_REPLICA_COUNT_MAX]; /* by number: how often it was moved */
     uint64_t changes;                       /* counts changes of all but `heard` */
 };

@@ -19,7 +19,7 @@ struct sim_operator {
     bool changes_managers, loses_managers, changes_access;
     bool stops_early, leaves_running, reuses_directories, forgets, omits_directory;
     bool has_neighbour; /* it runs a second cluster: sim_neighbour.c */
-    unsigned strikes; /* of a step of a change to meet a fault, per thousand */
+    unsigned strikes;   /* of a step of a change to meet a fault, per thousand */
 
     uint8_t managers;        /* at the founding; 0: one group of servers runs by itself */
     uint8_t wished_managers; /* it orders so many, or has */
