@@ -56,6 +56,11 @@ void client_service_call_partition(struct madkv *kv, uint32_t partition)
     kv->net = client_net_new(&kv->config);
 }
 
+uint64_t client_service_home(const struct madkv *kv)
+{
+    return client_home_cluster(client_core_home(client_net_core(kv->net)));
+}
+
 bool client_service_managers(struct madkv *kv, struct wire_writer *list)
 {
     const struct client_managers *known = client_core_managers(client_net_core(kv->net));

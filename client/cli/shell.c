@@ -162,15 +162,16 @@ static void follow_managers(struct shell *self)
     struct wire_writer list = {0};
     bool is_known = client_service_managers(self->kv, &list);
     wire_write_raw(&list, span_of("", 1));
-    if (!is_known || strcmp((const char *)list.data, self->options.manager_addrs) == 0) {
+    if (is_known && strcmp((const char *)list.data, self->options.manager_addrs) != 0) {
+        wire_writer_free(&self->managers);
+        self->managers = list;
+        self->options.manager_addrs = (const char *)list.data;
+        state_free(&self->state);
+        self->state = state_new(self->options.manager_addrs, NULL);
+    } else {
         wire_writer_free(&list);
-        return;
     }
-    wire_writer_free(&self->managers);
-    self->managers = list;
-    self->options.manager_addrs = (const char *)list.data;
-    state_free(&self->state);
-    self->state = state_new(self->options.manager_addrs, NULL);
+    state_stay_with(self->state, client_service_home(self->kv));
 }
 
 /* From now on Ctrl-C ends a call: the library watches a pipe whose other end the handler closes. */

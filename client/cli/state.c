@@ -19,6 +19,7 @@ struct state {
                       WIRE_SERVER_COUNT_MAX]; /* those given, then those of the map */
     size_t node_count;                        /* how many */
     size_t server_rf;                         /* of the servers; 0: not known */
+    uint64_t cluster;                         /* see state_stay_with */
     wire_time map_deadline;                   /* do not ask for the map before */
     struct client_asker *asker;               /* of all nodes */
     struct client_status *answers;            /* of the last round, by node; owned */
@@ -64,6 +65,16 @@ void state_free(struct state **state)
     free(self);
 }
 
+void state_stay_with(struct state *self, uint64_t cluster)
+{
+    self->cluster = cluster;
+}
+
+static bool is_own(const struct state *self, uint64_t cluster)
+{
+    return self->cluster == 0 || cluster == 0 || cluster == self->cluster;
+}
+
 /* --- the map ---------------------------------------------------------------------------------- */
 
 /* They are asked already: their connections stay, and who is down is not waited for anew. */
@@ -83,7 +94,7 @@ static void learn_map(struct state *self)
     self->map_deadline = client_clock() + MAP_AGAIN;
     if (client_read_map(self->nodes, self->manager_count, false, STATE_MAP_MS, &verdict,
                         &map) != WIRE_OK ||
-        verdict != WIRE_MAP_OK || is_known(self, &map)) {
+        verdict != WIRE_MAP_OK || !is_own(self, map.cluster) || is_known(self, &map)) {
         wire_map_free(&map);
         return;
     }
@@ -98,7 +109,14 @@ static void learn_map(struct state *self)
 
 static bool is_up(const struct state *self, size_t node)
 {
-    return self->answers[node].error == WIRE_OK;
+    const struct client_status *answer = &self->answers[node];
+    struct wire_figure named = {.number = answer->sender.cluster};
+    if (answer->error != WIRE_OK)
+        return false;
+    if (answer->sender.group == WIRE_GROUP_MANAGERS && /* they sign with a hash of their flags */
+        !wire_figure_find(wire_writer_span(&answer->figures), "map.cluster", &named))
+        return true;
+    return is_own(self, named.number);
 }
 
 static bool find_figure(const struct state *self, size_t node, const char *name, struct wire_figure *figure)

@@ -93,6 +93,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     core->hedges_at_once = config->hedges_at_once;
     core->follows = config->follows;
     client_home_init(&core->home, config->follows != 0 ? config->follows : config->cluster, config->takes_any_cluster);
+    core->is_eager = core->doubts_map = config->is_eager && !core->fixed;
     core->keeps_list = config->keeps_list;
     core->refresh_due = config->follows != 0 ? 0 : WIRE_NEVER;
     core->fixed_partition = config->partition;
@@ -346,7 +347,7 @@ uint64_t client_core_ask(struct client_core *core, wire_time now, const struct c
     core_begin(core, now, out);
     struct call *call = call_new(
         core, &(struct client_call){.value = ask->body, .timeout = ask->timeout, .context = ask->context});
-    call->is_ask = true;
+    call->is_ask = call->outwaits_others = true;
     call->kind = ask->kind;
     call->group = ask->of_partition ? ask->partition : WIRE_GROUP_MANAGERS;
     uint64_t id = call->id;
@@ -433,10 +434,11 @@ void client_core_doubt_shape(struct client_core *core, wire_time now, struct cli
     core_finish(core);
 }
 
-void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, struct client_out *out)
+void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, bool may_be_other,
+                          struct client_out *out)
 {
     core_begin(core, now, out);
-    denied_group(core, group);
+    denied_group(core, group, may_be_other);
     core_finish(core);
 }
 
@@ -526,6 +528,11 @@ const char *client_core_address(const struct client_core *core, struct client_en
     if (endpoint.group >= core->server_groups || endpoint.replica >= core->servers[endpoint.group]->replica_count)
         return NULL;
     return wire_shape_address(&core->shape, endpoint.group, endpoint.replica);
+}
+
+bool client_core_is_former(const struct client_core *core, struct client_endpoint endpoint)
+{
+    return endpoint.group == WIRE_GROUP_MANAGERS && (core->managers.skipped >> endpoint.replica & 1) != 0;
 }
 
 size_t client_core_unfinished(const struct client_core *core)

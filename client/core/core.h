@@ -78,6 +78,7 @@ struct client_core_config {
     uint64_t follows;            /* of a server: its cluster. The core takes no other one's shape, and asks for it regularly */
     uint64_t cluster;            /* of a client: the one that its user expects; 0: the first one that answers */
     bool takes_any_cluster;      /* of a client: it joins whichever cluster answers */
+    bool is_eager;               /* of a client: it reaches its cluster, and follows it, before its first call */
     bool keeps_list;             /* the transport has one connection for each given manager: none is added */
 };
 
@@ -98,7 +99,8 @@ struct client_call {
     void *context;      /* handed back with the end of the call */
 };
 
-/* A call as it is, on the managers or on one partition: for those who speak another language than put and get. */
+/* A call as it is, on the managers or on one partition: for those who speak another language than put and get.
+ * It outwaits other clusters, as a client_call can. */
 struct client_ask {
     enum wire_call_kind kind; /* READ or PLAIN; on a partition also WRITE */
     struct span body;         /* the command or query; copied */
@@ -192,7 +194,8 @@ void client_out_free(struct client_out *out);
 
 struct client_core;
 
-/* Exactly one of managers and servers must be given. Nothing is sent before the first call, unless it follows a cluster. */
+/* Exactly one of managers and servers must be given. Nothing is sent before the first call, unless it follows a cluster
+ * or is eager. */
 struct client_core *client_core_new(const struct client_core_config *config);
 /* Before the first event: begins with a stored topology, so that calls need no manager. Takes its shape. */
 void client_core_restore(struct client_core *core, struct wire_topology *stored);
@@ -219,8 +222,10 @@ void client_core_lost(struct client_core *core, wire_time now, struct client_end
 /* The transport did not take the send with that tag: it surely did not arrive, nor ever will. */
 void client_core_unsent(struct client_core *core, wire_time now, uint64_t tag,
                         struct client_out *out);
-/* That group does not let this client in: the calls that need it, and all watches, fail with reason KEY. */
-void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, struct client_out *out);
+/* That group does not let this client in: the calls that need it, and all watches, fail with reason KEY.
+ * may_be_other: the refusals may come from another cluster, so watches wait, and so do calls that outwait others. */
+void client_core_shut_out(struct client_core *core, wire_time now, uint32_t group, bool may_be_other,
+                          struct client_out *out);
 /* The deadline has passed. Harmless at any other time. */
 void client_core_wake(struct client_core *core, wire_time now, struct client_out *out);
 /* When to wake it next; WIRE_NEVER if only an event can change anything. */
@@ -232,6 +237,8 @@ void client_core_close(struct client_core *core, wire_time now, struct client_ou
 /* The text address of an endpoint, or NULL if there is none (any more). Good until the next event.
  */
 const char *client_core_address(const struct client_core *core, struct client_endpoint endpoint);
+/* Returns true if the endpoint is an address that a manager has left. */
+bool client_core_is_former(const struct client_core *core, struct client_endpoint endpoint);
 /* How many calls are unfinished. */
 size_t client_core_unfinished(const struct client_core *core);
 /* Whether that call is a write which waits because the window of its session is full. */

@@ -49,16 +49,17 @@ void denied_request(struct client_core *core, struct group *group, struct reques
 }
 
 /* Calls without a request wait for the map or for another call, or are scans of every group. */
-void denied_group(struct client_core *core, uint32_t group)
+void denied_group(struct client_core *core, uint32_t group, bool may_be_other)
 {
     struct call *call = TAILQ_FIRST(&core->calls);
     while (call != NULL) {
         uint64_t id = call->id;
-        if (call->request == NULL || call->request->group == group)
+        bool waits = may_be_other && call->outwaits_others;
+        if (!waits && (call->request == NULL || call->request->group == group))
             call_fail(core, call, CLIENT_REASON_KEY);
         call = call_behind(core, id);
     }
-    for (uint32_t i = 0; i < core->watch_room; i++) {
+    for (uint32_t i = 0; i < core->watch_room && !may_be_other; i++) {
         if (core->watches[i] != NULL && !core->watches[i]->has_failed)
             watch_fail(core, core->watches[i], CLIENT_REASON_KEY);
     }

@@ -33,9 +33,7 @@ void home_enter(struct client_core *core, uint64_t cluster)
 
 uint64_t home_addressee(const struct client_core *core)
 {
-    if (!core->fixed)
-        return core->shape.map.cluster;
-    return core->home.takes_any ? 0 : core->home.lineage.ids[0];
+    return core->fixed ? client_home_cluster(&core->home) : core->shape.map.cluster;
 }
 
 /* --- another cluster -------------------------------------------------------------------------- */

@@ -195,6 +195,7 @@ struct refresh {
     wire_time asked;           /* when that was sent */
     uint64_t calls;            /* id of the newest call at that time */
     uint32_t misses;           /* questions in a row that got no answer */
+    bool is_plain;             /* the last answer had no summary; a released server counts it as a refusal */
     wire_time alert_end;       /* until then an idle client asks as often as a busy one */
     uint64_t digest;           /* of the core's shape; 0: it has none */
     uint64_t doubted;          /* the managers were asked because a server had this one */
@@ -206,6 +207,7 @@ struct client_core {
     uint64_t changes;            /* counts new shapes and clusters */
     struct client_managers list; /* the managers, or the fixed servers */
     uint64_t follows;      /* see config */
+    bool is_eager;         /* see config */
     bool keeps_list;       /* see config */
     bool fixed;            /* no managers: the addresses are the only partition's */
     uint32_t fixed_partition; /* then messages name it so; inside the core it is partition 0 */
@@ -535,6 +537,6 @@ void scan_stop(struct client_core *core, struct call *call);
  * payload, which only a denial by a prefix has. */
 void denied_request(struct client_core *core, struct group *group, struct request *request, struct span why);
 /* See client_core_shut_out. */
-void denied_group(struct client_core *core, uint32_t group);
+void denied_group(struct client_core *core, uint32_t group, bool may_be_other);
 
 #endif

@@ -30,10 +30,10 @@ wire_time refresh_deadline(const struct client_core *core)
         return WIRE_NEVER;
     if (seeks_managers(core))
         return self->asked + CLIENT_REFRESH_BUSY;
-    if (core->follows != 0 || core->last_call == 0)
+    if (core->follows != 0 || (core->last_call == 0 && !core->is_eager))
         return WIRE_NEVER;
-    bool is_busy =
-        self->tag != 0 || self->calls != core->last_call || self->asked < self->alert_end;
+    bool has_calls = self->calls != core->last_call && !self->is_plain;
+    bool is_busy = self->tag != 0 || has_calls || self->asked < self->alert_end;
     return self->asked + (is_busy ? CLIENT_REFRESH_BUSY : CLIENT_REFRESH_IDLE);
 }
 
@@ -97,6 +97,17 @@ static void take_summary(struct client_core *core, const struct wire_summary *su
     shape_doubt(core);
 }
 
+/* Only a leader knows whether its group serves, so the next question goes there. */
+static void note_answer(struct client_core *core, const struct wire_message *reply)
+{
+    struct refresh *self = &core->refresh;
+    self->tag = 0;
+    if (reply->reply.session != 0)
+        client_home_note_served(&core->home, self->asked);
+    if (reply->reply.leader != WIRE_NO_REPLICA)
+        self->to.replica = reply->reply.leader;
+}
+
 bool refresh_hear(struct client_core *core, struct client_endpoint from,
                   const struct wire_message *reply)
 {
@@ -106,12 +117,10 @@ bool refresh_hear(struct client_core *core, struct client_endpoint from,
         return false;
     if (!home_is_meant(core, from.group, &reply->sender))
         return true;
-    if (reply->reply.tag == self->tag) {
-        self->tag = 0;
-        if (reply->reply.leader == reply->sender.replica)
-            client_home_note_served(&core->home, self->asked);
-    }
-    if (wire_summary_decode(buf_span(reply->payload), &summary) == WIRE_OK)
+    if (reply->reply.tag == self->tag)
+        note_answer(core, reply);
+    self->is_plain = wire_summary_decode(buf_span(reply->payload), &summary) != WIRE_OK;
+    if (!self->is_plain)
         take_summary(core, &summary);
     else if (core->now - core->map_time >= PLAIN_PERIOD)
         shape_doubt(core);

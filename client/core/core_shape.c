@@ -399,7 +399,8 @@ void shape_answered(struct client_core *core, struct request *request, bool last
         wire_time asked = last ? request->sent : request->first_sent;
         home_enter(core, shape.map.cluster);
         client_home_hear(&core->home);
-        client_home_note_served(&core->home, asked);
+        if (shape.map.cluster != core->shape.map.cluster) /* later only servers' answers count */
+            client_home_note_served(&core->home, asked);
         shape_adopt(core, &shape, asked);
     } else {
         bool stays = trouble == CLIENT_TROUBLE_NOT_FOUNDED;

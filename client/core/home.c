@@ -13,9 +13,14 @@ void client_home_init(struct client_home *self, uint64_t cluster, bool takes_any
                                  .astray_since = WIRE_NEVER};
 }
 
+uint64_t client_home_cluster(const struct client_home *self)
+{
+    return self->takes_any ? 0 : self->lineage.ids[0];
+}
+
 bool client_home_admits(const struct client_home *self, uint64_t cluster)
 {
-    return self->takes_any || self->lineage.ids[0] == 0 || self->lineage.ids[0] == cluster;
+    return client_home_cluster(self) == 0 || client_home_cluster(self) == cluster;
 }
 
 bool client_lineage_has(const struct client_lineage *self, uint64_t cluster)

@@ -40,6 +40,8 @@ struct client_home {
 
 /* cluster: the one that the user expects; 0: the first one. */
 void client_home_init(struct client_home *self, uint64_t cluster, bool takes_any);
+/* Returns the only cluster that the client may use; 0: it may use any. */
+uint64_t client_home_cluster(const struct client_home *self);
 /* Returns true if the client may use that cluster. */
 bool client_home_admits(const struct client_home *self, uint64_t cluster);
 /* Returns true if the client belongs to that cluster, or did before. */

@@ -461,6 +461,10 @@ static void on_failure(struct lease *self, wire_time now, enum lease_step step,
         self->state = self->ends_as; /* the next try may find the key deleted by this one */
     if (self->state != LEASE_WAITING)
         return;
+    if (done->reason == CLIENT_REASON_MOVED) { /* as by a restore; a waiter may repeat any step */
+        begin_anew(self);
+        return;
+    }
     self->outcome = done->outcome;
     self->reason = done->reason;
     buf_unref(&self->denial);

@@ -33,9 +33,9 @@ struct peer {
     struct client_source source;         /* first: the epoll set reports it */
     struct client_endpoint endpoint;     /* as the core names it */
     char address[WIRE_ADDRESS_TEXT_MAX]; /* as it was when the link was opened */
-    struct client_link *link;            /* NULL: there was no epoll set when it was last needed; DOWN */
+    struct client_link *link;            /* NULL, and DOWN: its address is outdated, or there was no epoll set */
     enum peer_state state;               /* see above */
-    wire_time opened;                    /* when */
+    wire_time opened;                    /* when it was opened, or last went down */
     bool is_quiet;                       /* nothing was there when it was last looked at: its descriptor tells of what
                                           * comes */
     bool has_hung_up;                    /* of UP: poll says that the server closed the connection; sends are refused */
@@ -258,18 +258,40 @@ static void explain_refusal(const struct client_net *self, const struct peer *pe
     client_key_explain(refusal_of(peer), peer->address, keys, line);
 }
 
+static bool has_moved(const struct client_net *self, const struct peer *peer)
+{
+    const char *address = client_core_address(self->core, peer->endpoint);
+    return address == NULL || strcmp(address, peer->address) != 0;
+}
+
+/* Returns true if the node that refuses the key may be another cluster's, at an address that is wrong for a while. */
+static bool may_be_stranger(const struct client_net *self, const struct peer *peer)
+{
+    return refusal_of(peer) != ZMTP_UNLISTED && client_core_home(self->core)->served >= 0;
+}
+
+static bool counts_as_refusal(const struct client_net *self, const struct peer *peer, wire_time now)
+{
+    return refusal_of(peer) != ZMTP_NOT_REFUSED && !has_moved(self, peer) &&
+           !client_core_is_former(self->core, peer->endpoint) &&
+           (!may_be_stranger(self, peer) || now - peer->opened >= CLIENT_ASTRAY_AFTER);
+}
+
 /* A single node may refuse a key because its list is older; only a majority ends the calls. */
 static void judge_refusal(struct client_net *self, const struct peer *peer, wire_time now)
 {
     uint32_t group = peer->endpoint.group;
-    size_t refusing = 0;
+    size_t refusing = 0, members = 0;
+    if (self->config.waits_for_key || !counts_as_refusal(self, peer, now))
+        return;
     for (size_t i = 0; i < self->peer_count; i++)
-        refusing += self->peers[i]->endpoint.group == group && refusal_of(self->peers[i]) != ZMTP_NOT_REFUSED;
-    struct client_endpoint beyond = {group, (wire_replica)(2 * refusing - 1)};
-    if (self->config.waits_for_key || client_core_address(self->core, beyond) != NULL)
+        refusing += self->peers[i]->endpoint.group == group && counts_as_refusal(self, self->peers[i], now);
+    for (struct client_endpoint one = {group, 0}; client_core_address(self->core, one) != NULL; one.replica++)
+        members += !client_core_is_former(self->core, one);
+    if (2 * refusing <= members)
         return;
     explain_refusal(self, peer, self->refusal);
-    client_core_shut_out(self->core, now, group, &self->out);
+    client_core_shut_out(self->core, now, group, may_be_stranger(self, peer), &self->out);
 }
 
 /* Takes note of what became of a link that has nothing more to receive. True: another round is due. */
@@ -287,6 +309,7 @@ static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
         peer_flush_held(self, peer, now);
     } else if (!up && peer->state == PEER_UP) {
         peer->state = PEER_DOWN;
+        peer->opened = now;
         /* What has not left yet is refused first, else it would count as lost. */
         carry_out(self, now);
         client_core_lost(self->core, now, peer->endpoint, &self->out);
@@ -300,6 +323,8 @@ static bool peer_look(struct client_net *self, struct peer *peer, wire_time now)
         judge_refusal(self, peer, now);
     if (client_link_is_starved(peer->link) && self->shortage == NULL)
         self->shortage = client_link_problem(peer->link);
+    if (peer->state == PEER_DOWN && has_moved(self, peer))
+        peer_close(peer, 0); /* it would call the former address for ever */
     return false;
 }
 
@@ -417,7 +442,7 @@ static void name_missing(const struct client_net *self, uint32_t group, char *te
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
         const struct peer *peer = self->peers[i];
-        if (peer->endpoint.group == group && peer->state == PEER_DOWN && used < size)
+        if (peer->endpoint.group == group && peer->state == PEER_DOWN && !has_moved(self, peer) && used < size)
             used += (size_t)snprintf(text + used, size - used, "%s%s", used == 0 ? "; nothing answers at " : ",",
                                      peer->address);
     }
@@ -432,6 +457,8 @@ static void name_problems(const struct client_net *self, uint32_t group, char *t
     text[0] = '\0';
     for (size_t i = 0; i < self->peer_count; i++) {
         const struct peer *peer = self->peers[i];
+        if (has_moved(self, peer))
+            continue;
         bool is_starved = peer->link == NULL || client_link_is_starved(peer->link);
         const char *problem = is_starved ? "no descriptors left" : client_link_problem(peer->link);
         if (peer->endpoint.group == group && peer->state == PEER_DOWN && problem != NULL && used < size)

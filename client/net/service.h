@@ -37,6 +37,9 @@ extern const char *client_service_cluster;
 struct madkv;
 bool client_service_managers(struct madkv *kv, struct wire_writer *list);
 
+/* Returns the only cluster that a handle may use; 0: it may use any. */
+uint64_t client_service_home(const struct madkv *kv);
+
 /* Makes a handle without managers call that partition instead of partition 0. No call may be in
  * flight. */
 void client_service_call_partition(struct madkv *kv, uint32_t partition);

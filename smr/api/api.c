@@ -143,6 +143,7 @@ static void receive(struct api *self, wire_time now, const struct wire_message *
     case WIRE_MESSAGE_TOPOLOGY:
         buf_unref(&self->topology);
         self->topology = buf_ref(m->payload);
+        self->topology_at = now;
         break;
     case WIRE_MESSAGE_CHORE:
         api_receive_chore(self, now, m, out);

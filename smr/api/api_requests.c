@@ -4,7 +4,8 @@
 
 #include "wire/log/feature.h"
 
-#define BUSY_SAID (10 * WIRE_SECOND) /* being overloaded is an event at most that often */
+#define BUSY_SAID (10 * WIRE_SECOND)    /* being overloaded is an event at most that often */
+#define TOPOLOGY_LIFE (5 * WIRE_SECOND) /* a summary this old shows that the managers are silent */
 
 /* --- judging ---------------------------------------------------------------------------------- */
 
@@ -231,10 +232,20 @@ static bool is_judged(const struct api *self, wire_time now, const struct wire_m
     return judge(self, now, &request) == status;
 }
 
-/* Every key may ask this. It counts as no call, so that idle clients do not look like load. */
-static void tell_topology(struct api *self, const struct wire_message *m, struct smr_out *out)
+/* An elected leader steps down without a majority. A chain's head does not: once a member has
+ * failed, it serves only with the managers' help. */
+static bool serves(const struct api *self, wire_time now)
 {
-    struct api_answer answer = {.status = WIRE_STATUS_OK, .payload = self->topology};
+    return self->leading &&
+           (self->protocol != WIRE_PROTOCOL_CHAIN || now - self->topology_at < TOPOLOGY_LIFE);
+}
+
+/* Every key may ask this. It counts as no call, so that idle clients do not look like load. */
+static void tell_topology(struct api *self, wire_time now, const struct wire_message *m,
+                          struct smr_out *out)
+{
+    struct api_answer answer = {
+        .status = WIRE_STATUS_OK, .session = serves(self, now), .payload = self->topology};
     if (!api_means_us(self, m))
         answer = (struct api_answer){.status = WIRE_STATUS_WRONG_GROUP};
     else if (self->topology == NULL || m->payload->size > 0)
@@ -247,7 +258,7 @@ static void receive_request(struct api *self, wire_time now, const struct wire_m
 {
     bool asks = m->request.kind == WIRE_CALL_LEADER;
     if (m->request.kind == WIRE_CALL_TOPOLOGY) {
-        tell_topology(self, m, out);
+        tell_topology(self, now, m, out);
         return;
     }
     self->counters.requests++;

@@ -184,6 +184,7 @@ struct api {
     uint32_t conducts;           /* as configured */
     struct buf *division;        /* as the applier told it last; NULL: it has not */
     struct buf *topology;        /* as the conductor told it last; NULL: it has not */
+    wire_time topology_at;       /* when that was */
     wire_time part_told;         /* when PART was last sent to the conductor */
     bool pressed_by_disk;        /* see pressed_until */
     bool vacant;                 /* the leader has died, and an election is under way */

@@ -1,16 +1,20 @@
 """A running client stays with its cluster, follows a restore of it, and needs no manager once it is connected."""
 
+import contextlib
 import shutil
 
 import pytest
 
-from harness import EXIT_FAILED, EXIT_USAGE, run
+from harness import EXIT_FAILED, EXIT_USAGE, changed, run, service
+from keys_tests import keyed_cluster, make_keys
+from madkv_redis.resp import Said, Speaker, madkv_redis
 from nodes import come_back
 from python_tests import holds
 from replace_tests import order
 from shell_tests import Shell
 from lab import cluster as local
-from lab.checks import end, kill, require, wait_until
+from lab.checks import end, hold, kill, require, wait_until
+from lab.processes import JOINED, running
 
 
 def id_of(cluster):
@@ -68,6 +72,51 @@ def test_client_refuses_a_restored_copy_of_a_cluster_that_served_on(place):
         require_refused(client, "GET fruit", first, copy, "a restored copy")
         exchange_disks(cluster, ".copy", ".first")
         wait_until("back at its cluster", lambda: client.call("GET fruit") == ["GET fruit pear"])
+
+
+def test_proxy_neither_reads_nor_counts_the_keys_of_another_cluster(place):
+    with place.cluster(1, 1, 1) as cluster, madkv_redis(place, "--manager_addrs", cluster.manager_addrs) as port, \
+            Speaker(port) as proxy:
+        first = id_of(cluster)
+        require(proxy.pipeline([("SET", "a", 1), ("DBSIZE",)]) == ["OK", 1], "a wrong answer")
+        exchange_disks(cluster, ".first")
+        second = id_of(cluster)
+        *reads, count = proxy.pipeline([("GET", "a"), ("GET", "b"), ("DBSIZE",)])
+        require(all(first in str(read) and second in str(read) for read in reads), f"GET got {reads}")
+        require(isinstance(count, Said), f"DBSIZE got {count!r}")
+
+
+@pytest.mark.slow
+def test_client_goes_on_while_other_credentials_guard_its_former_and_present_addresses(place):
+    foreign = ["--keys", make_keys(place, "foreign")]
+    with keyed_cluster(place, make_keys(place), managers=1, strangers=True, protocol=local.RAFT) as cluster, \
+            running(cluster.command("madkv-client", "watch", "fruit"), **JOINED) as watcher:
+        client, former = cluster.client(), []
+        for name in cluster.servers:   # so that the client has a connection to each
+            wait_until(f"led by {name}", lambda name=name: cluster.leader("s0") == name or not run(
+                "madkv-admin", ["--manager_addrs", cluster.manager_addrs, "transfer", name]))
+            client.call("PUT fruit apple")
+        for name in cluster.servers[:2]:
+            former.append(cluster.topology.address(name))
+            end(cluster, name)
+            ports, flags = order(cluster, cluster.manager_addrs, name)
+            cluster.replace(name, ports, changed(flags, keys=None))
+            cluster.wait_healthy()
+        with contextlib.ExitStack() as strangers:
+            for address in former:
+                strangers.enter_context(service(address, args=foreign))
+            for _ in range(10):
+                hold(0.5)
+                require(client.call("GET fruit") == ["GET fruit apple"], "a former address shut the client out")
+        kill(cluster, *cluster.servers)
+        with contextlib.ExitStack() as strangers:
+            for name in cluster.servers:
+                strangers.enter_context(service(cluster.topology.address(name), args=foreign))
+            require_refused(client, "GET fruit", "another cluster's key")
+            hold(2)   # the watcher may have needed longer to meet all of them
+        come_back(cluster, *cluster.servers)
+        cluster.client().call("PUT fruit pear")
+        require(any("pear" in line for line in watcher.stdout), "the watch has ended")
 
 
 def test_user_names_the_cluster_beforehand(place):

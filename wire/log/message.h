@@ -615,7 +615,8 @@ enum wire_call_kind {
      * and `lowest` (its replica), but within a second. No body. */
     WIRE_CALL_LEADER = 128,
     /* Never ordered: any server answers at once with a summary of its topology (wire/cluster/topology.h). One that has
-     * none, or does not know this kind, says MALFORMED. No body. */
+     * none, or does not know this kind, says MALFORMED. `session` of the answer is 1 if its sender leads a group
+     * that serves. No body. */
     WIRE_CALL_TOPOLOGY
 };
 

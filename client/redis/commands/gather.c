@@ -217,6 +217,8 @@ bool gather_take(struct gather *self, const struct execution_place *place, struc
         } else {
             if (done->outcome == CLIENT_OK)
                 end_well(done->result, &items, &end);
+            else
+                end.result = buf_ref(done->result);
             take(argument, &end);
         }
         part = next;

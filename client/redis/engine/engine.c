@@ -56,7 +56,9 @@ static uint64_t submit(void *engine, const struct client_call *call)
     if (call->timeout != 0 &&
         client_core_unfinished(client_net_core(self->store)) >= OPTIONAL_CALLS_MAX)
         return 0;
-    uint64_t id = client_net_submit(self->store, self->now, call);
+    struct client_call patient = *call;
+    patient.outwaits_others = true;
+    uint64_t id = client_net_submit(self->store, self->now, &patient);
     assert(id != 0);
     self->has_calls = true;
     return id;

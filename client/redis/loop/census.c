@@ -86,6 +86,13 @@ static void add(int64_t *sum, int64_t number)
     *sum = number < 0 || *sum < 0 ? -1 : *sum + number;
 }
 
+/* Returns false if the address of that server leads to another cluster or partition. */
+static bool is_meant(const struct census *self, uint32_t server, const struct wire_sender *sender)
+{
+    return (self->map.cluster == 0 || sender->cluster == self->map.cluster) &&
+           (self->core->server_count > 0 || sender->group == server / self->map.server_rf);
+}
+
 /* False: hash slots have moved, so that some were counted twice or not at all. */
 static bool count_once(struct census *self)
 {
@@ -95,6 +102,10 @@ static bool count_once(struct census *self)
     for (uint32_t i = 0; i < count; i++)
         addresses[i] = self->map.servers[i].address;
     client_status_many(addresses, count, ANSWER_MS, results);
+    for (uint32_t i = 0; i < count; i++) {
+        if (!is_meant(self, i, &results[i].sender))
+            results[i].error = WIRE_FAILED;
+    }
     int64_t all_slots = 0;
     bool is_any_silent = false;
     self->found = (struct census_count){0};
@@ -128,10 +139,11 @@ static bool learn_map(struct census *self)
     if (self->core->manager_count > 0)
         client_read_map(self->core->managers, self->core->manager_count, false, ANSWER_MS, &verdict,
                         &map);
-    if (verdict == WIRE_MAP_OK)
+    bool is_own = verdict == WIRE_MAP_OK && map.cluster == self->map.cluster;
+    if (is_own)
         wire_map_copy(&self->map, &map);
     wire_map_free(&map);
-    return verdict == WIRE_MAP_OK;
+    return is_own;
 }
 
 static void *count_all(void *with)
@@ -148,10 +160,11 @@ static void *count_all(void *with)
 }
 
 bool census_begin(struct census *self, const struct client_core_config *core,
-                  const struct wire_map *map)
+                  const struct wire_map *map, uint64_t cluster)
 {
     struct wire_map_server servers[WIRE_REPLICA_COUNT_MAX] = {0};
-    const struct wire_map fixed = {.server_rf = (uint8_t)core->server_count,
+    const struct wire_map fixed = {.cluster = cluster,
+                                   .server_rf = (uint8_t)core->server_count,
                                    .server_count = (uint32_t)core->server_count,
                                    .servers = servers};
     for (size_t i = 0; i < core->server_count; i++)

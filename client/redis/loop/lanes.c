@@ -19,7 +19,7 @@ struct lane {
 };
 
 struct lanes {
-    struct lane all[LANES];     /* each connects when it gets its first call */
+    struct lane all[LANES];     /* all but the first connect only for a call */
     uint32_t open;              /* the first so many take calls */
     size_t calls;               /* under way in all of them */
     struct client_cache *cache; /* their cluster and its topology */
@@ -34,6 +34,7 @@ struct lanes *lanes_new(const struct client_net_config *config, int set)
     for (int i = 0; i < LANES; i++) {
         struct lane *lane = &self->all[i];
         struct epoll_event event = {.events = EPOLLIN, .data.ptr = lane};
+        own.core.is_eager = i == 0;
         lane->net = client_net_new(&own);
         own.notice = NULL; /* one of them tells enough: the first has calls whenever any has */
         lane->is_unarmed = true;
@@ -218,6 +219,11 @@ void lanes_arm(struct lanes *self)
 const struct wire_shape *lanes_shape(const struct lanes *self)
 {
     return client_core_shape(client_net_core(self->all[0].net));
+}
+
+uint64_t lanes_cluster(const struct lanes *self)
+{
+    return client_home_cluster(client_core_home(client_net_core(self->all[0].net)));
 }
 
 const struct wire_map *lanes_map(const struct lanes *self)

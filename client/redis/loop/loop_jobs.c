@@ -217,7 +217,8 @@ static void finish_several(struct loop *self, struct job *job)
 
 bool loop_begin_census(struct loop *self)
 {
-    return census_begin(self->census, &self->config.net.core, lanes_map(self->lanes));
+    return census_begin(self->census, &self->config.net.core, lanes_map(self->lanes),
+                        lanes_cluster(self->lanes));
 }
 
 /* A count that began earlier may miss the client's writes, or a server that is back by now. */

@@ -151,15 +151,13 @@ TEST(test_timeout_names_both_clusters)
 TEST(test_write_on_its_way_is_not_left_in_doubt)
 {
     connect_client(1);
-    world_submit(world, &(struct client_call){
-                            .op = WIRE_KV_GET, .key = span_text("a"), .outwaits_others = true});
     uint64_t call = world_call(world, WIRE_KV_PUT, "k", "v");
-    sent_free(&sent);
-    sent = world_sent_kind(world, WIRE_CALL_READ, 0);
     world_give_session(world, 0, 9);
     world_forget(world);
+    world->ignores_refreshes = true;
     for (int i = 0; i < 3; i++, world->now += CLIENT_ASTRAY_AFTER / 2)
         tell_status(OTHER, NO_ORIGIN);
+    ck_assert_int_eq(client_core_home(world->core)->astray_since, 1000);
     ck_assert_uint_eq(world->done_count, 0);
     ck_assert(client_core_awaits_write(world->core, sent.to));
     client_core_cancel(world->core, world->now, call, &world->out);
@@ -249,6 +247,23 @@ TEST(test_copy_of_a_cluster_that_served_on_is_not_followed)
                    BOTH ", a restored copy that may lack writes");
 }
 
+TEST(test_idle_client_learns_from_the_leader_that_its_cluster_serves_on)
+{
+    connect_client(3);
+    const wire_time served = client_core_home(world->core)->served;
+    const wire_replica leader = (wire_replica)((sent.to.replica + 1) % 3);
+    world->ignores_refreshes = true;
+    for (int i = 0; i < 2; i++) {
+        ck_assert_int_eq(client_core_home(world->core)->served, served);
+        world_pass(world, client_core_deadline(world->core) - world->now);
+        struct wire_message reply = reply_from(WORLD_CLUSTER, &world->refresh, WIRE_STATUS_OK);
+        reply.reply.leader = leader;
+        reply.reply.session = world->refresh.to.replica == leader;
+        deliver(world->refresh.to, reply);
+    }
+    ck_assert_int_eq(client_core_home(world->core)->served, world->now);
+}
+
 /* The program was busy elsewhere while its cluster was lost and restored. */
 TEST(test_answer_that_is_read_late_does_not_keep_a_client_from_the_restore)
 {
@@ -292,6 +307,15 @@ TEST(test_idle_client_asks_a_server_seldom_and_the_managers_never)
     world_pass(world, 100 * CLIENT_REFRESH_IDLE);
     ck_assert_uint_eq(world->refreshes, 100);
     ck_assert_uint_eq(world->send_count + world->status_asks, 0);
+}
+
+TEST(test_eager_client_follows_its_cluster_without_a_call)
+{
+    world = world_new_with(1, 3, (struct client_core_config){.is_eager = true});
+    world_until_send(world);
+    world_give_map(world);
+    world_pass(world, CLIENT_REFRESH_IDLE);
+    ck_assert_uint_eq(world->refreshes, 1);
 }
 
 TEST(test_busy_client_asks_each_second)

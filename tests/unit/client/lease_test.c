@@ -373,6 +373,19 @@ TEST(test_keys_in_the_queue_that_never_expire_delay_nobody)
     model_end(model);
 }
 
+TEST(test_waiter_goes_on_if_a_restore_leaves_its_call_in_doubt)
+{
+    struct model *model = model_new(0, 1, 1);
+    struct client *client = model->clients;
+    step(model, client);
+    fail_call(client, model->now);
+    client->done.outcome = CLIENT_UNKNOWN;
+    client->done.reason = CLIENT_REASON_MOVED;
+    run(model);
+    ck_assert_uint_eq(model->turns, 1);
+    model_end(model);
+}
+
 /* Its write is in doubt; it is cut off for longer than the TTL; a successor has the same value. */
 TEST(test_lease_does_not_delete_the_key_of_its_successor)
 {

@@ -33,6 +33,31 @@ static bool chore_reminds_conductor(const char *command)
 
 TEST_CASE("api_parts", "api_parts", .teardown = teardown_stand);
 
+static void assert_topology(enum wire_status status, bool serves)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM_CLIENT(text_buf(""), .kind = WIRE_CALL_TOPOLOGY));
+    const struct wire_message *reply = stand_find(stand, WIRE_MESSAGE_REPLY);
+    ck_assert_int_eq(reply->reply.status, status);
+    ck_assert_uint_eq(reply->reply.session, serves);
+    ck_assert_uint_eq(reply->payload->size, status == WIRE_STATUS_OK ? strlen("summary") : 0);
+}
+
+TEST_LOOP(test_any_server_tells_the_topology_and_whether_its_group_serves, 0, 2)
+{
+    struct smr_config config = stand_config(3);
+    config.protocol = _i == 0 ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_CHAIN;
+    stand = stand_new(&config, smr_api_new(&config, &machine), (struct smr_log){0});
+    assert_topology(WIRE_STATUS_MALFORMED, false);
+    stand_feed(stand, FROM(CONDUCTOR, 0, TOPOLOGY, .payload = text_buf("summary")));
+    assert_topology(WIRE_STATUS_OK, false);
+    lead(true, 3);
+    assert_topology(WIRE_STATUS_OK, true);
+    stand_pass(stand, 10 * WIRE_SECOND);
+    assert_topology(WIRE_STATUS_OK, _i == 0);
+    ck_assert_uint_eq(smr_api_counters(stand->role)->requests, 0);
+}
+
 TEST(test_conductor_hears_nothing_of_a_plain_write)
 {
     start(&machine, 2);

@@ -301,8 +301,8 @@ static void tell_origin(const struct restore *self)
     const char *problem =
         admin_ask(self->admin, WIRE_CALL_PLAIN, wire_writer_span(&body), ADMIN_QUEST_TIME, &answer);
     if (problem != NULL)
-        wire_warn("the restore is complete, but running clients of the old cluster do not follow "
-                  "it until you repeat the command: %s",
+        wire_warn("the restore is complete, but running clients of the old cluster cannot follow "
+                  "it; restart them: %s",
                   problem);
     wire_writer_free(&body);
     wire_writer_free(&answer);
@@ -315,13 +315,14 @@ static void restore_into(struct restore *self, const struct archive_place *place
     if (self->status != WIRE_EXIT_OK)
         return;
     bool is_read = read_lock(self->admin, &lock);
-    self->is_unfinished = lock.backup != 0;
+    const bool was_locked = self->is_unfinished = lock.backup != 0;
     if (!is_read || !restore_lock_take(self->admin, self->archive->id, &lock)) {
         self->status = WIRE_EXIT_FAILED;
         return;
     }
     restore_locked(self, place, is_over);
-    if (self->status == WIRE_EXIT_OK && self->archive->cluster != 0)
+    bool ends_now = !*is_over || was_locked; /* else an old copy would pass for a new restore */
+    if (self->status == WIRE_EXIT_OK && ends_now && self->archive->cluster != 0)
         tell_origin(self);
     bool keeps_lock = self->status != WIRE_EXIT_OK && self->is_unfinished;
     if (!keeps_lock && !restore_lock_free(self->admin, &lock))
