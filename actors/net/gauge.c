@@ -24,11 +24,11 @@ void gauge_end(struct gauge *self)
     self->step = GAUGE_IDLE;
 }
 
-static bool begin(struct gauge *self, struct wire_dial *dial)
+static bool begin(struct gauge *self, const struct wire_dial *dial)
 {
     struct wire_ends ends;
     hang_up(self);
-    self->descriptor = wire_dial_ends(dial, &ends) ? wire_stream_connect(&ends) : -1;
+    self->descriptor = wire_dial_last_ends(dial, &ends) ? wire_stream_connect(&ends) : -1;
     self->is_open = self->descriptor >= 0;
     return self->is_open;
 }
@@ -58,7 +58,7 @@ static bool is_unacknowledged(const struct gauge *self)
     return is_connected(self) && ioctl(self->descriptor, SIOCOUTQ, &bytes) == 0 && bytes > 0;
 }
 
-bool gauge_look(struct gauge *self, wire_time now, bool silent, struct wire_dial *dial)
+bool gauge_look(struct gauge *self, wire_time now, bool silent, const struct wire_dial *dial)
 {
     if (now < self->due || (self->step == GAUGE_IDLE && !silent))
         return false;

@@ -28,7 +28,7 @@ struct gauge {
 /* Advances the measurement; call it about once a second. Never waits. silent: the peer at `dial`
  * has just fallen silent. Returns true, once for each measurement, if small packets reach the peer
  * and large ones do not. */
-bool gauge_look(struct gauge *self, wire_time now, bool silent, struct wire_dial *dial);
+bool gauge_look(struct gauge *self, wire_time now, bool silent, const struct wire_dial *dial);
 void gauge_end(struct gauge *self);
 
 #endif

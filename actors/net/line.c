@@ -43,13 +43,13 @@ static bool is_refused(struct line *self, wire_time now)
     return outcome == ECONNREFUSED;
 }
 
-bool line_look(struct line *self, wire_time now, bool connected, struct wire_dial *dial)
+bool line_look(struct line *self, wire_time now, bool connected, const struct wire_dial *dial)
 {
     bool was_refused = self->refused;
     if (connected) {
         line_end(self);
         self->refused = false;
-    } else if (self->connected && wire_dial_ends(dial, &self->ends)) {
+    } else if (self->connected && wire_dial_last_ends(dial, &self->ends)) {
         self->next = now;
         self->pause = FIRST_PAUSE;
         self->until = now + TRIES_TIME;

@@ -34,7 +34,7 @@ struct line {
 
 /* Advances the probe. connected: there is a connection to `dial`. Returns true if `refused` has
  * changed. */
-bool line_look(struct line *self, wire_time now, bool connected, struct wire_dial *dial);
+bool line_look(struct line *self, wire_time now, bool connected, const struct wire_dial *dial);
 /* Returns true during a probe, which needs line_look every LINE_LOOK. */
 static inline bool line_is_tried(const struct line *self)
 {

@@ -47,7 +47,7 @@ static void move(struct link *self, const char *old)
     const char *endpoint = self->dial.endpoint;
     if (self->dealer != NULL) {
         struct wire_ends ends;
-        dealer_connect(self->dealer, wire_dial_ends(&self->dial, &ends) ? &ends : NULL,
+        dealer_connect(self->dealer, wire_dial_last_ends(&self->dial, &ends) ? &ends : NULL,
                        identity_bytes(self));
         return;
     }

@@ -73,15 +73,15 @@ static size_t find_number(const char *address, size_t turn, char number[WIRE_NUM
     return 1;
 }
 
-/* Returns false if the host's IP address is not known yet. */
-static bool find_endpoint(struct wire_dial *self, char endpoint[WIRE_ENDPOINT_BYTES])
+/* Sets the number and the endpoint for this turn. Keeps them, and returns false, if the host's IP
+ * address is not known yet. */
+static bool choose(struct wire_dial *self)
 {
-    char number[WIRE_NUMBER_BYTES];
-    self->count = find_number(self->address, self->turn, number);
+    self->count = find_number(self->address, self->turn, self->number);
     if (self->count == 0)
         return false;
-    const char *format = strchr(number, ':') == NULL ? "tcp://%s%s%s" : "tcp://%s[%s]%s";
-    snprintf(endpoint, WIRE_ENDPOINT_BYTES, format, source_for(number), number,
+    const char *format = strchr(self->number, ':') == NULL ? "tcp://%s%s%s" : "tcp://%s[%s]%s";
+    snprintf(self->endpoint, sizeof self->endpoint, format, source_for(self->number), self->number,
              strrchr(self->address, ':'));
     return true;
 }
@@ -97,7 +97,7 @@ void wire_dial_begin(struct wire_dial *self, const char *address, wire_time now)
 {
     *self = (struct wire_dial){.down_since = now};
     snprintf(self->address, sizeof self->address, "%s", address);
-    find_endpoint(self, self->endpoint);
+    choose(self);
 }
 
 bool wire_dial_is_name(const char *address)
@@ -119,32 +119,32 @@ bool wire_dial_lost(struct wire_dial *self, wire_time now)
     bool was_up = self->down_since == 0;
     self->down_since = now;
     renew(self->address);
-    if (was_up)
+    if (was_up || self->count == 0)
         return false;
     self->turn++;
     self->failures++;
-    return self->count > 0 && self->failures % self->count != 0;
+    return self->failures % self->count != 0;
+}
+
+bool wire_dial_follow(struct wire_dial *self, char old[WIRE_ENDPOINT_BYTES])
+{
+    memcpy(old, self->endpoint, sizeof self->endpoint);
+    return choose(self) && strcmp(old, self->endpoint) != 0;
 }
 
 bool wire_dial_down(struct wire_dial *self, wire_time now, char old[WIRE_ENDPOINT_BYTES])
 {
-    char found[WIRE_ENDPOINT_BYTES];
     bool is_due = self->down_since != 0 && now - self->down_since >= wire_dial_patience(self);
     if (self->down_since == 0 || is_due)
         wire_dial_lost(self, now);
-    if (!find_endpoint(self, found) || (!is_due && strcmp(found, self->endpoint) == 0))
-        return false;
-    memcpy(old, self->endpoint, sizeof self->endpoint);
-    memcpy(self->endpoint, found, sizeof found);
-    return true;
+    return wire_dial_follow(self, old) || (is_due && self->endpoint[0] != '\0');
 }
 
 void wire_dial_again(struct wire_dial *self, char old[WIRE_ENDPOINT_BYTES])
 {
     renew(self->address);
     self->turn++;
-    memcpy(old, self->endpoint, sizeof self->endpoint);
-    find_endpoint(self, self->endpoint);
+    wire_dial_follow(self, old);
 }
 
 /* number: an IP address. port: with its leading colon, or "". */
@@ -176,16 +176,19 @@ bool wire_dial_has_number(const char *address, const char *number)
     return false;
 }
 
+bool wire_dial_last_ends(const struct wire_dial *self, struct wire_ends *ends)
+{
+    *ends = (struct wire_ends){0};
+    if (self->number[0] == '\0' ||
+        !put_address(self->number, strrchr(self->address, ':'), &ends->to, &ends->to_size))
+        return false;
+    return source_for(self->number)[0] == '\0' ||
+           put_address(OTHER_LOOPBACK, "", &ends->from, &ends->from_size);
+}
+
 bool wire_dial_ends(struct wire_dial *self, struct wire_ends *ends)
 {
-    char number[WIRE_NUMBER_BYTES];
-    *ends = (struct wire_ends){0};
-    self->count = find_number(self->address, self->turn, number);
-    if (self->count == 0 ||
-        !put_address(number, strrchr(self->address, ':'), &ends->to, &ends->to_size))
-        return false;
-    return source_for(number)[0] == '\0' ||
-           put_address(OTHER_LOOPBACK, "", &ends->from, &ends->from_size);
+    return choose(self) && wire_dial_last_ends(self, ends);
 }
 
 const char *wire_dial_problem(const struct wire_dial *self)

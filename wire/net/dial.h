@@ -22,7 +22,8 @@
 
 struct wire_dial {
     char address[WIRE_ADDRESS_TEXT_MAX]; /* host:port */
-    char endpoint[WIRE_ENDPOINT_BYTES];  /* for zmq_connect; empty: not known yet */
+    char number[WIRE_NUMBER_BYTES];      /* the IP address in use; empty: not known yet */
+    char endpoint[WIRE_ENDPOINT_BYTES];  /* the same for zmq_connect */
     wire_time down_since;                /* 0: it is up */
     size_t count;    /* the host's IP addresses at the last look-up; 0: none known */
     size_t turn;     /* index of the one in use, modulo count */
@@ -36,6 +37,9 @@ void wire_dial_begin(struct wire_dial *self, const char *address, wire_time now)
 /* Reports that the connection is down. If it returns true, disconnect from `old`, unless that is
  * empty, and connect to self->endpoint. */
 bool wire_dial_down(struct wire_dial *self, wire_time now, char old[WIRE_ENDPOINT_BYTES]);
+
+/* Returns true if the host's name leads to another IP address by now. Then reconnect likewise. */
+bool wire_dial_follow(struct wire_dial *self, char old[WIRE_ENDPOINT_BYTES]);
 
 /* Moves on from a connection that is up but may lead to the wrong machine. The caller disconnects
  * from `old`, unless that is empty, and connects to self->endpoint. The host's name is looked up
@@ -60,6 +64,8 @@ bool wire_dial_is_free_here(const char *address, int timeout_ms);
  * (wire/net/stream.h). Returns false if the host's IP address is not known yet. */
 struct wire_ends;
 bool wire_dial_ends(struct wire_dial *self, struct wire_ends *ends);
+/* Likewise for the IP address in use, without a look-up. */
+bool wire_dial_last_ends(const struct wire_dial *self, struct wire_ends *ends);
 /* Returns a static text that says why the IP address is not known; NULL during the first
  * look-up. */
 const char *wire_dial_problem(const struct wire_dial *self);

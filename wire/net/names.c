@@ -13,8 +13,9 @@
 #include "wire/base/buf.h"
 
 enum {
-    PAUSE_SECONDS = 2
-}; /* from one look-up of a name to the next, less a fraction of a second */
+    PAUSE_MS = 1500, /* from one look-up of a name to the next, at least */
+    QUICK_MS = 10,   /* a name server nearby answers within this time */
+};
 
 struct numbers {
     size_t count;                                    /* how many */
@@ -26,7 +27,8 @@ struct name {
     bool busy;              /* a thread looks it up */
     bool has_thread;        /* that thread has not been joined yet */
     pthread_t thread;       /* valid if has_thread */
-    struct timespec begun;  /* when the last look-up began */
+    int64_t begun_ms;       /* when the last look-up began */
+    int64_t ended_ms;       /* when a look-up last ended */
     struct numbers numbers; /* of the last successful look-up; may be empty */
     int error;              /* what the last look-up ended with: 0 or an EAI code */
     char text[];            /* the name; never changes */
@@ -35,6 +37,13 @@ struct name {
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 static pthread_cond_t ended = PTHREAD_COND_INITIALIZER; /* signalled when a look-up ends */
 static struct name *names; /* never freed: one for each host in flags and maps */
+
+static int64_t now_ms(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
 
 /* --- forks ------------------------------------------------------------------------------------ */
 
@@ -48,17 +57,13 @@ static void unlock(void)
     pthread_mutex_unlock(&mutex);
 }
 
-/* Waits until the name's look-up has ended or has lasted WIRE_NAMES_PATIENCE_MS. Returns false if
- * there was nothing to wait for. The caller holds the mutex. */
-static bool wait_for(const struct name *self)
+/* Waits until the name's look-up has ended or has lasted patience_ms. Returns false if there was
+ * nothing to wait for. The caller holds the mutex. */
+static bool wait_for(const struct name *self, int patience_ms)
 {
-    struct timespec now, until = self->begun;
-    until.tv_nsec += WIRE_NAMES_PATIENCE_MS * 1000000L;
-    until.tv_sec += until.tv_nsec / 1000000000L;
-    until.tv_nsec %= 1000000000L;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    if (!self->busy || now.tv_sec > until.tv_sec ||
-        (now.tv_sec == until.tv_sec && now.tv_nsec >= until.tv_nsec))
+    const int64_t until_ms = self->begun_ms + patience_ms;
+    const struct timespec until = {until_ms / 1000, until_ms % 1000 * 1000000};
+    if (!self->busy || now_ms() >= until_ms)
         return false;
     while (self->busy &&
            pthread_cond_clockwait(&ended, &mutex, CLOCK_MONOTONIC, &until) != ETIMEDOUT)
@@ -81,7 +86,7 @@ static void settle(void)
 {
     lock();
     for (struct name *one = names; one != NULL;) {
-        bool has_waited = wait_for(one);
+        bool has_waited = wait_for(one, WIRE_NAMES_PATIENCE_MS);
         if (!one->busy)
             join(one);
         one = has_waited ? names : one->next; /* others may have begun meanwhile */
@@ -94,7 +99,7 @@ static void begin_as_child(void)
     ended = (pthread_cond_t)PTHREAD_COND_INITIALIZER;
     for (struct name *one = names; one != NULL; one = one->next) {
         if (one->busy)
-            one->begun.tv_sec = -PAUSE_SECONDS;
+            one->begun_ms = -PAUSE_MS;
         one->busy = one->has_thread = false;
     }
     unlock();
@@ -170,6 +175,7 @@ static void *run(void *argument)
     int error = look_up(self->text, &found);
     lock();
     self->error = error;
+    self->ended_ms = now_ms();
     if (error == 0)
         keep(self, &found);
     self->busy = false;
@@ -182,13 +188,11 @@ static void *run(void *argument)
  * call tries again. The caller holds the mutex. */
 static void begin(struct name *self)
 {
-    struct timespec now;
     sigset_t all, before;
-    clock_gettime(CLOCK_MONOTONIC, &now);
-    if (self->busy || now.tv_sec - self->begun.tv_sec < PAUSE_SECONDS)
+    if (self->busy || now_ms() - self->begun_ms < PAUSE_MS)
         return;
     join(self);
-    self->begun = now;
+    self->begun_ms = now_ms();
     sigfillset(&all);
     pthread_sigmask(SIG_SETMASK, &all, &before);
     self->busy = self->has_thread = pthread_create(&self->thread, NULL, run, self) == 0;
@@ -212,8 +216,15 @@ static struct name *find(const char *text, bool *fresh)
     memcpy(self->text, text, size);
     self->next = names;
     names = self;
-    self->begun.tv_sec = -PAUSE_SECONDS;
+    self->begun_ms = -PAUSE_MS;
     return self;
+}
+
+static bool is_withheld(const struct name *self)
+{
+    const int64_t now = now_ms();
+    return self->busy && now - self->ended_ms >= WIRE_NAMES_LIFE_MS &&
+           now - self->begun_ms < WIRE_NAMES_HOLD_MS;
 }
 
 size_t wire_names_find(const char *name, size_t turn, char number[WIRE_NUMBER_BYTES])
@@ -221,11 +232,10 @@ size_t wire_names_find(const char *name, size_t turn, char number[WIRE_NUMBER_BY
     bool fresh;
     enter();
     struct name *self = find(name, &fresh);
-    if (self->numbers.count == 0)
-        begin(self);
-    if (fresh)
-        wait_for(self);
-    size_t count = self->numbers.count;
+    begin(self);
+    if (fresh || is_withheld(self))
+        wait_for(self, fresh ? WIRE_NAMES_PATIENCE_MS : QUICK_MS);
+    size_t count = is_withheld(self) ? 0 : self->numbers.count;
     if (count > 0)
         memcpy(number, self->numbers.texts[turn % count], WIRE_NUMBER_BYTES);
     unlock();
