@@ -86,8 +86,9 @@ static bool server_is_gone(const struct wire_map *map, const struct wire_seat *t
     snprintf(line, REGISTRATION_LINE_BYTES, "%s at '%s' is not moved, as %s asks: %s",
              wire_node_text(to->group, to->replica, node), server->address, from,
              map->server_rf == 1 ? "it is alone in its group" : "it still answers");
-    return map->server_rf > 1 && !(client_who_is(server->address, ANSWER_MS, &found) &&
-                                   found.group == to->group && found.replica == to->replica);
+    return map->server_rf > 1 &&
+           !(client_who_is(server->address, ANSWER_MS, &found) && found.cluster == map->cluster &&
+             found.group == to->group && found.replica == to->replica);
 }
 
 bool registration_is_proven(const struct wire_map *map, struct span body, const char *from,

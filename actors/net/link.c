@@ -9,15 +9,19 @@
 
 #include "smr/config.h"
 #include "wire/base/buf.h"
+#include "wire/base/figures.h"
+#include "wire/base/hash.h"
 
 /* Peers that answer only to plain names, a bit each. All links of this process to them use those
  * names. */
 static atomic_uint plain_peers;
 
-/* The peers' processes, as their messages at this process's port show them. */
+/* The peers' processes, as their messages show them. */
 static struct {
-    _Atomic uint64_t life;    /* smr_life: tells one process from the next */
-    _Atomic wire_time met_at; /* when its first message came; 0: none has */
+    _Atomic uint64_t life;     /* smr_life: tells one process from the next */
+    _Atomic wire_time met_at;  /* when its first message came; 0: none has */
+    _Atomic uint64_t found_at; /* hash of the endpoint where it last answered a link that asks */
+    atomic_size_t turn;        /* of that link's dial */
 } peers[WIRE_REPLICA_COUNT_MAX];
 
 static bool wants_plain(const struct link *self)
@@ -123,6 +127,32 @@ bool link_follow(struct link *self, wire_time now)
     return true;
 }
 
+/* Reconnects, and returns true, if the host's name leads to another IP address by now. */
+static bool follow_name(struct link *self)
+{
+    char old[WIRE_ENDPOINT_BYTES];
+    if (!wire_dial_follow(&self->dial, old))
+        return false;
+    self->unanswered = 0;
+    move(self, old);
+    return true;
+}
+
+static uint64_t hash_of_endpoint(const struct link *self)
+{
+    return wire_hash(span_text(self->dial.endpoint));
+}
+
+void link_follow_asker(struct link *self)
+{
+    uint64_t found_at = atomic_load(&peers[self->replica].found_at);
+    if (self->asks || self->port != PLACES_P2P || found_at == 0 ||
+        found_at == hash_of_endpoint(self))
+        return;
+    self->dial.turn = atomic_load(&peers[self->replica].turn);
+    follow_name(self);
+}
+
 void link_seat(struct link *self, uint32_t group, wire_replica replica, enum places_port port)
 {
     self->group = group;
@@ -169,6 +199,8 @@ bool link_sent(struct link *self, wire_time now, wire_time patience)
     self->was_up = true;
     if (self->unanswered == 0)
         self->unanswered = now;
+    if (now - self->unanswered >= LINK_SILENCE && follow_name(self))
+        return true;
     bool greets = self->asks && !self->greeted && patience > LINK_GREETING;
     if (now - self->unanswered < (greets ? LINK_GREETING : patience))
         return false;
@@ -235,14 +267,36 @@ bool link_look(struct link *self, wire_time now, const struct wire_sender *own, 
                struct wire_message *question)
 {
     bool speaks = self->heard;
-    if (speaks)
+    if (speaks) {
         self->heard_at = now;
+        atomic_store(&peers[peer].turn, self->dial.turn);
+        atomic_store(&peers[peer].found_at, hash_of_endpoint(self));
+    }
     self->heard = false;
     *question = (struct wire_message){.type = WIRE_MESSAGE_STATUS_ASK, .sender = *own};
     question->status_ask.tag = peer;
     if (self->heard_at == 0 && self->unanswered != 0 && now - self->unanswered >= LINK_SILENCE)
         question->sender = (struct wire_sender){.role = WIRE_ROLE_CLIENT};
     return !speaks;
+}
+
+bool link_admits_manager(struct link *self, uint64_t cluster, const struct wire_message *message)
+{
+    struct wire_figure named;
+    if (self->manager_life != smr_life(&message->sender))
+        self->manager_cluster = 0;
+    self->manager_life = smr_life(&message->sender);
+    if (message->type == WIRE_MESSAGE_STATUS &&
+        wire_figure_find(buf_span(message->payload), "map.cluster", &named))
+        self->manager_cluster = named.number;
+    return self->manager_cluster == 0 || self->manager_cluster == cluster;
+}
+
+bool link_doubts_manager(const struct link *self, struct wire_message *question)
+{
+    *question = (struct wire_message){.type = WIRE_MESSAGE_STATUS_ASK,
+                                      .sender = {.role = WIRE_ROLE_CLIENT}};
+    return self->manager_life != 0 && self->manager_cluster == 0;
 }
 
 static bool is_manager(const struct wire_sender *node)

@@ -2,7 +2,9 @@
  *
  * ZeroMQ reconnects by itself after a loss. A link also reconnects if the socket refuses messages
  * for long, if messages get no answer, if the socket is connected to itself, or if the host's name
- * has another IP address (wire/net/dial.h).
+ * has another IP address (wire/net/dial.h). It resolves the name only while it is down or gets no
+ * answer from the right node. A link that sends nothing cannot notice that, so it goes where the
+ * link that asks for STATUS has found the peer.
  *
  * ZeroMQ gives a connection up for good if the peer has other keys, or none. So a link also
  * reconnects if it stays down although a new process of that peer has sent to this one.
@@ -11,6 +13,9 @@
  * this replica. Nothing would show that before the connection is needed. So a link asks a silent
  * peer for its STATUS now and then, which every version answers with its name. A wrong IP address
  * in the flags ends the process soon after its start. Later, or for a host name, it is only logged.
+ *
+ * A manager does not sign with its cluster's id. So a link asks each new process of a manager for
+ * its STATUS, and drops the messages of a process that names another cluster.
  *
  * A connection has an identity at the peer's ROUTER, and a new connection with the same identity
  * displaces the old one. A node of another cluster with the same replica number would thus cut this
@@ -57,21 +62,23 @@ struct link {
     bool fell_silent;                   /* since the last link_is_narrow */
     struct wire_client identity;        /* of the DEALER; size 0: none */
     bool is_plain;                      /* the identity is the plain name */
-    bool asks;             /* it finds out which kind of identity the peer answers to */
-    bool greeted;          /* the peer has answered to this kind, or answers to no other */
-    wire_time unanswered;  /* since when messages have had no answer; 0: all had one */
-    bool heard;            /* something has come since the last look */
-    wire_time heard_at;    /* the last check that found `heard` set; 0: none */
-    uint32_t group;        /* of the replica that it is for */
-    wire_replica replica;  /* that replica */
-    enum places_port port; /* which of its two addresses */
-    bool was_up;           /* it has taken a message since this process started */
-    bool tries_listed;     /* it ignores the address that overrides the flags */
-    bool has_seat;         /* those three are set */
-    uint64_t places;       /* the places_version that it last followed */
-    wire_time misled;      /* when another node first answered there; 0: none did */
-    uint64_t told_life;    /* smr_life of the peer that was sent our address; 0: none */
-    uint64_t told_places;  /* the places_version at that time */
+    bool asks;                /* it finds out which kind of identity the peer answers to */
+    bool greeted;             /* the peer has answered to this kind, or answers to no other */
+    wire_time unanswered;     /* since when messages have had no answer; 0: all had one */
+    bool heard;               /* something has come since the last look */
+    wire_time heard_at;       /* the last check that found `heard` set; 0: none */
+    uint32_t group;           /* of the replica that it is for */
+    wire_replica replica;     /* that replica */
+    enum places_port port;    /* which of its two addresses */
+    bool was_up;              /* it has taken a message since this process started */
+    bool tries_listed;        /* it ignores the address that overrides the flags */
+    bool has_seat;            /* those three are set */
+    uint64_t places;          /* the places_version that it last followed */
+    wire_time misled;         /* when another node first answered there; 0: none did */
+    uint64_t told_life;       /* smr_life of the peer that was sent our address; 0: none */
+    uint64_t told_places;     /* the places_version at that time */
+    uint64_t manager_life;    /* smr_life of the manager that spoke last; 0: none has */
+    uint64_t manager_cluster; /* the cluster that this process has named; 0: none yet */
 };
 
 /* Begins to connect. socket: a DEALER that is not connected, with its identity, if it is to have
@@ -84,6 +91,9 @@ void link_seat(struct link *self, uint32_t group, wire_replica replica, enum pla
 /* Reconnects if the replica's address, or the kind of identity, has changed. Returns true if it
  * did. */
 bool link_follow(struct link *self, wire_time now);
+/* For a link that does not ask: reconnects if the link that does has found the peer at another IP
+ * address of its host's name. */
+void link_follow_asker(struct link *self);
 /* Reports that another node answers at the address. Returns true if the link has switched to a
  * better address for its replica. */
 bool link_mislead(struct link *self, wire_time now);
@@ -113,6 +123,11 @@ void link_renew(struct link *self);
 /* Builds a STATUS probe from `own`. Returns true if the peer was silent since the last check. */
 bool link_look(struct link *self, wire_time now, const struct wire_sender *own, wire_replica peer,
                struct wire_message *question);
+
+/* Reports a message from a manager. Returns false if that is known to be of another cluster. */
+bool link_admits_manager(struct link *self, uint64_t cluster, const struct wire_message *message);
+/* Builds a STATUS probe. Returns true if the manager that spoke last has not named its cluster. */
+bool link_doubts_manager(const struct link *self, struct wire_message *question);
 
 /* Returns true if `found` may be of the same cluster. A manager and a server cannot be compared,
  * since they sign with different cluster numbers. */

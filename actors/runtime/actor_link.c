@@ -636,12 +636,18 @@ bool actor_take_outside(struct actor *self, struct actor_socket *socket, const s
 }
 
 /* A link that sends notices by itself that its peer was moved. An idle one has to look. */
-static void follow_moves(struct actor *self, wire_time now)
+static void tend_links(struct actor *self, wire_time now)
 {
+    struct wire_message question;
     for (int role = 0; role < WIRE_ROLE_COUNT; role++) {
         for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-            if (self->routes[role][i].link != NULL)
-                link_follow(self->routes[role][i].link, now);
+            struct actor_route *route = &self->routes[role][i];
+            if (route->link == NULL)
+                continue;
+            link_follow(route->link, now);
+            link_follow_asker(route->link);
+            if (link_doubts_manager(route->link, &question))
+                send_outside(self, route, &question);
         }
     }
 }
@@ -661,7 +667,7 @@ void actor_look_at_links(struct actor *self, wire_time now)
     bool all_known = true;
     if (now < self->links_due)
         return;
-    follow_moves(self, now);
+    tend_links(self, now);
     unsigned peers = actor_reach_all(self);
     for (wire_replica peer = 0; self->asks_peers && peer < self->replica_count; peer++) {
         struct actor_route *route = &self->routes[WIRE_ROLE_ACCEPTOR][peer];
@@ -720,6 +726,18 @@ bool actor_watch_lines(struct actor *self, wire_time now)
     return news;
 }
 
+static bool is_foreign_manager(struct actor *self, const struct actor_socket *socket,
+                               const struct wire_message *message)
+{
+    struct link *link = socket->link == ACTOR_LINK_MANAGER ? link_of(self, socket) : NULL;
+    if (link == NULL || link_admits_manager(link, self->self.cluster, message))
+        return false;
+    wire_say_gated(&self->gate, clock_now(),
+                   "%s: ignoring the manager at %s: it is of cluster %016" PRIx64 ", and this server of %016" PRIx64,
+                   self->role.ops->name, link->dial.address, link->manager_cluster, self->self.cluster);
+    return true;
+}
+
 enum frames_outcome actor_receive(struct actor *self, struct actor_socket *socket,
                                   struct wire_message *message)
 {
@@ -728,6 +746,9 @@ enum frames_outcome actor_receive(struct actor *self, struct actor_socket *socke
         return outcome;
     if (outcome == FRAMES_MESSAGE && !speaker_fits(self, socket, message)) {
         outcome = judge_sender(self, socket, message);
+        wire_message_clear(message);
+    } else if (outcome == FRAMES_MESSAGE && is_foreign_manager(self, socket, message)) {
+        outcome = FRAMES_BAD_SENDER;
         wire_message_clear(message);
     }
     self->received[outcome]++;

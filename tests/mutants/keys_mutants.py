@@ -45,7 +45,7 @@ KEYS_MUTANTS: list[tuple[str, ...]] = [("keys: " + name, *rest, "unit-keys") for
     ("claim: any machine registers a disk", "manager/registration.c",
      " && comes_from_there(from, server->address)", ""),
     ("claim: disk of a running server is replaced", "manager/registration.c", "sight == PLACARD_VACANT && ", ""),
-    ("claim: lone server is moved", "manager/registration.c", "map->server_rf > 1 && ", ""),
+    ("claim: lone server is moved", "manager/registration.c", "return map->server_rf > 1 &&", "return"),
     ("claim: placard shows any generation", "actors/placard.c", " + birth.generation", ""),
     ("claim: call that is held back is ordered", "smr/api/api_requests.c", " && m->client.is_held_back)", " && false)"),
     ("link stays given up", "actors/net/link.c", "        move(self, self->dial.endpoint);\n", ""),
