@@ -1,5 +1,6 @@
 """Each change of a cluster by one edit and one `apply`, under load. `just test-apply` runs these."""
 
+import contextlib
 import os
 import re
 import shutil
@@ -101,6 +102,25 @@ def test_apply_replaces_all_managers(place):
         machines.run("restart", "s0.1")
         machines.run("stop")
         machines.run("start")
+
+
+@in_own_network
+def test_released_clients_follow_the_replacement_of_all_machines(place):
+    """They also know the new managers afterwards: the leader that they have found moves again."""
+    builds = [releases.programs(release) for release in (releases.FORMAT_8, releases.FORMAT_9)]
+    with Machines(place, "abcdef") as machines, contextlib.ExitStack() as stack:
+        machines.apply("abc", 1)
+        os.environ["MADKV_KEY_FILE"] = place.path("keys/admin.key")
+        clients = [stack.enter_context(local.Client(machines.manager_addrs(), build=build)) for build in builds]
+        for servers in ("def", "bca"):
+            machines.describe(servers, 1, "def")
+            with running([*machines.command, "apply", machines.file, "--yes"]) as applying:
+                while applying.poll() is None:
+                    for client in clients:
+                        client.call("PUT k v")
+                require(applying.returncode == EXIT_OK, f"apply ended with {applying.returncode}")
+        for client in clients:
+            require(client.call("GET k") == ["GET k v"], "the pair is lost")
 
 
 @in_own_network

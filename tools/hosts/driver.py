@@ -21,8 +21,10 @@ FOLLOW_AGAIN_S = 10.0   # likewise, while a change of size goes on
 STALLED_LOOKS = 3       # of those, in a row: the monitor calls a change stalled after 60 s without progress
 PAUSE_S = (0.05, 1.0)   # between two looks at the nodes: at first, and at most
 TELL_AGAIN_S = 10.0     # between two lines about one wait, where no terminal shows it
+OLD_CLIENTS_S = 8.0     # clients up to commit 744dade ask for the shape every 5 s, and then look for the managers
 TRIES = 3               # of one step: the managers refuse an order while a server is late
 ORDERS = {Kind.MANAGERS: "managers", Kind.REPLICAS: "replicas", Kind.PARTITIONS: "partitions"}
+RESIZES = (Kind.REPLICAS, Kind.PARTITIONS, Kind.FOLLOW_REPLICAS, Kind.FOLLOW_PARTITIONS)
 FOLLOWS = {Kind.FOLLOW_MANAGERS: "managers", Kind.FOLLOW_REPLICAS: "replicas", Kind.FOLLOW_PARTITIONS: "partitions"}
 
 
@@ -73,6 +75,7 @@ class Driver:
         self.survey = survey or Survey(site)
         self.started: set[tuple[str, str]] = set()   # name and login of the nodes that should run since
         self.followed: set[str] = set()              # changes that madkv-admin has called done since the last order
+        self.clients_know_at = 0.0                   # when busy clients will have asked about the servers' last change
         self.report: Callable[[str], None] = lambda line: None   # is told what a host has done
         # Is called before each step but a wait, if the managers answer. Returns true if the view may be out of date.
         self.before_change: Callable[[], bool] = lambda: False
@@ -96,7 +99,7 @@ class Driver:
                 continue
             if step.kind == Kind.REBUILD and (view := self._await_election(view)).cluster:
                 continue
-            if view.cluster and self.before_change():
+            if self._await_old_clients(step, view) or view.cluster and self.before_change():
                 view = self.survey.take()
                 continue
             for name, place in step.nodes.items():
@@ -109,6 +112,8 @@ class Driver:
                 raise Failure(problem)
             if tries[str(step)] > TRIES:
                 raise Failure(f"the step '{step}' has no effect")
+            if step.kind in RESIZES or step.kind in (Kind.REPLACE, Kind.MOVE) and servers_of(step.nodes):
+                self.clients_know_at = time.monotonic() + OLD_CLIENTS_S
             time.sleep(PAUSE_S[1] if problem else 0)
             view = self.survey.take()
         self.remember(view, is_done=self.goal(view).may_change)
@@ -176,6 +181,18 @@ class Driver:
             step = Step(Kind.AWAIT_NODES, {name: view.places[name] for name in names})
             wait.go_on(str(step), self._why(step, view), [view.presence(name).size for name in names
                                                           if name not in view.answering])
+
+    def _await_old_clients(self, step: Step, view: View) -> bool:
+        """No manager leaves before older clients have had the time to ask it about the servers (planner.py). Returns
+        true if it has waited."""
+        leaves = (step.kind == Kind.STOP and managers_of(step.nodes)
+                  or step.kind == Kind.MANAGERS and step.number < len(managers_of(view.places)))
+        left_s = self.clients_know_at - time.monotonic()
+        if not leaves or left_s <= 0:
+            return False
+        print(f"  waiting {left_s:.0f} s, so that running clients learn the new addresses", file=sys.stderr, flush=True)
+        time.sleep(left_s)
+        return True
 
     def _await_news_spread(self) -> None:
         """A server finds a manager that has moved only through one that has not. So each server asks them once more

@@ -9,6 +9,9 @@ and a file that was edited meanwhile is followed at once. The rules keep these p
 - Managers start on empty directories only to found a cluster, or beside a majority that has its data. They are
   rebuilt only if the operator asks for that.
 - No step deletes anything, or touches a directory of another cluster.
+
+Clients up to commit 744dade ask the managers only when a partition fails them. So one of the managers that leave does
+so last, after all changes of the servers: it tells those clients where the servers and the other managers are.
 """
 
 from collections.abc import Callable
@@ -245,8 +248,8 @@ class Change(Situation):
         rules: list[Callable[[], Step | None]] = [
             self._copy_keys, self._take_partitions_back, self._take_managers_back, self._follow_disks, self._start,
             self._check_disks, self._replace_stopped, self._restart_useless, self._await_answers,
-            self._take_replicas_back, self._follow, self._await_votes, self._retire, self._restart, self._stop_to_move,
-            self._resize_managers, self._resize, self._check_rest, self._configure]
+            self._take_replicas_back, self._follow, self._await_votes, self._retire, self._restart, self._reshape,
+            self._check_rest, self._configure]
         if not self.goal.may_change:
             rules = [self._copy_keys, self._start, self._check_disks, self._check_same, self._await_answers]
         for rule in rules:
@@ -409,8 +412,22 @@ class Change(Situation):
                 return Step(Kind.REPLACE, {name: self.goal.places[name]})
         return None
 
-    def _stop_to_move(self) -> Step | None:
-        for name in self.moved:
+    def _last_manager(self) -> str:
+        """The running manager that leaves after all changes of the servers. Returns "" if none leaves, or if another
+        node may be waiting for a manager's port."""
+        leaving = [name for name in self.groups[MANAGERS] if self._is_leaving(name) and self.is_up(name)]
+        is_in_the_way = any(self._occupant(name) in leaving for name in self.goal.places)
+        return leaving[-1] if leaving and not is_in_the_way else ""
+
+    def _reshape(self) -> Step | None:
+        last = self._last_manager()
+        retires_last = last and last not in self.goal.places
+        return (self._stop_to_move([name for name in self.moved if name != last])
+                or (None if retires_last else self._resize_managers())
+                or self._resize() or self._stop_to_move(self.moved) or self._resize_managers())
+
+    def _stop_to_move(self, names: list[str]) -> Step | None:
+        for name in names:
             if self.is_up(name) and self.can_spare(name) and self._may_move(name):
                 if why := self.view.unreachable.get(self.view.places[name].login):
                     raise self.refuse(f"{name} still answers at {self.view.places[name].address}, and {why}; stop "

@@ -90,6 +90,17 @@ class PlanTest(unittest.TestCase):
             "restart m.0 on a", "restart m.1 on b", "restart m.2 on c", "restart s0.0 s1.0 on a",
             "restart s0.1 s1.1 on b", "restart s0.2 s1.2 on c"])
 
+    def test_one_manager_leaves_after_all_changes_of_the_servers(self):
+        def stops_and_orders(places):
+            return [step.split()[1] if step.startswith("stop") else step for step in plan(founded(), places)
+                    if step.startswith("order") or step.endswith("to move it")]
+        servers = ["s0.0", "s0.1", "s0.2", "s1.0", "s1.1", "s1.2"]
+        self.assertEqual(stops_and_orders(places_on("def", 2, 3)), ["m.0", "m.1", *servers, "m.2"])
+        self.assertEqual(stops_and_orders(places_on("dbc", 2, 3)), ["s0.0", "s1.0", "m.0"])
+        self.assertEqual(stops_and_orders(places_on("abc", 3, 3, "def")), ["m.0", "m.1", "order 3 partitions", "m.2"])
+        self.assertEqual(stops_and_orders(places_on("abc", 3, 3, "d")),
+                         ["m.0", "order 3 partitions", "order 1 manager"])
+
     def test_managers_are_rebuilt_only_if_they_are_lost_and_the_operator_asks(self):
         model = founded()
         model.rebuilds = True
@@ -198,7 +209,7 @@ class RefusalTest(unittest.TestCase):
     def test_a_node_that_answers_is_never_replaced_or_taken_for_the_files(self):
         model = founded()
         model.dead.add("b")   # only for ssh
-        self.refused(model, places_on("adc", 2, 3), "m.1 still answers at b:3667, and host b cannot be reached")
+        self.refused(model, places_on("adc", 2, 3), "s0.1 still answers at b:4001, and host b cannot be reached")
         goal = model.goal(THREE)
         view = model.view(goal)
         view.machines["a"].nodes.clear()
