@@ -9,6 +9,7 @@
 
 #include "client/net/link.h"
 #include "client/net/net.h"
+#include "wire/base/figures.h"
 #include "wire/net/dial.h"
 
 static _Thread_local char refusal[WIRE_KEYS_PROBLEM_BYTES]; /* empty: none */
@@ -154,6 +155,16 @@ enum wire_error client_read_moves(const char *const *addresses, size_t count, in
 
 /* --- status ----------------------------------------------------------------------------------- */
 
+uint64_t client_status_cluster(const struct client_status *status)
+{
+    struct wire_figure named;
+    if (status->error != WIRE_OK)
+        return 0;
+    if (status->sender.group != WIRE_GROUP_MANAGERS)
+        return status->sender.cluster;
+    return wire_figure_find(wire_writer_span(&status->figures), "map.cluster", &named) ? named.number : 0;
+}
+
 /* One that is asked. */
 struct asked {
     char address[WIRE_ADDRESS_TEXT_MAX]; /* where */
@@ -198,6 +209,14 @@ void client_asker_free(struct client_asker **asker)
 void client_asker_want_proof(struct client_asker *self)
 {
     self->tag |= WIRE_STATUS_PROVE;
+}
+
+void client_asker_hang_up(struct client_asker *self, const char *address)
+{
+    for (size_t i = 0; i < self->count; i++) {
+        if (strcmp(self->asked[i].address, address) == 0)
+            client_link_close(&self->asked[i].link, 0);
+    }
 }
 
 static void begin_round(struct client_asker *self, struct client_status *results)

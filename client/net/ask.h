@@ -48,6 +48,9 @@ struct client_status {
     const char *refusal;        /* of FAILED: why the node turned the key down; NULL: it was silent */
 };
 
+/* The cluster of the node that answered. 0: none did, or it is a manager that named none. */
+uint64_t client_status_cluster(const struct client_status *status);
+
 /* An operator's order to one replica (ADMIN). */
 struct client_order {
     const char *address; /* of that replica's clients */
@@ -67,6 +70,8 @@ struct client_asker *client_asker_new(const char *const *addresses, size_t count
 void client_asker_free(struct client_asker **asker);
 /* From now on its questions also make each leader order an empty command (smr/api/api_health.c). */
 void client_asker_want_proof(struct client_asker *self);
+/* The wrong node has answered at that address: the next round connects afresh. */
+void client_asker_hang_up(struct client_asker *self, const char *address);
 /* One round: asks everybody and waits until all have answered or timeout_ms are over. Who could not
  * be connected to in an earlier round is not waited for. results: as below. */
 void client_asker_round(struct client_asker *self, int64_t timeout_ms,

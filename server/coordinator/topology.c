@@ -93,6 +93,10 @@ void topology_figures(const struct topology *self, const struct client_core *cor
         wire_figure_number(out, "topology.age_ms", (uint64_t)(age / WIRE_MS));
     wire_figure_number(out, "topology.malformed", freshness.is_malformed);
     wire_figure_number(out, "topology.managers", managers.count);
+    for (uint32_t i = 0; i < managers.count; i++) {
+        if (managers.seats[i].number > 0)
+            wire_topology_figure(&managers.seats[i], out);
+    }
     wire_seats_free(&managers);
     if (self->changed_at != 0)
         wire_figure_number(out, "topology.unchanged_ms",

@@ -53,6 +53,7 @@ void topology_tell_courier(struct topology *self, const struct client_core *core
  *     topology.age_ms              since they last did; missing if they never did in this process
  *     topology.malformed           1: their last answer did not decode
  *     topology.managers            how many managers it has an address of
+ *     manager_N.address            of each manager that was moved, for the monitor
  *     topology.unchanged_ms        since this process last saw the topology change
  *     topology.orders              as the managers' map.orders; missing without a topology
  *     topology.rebuilds            likewise: how often the managers were rebuilt

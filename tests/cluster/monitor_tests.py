@@ -8,7 +8,6 @@ import json
 import os
 import re
 import shutil
-import subprocess
 import sys
 import urllib.request
 
@@ -23,7 +22,6 @@ import exposition  # pylint: disable=wrong-import-position
 import schema  # pylint: disable=wrong-import-position
 
 SCREEN_LIMIT_S = 30
-PICTURES = 300   # lines of --stat, of which one has to say what a test waits for
 
 
 class Terminal:
@@ -124,25 +122,6 @@ def test_monitor_goes_on_without_managers_and_in_another_size(place):
             terminal.wait_for(r"at least 40x10 for more")
             cluster.restart("m.0")
             terminal.wait_for(r"HEALTHY: every group")
-
-
-def test_monitor_follows_a_cluster_that_is_founded_anew(place):
-    """On the same addresses, with empty disks, while somebody watches for weeks."""
-    with place.cluster(managers=1, partitions=1, rf=1) as cluster:
-        command = local.monitor_command(cluster.manager_addrs, "--stat", "--interval_ms", "200")
-        with running(command, stdout=subprocess.PIPE, text=True) as watcher:
-            def wait_line(words):
-                require(any(words in watcher.stdout.readline() for _ in range(PICTURES)), f"no line says {words!r}")
-            wait_line(" healthy")
-            cluster.kill_all()
-            wait_line("managers: majority lost")
-            for name in cluster.names:
-                shutil.rmtree(cluster.data_path(name))
-                cluster.restart(name)
-            cluster.wait_healthy()
-            wait_line(" healthy")
-            watcher.terminate()
-            watcher.wait()
 
 
 def act(terminal, node, number):

@@ -7,7 +7,10 @@
  * GATHER_AT_ONCE nodes it takes a GATHER_STATUS_MS more for each further lot. If the
  * hash slots do not add up, or a node leaves out the figures of a late thread, a second round follows.
  * More rounds follow for up to GATHER_EVIDENCE_MS, while an empty command is on its way (evidence.h).
- * Engines take up to ENGINES_MS more. One thread. */
+ * Engines take up to ENGINES_MS more. One thread.
+ *
+ * It stays with one cluster, by the rules of a client (client/core/home.h). While none of that cluster's managers
+ * answers, it looks for them where the servers say, and at the given addresses; that may take a GATHER_STATUS_MS more. */
 #ifndef MADKV_MONITOR_GATHER_H
 #define MADKV_MONITOR_GATHER_H
 
@@ -26,6 +29,8 @@ struct gather_targets {
     size_t manager_count;                /* 0: a service without managers */
     const struct wire_address *servers;  /* by partition, then replica: until a map says better */
     size_t server_count;                 /* 0: only the map tells */
+    uint64_t cluster;                    /* the one to show; 0: the first that answers */
+    bool takes_any_cluster;              /* it shows whichever cluster answers */
 };
 
 struct gather;

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "client/net/key.h"
+#include "client/net/service.h"
 #include "tools/monitor/live.h"
 #include "tools/monitor/view/render.h"
 #include "tools/monitor/terminal.h"
@@ -47,6 +48,7 @@ static const struct wire_flag flags[] = {
      .argument = "ADDRESS,...",
      .help = "all servers, by partition, then replica: in place of managers, or until those answer",
      .text = &settings.server_addrs},
+    CLIENT_CLUSTER_FLAG,
     CLIENT_KEY_FLAG,
     {.name = "once", .help = "print the state of the cluster once, as text", .on = &settings.once},
     {.name = "json", .help = "print the state of the cluster once, as a line of JSON", .on = &settings.json},
@@ -92,7 +94,13 @@ static struct gather_targets take_targets(void)
 {
     static struct wire_address managers[WIRE_REPLICA_COUNT_MAX];
     static struct wire_address servers[WIRE_SERVER_COUNT_MAX];
-    struct gather_targets targets = {.managers = managers, .servers = servers};
+    struct client_core_config home = {0};
+    if (client_service_cluster != NULL && !client_service_parse_cluster(&home, client_service_cluster))
+        wire_flags_fail(&program, "cluster", client_service_cluster, CLIENT_CLUSTER_EXPECTED);
+    struct gather_targets targets = {.managers = managers,
+                                     .servers = servers,
+                                     .cluster = home.cluster,
+                                     .takes_any_cluster = home.takes_any_cluster};
     if (settings.manager_addrs == NULL && settings.server_addrs == NULL)
         wire_flags_fail(&program, "manager_addrs", NULL, "ADDRESS,...");
     targets.manager_count = wire_flags_addresses(&program, "manager_addrs", settings.manager_addrs, managers,

@@ -120,16 +120,20 @@ static bool figures_are_sound(struct span figures)
 
 /* --- a replica ----------------------------------------------------------------------------- */
 
-/* cluster: of servers; 0 fits all. Managers sign with another number until they have founded it. */
+bool picture_is_foreign(const struct client_status *answer, uint64_t cluster)
+{
+    uint64_t said = client_status_cluster(answer);
+    return cluster != 0 && said != 0 && said != cluster;
+}
+
 static enum picture_state judge(const struct picture_replica *replica, uint64_t cluster,
                                 const struct client_status *answer)
 {
     const struct wire_sender *sender = &answer->sender;
-    bool is_server = replica->group != WIRE_GROUP_MANAGERS;
     if (answer->error != WIRE_OK)
         return answer->refusal != NULL ? PICTURE_REFUSED : PICTURE_SILENT;
     if (sender->role != WIRE_ROLE_API || sender->group != replica->group || sender->replica != replica->id ||
-        (is_server && cluster != 0 && sender->cluster != cluster))
+        picture_is_foreign(answer, cluster))
         return PICTURE_STRANGER;
     return figures_are_sound(wire_writer_span(&answer->figures)) ? PICTURE_UP : PICTURE_GARBLED;
 }
@@ -181,6 +185,7 @@ static void take_answer(struct picture_replica *replica, uint64_t cluster,
     replica->refusal = replica->state == PICTURE_REFUSED ? answer->refusal : NULL;
     if (replica->state == PICTURE_UP || replica->state == PICTURE_STRANGER)
         replica->sender = answer->sender;
+    replica->cluster = client_status_cluster(answer);
     if (replica->state == PICTURE_UP)
         take_figures(replica, wire_writer_span(&answer->figures));
 }
@@ -368,17 +373,18 @@ static const struct client_status *knows_managers_best(const struct client_statu
     return best;
 }
 
+/* own: the same answers, without those of other clusters. */
 static void add_managers(struct picture *self, const struct picture_plan *plan,
-                         const struct client_status *answers)
+                         const struct client_status *answers, const struct client_status *own)
 {
     struct picture_group *group = &self->groups[self->group_count++];
-    const struct client_status *best = knows_managers_best(answers, plan->manager_count);
+    const struct client_status *best = knows_managers_best(own, plan->manager_count);
     uint8_t said = best != NULL ? said_replica_count(best, 1, "map.managers")
-                                : said_replica_count(answers, plan->manager_count, "proposer.replica_count");
+                                : said_replica_count(own, plan->manager_count, "proposer.replica_count");
     group->id = WIRE_GROUP_MANAGERS;
     group->wish = said_replica_count(best, best != NULL, "map.wished_managers");
     group->replica_count = said > plan->manager_count ? said : (uint8_t)plan->manager_count;
-    fill_group(group, plan->addresses, answers, plan->manager_count, 0);
+    fill_group(group, plan->addresses, answers, plan->manager_count, self->cluster);
 }
 
 /* The cluster's number where there is no map: the first server's word, else the managers'. */
@@ -467,9 +473,13 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     assert(plan->manager_count <= WIRE_REPLICA_COUNT_MAX);
     assert(plan->server_rf <= WIRE_REPLICA_COUNT_MAX);
     const struct client_status *servers = answers + plan->manager_count;
+    const uint64_t cluster = plan->home != 0 ? plan->home : plan->cluster;
+    struct client_status own[WIRE_REPLICA_COUNT_MAX];
+    for (size_t i = 0; i < plan->manager_count; i++)
+        own[i] = picture_is_foreign(&answers[i], cluster) ? (struct client_status){.error = WIRE_FAILED} : answers[i];
     uint8_t rf = plan->server_rf;
     if (rf == 0)
-        rf = said_replica_count(answers, plan->manager_count, "map.server_rf");
+        rf = said_replica_count(own, plan->manager_count, "map.server_rf");
     if (rf == 0)
         rf = said_replica_count(servers, plan->server_count, "proposer.replica_count");
     if (rf == 0)
@@ -477,12 +487,14 @@ struct picture *picture_new(const struct picture_plan *plan, const struct client
     struct picture *self = wire_calloc(1, sizeof *self);
     size_t groups = 1 + (plan->server_count + rf - 1) / rf;
     self->groups = wire_calloc(groups, sizeof *self->groups);
+    self->cluster = cluster;
     if (plan->manager_count > 0)
-        add_managers(self, plan, answers);
-    self->cluster = plan->cluster != 0 ? plan->cluster : said_cluster(self, plan, servers);
+        add_managers(self, plan, answers, own);
+    if (cluster == 0)
+        self->cluster = said_cluster(self, plan, servers);
     self->servers_known = plan->map_problem == NULL;
     self->map_problem = plan->map_problem;
-    add_servers(self, plan, servers, rf, said_replica_count(answers, plan->manager_count, "map.wished_replicas"));
+    add_servers(self, plan, servers, rf, said_replica_count(own, plan->manager_count, "map.wished_replicas"));
     assert(self->group_count <= groups);
     for (size_t g = 0; g < self->group_count; g++) {
         self->partition_count += self->groups[g].id != WIRE_GROUP_MANAGERS;

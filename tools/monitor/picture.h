@@ -64,6 +64,7 @@ struct picture_replica {
     char address[WIRE_ADDRESS_TEXT_MAX]; /* where it was asked; empty: nowhere */
     enum picture_state state;            /* only of UP the fields behind `sender` say anything */
     struct wire_sender sender;           /* of UP and STRANGER: who answered */
+    uint64_t cluster;                    /* likewise: of which cluster; 0: it did not say */
     const char *refusal;                 /* of REFUSED: why, a static text */
     enum picture_role role;              /* as it says itself */
     bool votes;                          /* its disk may vote, and can; or see is_vote_unknown */
@@ -143,10 +144,13 @@ struct picture_plan {
     size_t server_count;    /* at most WIRE_SERVER_COUNT_MAX */
     uint8_t server_rf;      /* 0: no map says it, so that the servers' answers must */
     uint64_t cluster;       /* as the map says; 0: there is none */
+    uint64_t home;          /* nodes of other clusters are strangers; 0: as `cluster` */
     const char *map_problem; /* why the managers gave no map; NULL: they did, or there are none */
     uint64_t time_s;         /* now, in seconds since 1970 */
 };
 
+/* Returns true if the node that answered is known to be of another cluster. cluster: 0 fits all. */
+bool picture_is_foreign(const struct client_status *answer, uint64_t cluster);
 /* Puts it together. answers: one per address of the plan; both are only looked at. */
 struct picture *picture_new(const struct picture_plan *plan, const struct client_status *answers);
 void picture_free(struct picture **self);

@@ -66,6 +66,17 @@ static bool replica_refuses_key(const struct subject *of, char text[PICTURE_REAS
            say(text, "cannot see %s: it %s", of->name, of->replica->refusal);
 }
 
+static bool is_foreign(const struct picture *picture, const struct picture_replica *replica)
+{
+    return replica->cluster != 0 && picture->cluster != 0 && replica->cluster != picture->cluster;
+}
+
+static bool say_both_clusters(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return say(text, "%s: cluster %016" PRIx64 " answers there, not %016" PRIx64, of->name,
+               of->replica->cluster, of->picture->cluster);
+}
+
 /* It counts as the managers' problem. A refused key has explained it already. */
 static bool cluster_is_unseen(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
@@ -75,6 +86,8 @@ static bool cluster_is_unseen(const struct subject *of, char text[PICTURE_REASON
         return false;
     for (wire_replica r = 0; r < of->group->replica_count; r++) {
         const struct wire_sender *sender = &of->group->replicas[r].sender;
+        if (is_foreign(of->picture, &of->group->replicas[r]))
+            return false;
         if (of->group->replicas[r].state == PICTURE_STRANGER)
             return say(text, "cannot see the cluster: an address is that of %s%s",
                        wire_node_text(sender->group, sender->replica, other),
@@ -85,9 +98,8 @@ static bool cluster_is_unseen(const struct subject *of, char text[PICTURE_REASON
 
 static bool manager_is_of_other_cluster(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    uint64_t cluster = picture_figure(of->replica, "map.cluster").value;
-    return cluster != 0 && of->picture->cluster != 0 && cluster != of->picture->cluster &&
-           say(text, "%s is a manager of another cluster, %016" PRIx64, of->name, cluster);
+    return of->group->id == WIRE_GROUP_MANAGERS && is_foreign(of->picture, of->replica) &&
+           say_both_clusters(of, text);
 }
 
 /* --- groups ------------------------------------------------------------------------------------
@@ -231,11 +243,12 @@ static bool replica_is_stranger(const struct subject *of, char text[PICTURE_REAS
     char other[WIRE_NODE_TEXT_MAX];
     if (of->replica->state != PICTURE_STRANGER)
         return false;
+    if (is_foreign(of->picture, of->replica))
+        return of->group->id != WIRE_GROUP_MANAGERS && say_both_clusters(of, text);
     wire_node_text(of->replica->sender.group, of->replica->sender.replica, other);
     if (of->replica->sender.role != WIRE_ROLE_API)
         return say(text, "%s: its address is that of %s for its peers", of->name, other);
-    return say(text, "%s: %s%s answers at its address", of->name,
-               strcmp(of->name, other) == 0 ? "another cluster's " : "", other);
+    return say(text, "%s: %s answers at its address", of->name, other);
 }
 
 static bool replica_is_garbled(const struct subject *of, char text[PICTURE_REASON_BYTES])

@@ -22,7 +22,7 @@
     X(UNSEEN, "unseen", false, cluster_is_unseen,                                                  \
       "check the hosts and ports in --manager_addrs; start the managers")                          \
     X(OTHER_CLUSTER, "other_cluster", true, manager_is_of_other_cluster,                           \
-      "name only the managers of one cluster in --manager_addrs")                                  \
+      "correct --manager_addrs or DNS; or restart with the other one as --cluster")                \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
       "free space on these disks, and it continues")                                               \

@@ -219,7 +219,11 @@ TEST(test_picture_names_a_manager_of_another_cluster)
 {
     wire_writer_clear(&canned.answers[M2].figures);
     wire_figure_number(&canned.answers[M2].figures, "map.cluster", 7);
-    ck_assert_unhealthy("m.2 is a manager of another cluster, 0000000000000007");
+    wire_figure_number(&canned.answers[M2].figures, "map.managers_version", 9);
+    wire_figure_number(&canned.answers[M2].figures, "map.managers", 5);
+    ck_assert_unhealthy("m.2: cluster 0000000000000007 answers there, not 00c0ffee12345678");
+    ck_assert_int_eq(picture->groups[0].replicas[2].state, PICTURE_STRANGER);
+    ck_assert_uint_eq(picture->groups[0].replica_count, 3);
 }
 
 TEST(test_picture_takes_no_answer_of_another_node)
@@ -234,7 +238,7 @@ TEST(test_picture_takes_no_answer_of_another_node)
 TEST(test_picture_takes_no_answer_of_another_cluster)
 {
     canned.answers[S00].sender.cluster = 1;
-    ck_assert_unhealthy("s0.0: another cluster's s0.0 answers at its address");
+    ck_assert_unhealthy("s0.0: cluster 0000000000000001 answers there, not 00c0ffee12345678");
 }
 
 TEST(test_picture_takes_no_answer_that_makes_no_sense)
