@@ -8,7 +8,8 @@ import pytest
 from address_tests import WAIT_S, Names
 from checkpoint_tests import SMALL, volume, wait_cut
 from harness import in_own_network
-from nodes import SERVERS, come_back, restart, wipe
+from home_tests import watched
+from nodes import SERVERS, restart, wipe
 from lab import cluster as local
 from lab.checks import Place, figure, kill, require, wait_until
 
@@ -58,10 +59,11 @@ def test_server_at_a_new_address_gets_a_snapshot(place: Place) -> None:
         wait_until("back by a snapshot", lambda: figure(cluster, "s0.2", "applier.takeovers"))
 
 
-def test_chain_leaves_the_manager_of_another_cluster(place: Place) -> None:
+def test_chain_and_monitor_leave_the_manager_of_another_cluster(place: Place) -> None:
     """That one has the old address of the chain's own manager, which alone can cut out a dead member."""
     names = name_server(place)
-    with place.cluster(1, 1, 3, hosts={"m.0": "machine0"}, env=names.env, protocol=local.CHAIN) as cluster:
+    with place.cluster(1, 1, 3, hosts={"m.0": "machine0"}, env=names.env, protocol=local.CHAIN) as cluster, \
+            watched(place.path("said"), cluster) as (_, wait_line):
         client = cluster.client()
         client.call("PUT k 1")
         kill(cluster, "m.0")
@@ -69,8 +71,10 @@ def test_chain_leaves_the_manager_of_another_cluster(place: Place) -> None:
         with place.cluster(1, 1, 1, hosts={"m.0": OLD}, ports=ports, protocol=local.CHAIN) as other:
             foreign = f"it is of cluster {figure(other, 'm.0', 'map.cluster'):016x}"
             wait_until("noticed", lambda: foreign in cluster.log("s0.0"))
+            wait_line("m.0: cluster")
             names.tell(machine0=NEW)
             kill(cluster, "s0.1")
             cluster.restart("m.0")
             require(client.call("SWAP k 2", WAIT_S) == ["SWAP k 1"], "the chain did not go on")
-            come_back(cluster, "s0.1")
+            cluster.restart("s0.1")
+            wait_line(" healthy")

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "client/net/ask.h"
+#include "tools/admin/home.h"
 #include "tools/admin/retry.h"
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
@@ -43,12 +44,36 @@ const char *admin_problem(const char *format, ...)
     return problem;
 }
 
+/* Reads from the given addresses. Only if another cluster answers there, it looks for the right
+ * managers. *problem: NULL, or why they were not found. */
+static enum wire_error read_own_shape(const struct admin *admin, enum wire_map_verdict *verdict,
+                                      struct wire_shape *shape, const char **problem)
+{
+    struct admin_home_managers own;
+    enum wire_error error = client_read_shape(admin->managers.texts, admin->managers.count, false,
+                                              ADMIN_MANAGERS_MS, verdict, shape);
+    if (error != WIRE_OK || admin_home_takes(shape))
+        return error;
+    wire_shape_free(shape);
+    *problem = admin_home_find_managers(admin, &own);
+    if (*problem != NULL)
+        return WIRE_FAILED;
+    error = client_read_shape(own.addresses, own.count, false, ADMIN_MANAGERS_MS, verdict, shape);
+    if (error != WIRE_OK || admin_home_takes(shape))
+        return error;
+    *problem = admin_home_explain(shape->map.cluster);
+    wire_shape_free(shape);
+    return WIRE_FAILED;
+}
+
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape)
 {
     enum wire_map_verdict verdict = WIRE_MAP_OK;
-    enum wire_error error = client_read_shape(admin->managers.texts, admin->managers.count, false,
-                                              ADMIN_MANAGERS_MS, &verdict, shape);
-    if (error == WIRE_FAILED && client_ask_refusal() != NULL)
+    const char *problem = NULL;
+    enum wire_error error = read_own_shape(admin, &verdict, shape, &problem);
+    if (problem != NULL)
+        wire_say("%s", problem);
+    else if (error == WIRE_FAILED && client_ask_refusal() != NULL)
         wire_say("%s", client_ask_refusal());
     else if (error == WIRE_FAILED)
         wire_say("the managers did not answer within %d s: are these their addresses, and is a "
@@ -69,8 +94,11 @@ const char *admin_ask(const struct admin *admin, enum wire_call_kind kind, struc
     struct retry retry = {.pause_ms = AGAIN_MS, .deadline = client_clock() + retry_time};
     enum wire_error error;
     do {
-        error = client_ask(admin->managers.texts, admin->managers.count, kind, body,
-                           ADMIN_MANAGERS_MS, answer);
+        struct admin_home_managers own;
+        const char *problem = admin_home_find_managers(admin, &own);
+        if (problem != NULL)
+            return problem;
+        error = client_ask(own.addresses, own.count, kind, body, ADMIN_MANAGERS_MS, answer);
     } while (error == WIRE_MALFORMED && retry_wait(&retry));
     if (error != WIRE_FAILED)
         return error == WIRE_OK ? NULL : admin_unknown_call;

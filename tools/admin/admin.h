@@ -68,7 +68,7 @@ const char *admin_problem(const char *format, ...) __attribute__((format(printf,
 #define ADMIN_QUEST_TIME (3 * SMR_QUEST_PATIENCE)
 
 /* Reads the cluster's shape from the managers; the caller calls wire_shape_free. On failure says
- * why and returns false. */
+ * why and returns false. This and admin_ask stay with the command's cluster (home.h). */
 bool admin_learn_shape(const struct admin *admin, struct wire_shape *shape);
 
 /* The problem that admin_ask returns if the managers do not know the call. */

@@ -6,6 +6,7 @@
 
 #include "client/net/key.h"
 #include "tools/admin/admin.h"
+#include "tools/admin/home.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -31,6 +32,7 @@ static const struct wire_flag common_flags[] = {
      .argument = "ADDRESS,...",
      .help = "all managers, by replica",
      .text = &manager_addrs},
+    CLIENT_CLUSTER_FLAG,
     CLIENT_KEY_FLAG,
     {.name = "json", .help = "print the outcome as one line of JSON", .on = &admin.json},
 };
@@ -166,6 +168,7 @@ int main(int argc, char **argv)
     bool offline = command->offline || (command->offline_with_argument && count > 0);
     if (manager_addrs != NULL || !offline)
         client_service_take(&admin.managers, admin.program, manager_addrs, NULL, "address");
+    admin_home_begin(&admin);
     wire_say_as("madkv-admin", NULL);
     if (!offline)
         client_key_take(admin.program);

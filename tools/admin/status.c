@@ -1,13 +1,12 @@
 /* madkv-admin status: the picture that madkv-monitor shows, once. */
-#include "tools/monitor/gather.h"
+#include "tools/admin/home.h"
 #include "tools/admin/admin.h"
 #include "tools/monitor/view/render.h"
 #include "wire/cli/say.h"
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = {.managers = admin->managers.addresses,
-                                           .manager_count = admin->managers.count};
+    const struct gather_targets targets = admin_home_targets(admin);
     struct wire_writer out = {0};
     struct gather *gather = gather_new(&targets);
     struct picture *picture = gather_picture(gather);

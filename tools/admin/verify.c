@@ -11,7 +11,7 @@
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "tools/monitor/evidence.h"
-#include "tools/monitor/gather.h"
+#include "tools/admin/home.h"
 #include "wire/cli/json.h"
 #include "wire/cli/say.h"
 
@@ -170,8 +170,7 @@ static int verify(const struct admin *admin, struct gather *gather, const struct
 
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    const struct gather_targets targets = {.managers = admin->managers.addresses,
-                                           .manager_count = admin->managers.count};
+    const struct gather_targets targets = admin_home_targets(admin);
     struct gather *gather = gather_new(&targets);
     struct picture *picture = gather_picture(gather);
     int status = WIRE_EXIT_FAILED;

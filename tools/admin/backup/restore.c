@@ -13,6 +13,7 @@
 #include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/cluster/reshape.h"
+#include "tools/admin/home.h"
 #include "tools/admin/progress.h"
 #include "wire/cli/say.h"
 #include "wire/cluster/origin.h"
@@ -257,8 +258,10 @@ static uint64_t choose_floor(const struct archive *archive)
 /* Runs under the managers' lock, so the shape cannot change. */
 static void restore_locked(struct restore *self, const struct archive_place *place, bool *is_over)
 {
-    const struct client_net_config config = {.core = self->admin->managers.core,
-                                             .notice = client_say_notice};
+    struct client_net_config config = {.core = self->admin->managers.core,
+                                       .notice = client_say_notice};
+    config.core.cluster = admin_home_cluster();
+    config.core.takes_any_cluster = false;
     struct wire_shape shape = {0};
     if (!admin_learn_shape(self->admin, &shape)) {
         self->status = WIRE_EXIT_FAILED;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "tools/admin/cluster/launch.h"
+#include "tools/admin/home.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
 #include "wire/cli/say.h"
@@ -25,7 +26,8 @@ static const struct wire_flag flags[] = {
 static bool is_there(const struct client_status *status, const struct wire_seat *seat)
 {
     return status->error == WIRE_OK && status->sender.group == seat->group &&
-           status->sender.replica == seat->replica;
+           status->sender.replica == seat->replica &&
+           !picture_is_foreign(status, admin_home_cluster());
 }
 
 /* Returns true if the node still answers at its old address. A manager needs no order to start at a

@@ -6,7 +6,7 @@
 #include "tools/admin/progress.h"
 #include "tools/admin/retry.h"
 #include "tools/monitor/change.h"
-#include "tools/monitor/gather.h"
+#include "tools/admin/home.h"
 #include "wire/cli/say.h"
 
 enum { LOOK_AGAIN_MS = 200, LINE_BYTES = 160 };
@@ -111,8 +111,7 @@ static bool look(struct resize *self, struct gather *gather)
 bool replicas_watch(const struct admin *admin, const struct wire_shape *shape, bool of_managers,
                     uint8_t seats, bool waits)
 {
-    const struct gather_targets targets = {.managers = admin->managers.addresses,
-                                           .manager_count = admin->managers.count};
+    const struct gather_targets targets = admin_home_targets(admin);
     struct gather *gather = gather_new(&targets);
     struct resize *self = wire_calloc(1, sizeof *self);
     self->admin = admin;
