@@ -85,6 +85,7 @@ def test_server_is_replaced_although_another_cluster_has_its_address(place: Plac
             cluster.wait_healthy()
 
 
+@pytest.mark.nightly
 def test_managers_are_found_again_by_all_that_missed_their_replacement(place: Place) -> None:
     """A server was down meanwhile, and another server and a monitor were stopped."""
     with place.cluster(3, 1, 3) as cluster, watched(place.path("said"), cluster) as (monitor, wait_line):
