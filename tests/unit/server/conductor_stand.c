@@ -81,7 +81,7 @@ const struct wire_message *said(void)
         bool is_known = kept.type == WIRE_MESSAGE_REQUEST && kept.payload->size > 0 &&
                         kept.sender.group != WIRE_GROUP_MANAGERS &&
                         wire_kv_op_of(buf_span(kept.payload)) == WIRE_KV_DEALS;
-        if (kept.type == WIRE_MESSAGE_STATUS_ASK)
+        if (kept.type == WIRE_MESSAGE_STATUS_ASK || kept.type == WIRE_MESSAGE_TOPOLOGY)
             continue;
         if (kept.type == WIRE_MESSAGE_REQUEST && kept.sender.group == WIRE_GROUP_MANAGERS)
             give_map(&kept);

@@ -92,6 +92,8 @@ static void answer_managers(struct span body, struct wire_writer *answer)
 static enum wire_status answer_partition(int side, const struct wire_message *request,
                                          struct wire_writer *answer)
 {
+    if (request->request.kind == WIRE_CALL_TOPOLOGY) /* of the client core, not of the mover */
+        return WIRE_STATUS_MALFORMED;
     calls[side]++;
     if (request->request.kind == WIRE_CALL_OPEN)
         return WIRE_STATUS_OK;
