@@ -31,7 +31,7 @@
     X(doubled_votes)      /* replies counted before */                                             \
     X(old_votes)          /* votes of a disk that is known to be gone; not counted */              \
     X(fills)              /* no-ops proposed because a reborn replica waits for their slots */     \
-    X(behind_campaigns)   /* campaigns given up to catch up first */                               \
+    X(behind_campaigns)   /* answers that told a candidate to catch up */                          \
     /* steady state */                                                                             \
     X(batches)            /* batches proposed */                                                   \
     X(commands)           /* commands in them */                                                   \

@@ -6,7 +6,7 @@
 #include "wire/log/batch.h"
 
 /* Returns true if a candidate with that chosen bar should catch up first. One that needs slots which were cut here
- * would give up on this acceptor's promise, and its campaign would only delay that of this replica. */
+ * could not count this acceptor's promise, and its campaign would only delay that of this replica. */
 static bool is_behind(const struct keeper *self, wire_slot chosen)
 {
     return self->hard.chosen > chosen + WIRE_WINDOW_SLOTS || (self->hard.cut > chosen && keeper_is_fit(self));

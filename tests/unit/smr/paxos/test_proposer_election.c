@@ -155,7 +155,7 @@ TEST(test_proposer_asks_with_a_higher_round_than_any_it_was_told)
     assert_ballot(stand_find(stand, WIRE_MESSAGE_ASK)->ask.ballot, 42, 0);
 }
 
-TEST(test_proposer_catches_up_first_when_told_that_it_is_behind)
+TEST(test_proposer_that_is_told_to_catch_up_may_be_elected_by_the_others)
 {
     struct wire_ballot ballot = campaign_ask(stand, 0, 2);
     stand_feed(stand, FROM(ACCEPTOR, 3, ASKED,
@@ -166,8 +166,11 @@ TEST(test_proposer_catches_up_first_when_told_that_it_is_behind)
     ck_assert_uint_eq(m->catch_up.upto, 500);
     ck_assert_uint_eq(m->catch_up.peer, 3);
     stand_nothing(stand);
-    campaign_asked(stand, 0, ballot, WIRE_VERDICT_YES); /* it no longer stands */
+    campaign_asked(stand, 0, ballot, WIRE_VERDICT_YES);
+    campaign_asked(stand, 1, ballot, WIRE_VERDICT_YES);
     stand_nothing(stand);
+    campaign_asked(stand, 2, ballot, WIRE_VERDICT_YES);
+    stand_sent(stand, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR, 0);
     ck_assert_uint_eq(counters()->behind_campaigns, 1);
 }
 
@@ -334,27 +337,54 @@ TEST(test_proposer_drops_promises_that_make_no_sense)
     ck_assert_uint_eq(counters()->senseless_messages, 3);
 }
 
-TEST(test_proposer_catches_up_first_when_a_log_is_cut_above_it)
+/* That acceptor has cut slot 5, the first one that the candidate lacks. */
+static void promise_of_cut_log(wire_replica from, struct wire_ballot ballot)
 {
-    struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
-    stand_feed(stand, FROM(ACCEPTOR, 2, PROMISE,
-                           .promise = {.ballot = ballot,
-                                       .from = 5,
-                                       .through = 4,
-                                       .last = true,
-                                       .chosen = 90,
-                                       .cut = 5},
-                           .payload = no_bytes()));
+    stand_feed(
+        stand,
+        FROM(ACCEPTOR, from, PROMISE,
+             .promise =
+                 {.ballot = ballot, .from = 5, .through = 4, .last = true, .chosen = 90, .cut = 5},
+             .payload = no_bytes()));
     const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_CATCH_UP, WIRE_ROLE_ACCEPTOR, 0);
     ck_assert_uint_eq(m->catch_up.upto, 90);
-    ck_assert_uint_eq(m->catch_up.peer, 2);
+    ck_assert_uint_eq(m->catch_up.peer, from);
     stand_nothing(stand);
-    for (wire_replica i = 1; i < 5; i++)
-        campaign_promise(stand, i, ballot, 5, 4, true, NULL);
-    ck_assert(!leads());
 }
 
-TEST(test_proposer_catches_up_first_when_there_is_more_to_recover_than_it_can_hold)
+/* The replica with the cut log may have lost its state, so that it has no snapshot to give. */
+TEST(test_proposer_is_elected_without_the_promise_of_a_log_that_is_cut_above_it)
+{
+    struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
+    promise_of_cut_log(2, ballot);
+    campaign_promise(stand, 1, ballot, 5, 5, true, ENTRIES({5, BALLOT(3, 1), false, "x"}));
+    ck_assert(!leads());
+    stand_until(stand, WIRE_MESSAGE_PREPARE);
+    stand_sent(stand, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR, 3);
+    stand_sent(stand, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR, 4);
+    stand_nothing(stand);
+    campaign_promise(stand, 3, ballot, 5, 4, true, NULL);
+    ck_assert(leads());
+    assert_accepts(stand, 5, "x");
+}
+
+TEST(test_proposer_gives_up_when_a_majority_has_cut_its_log_above_it)
+{
+    struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
+    promise_of_cut_log(1, ballot);
+    promise_of_cut_log(2, ballot);
+    ck_assert(smr_proposer_campaigns(stand->role));
+    promise_of_cut_log(3, ballot);
+    ck_assert(!smr_proposer_campaigns(stand->role));
+}
+
+TEST(test_proposer_gives_up_when_its_own_log_is_cut_above_it)
+{
+    promise_of_cut_log(0, campaign_claim(stand, 9, 4));
+    ck_assert(!smr_proposer_campaigns(stand->role));
+}
+
+TEST(test_proposer_catches_up_when_there_is_more_to_recover_than_it_can_hold)
 {
     struct wire_ballot ballot = campaign_prepare(stand, 9, 4);
     wire_slot bound = 5 + WIRE_RING_SLOTS - WIRE_WINDOW_SLOTS;
