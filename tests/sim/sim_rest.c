@@ -64,7 +64,7 @@ static bool keeps_founder(const struct sim *sim, const struct sim_node *node)
     const struct sim_cluster_group *group = &sim->groups[node->group_index];
     for (int i = 0; i < group->plan.seats && sim->weather.old == 0; i++) {
         const struct sim_node *other = &sim->nodes[group->first_node + i];
-        if (other != node && is_sound(other) && other->dir.identity.is_founder)
+        if (other != node && is_sound(other) && sim_version_has_founded(other))
             return true;
     }
     return false;

@@ -121,12 +121,17 @@ void sim_versions_draw(struct sim *sim)
     }
 }
 
+bool sim_version_has_founded(const struct sim_node *node)
+{
+    bool is_added = node->group >= node->dir.identity.partitions;
+    return node->dir.identity.is_founder && (node->has_first_disk || is_added);
+}
+
 bool sim_version_is_founder(const struct sim *sim, struct sim_node *node)
 {
     if (node->dir.identity.start == 1 && node->disks == 0)
         node->has_first_disk = !node->old && !sim->weather.old_directories;
-    bool is_added = node->group >= node->dir.identity.partitions;
-    bool is_founder = node->dir.identity.is_founder && (node->has_first_disk || is_added);
+    bool is_founder = sim_version_has_founded(node);
     node->may_found |= is_founder;
     return is_founder;
 }

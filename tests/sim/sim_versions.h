@@ -31,6 +31,8 @@ bool sim_version_takes(struct sim *sim, struct sim_node *node, struct wire_messa
 void sim_version_upgrade(struct sim *sim, struct sim_node *node);
 /* Of the next start of that node. */
 struct smr_timing sim_version_timing(struct sim *sim, struct sim_node *node);
+/* Returns true if the node says that it is a founder. A directory of an older version does not. */
+bool sim_version_has_founded(const struct sim_node *node);
 /* Call it at each start: the value of smr_config.is_founder. */
 bool sim_version_is_founder(const struct sim *sim, struct sim_node *node);
 
