@@ -87,6 +87,7 @@ struct client_core *client_core_new(const struct client_core_config *config)
     struct client_core *core = wire_calloc(1, sizeof *core);
     core->random.state = config->seed;
     core->try_timeout = or_default(config->try_timeout, CLIENT_TRY_TIMEOUT);
+    core->try_timeout_max = wire_time_max(config->try_timeout_max, core->try_timeout);
     core->backoff_min = or_default(config->backoff_min, CLIENT_BACKOFF_MIN);
     core->backoff_max = or_default(config->backoff_max, CLIENT_BACKOFF_MAX);
     core->fixed = config->manager_count == 0;
@@ -393,6 +394,8 @@ static void receive_reply(struct client_core *core, struct group *group, wire_re
     leader_heard(core, group, from, message);
     turn_heard(core, group, from, (enum wire_status)message->reply.status);
     struct request *request = request_find(core, message->reply.tag);
+    if (message->reply.status == WIRE_STATUS_OK)
+        group_time_result(core, group, request, request_tag_serial(message->reply.tag));
     if (request == NULL || request->group != group->id) {
         core->counters.duplicates++;
     } else {
@@ -538,6 +541,12 @@ bool client_core_is_former(const struct client_core *core, struct client_endpoin
 size_t client_core_unfinished(const struct client_core *core)
 {
     return core->call_count;
+}
+
+wire_time client_core_try_timeout(struct client_core *core, uint32_t id)
+{
+    const struct group *group = group_find(core, id);
+    return group == NULL ? core->try_timeout : group->try_timeout;
 }
 
 const struct wire_map *client_core_map(const struct client_core *core)

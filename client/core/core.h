@@ -72,6 +72,8 @@ struct client_core_config {
     uint32_t partition;          /* of these servers, as messages name it */
     uint64_t seed;               /* of the own random generator (jitter, first replica to ask) */
     wire_time try_timeout;       /* 0: CLIENT_TRY_TIMEOUT */
+    wire_time try_timeout_max;   /* late answers raise a group's try_timeout up to this; 0: they do not. Not for a
+                                    client of transactions: a coordinator takes one that repeats too rarely for gone */
     wire_time backoff_min;       /* 0: CLIENT_BACKOFF_MIN */
     wire_time backoff_max;       /* 0: CLIENT_BACKOFF_MAX */
     bool hedges_at_once;         /* for tests: both delays of hedging are zero */
@@ -241,6 +243,8 @@ const char *client_core_address(const struct client_core *core, struct client_en
 bool client_core_is_former(const struct client_core *core, struct client_endpoint endpoint);
 /* How many calls are unfinished. */
 size_t client_core_unfinished(const struct client_core *core);
+/* How long a send to that group now waits for its answer: see try_timeout_max. */
+wire_time client_core_try_timeout(struct client_core *core, uint32_t group);
 /* Whether that call is a write which waits because the window of its session is full. */
 bool client_core_lacks_number(struct client_core *core, uint64_t id);
 /* The map in use, or NULL: none yet, or a fixed server list. Good until the next event. */

@@ -98,6 +98,8 @@ struct group {
     wire_time rests_until[CLIENT_MANAGER_PLACES];  /* ... and when one is to try it */
     unsigned hushed;           /* a bit for each that rests for its silence, and was not tried since */
     wire_time patience;        /* with a replica whose turn it is; see turn_patience */
+    wire_time try_timeout;     /* of its sends; from core->try_timeout to core->try_timeout_max */
+    uint64_t overdue_serial;   /* of the send that timed out last; 0: try_timeout was doubled since */
     struct wire_ballot ballot; /* newest one heard of in a hint */
     struct wire_ballot served; /* newest one in which a target is known to have led */
     wire_time heard;           /* when the target last answered anything */
@@ -214,6 +216,7 @@ struct client_core {
     bool hedges_at_once;   /* see config */
     bool closed;           /* close was called */
     wire_time try_timeout;                                         /* see config */
+    wire_time try_timeout_max;                                     /* see config */
     wire_time backoff_min;                                         /* see config */
     wire_time backoff_max;                                         /* see config */
     struct wire_random random; /* for pauses and first targets */
@@ -353,6 +356,9 @@ wire_replica group_hinted(const struct group *group, wire_replica from, wire_rep
 /* A useful answer came. */
 void group_well(struct group *group);
 void group_lose(struct client_core *core, struct group *group, wire_replica replica);
+/* Adapts the group's try_timeout to a result. request: NULL if it has ended. */
+void group_time_result(const struct client_core *core, struct group *group, const struct request *request,
+                       uint64_t serial);
 void group_time_out(struct client_core *core, struct group *group);
 void group_pump(struct client_core *core, struct group *group);
 wire_time group_deadline(const struct client_core *core, const struct group *group);
@@ -477,7 +483,7 @@ void turn_heard(const struct client_core *core, struct group *group, wire_replic
 /* A read was answered before it was asked elsewhere. */
 void turn_answered(struct group *group);
 /* For how long a read waits before it is asked elsewhere. */
-wire_time turn_patience(const struct client_core *core, const struct group *group);
+wire_time turn_patience(const struct group *group);
 /* A read was answered. spread: it could have gone to any replica. */
 void turn_learn(const struct client_core *core, struct group *group, bool spread);
 

@@ -32,6 +32,7 @@ void group_init(struct client_core *core, struct group *group, uint32_t id, uint
     group->read_turn = group->ask_turn = group->target;
     group->renewed = -RENEWAL_TIME;
     group->confirmed = -1;
+    group->try_timeout = core->try_timeout;
     group->next_number = group->lowest = 1;
     TAILQ_INIT(&group->waiting);
     TAILQ_INIT(&group->ready);
@@ -328,7 +329,7 @@ static void request_send(struct client_core *core, struct group *group, struct r
     request->spread = request->kind == WIRE_CALL_READ && !is_back(core, request) && turn_take(core, group, &trial);
     request->to = request->spread ? group->read_turn : group->target;
     request->sent = core->now;
-    request->due = core->now + (request->spread ? turn_patience(core, group) : core->try_timeout);
+    request->due = core->now + (request->spread ? turn_patience(group) : group->try_timeout);
     request->epoch = group->epoch;
     request->state = REQUEST_FLIGHT;
     if (request->watch != NULL)
@@ -391,6 +392,20 @@ void group_lose(struct client_core *core, struct group *group, wire_replica repl
     lose(core, group, &group->watches, replica);
 }
 
+/* Silence alone may mean a dead replica, so it must not delay the next send. But the result of a send
+ * that timed out, or of an older one, shows a slow link or disk, which each repetition makes slower. */
+void group_time_result(const struct client_core *core, struct group *group, const struct request *request,
+                       uint64_t serial)
+{
+    bool is_only_send = request != NULL && request->first_serial == serial && request->last_serial == serial;
+    if (serial <= group->overdue_serial) {
+        group->overdue_serial = 0;
+        group->try_timeout = wire_time_min(2 * group->try_timeout, core->try_timeout_max);
+    } else if (is_only_send && 4 * (core->now - request->sent) < group->try_timeout) {
+        group->try_timeout = wire_time_max(group->try_timeout / 2, core->try_timeout);
+    }
+}
+
 /* The first of a queue is the first to time out. */
 static wire_time timeout_of(const struct request_queue *queue)
 {
@@ -401,6 +416,8 @@ static void time_out(struct client_core *core, struct group *group, struct reque
 {
     while (core->now >= timeout_of(queue)) {
         core->counters.timeouts++;
+        if (queue == &group->turns)
+            group->overdue_serial = TAILQ_FIRST(queue)->last_serial;
         request_unanswered(core, group, TAILQ_FIRST(queue), WIRE_NO_REPLICA, CLIENT_TROUBLE_UNREACHABLE);
     }
 }
@@ -412,6 +429,7 @@ void group_time_out(struct client_core *core, struct group *group)
         struct request *request = TAILQ_FIRST(&group->flight);
         bool stays = leader_is_confirmed(group, request);
         core->counters.timeouts++;
+        group->overdue_serial = request->last_serial;
         request_unanswered(core, group, request, stays ? request->to : WIRE_NO_REPLICA,
                            stays ? CLIENT_TROUBLE_NO_LEADER : CLIENT_TROUBLE_UNREACHABLE);
     }

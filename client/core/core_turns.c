@@ -59,7 +59,7 @@ void turn_heard(const struct client_core *core, struct group *group, wire_replic
     /* The replica was only slow, so wait longer: if all are slow, early retries slow them
      * further. */
     if ((group->hushed & bit) != 0)
-        group->patience = 2 * turn_patience(core, group);
+        group->patience = 2 * turn_patience(group);
     group->hushed &= ~bit;
     group->rests[from] = 0;
 }
@@ -69,10 +69,10 @@ void turn_answered(struct group *group)
     group->patience -= group->patience / 8;
 }
 
-wire_time turn_patience(const struct client_core *core, const struct group *group)
+wire_time turn_patience(const struct group *group)
 {
     wire_time patience = group->patience > CLIENT_ASK_AFTER ? group->patience : CLIENT_ASK_AFTER;
-    return patience < core->try_timeout ? patience : core->try_timeout;
+    return patience < group->try_timeout ? patience : group->try_timeout;
 }
 
 /* Notes whether the group spreads reads. Chains always do, as the map has said. */

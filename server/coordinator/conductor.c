@@ -6,15 +6,18 @@
 
 /* After this time an RPC goes to another replica, since the leader may have changed. */
 #define TRY_TIMEOUT (250 * WIRE_MS)
+/* It grows up to this while answers come late, since each repetition makes a slow link slower. */
+#define TRY_TIMEOUT_MAX (4 * WIRE_SECOND)
 
 /* --- RPCs ------------------------------------------------------------------------------------- */
 
 static wire_time timeout_of(const struct conductor *self, const struct rpc *rpc,
                             enum wire_call_kind kind)
 {
+    wire_time timeout = wait_timeout(self, rpc->partition);
     if (kind == WIRE_CALL_READ)
-        return self->health[rpc->partition].timeout;
-    return self->command_time + (rpc->waits ? CALL_TIME : 0);
+        return timeout;
+    return wire_time_max(self->command_time, 2 * timeout) + (rpc->waits ? CALL_TIME : 0);
 }
 
 /* Returns true if the client core can take an RPC and still has room for the mover, the probe
@@ -464,7 +467,8 @@ struct smr_role conductor_new(const struct smr_config *config, const char *const
                                             .manager_count = manager_count,
                                             .seed = config->seed ^ 1,
                                             .follows = config->self.cluster,
-                                            .try_timeout = TRY_TIMEOUT + 2 * config->timing.far};
+                                            .try_timeout = TRY_TIMEOUT + 2 * config->timing.far,
+                                            .try_timeout_max = TRY_TIMEOUT_MAX};
     self->self = config->self;
     self->self.role = WIRE_ROLE_CONDUCTOR;
     self->requests_max = CALLS_MAX;

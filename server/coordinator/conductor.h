@@ -18,6 +18,7 @@
  *     conductor begins a new reign. Then each deal with a commit record has committed, and no
  *     other ever will.
  *   - A participant that is silent for half a second aborts the deal. The client gets BUSY.
+ *     One whose answers have lately come late gets up to 8 s.
  *   - A transaction whose client is gone is aborted, and leaves the lock queue (WITHDRAW). Every
  *     call to another group has a timeout.
  *   - A new leader logs BEGIN before its first deal, and finishes the commits of earlier leaders.

@@ -222,6 +222,8 @@ void deal_drop(struct conductor *self, struct deal *deal);
 size_t deal_answers(const struct deal *deal, struct parts_answer answers[2 * WIRE_CHECK_KEYS_MAX]);
 
 /* --- conductor_wait.c --- */
+/* Returns how long the partition may leave an RPC unanswered before it counts as silent. */
+wire_time wait_timeout(const struct conductor *self, uint32_t partition);
 /* Update a partition's health when an RPC is sent, and when it ends. */
 void wait_note_ask(struct conductor *self, const struct rpc *rpc);
 void wait_note_answer(struct conductor *self, const struct rpc *rpc,

@@ -12,10 +12,18 @@
 
 /* --- silent partitions ------------------------------------------------------------------------ */
 
+/* An answer that comes after its RPC has ended reaches only the client core. */
+wire_time wait_timeout(const struct conductor *self, uint32_t partition)
+{
+    wire_time per_send = client_core_try_timeout(self->caller.core, partition);
+    return wire_time_max(self->health[partition].timeout, 2 * per_send);
+}
+
 static bool is_silent(const struct conductor *self, uint32_t partition)
 {
     const struct partition_health *health = &self->health[partition];
-    return health->timed_out || (health->open > 0 && self->now - health->heard >= health->timeout);
+    return health->timed_out ||
+           (health->open > 0 && self->now - health->heard >= wait_timeout(self, partition));
 }
 
 static void answer_busy(struct conductor *self, struct txn_request *request)
@@ -195,7 +203,7 @@ static void watch_parts(struct conductor *self, struct deal *deal)
     bool gives_way = false;
     for (size_t i = 0; i < deal->part_count && !late; i++) {
         const struct rpc *rpc = &deal->parts[i].rpc;
-        if (!rpc->open || self->now - rpc->since < self->health[rpc->partition].timeout)
+        if (!rpc->open || self->now - rpc->since < wait_timeout(self, rpc->partition))
             continue;
         late = !rpc->waits && is_silent(self, rpc->partition);
         gives_way |= has_to_give_way(self, deal, rpc);

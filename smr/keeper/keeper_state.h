@@ -182,6 +182,8 @@ struct keeper {
 
     wire_replica teacher;         /* peer asked for slots, or to be asked next */
     wire_time learn_deadline;     /* the answer is overdue then; WIRE_NEVER: nothing asked */
+    wire_time learn_asked;        /* when the last question was sent */
+    wire_time learn_slack;        /* a question waits so much longer than `resend`, since answers came twice */
     bool gives_way;               /* nothing is asked: that waits for the applier, at the latest until then */
     bool curious;                 /* since it began nobody has said how far the others are ... */
     wire_time curious_at;         /* ... and then a peer is asked, long before a leader may find the way

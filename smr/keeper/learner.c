@@ -24,6 +24,11 @@ static bool leads(const struct keeper *self, wire_replica replica)
  * state. */
 #define GIVES_WAY_SHARE 10
 
+/* So many bytes that came twice show a link which is slower than the questions are repeated. */
+#define DOUBLED_BYTES ((size_t)64 * 1024)
+/* Each question also keeps a snapshot wanted (smr/snapshot/fetch.c), so they must not be rarer. */
+#define SLACK_MAX (2 * WIRE_SECOND)
+
 /* --- the chosen bar -------------------------------------------------------------------------------- */
 
 /* handed: the own proposer, which says so, has handed it to the applier itself, which keeps it unless it is too far
@@ -60,7 +65,8 @@ static void ask(struct keeper *self, wire_time now, struct smr_out *out)
     m->learn.from = from;
     self->teacher = (wire_replica)((self->teacher + 1) % self->replica_count);
     self->counters.learn_asks++;
-    self->learn_deadline = now + self->timing.resend;
+    self->learn_asked = now;
+    self->learn_deadline = now + self->timing.resend + self->learn_slack;
 }
 
 /* Slots that are chosen for sure. */
@@ -185,6 +191,12 @@ static wire_time patience_with(const struct keeper *self, wire_replica peer)
                                                                     : self->timing.resend;
 }
 
+/* Doubles the time that a question waits. Silence alone does not: the peer may be dead. */
+static void back_off(struct keeper *self)
+{
+    self->learn_slack = wire_time_min(2 * self->learn_slack + self->timing.resend, SLACK_MAX);
+}
+
 void learner_receive_learned(struct keeper *self, wire_time now, const struct wire_message *m,
                              struct smr_out *out)
 {
@@ -213,6 +225,12 @@ void learner_receive_learned(struct keeper *self, wire_time now, const struct wi
     bool helped = self->hard.chosen > before || self->damaged != damaged_before;
     if (helped)
         learner_note_helped(self, out);
+    if (helped && 4 * (now - self->learn_asked) < self->timing.resend + self->learn_slack)
+        self->learn_slack /= 2;
+    if (!helped && list.size >= DOUBLED_BYTES) {
+        back_off(self);
+        return; /* the open question's answer may wait behind this one */
+    }
     if (self->learn_deadline == WIRE_NEVER || (self->gives_way && !helped))
         return; /* the answer to a question that was given up */
     /* If it did not help, the next one is asked at the deadline; not at once, or two that lack the same

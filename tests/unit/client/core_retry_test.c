@@ -491,3 +491,38 @@ TEST_LOOP(test_core_forgets_a_trouble_that_is_over, 0, TROUBLES)
     world_forget(world);
     world_free(world);
 }
+
+/* Gets a key from a replica that answers the first send after that time. Returns the core's timeout then. */
+static wire_time get_within(struct world *world, wire_time time)
+{
+    uint64_t call = world_call(world, WIRE_KV_GET, "k", NULL);
+    struct sent sent = world_sent_kind(world, WIRE_CALL_READ, 0);
+    world_pass(world, time);
+    world_forget(world);
+    world_reply_value(world, &sent, WIRE_KV_GET, NULL);
+    world_expect_done(world, call, CLIENT_OK, CLIENT_REASON_NONE);
+    sent_free(&sent);
+    world_pass(world, CLIENT_BACKOFF_MAX);
+    return client_core_try_timeout(world->core, 0);
+}
+
+TEST(test_core_repeats_less_often_while_answers_come_late)
+{
+    static const char *const servers[] = {"s:1"};
+    const wire_time once = CLIENT_TRY_TIMEOUT;
+    struct world *world = world_new(0, 1);
+    ck_assert_int_eq(get_within(world, 5 * once), once); /* it was not configured so */
+    client_core_destroy(&world->core);
+    world->core = client_core_new(&(struct client_core_config){
+        .servers = servers, .server_count = 1, .try_timeout_max = 4 * once});
+    ck_assert_int_eq(get_within(world, 5 * once), 2 * once); /* silence alone changes nothing */
+    ck_assert_int_eq(get_within(world, 5 * once), 4 * once);
+    ck_assert_int_eq(get_within(world, 5 * once), 4 * once);
+    uint64_t retries = client_core_counters(world->core)->retries;
+    ck_assert_int_eq(get_within(world, 3 * once), 4 * once);
+    ck_assert_uint_eq(client_core_counters(world->core)->retries, retries);
+    ck_assert_int_eq(get_within(world, 0), 2 * once);
+    ck_assert_int_eq(get_within(world, 0), once);
+    ck_assert_int_eq(get_within(world, 0), once);
+    world_free(world);
+}

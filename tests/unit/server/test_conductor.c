@@ -139,6 +139,39 @@ static void answer_looks(uint64_t version)
     }
 }
 
+/* Begins a read, whose LOOKs are answered only after that time. Returns true if it had failed by then. */
+static bool is_too_late(wire_time time)
+{
+    conduct(CALL, true);
+    struct wire_message looks[PARTITIONS] = {expect_call(0, WIRE_KV_LOOK),
+                                             expect_call(1, WIRE_KV_LOOK)};
+    bool has_failed = false;
+    wire_time end = now + time;
+    pass(time);
+    now = end;
+    for (const struct wire_message *m; (m = said()) != NULL;)
+        has_failed |= m->type == WIRE_MESSAGE_CONDUCTED;
+    for (uint32_t i = 0; i < PARTITIONS; i++)
+        reply(&looks[i], WIRE_STATUS_OK, 0, span_of(NULL, 0));
+    while (has_failed && said() != NULL)
+        ;
+    return has_failed;
+}
+
+/* Large answers queue up on a thin link. A read that is given up and begun anew only adds to them. */
+TEST(test_read_waits_longer_for_a_partition_whose_answers_come_late)
+{
+    begin();
+    conduct(CALL, true); /* fetches the map */
+    answer_looks(1);
+    answer_looks(1);
+    expect_api(CALL, false);
+    int failures = 0;
+    while (failures < 10 && is_too_late(5 * WIRE_SECOND))
+        failures++;
+    ck_assert_int_eq(failures, 4);
+}
+
 /* The last reads find the client core full, so they have no RPC whose reply would free them. */
 TEST(test_read_that_ends_before_its_first_rpc_is_freed)
 {

@@ -629,3 +629,30 @@ TEST(test_learner_keeps_its_log_when_the_applier_is_ahead_of_the_bar)
     assert_feeds(1, 0);
     ck_assert_uint_eq(chosen(), 4);
 }
+
+/* Returns how long the open question waits until it is asked again. */
+static wire_time patience(void)
+{
+    wire_time since = stand->now;
+    stand_forget(stand);
+    stand_until(stand, WIRE_MESSAGE_LEARN);
+    return stand->now - since;
+}
+
+TEST(test_learner_asks_less_often_after_a_large_answer_came_twice)
+{
+    static char large[100000];
+    const wire_time resend = stand->config.timing.resend;
+    memset(large, 'x', sizeof large - 1);
+    heartbeat(3, 1, 9);
+    learned(1, 1, 9, ENTRIES({1, BALLOT(3, 1), true, large}));
+    ck_assert_int_eq(patience(), resend);
+    ck_assert_int_eq(patience(), resend); /* the peer may be dead */
+    for (int doublings = 1; doublings <= 3; doublings++) {
+        learned(2, 1, 9, ENTRIES({1, BALLOT(3, 1), true, large}));
+        patience();
+        ck_assert_int_eq(patience(), resend << doublings);
+    }
+    learned(2, 2, 9, ENTRIES({2, BALLOT(3, 1), true, "in time"}));
+    ck_assert_int_lt(patience(), 5 * resend);
+}
