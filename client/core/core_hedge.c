@@ -69,15 +69,16 @@ void hedge_send(struct client_core *core, struct group *group)
     struct request *request = TAILQ_FIRST(&group->flight);
     assert(group->replica_count > 1);
     uint32_t others = group->replica_count - 1u;
-    if (group->unanswered_since == 0 || group->unanswered_by != request->to) {
+    bool is_first = group->unanswered_since == 0 || group->unanswered_by != request->to;
+    if (is_first) {
         group->unanswered_since = core->now;
         group->unanswered_by = request->to;
     }
     bool is_copied = may_copy(core, group, request);
+    if (is_first || request->copies >= others) /* where answers are slow, a send gets few copies */
+        leader_send_question(core, group, request->to, (struct wire_ballot){0});
     if (!is_copied && request->copies == 0)
         leader_ask_next(core, group); /* the empty command ends before its proposer leads */
-    if (request->copies >= others)
-        leader_send_question(core, group, request->to, (struct wire_ballot){0});
     bool is_urgent =
         core->hedges_at_once || core->now - group->unanswered_since >= CLIENT_URGENT_AFTER;
     uint32_t to = (request->to + 1u + request->copies++ % others) % group->replica_count;

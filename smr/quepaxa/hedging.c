@@ -14,6 +14,8 @@
 
 enum { BID_SLOTS = 3 * WIRE_QUEPAXA_SLOTS };
 #define SLOWNESS_MAX WIRE_SECOND /* a quorum that took longer was away, not slow */
+#define CALM (4 * WIRE_SECOND)   /* without a new leader: then the grace is halved again */
+enum { UNREST_MAX = 5 };         /* times that the grace is doubled */
 
 /* --- probes ----------------------------------------------------------------------------------- */
 
@@ -61,7 +63,7 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
     }
 }
 
-/* A follower also stands back for the bid of a lower seat. */
+/* A follower also stands back for a bid that is under way. */
 void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, struct smr_out *out)
 {
     const struct wire_highest_body *said = &m->highest;
@@ -72,7 +74,7 @@ void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, str
     if (m->sender.replica == own) {
         self->probe.commit = (wire_time)said->commit;
         self->probe.has_own_answer |= is_fresh;
-    } else if (is_fresh && (leads || (said->bids && m->sender.replica < own))) {
+    } else if (is_fresh && (leads || said->bids)) {
         hedging_refuse(self, out);
     }
 }
@@ -87,16 +89,40 @@ static wire_time rank(const struct proposer *base)
     return count;
 }
 
+/* Large messages can delay each leader's answer beyond the grace, and no transaction survives a
+ * change of leader. So each change that soon follows another doubles the grace. */
+static void note_new_leader(struct quepaxa *self, wire_time now)
+{
+    wire_time since = wire_time_max(self->calm_at, now);
+    self->calm_at = wire_time_min(since, now + UNREST_MAX * CALM) + CALM;
+}
+
+static wire_time least_grace(const struct quepaxa *self, wire_time now)
+{
+    bool is_calm = now >= self->calm_at || evidence_holds(&self->base, now);
+    wire_time doublings = is_calm ? 0 : (self->calm_at - now - 1) / CALM;
+    return wire_time_min(self->base.timing.grace << doublings, SLOWNESS_MAX);
+}
+
 /* The leader gets more time where the quorum was slow, too, and where its recorder may be in a long
  * commit. Followers take turns, since competing bids rarely win enough slots in a row. */
 void hedging_note_quorum(struct quepaxa *self, wire_time now)
 {
     struct probe *probe = &self->probe;
     wire_time slowness = wire_time_min(now - self->barrier.began + probe->commit, SLOWNESS_MAX);
-    wire_time grace = self->base.timing.grace + 2 * slowness;
+    wire_time grace = least_grace(self, now) + 2 * slowness;
     if (probe->barrier != 0 && probe->barrier <= self->barrier.number &&
         probe->deadline == WIRE_NEVER)
         probe->deadline = now + grace * rank(&self->base);
+}
+
+/* A grace can last for seconds, in which a replica whose turn came earlier may begin its bid. */
+void hedging_ask_again(struct quepaxa *self, struct smr_out *out)
+{
+    struct proposer *base = &self->base;
+    for (wire_replica i = 0; i < base->replica_count && self->probe.deadline != WIRE_NEVER; i++)
+        proposer_send(base, out, WIRE_MESSAGE_BARRIER, WIRE_ROLE_ACCEPTOR, i)->barrier.number =
+            self->barrier.number;
 }
 
 /* A replica whose own recorder is silent, too, would be no better leader. */
@@ -122,19 +148,40 @@ void hedging_bid(struct quepaxa *self)
     take_waiting_writes(self);
     self->base.counters.bids++;
     self->bid_slots = BID_SLOTS;
-    self->losses = 0;
+    self->losses = self->rival_wins = 0;
     if (self->barrier.highest > self->base.fill)
         self->base.fill = self->barrier.highest;
+    self->bid_after = self->base.fill;
 }
 
-/* Of competing bids only that of the lowest seat goes on. */
-void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner)
+/* Returns true if the winner of that slot is proposing now. A leader that has died may have left a
+ * window of proposals which the bid's barrier did not find. */
+static bool is_rival(const struct quepaxa *self, wire_slot slot, wire_replica winner)
 {
-    const struct proposer *base = &self->base;
-    bool is_leader = !ballot_is_none(base->leader) && winner == base->leader.replica;
-    if (slot > base->fill && winner < base->self.replica && !is_leader)
-        self->bid_slots = 0;
+    struct wire_ballot leader = self->base.leader;
+    if (winner == WIRE_NO_REPLICA || winner == self->base.self.replica)
+        return false;
+    if (ballot_is_none(leader) || winner != leader.replica)
+        return slot > self->bid_after;
+    return self->bid_slots > 0 && slot > self->bid_after + WIRE_QUEPAXA_SLOTS;
+}
+
+/* Of competing bids only that of the lowest seat goes on, unless another one has won enough slots to
+ * lead. The losers refuse their writes, too: a slot that these won would end the winner's run. */
+void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner,
+                       struct smr_out *out)
+{
+    struct proposer *base = &self->base;
     self->losses++;
+    self->rival_wins = winner == self->rival ? self->rival_wins : 0;
+    self->rival = winner;
+    if (self->leads || !is_rival(self, slot, winner))
+        return;
+    if (++self->rival_wins < WIRE_QUEPAXA_SLOTS && winner > base->self.replica)
+        return;
+    self->bid_slots = 0;
+    base->fill = 0;
+    proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);
 }
 
 /* The API keeps the hedged calls that it has handed on. */
@@ -182,6 +229,8 @@ void hedging_watch_leader(struct quepaxa *self, wire_time now, struct smr_out *o
         hedging_refuse(self, out);
         proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);
     }
+    if (ballot_less(self->leader, base->leader))
+        note_new_leader(self, now);
     self->leader = base->leader;
     if (!self->leads && evidence_holds(base, now) && !ballot_equal(self->probe.dead, base->dead)) {
         self->probe.dead = base->dead;

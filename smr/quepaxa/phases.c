@@ -116,6 +116,7 @@ static void end_step(struct quepaxa *self, wire_time now, struct proposal *p, st
     const struct summary quorum = summarize(instance, p->votes);
     uint32_t phase = instance->step % WIRE_PHASES;
     assert(quepaxa_is_quorum(self, p->votes));
+    self->repeats = 0;
     if (phase == 0 || phase == 3)
         adopt(self, p, &quorum.best);
     p->chosen = phase == 0 ? quorum.is_all_top : phase == 2 && quorum.prior == instance->priority;

@@ -51,10 +51,16 @@ struct quepaxa {
     wire_slot last_won;  /* the newest slot that one has won */
     wire_slot told;      /* base.chosen, as the peers' recorders were told last ... */
     wire_slot told_own;  /* ... and the own one */
-    wire_time resend_at; /* unanswered requests go again; WIRE_NEVER: there are none */
+    wire_time resend_at; /* unanswered BARRIERs go again; WIRE_NEVER: there are none */
+    wire_time repeat_at; /* following: likewise for RECORDs ... */
+    unsigned repeats;    /* ... and how often that wait was doubled since a step had a quorum */
+    wire_time calm_at;   /* recent changes of leader lengthen the grace until then */
     wire_slot log_slot;  /* leading: the own recorder has answered with this commit index ... */
     wire_time log_since; /* ... since then, although it was told a higher one */
     unsigned bid_slots;  /* following: slots that the bid has left */
+    wire_slot bid_after; /* following: the last slot that had a proposal when the bid began */
+    wire_replica rival;  /* following: the replica that won the last slot, ... */
+    unsigned rival_wins; /* ... and how many in a row it has won by a competing bid */
     unsigned losses;     /* following: own batches in a row that have lost */
     uint64_t epoch;      /* counts the times that the API gave up its calls */
     struct barrier barrier;
@@ -137,6 +143,8 @@ void hedging_suspect(struct quepaxa *self);
 /* Takes note of an answer to any barrier; and of a barrier's quorum. */
 void hedging_note_answer(struct quepaxa *self, const struct wire_message *m, struct smr_out *out);
 void hedging_note_quorum(struct quepaxa *self, wire_time now);
+/* Repeats the probe's question while its grace lasts. */
+void hedging_ask_again(struct quepaxa *self, struct smr_out *out);
 /* Ends the probe, and refuses the writes that wait for it. */
 void hedging_refuse(struct quepaxa *self, struct smr_out *out);
 /* The leader has not answered in time. */
@@ -144,7 +152,8 @@ void hedging_end_grace(struct quepaxa *self, struct smr_out *out);
 /* Proposes the writes that wait, and enough empty batches to become the leader. */
 void hedging_bid(struct quepaxa *self);
 /* A batch of that replica has won the slot against an own one. */
-void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner);
+void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner,
+                       struct smr_out *out);
 /* Call it each time that base.chosen rises: it begins or ends the leadership. */
 void hedging_count_wins(struct quepaxa *self, wire_time now, struct smr_out *out);
 /* Reacts to a new leader, a dead one, or the end of the own leadership. */

@@ -204,8 +204,10 @@ static void receive_barrier(struct keeper *self, const struct wire_message *m, s
 {
     if (!serves(self, m, out))
         return;
-    bool leads = self->leader.replica == self->self.replica &&
-                 self->now - self->leader_heard < HEARTBEATS_MISSED_MAX * self->timing.heartbeat;
+    /* Heartbeats that came during the last commit may still wait behind this question. */
+    wire_time silence_max = HEARTBEATS_MISSED_MAX * self->timing.heartbeat + expected_commit(self);
+    bool leads =
+        self->leader.replica == self->self.replica && self->now - self->leader_heard < silence_max;
     keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_HIGHEST, m)->highest =
         (struct wire_highest_body){.number = m->barrier.number,
                                    .slot = self->durable_highest,

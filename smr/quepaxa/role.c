@@ -3,6 +3,8 @@
 
 #include "smr/quepaxa/proposer_state.h"
 
+enum { DOUBLINGS_MAX = 3 }; /* of the time until a follower repeats its RECORDs */
+
 /* What holds before and after every step. */
 static void check(const struct quepaxa *self)
 {
@@ -60,11 +62,21 @@ static void campaign(struct proposer *base, wire_time now, struct smr_out *out)
     hedging_suspect((struct quepaxa *)base);
 }
 
+/* Further replies may wait behind one that carries a batch. */
+static void receive_recorded(struct quepaxa *self, wire_time now, const struct wire_message *m,
+                             struct smr_out *out)
+{
+    wire_time next_by = now + self->base.timing.resend + (wire_time)m->payload->size;
+    if (m->payload->size > 0 && self->repeat_at < next_by)
+        self->repeat_at = next_by;
+    phases_receive(self, now, m, out);
+}
+
 static void receive_answer(struct proposer *base, wire_time now, const struct wire_message *m,
                            struct smr_out *out)
 {
     if (m->type == WIRE_MESSAGE_RECORDED)
-        phases_receive((struct quepaxa *)base, now, m, out);
+        receive_recorded((struct quepaxa *)base, now, m, out);
     else if (m->type == WIRE_MESSAGE_HIGHEST)
         barrier_receive((struct quepaxa *)base, now, m, out);
     else
@@ -133,22 +145,34 @@ static void settle(void *role, wire_time now, struct smr_out *out)
         window_tell_recorders(self, out);
     if (base->state == PROPOSER_LEADING && base->hand.step != HAND_OVER_NONE)
         hand_over_advance(base, now, out);
-    if (self->resend_at == WIRE_NEVER &&
-        (self->barrier.is_open || (base->rounds > 0 && !self->leads)))
-        self->resend_at = now + base->timing.resend + sending_time(base);
+    bool asks = self->barrier.is_open || self->probe.deadline != WIRE_NEVER;
+    if (self->resend_at == WIRE_NEVER && asks)
+        self->resend_at = now + base->timing.resend;
+    if (base->rounds == 0 || self->leads)
+        self->repeat_at = WIRE_NEVER;
+    else if (self->repeat_at == WIRE_NEVER)
+        self->repeat_at = now + (base->timing.resend << self->repeats) + sending_time(base);
     follow_base(self, now, out);
 }
 
-/* A leader repeats its RECORDs with its heartbeats, whose answers also show what has left the
- * network. A follower takes that for granted by now. */
-static void repeat_requests(struct quepaxa *self, wire_time now, struct smr_out *out)
+static void repeat_barrier(struct quepaxa *self, wire_time now, struct smr_out *out)
 {
-    struct proposer *base = &self->base;
     self->resend_at = WIRE_NEVER;
     barrier_expire(self, now, out);
     barrier_resend(self, ~0u, out);
+    hedging_ask_again(self, out);
+}
+
+/* A leader repeats its RECORDs with its heartbeats, whose answers also show what has left the
+ * network. A follower takes that for granted by now. It backs off, since each reply may carry a
+ * rival's batch, however small the request is. */
+static void repeat_records(struct quepaxa *self, wire_time now, struct smr_out *out)
+{
+    struct proposer *base = &self->base;
+    self->repeat_at = WIRE_NEVER;
     if (self->leads)
         return;
+    self->repeats += self->repeats < DOUBLINGS_MAX;
     for (size_t i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
         base->acceptors[i].taken = base->acceptors[i].sent;
     phases_resend(self, now, ~0u, out);
@@ -171,7 +195,9 @@ static void wake(void *role, wire_time now, struct smr_out *out)
     if (now >= self->probe.deadline)
         hedging_end_grace(self, out);
     if (now >= self->resend_at)
-        repeat_requests(self, now, out);
+        repeat_barrier(self, now, out);
+    if (now >= self->repeat_at)
+        repeat_records(self, now, out);
     bool beats = base->state == PROPOSER_LEADING && now >= base->heartbeat_deadline;
     if (beats) {
         window_tell_recorders(self, out);
@@ -188,8 +214,8 @@ static void wake(void *role, wire_time now, struct smr_out *out)
 static wire_time deadline(const void *role)
 {
     const struct quepaxa *self = role;
-    return wire_time_min(proposer_ops.deadline(role),
-                         wire_time_min(self->probe.deadline, self->resend_at));
+    wire_time again = wire_time_min(self->resend_at, self->repeat_at);
+    return wire_time_min(proposer_ops.deadline(role), wire_time_min(self->probe.deadline, again));
 }
 
 static void line(void *role, wire_time now, wire_replica replica, bool up, struct smr_out *out)
@@ -252,6 +278,6 @@ struct smr_role smr_quepaxa_proposer_new(const struct smr_config *config)
     window_restart(self, 0);
     self->barrier.number =
         self->base.batcher.author / 2; /* earlier lives' answers may still come */
-    self->probe.deadline = self->resend_at = WIRE_NEVER;
+    self->probe.deadline = self->resend_at = self->repeat_at = WIRE_NEVER;
     return (struct smr_role){.ops = &ops, .self = self};
 }

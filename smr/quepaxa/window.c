@@ -115,14 +115,14 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
     if (has_won) {
         self->wins++;
         self->last_won = p->slot;
-        self->losses = 0;
+        self->losses = self->rival_wins = 0;
     } else {
         window_tell_recorders(self, out); /* of the wins so far */
         note_foreign_slot(self, now);
         take_calls_back(self, now, p, out);
-        hedging_note_loss(self, p->slot,
-                          p->batch == NULL ? WIRE_NO_REPLICA
-                                           : wire_batch_open(buf_span(p->batch)).origin);
+        wire_replica winner =
+            p->batch == NULL ? WIRE_NO_REPLICA : wire_batch_open(buf_span(p->batch)).origin;
+        hedging_note_loss(self, p->slot, winner, out);
     }
     base->chosen++;
     base->rounds--;
@@ -178,11 +178,13 @@ static void propose(struct quepaxa *self, wire_time now, bool has_calls, struct 
     base->next++;
 }
 
-/* A proposer that is behind its own recorder first ends the slots that it has begun. */
+/* A proposer first ends the slots that it has begun if it is behind its own recorder, or if a rival
+ * is winning them: that one may be about to lead, and would lose the next slots. */
 static bool has_room(const struct quepaxa *self)
 {
     const struct proposer *base = &self->base;
     return base->rounds < WIRE_QUEPAXA_SLOTS && base->own_chosen < base->next &&
+           (self->rival_wins == 0 || base->rounds == 0) &&
            (self->leads ? base->hand.step < HAND_OVER_DRAINING : quepaxa_may_bid(self));
 }
 

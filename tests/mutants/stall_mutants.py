@@ -1,6 +1,7 @@
 """Mutants that put back stalls which are too rare for a few thousand seeds: see mutants.py."""
 
 ELECTION, LEARNER, REQUEST = "smr/proposer/election.c", "smr/keeper/learner.c", "client/core/core_request.c"
+HEDGING, ROLE, WINDOW = (f"smr/quepaxa/{name}.c" for name in ("hedging", "role", "window"))
 
 STALL_MUTANTS: list[tuple[str, ...]] = [("stall: " + name, *rest) for name, *rest in [
     # --- a replica that is ahead, and has lost its state ---------------------------------------------
@@ -17,4 +18,28 @@ STALL_MUTANTS: list[tuple[str, ...]] = [("stall: " + name, *rest) for name, *res
      "2 * per_send);", "0 * per_send);", "unit-conductor"),
     ("learner asks as often although answers come twice", LEARNER, "        back_off(self);\n", "", "unit-smr"),
     ("learner stays slow for ever", LEARNER, "self->learn_slack /= 2;", ";", "unit-smr"),
+    ("follower repeats a step at a fixed rate", ROLE, "timing.resend << self->repeats", "timing.resend", "unit-smr"),
+    ("follower repeats a step while large replies arrive", ROLE, "self->repeat_at = next_by;", ";", "unit-smr"),
+    ("leaders that answer late depose each other for ever", HEDGING, "timing.grace << doublings", "timing.grace",
+     "unit-smr"),
+
+    # --- QuePaxa's proposers compete on slow disks ----------------------------------------------------
+    ("copies become urgent although the leader was not asked", "client/core/core_hedge.c",
+     "is_first || request->copies >= others", "request->copies >= others", "unit-client-core"),
+    ("recorder forgets its own leader during a commit", "smr/quepaxa/recorder.c",
+     "timing.heartbeat + expected_commit(self)", "timing.heartbeat", "unit-smr"),
+    ("follower bids against a higher seat's bid", HEDGING, "said->bids)", "(said->bids && m->sender.replica < own))",
+     "unit-smr"),
+    ("follower bids by answers from before its grace", ROLE, "    hedging_ask_again(self, out);\n", "", "unit-smr"),
+    ("bid that has lost proposes its writes again", HEDGING,
+     "    base->fill = 0;\n    proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);\n",
+     "    base->fill = 0;\n", "unit-smr"),
+    ("barrier hides a competing bid", HEDGING, "return slot > self->bid_after;", "return slot > self->base.fill;",
+     "unit-smr"),
+    ("restarted leader is never a rival", HEDGING, "return self->bid_slots > 0 && slot", "return false && slot",
+     "unit-smr"),
+    ("bid takes the next slots from a rival that is winning", WINDOW, "self->rival_wins == 0 || base->rounds == 0",
+     "true", "unit-smr"),
+    ("bid goes on against a rival that has won a window", HEDGING, "++self->rival_wins < WIRE_QUEPAXA_SLOTS",
+     "++self->rival_wins > 0", "unit-smr"),
 ]]

@@ -156,7 +156,7 @@ TEST(test_core_moves_the_write_of_an_idle_session_to_a_new_leader_at_once)
     send_put(WIRE_PROTOCOL_QUEPAXA);
     send_put_after(WIRE_SECOND);
     expect_empty_command();
-    ck_assert_uint_eq(world->questions, 1);
+    ck_assert_uint_eq(world->questions, 2); /* to the leader, and to a follower */
     wire_replica leader = world->question.to.replica;
     world_name_leader(world, leader, 7);
     struct sent moved = world_sent_kind(world, WIRE_CALL_WRITE, 0);
@@ -184,4 +184,14 @@ TEST(test_core_marks_copies_urgent_only_while_the_leader_answers_nothing)
     ck_assert_uint_eq(marks_during(CLIENT_URGENT_AFTER - 100 * WIRE_MS, true), WIRE_CALL_HEDGED);
     ck_assert_uint_eq(marks_during(3 * CLIENT_URGENT_AFTER, true), WIRE_CALL_HEDGED);
     ck_assert_uint_eq(marks_during(3 * CLIENT_URGENT_AFTER, false), MARKS);
+}
+
+/* Else a leader whose answers are only slow is never asked, and the next copy is urgent. */
+TEST(test_core_asks_the_leader_with_the_first_copy)
+{
+    send_put(WIRE_PROTOCOL_QUEPAXA);
+    struct sent copy = next_copy();
+    sent_free(&copy);
+    ck_assert_uint_eq(world->questions, 1);
+    ck_assert_uint_eq(world->question.to.replica, first.to.replica);
 }

@@ -424,19 +424,132 @@ TEST(test_large_write_waits_until_the_bid_has_won_the_top_priority)
     ck_assert_uint_eq(done.asked[slot].priority, TOP);
 }
 
-TEST(test_follower_gives_a_large_adopted_batch_time_before_it_sends_it_again)
+/* Returns how long it takes until the RECORD of slot 1 is sent again. */
+static wire_time time_to_repeat(void)
+{
+    wire_time since = stand->now;
+    for (done.asked[1].step = 0; done.asked[1].step == 0;)
+        pass(WIRE_MS);
+    return stand->now - since;
+}
+
+TEST(test_follower_gives_large_batches_time_before_it_asks_again)
 {
     static char large[1000000];
     memset(large, 'x', sizeof large - 1);
     submit_urgent();
     answer_by_quorum(1, 20, 0, large);
-    pass(stand->config.timing.resend + WIRE_MS); /* as long as the own batch needed */
-    done.asked[1].step = 0;
-    pass(WIRE_SECOND);
-    ck_assert_uint_eq(done.asked[1].step, 0);
-    pass(WIRE_SECOND);
+    ck_assert_int_gt(time_to_repeat(), WIRE_SECOND); /* more such replies may be on their way */
+    ck_assert_int_gt(time_to_repeat(), WIRE_SECOND); /* the adopted batch is */
     ck_assert_uint_eq(done.asked[1].step, PHASE_1);
 }
+
+TEST(test_follower_repeats_a_step_less_and_less_often)
+{
+    const wire_time resend = stand->config.timing.resend;
+    submit_urgent();
+    for (int i = 0; i < 5; i++)
+        ck_assert_int_eq(time_to_repeat() / resend, i < 3 ? 1 << i : 8);
+    answer_by_quorum(1, 20, 0, NULL);
+    time_to_repeat();
+    ck_assert_int_eq(time_to_repeat() / resend, 2);
+}
+
+/* --- competing bids --------------------------------------------------------------------------- */
+
+/* That replica bids for a write, in the slots from 1 on. Rivals' batches are of replica 1. */
+static void bid_as(wire_replica own, wire_replica leader)
+{
+    teardown();
+    setup_as(own);
+    feed(FROM(ACCEPTOR, own, HEARD, .heard = {.leader = BALLOT(2, leader), .fit = true}));
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier(own, (struct wire_highest_body){0});
+    answer_barrier(leader == 1 ? 0 : 1, (struct wire_highest_body){0});
+    while (done.batches[1] == NULL)
+        pass(WIRE_MS);
+}
+
+TEST(test_bid_ends_and_refuses_its_write_when_a_lower_seat_wins)
+{
+    bid_as(2, 0);
+    feed(FROM(API, 2, READ, .read = {.tag = 1}, .payload = text_buf("q")));
+    answer_barrier(1, (struct wire_highest_body){.slot = W + 1}); /* the rival's, by now */
+    answer_barrier(2, (struct wire_highest_body){.slot = W + 1});
+    decide(1, "rival's");
+    ck_assert_uint_eq(done.refusals, 1);
+    for (wire_slot slot = 2; slot <= W; slot++)
+        decide(slot, NULL);
+    ck_assert_ptr_null(done.batches[W + 1]);
+}
+
+TEST(test_bid_pauses_while_a_higher_seat_wins_and_ends_when_that_one_leads)
+{
+    bid_as(0, 2);
+    for (wire_slot slot = 1; slot <= W; slot++) {
+        ck_assert_uint_eq(done.refusals, 0);
+        decide(slot, "rival's");
+        ck_assert_ptr_null(done.batches[W + 1]);
+    }
+    ck_assert_uint_eq(done.refusals, 1);
+}
+
+TEST(test_bid_goes_on_when_it_beats_a_higher_seat)
+{
+    bid_as(0, 2);
+    decide(1, "rival's");
+    decide(2, NULL);
+    assert_asked(W + 1, PHASE_0, 0, "own");
+}
+
+TEST(test_bid_takes_the_old_leader_for_a_rival_only_beyond_its_window)
+{
+    bid_as(2, 1);
+    for (wire_slot slot = 1; slot <= W; slot++)
+        decide(slot, "left behind");
+    ck_assert_uint_eq(done.refusals, 0);
+    decide(W + 1, "restarted");
+    ck_assert_uint_eq(done.refusals, 1);
+}
+
+TEST(test_follower_stands_back_for_a_bid_that_begins_during_its_grace)
+{
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier(0, (struct wire_highest_body){.commit = 400 * WIRE_MS});
+    answer_barrier(1, (struct wire_highest_body){0});
+    done.barrier = 0;
+    pass(stand->config.timing.resend);
+    ck_assert_uint_ne(done.barrier, 0);
+    answer_barrier(1, (struct wire_highest_body){.bids = true});
+    ck_assert_uint_eq(done.refusals, 1);
+}
+
+/* After so many more changes of leader and a pause, the leader is silent. */
+static wire_time grace_after(uint64_t changes, wire_time pause)
+{
+    teardown();
+    setup();
+    for (uint64_t i = 1; i <= changes; i++)
+        feed(FROM(ACCEPTOR, 0, HEARD, .heard = {.leader = BALLOT(1 + i, 2), .fit = true}));
+    stand->now += pause;
+    wire_time since = stand->now;
+    submit(WIRE_CALL_HEDGED);
+    answer_barrier_without_leader();
+    while (done.batches[1] == NULL)
+        pass(WIRE_MS);
+    return stand->now - since;
+}
+
+TEST(test_grace_is_longer_while_leaders_change_often)
+{
+    const wire_time grace = stand->config.timing.grace;
+    ck_assert_int_eq(grace_after(0, 0), grace);
+    ck_assert_int_eq(grace_after(2, 0), 4 * grace);
+    ck_assert_int_eq(grace_after(99, 0), 32 * grace);
+    ck_assert_int_eq(grace_after(99, 20 * WIRE_SECOND), grace);
+}
+
+/* --- leadership ------------------------------------------------------------------------------- */
 
 TEST(test_leader_steps_down_when_a_whole_window_goes_to_others)
 {

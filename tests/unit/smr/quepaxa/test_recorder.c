@@ -222,3 +222,15 @@ TEST(test_loser_that_reached_phase_3_ranks_below_the_decided_proposal)
     ck_assert_uint_gt(wire_register_rank(decided), wire_register_rank(loser));
     ck_assert_uint_gt(wire_register_rank(later), wire_register_rank(decided));
 }
+
+/* The leader's heartbeats wait behind the question while the recorder commits. */
+TEST(test_recorder_names_its_own_leader_after_a_long_commit)
+{
+    stand_feed(stand, FROM(PROPOSER, 0, HEARTBEAT, .heartbeat = {.ballot = BALLOT(9, 0)}));
+    propose(PHASE_0, 0, "a", "a");
+    stand->now += 4 * stand->config.timing.heartbeat;
+    stand_commit(stand);
+    assert_ballot(barrier().leads, 9, 0);
+    stand->now += 4 * stand->config.timing.heartbeat;
+    ck_assert(ballot_is_none(barrier().leads));
+}
