@@ -55,4 +55,5 @@ ENGINE_MUTANTS: list[tuple[str, ...]] = [
          "next->kept_piece < (term->snapshot.size > 0 ? end_of_snapshot(next) : next->first_piece);"),
         ("records are deleted before the manifest switches", "role_snapshot.c",
          "    record = record < term->manifest.first_record ? record : term->manifest.first_record;\n", ""),
-    ]]
+    ]] + [("engine: no line says why Redis closed a client", "client/redis/engine/child/output.c", "return has_closed;",
+           "return false;", "unit-engine")]

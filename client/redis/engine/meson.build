@@ -1,5 +1,5 @@
-# Pure: the pairs and the rules.
-engine_lib = static_library('engine', files(
+# Pure: the pairs, the rules, and the reading of the engine's lines.
+engine_lib = static_library('engine', files('child/output.c',
   'rules/amends.c', 'rules/calls.c', 'rules/outbox.c', 'rules/pairs.c', 'rules/recall.c', 'rules/role.c',
   'rules/role_load.c', 'rules/role_relief.c', 'rules/role_round.c', 'rules/role_snapshot.c', 'rules/scanner.c',
   'rules/tally.c',

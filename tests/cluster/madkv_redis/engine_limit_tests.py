@@ -124,6 +124,18 @@ def test_engine_refuses_writes_when_its_memory_is_full(place):
             require(speaker.call("LPOP", "queue") == bytes(MB), "a full engine does not pop")
 
 
+def test_engine_says_why_redis_has_closed_a_client(place):
+    """Redis gets all commands at once, so the replies exceed its own limit before any has left it."""
+    with service_flags() as store, Engine(place, store, *STEADY, "--pipeline_mb", "16") as engine:
+        member = engine.add()
+        with member.speaker() as speaker, member.speaker() as greedy:
+            speaker.call("SET", "large", bytes(MB))
+            greedy.link.sendall(encode(["GET", "large"]) * 40)
+            require(len(greedy.answers.read()) < 40 * MB, "the client got all replies")
+            member.wait_says("(--pipeline_mb)")
+            require(speaker.call("PING") == "PONG", "another client suffers")
+
+
 def test_engine_with_a_full_folder_says_so_and_loses_nothing(place):
     """The limit of memory is too high for it. The write that does not fit gets no reply, and is undone."""
     with service_flags() as store, small_folder(place, "2m") as folder, \

@@ -131,30 +131,26 @@ int child_connect(const struct child *self)
 
 /* --- its output ------------------------------------------------------------------------------- */
 
-/* Redis begins a line with its process, the time, and " # ". */
-static void take_output_byte(struct child_run *run, char byte)
+/* For a subscriber Redis has a limit of its own. */
+static void tell_closing(struct child *self, wire_time now)
 {
-    size_t size = strlen(run->saying);
-    if (byte != '\n') {
-        if (size + 1 < sizeof run->saying && byte >= ' ' && byte <= '~')
-            run->saying[size] = byte;
-        return;
-    }
-    const char *text = strstr(run->saying, " # ");
-    run->lacks_room |= strstr(run->saying, strerror(ENOSPC)) != NULL ||
-                       strstr(run->saying, "Short write while writing to the AOF") != NULL;
-    if (size > 0)
-        snprintf(run->said, sizeof run->said, "%s", text == NULL ? run->saying : text + 3);
-    memset(run->saying, 0, sizeof run->saying);
+    bool subscribes = strstr(self->run.output.saying, " flags=P") != NULL;
+    wire_say_gated(&self->gate, now, "engine %s: closed a client's connection: %s",
+                   self->config->name,
+                   subscribes ? "too many messages of its subscriptions wait for it"
+                              : "too many replies wait for it in the engine (--pipeline_mb)");
 }
 
 /* Returns false once the keeper and the engine have ended. */
-static bool read_output(struct child_run *run)
+static bool read_output(struct child *self, wire_time now)
 {
+    struct child_run *run = &self->run;
     char bytes[4096];
     ssize_t size = recv(run->lifeline, bytes, sizeof bytes, MSG_DONTWAIT);
-    for (ssize_t i = 0; i < size; i++)
-        take_output_byte(run, bytes[i]);
+    for (ssize_t i = 0; i < size; i++) {
+        if (output_take_byte(&run->output, bytes[i]))
+            tell_closing(self, now);
+    }
     return size > 0 || (size < 0 && (errno == EAGAIN || errno == EINTR));
 }
 
@@ -169,22 +165,22 @@ static void give_up(struct child *self, struct role *role, wire_time now, bool i
 static void tell_death(struct child *self, struct role *role, wire_time now)
 {
     const struct child_run *run = &self->run;
-    bool was_killed = strncmp(run->said, KEEPER_KILLED, strlen(KEEPER_KILLED)) == 0;
+    bool was_killed = strncmp(run->output.said, KEEPER_KILLED, strlen(KEEPER_KILLED)) == 0;
     if (was_killed)
         child_fail(self,
                    "the engine was %s; if memory ran out, add some or lower "
                    "--engine_memory_mb",
-                   run->said);
-    else if (run->lacks_room)
+                   run->output.said);
+    else if (run->output.lacks_room)
         child_fail(self, "the engine ended, because %s is full; " CHILD_ROOM_REMEDY,
                    self->config->parent);
     else if (run->is_loaded || role == NULL)
-        child_fail(self, "the engine ended; its last line was: %s", run->said);
+        child_fail(self, "the engine ended; its last line was: %s", run->output.said);
     else
         child_fail(self,
                    "%.200s does not start: %s; give --engine_program a Redis 7 or Valkey "
                    "that can load the data",
-                   self->config->program.path, run->said);
+                   self->config->program.path, run->output.said);
     give_up(self, role, now, !was_killed && !run->is_loaded);
 }
 
@@ -423,7 +419,7 @@ void child_work(struct child *self, struct role *role, wire_time now, bool is_re
     for (int i = 0; i < count && run->keeper != 0; i++) {
         if (events[i].data.ptr != NULL)
             read_control(self, role, now);
-        else if (!read_output(run))
+        else if (!read_output(self, now))
             tell_death(self, role, now);
     }
     if (run->is_started && now >= run->info_at)

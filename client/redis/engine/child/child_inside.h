@@ -4,7 +4,9 @@
 
 #include "client/redis/engine/child/child.h"
 #include "client/redis/engine/child/folder.h"
+#include "client/redis/engine/child/output.h"
 #include "client/redis/engine/rules/amends.h"
+#include "wire/cli/say.h"
 #include "wire/net/stream.h"
 
 #define CHILD_USER "madkv" /* of the control connection */
@@ -14,7 +16,6 @@
     "that administers it"
 
 enum {
-    CHILD_SAID_BYTES = 200,
     CHILD_ASKED_MAX = 8, /* more than AUTH, the grants, INFO and a ping */
     CHILD_PATH_BYTES = sizeof FOLDER_FILES + NAME_MAX + 1, /* of a file, within the folder */
 };
@@ -42,20 +43,18 @@ struct child_run {
     struct amends amends;      /* for the commands in the log */
     char password[40];         /* of CHILD_USER */
 
-    pid_t keeper;                  /* 0: none */
-    int lifeline;                  /* the keeper's stdin, stdout and stderr; -1: none */
-    char said[CHILD_SAID_BYTES];   /* the last whole line there */
-    char saying[CHILD_SAID_BYTES]; /* the line after it, so far */
-    bool lacks_room;               /* a line told of a full file system */
-    bool is_started;               /* the engine was told to start */
-    bool is_loaded;                /* and has loaded its files */
-    bool is_rewriting;             /* it writes a snapshot */
-    bool has_failed;               /* of child_load: `problem` says how */
-    pid_t trial;                   /* loads the new snapshot; 0: none */
-    uint64_t snapshot_bytes;       /* of that one */
-    struct info info;              /* the last one */
-    wire_time complain_at;         /* no line tells of further ones earlier */
-    struct wire_stream control;    /* descriptor -1: not connected */
+    pid_t keeper;               /* 0: none */
+    int lifeline;               /* the keeper's stdin, stdout and stderr; -1: none */
+    struct output output;       /* what was printed there */
+    bool is_started;            /* the engine was told to start */
+    bool is_loaded;             /* and has loaded its files */
+    bool is_rewriting;          /* it writes a snapshot */
+    bool has_failed;            /* of child_load: `problem` says how */
+    pid_t trial;                /* loads the new snapshot; 0: none */
+    uint64_t snapshot_bytes;    /* of that one */
+    struct info info;           /* the last one */
+    wire_time complain_at;      /* no line tells of further ones earlier */
+    struct wire_stream control; /* descriptor -1: not connected */
     enum child_question asked[CHILD_ASKED_MAX]; /* unanswered commands, the oldest first */
     size_t asked_count;                         /* how many */
     bool awaits_info;                           /* one of them is INFO */
@@ -69,6 +68,7 @@ struct child {
     char path[PATH_MAX];               /* of the folder */
     char problem[ROLE_LINE_BYTES];     /* the last one that was returned */
     struct child_run run;              /* the current one */
+    struct wire_say_gate gate;         /* of lines about closed connections */
 };
 
 /* Formats self->problem, and returns it. */
