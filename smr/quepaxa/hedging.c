@@ -16,6 +16,9 @@ enum { BID_SLOTS = 3 * WIRE_QUEPAXA_SLOTS };
 #define SLOWNESS_MAX WIRE_SECOND /* a quorum that took longer was away, not slow */
 #define CALM (4 * WIRE_SECOND)   /* without a new leader: then the grace is halved again */
 enum { UNREST_MAX = 5 };         /* times that the grace is doubled */
+/* After a lost bid even urgent writes wait for a probe for so long. While the leader is dead, all
+ * followers get such writes. */
+#define RIVAL_TIME (4 * WIRE_SECOND)
 
 /* --- probes ----------------------------------------------------------------------------------- */
 
@@ -48,7 +51,8 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
                                   .since = now,
                                   .body = m->payload,
                                   .frees = !reads && m->submit.frees};
-    bool is_urgent = !reads && (m->submit.hedge & WIRE_CALL_URGENT) != 0;
+    bool is_urgent =
+        !reads && (m->submit.hedge & WIRE_CALL_URGENT) != 0 && now >= self->urgent_after;
     assert(!self->leads);
     base->counters.hedged_calls++;
     smr_calls_push(reads                              ? &base->reads
@@ -168,7 +172,7 @@ static bool is_rival(const struct quepaxa *self, wire_slot slot, wire_replica wi
 
 /* Of competing bids only that of the lowest seat goes on, unless another one has won enough slots to
  * lead. The losers refuse their writes, too: a slot that these won would end the winner's run. */
-void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner,
+void hedging_note_loss(struct quepaxa *self, wire_time now, wire_slot slot, wire_replica winner,
                        struct smr_out *out)
 {
     struct proposer *base = &self->base;
@@ -180,6 +184,7 @@ void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner
     if (++self->rival_wins < WIRE_QUEPAXA_SLOTS && winner > base->self.replica)
         return;
     self->bid_slots = 0;
+    self->urgent_after = now + RIVAL_TIME;
     base->fill = 0;
     proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);
 }

@@ -47,22 +47,23 @@ struct probe {
 struct quepaxa {
     struct proposer base; /* first, so that the shared role's functions take this struct */
     struct instance instances[WIRE_QUEPAXA_SLOTS]; /* by slot modulo size */
-    wire_slot wins;      /* slots in a row, up to base.chosen, that own batches have won */
-    wire_slot last_won;  /* the newest slot that one has won */
-    wire_slot told;      /* base.chosen, as the peers' recorders were told last ... */
-    wire_slot told_own;  /* ... and the own one */
-    wire_time resend_at; /* unanswered BARRIERs go again; WIRE_NEVER: there are none */
-    wire_time repeat_at; /* following: likewise for RECORDs ... */
-    unsigned repeats;    /* ... and how often that wait was doubled since a step had a quorum */
-    wire_time calm_at;   /* recent changes of leader lengthen the grace until then */
-    wire_slot log_slot;  /* leading: the own recorder has answered with this commit index ... */
-    wire_time log_since; /* ... since then, although it was told a higher one */
-    unsigned bid_slots;  /* following: slots that the bid has left */
-    wire_slot bid_after; /* following: the last slot that had a proposal when the bid began */
-    wire_replica rival;  /* following: the replica that won the last slot, ... */
-    unsigned rival_wins; /* ... and how many in a row it has won by a competing bid */
-    unsigned losses;     /* following: own batches in a row that have lost */
-    uint64_t epoch;      /* counts the times that the API gave up its calls */
+    wire_slot wins;         /* slots in a row, up to base.chosen, that own batches have won */
+    wire_slot last_won;     /* the newest slot that one has won */
+    wire_slot told;         /* base.chosen, as the peers' recorders were told last ... */
+    wire_slot told_own;     /* ... and the own one */
+    wire_time resend_at;    /* unanswered BARRIERs go again; WIRE_NEVER: there are none */
+    wire_time repeat_at;    /* following: likewise for RECORDs ... */
+    unsigned repeats;       /* ... and how often that wait was doubled since a step had a quorum */
+    wire_time calm_at;      /* recent changes of leader lengthen the grace until then */
+    wire_slot log_slot;     /* leading: the own recorder has answered with this commit index ... */
+    wire_time log_since;    /* ... since then, although it was told a higher one */
+    unsigned bid_slots;     /* following: slots that the bid has left */
+    wire_slot bid_after;    /* following: the last slot that had a proposal when the bid began */
+    wire_replica rival;     /* following: the replica that won the last slot, ... */
+    unsigned rival_wins;    /* ... and how many in a row it has won by a competing bid */
+    unsigned losses;        /* following: own batches in a row that have lost */
+    uint64_t epoch;         /* counts the times that the API gave up its calls */
+    wire_time urgent_after; /* following: no write counts as urgent before, since a rival bids */
     struct barrier barrier;
     struct probe probe;
     uint32_t stamp;            /* of the configuration that the replies in hand are of */
@@ -152,7 +153,7 @@ void hedging_end_grace(struct quepaxa *self, struct smr_out *out);
 /* Proposes the writes that wait, and enough empty batches to become the leader. */
 void hedging_bid(struct quepaxa *self);
 /* A batch of that replica has won the slot against an own one. */
-void hedging_note_loss(struct quepaxa *self, wire_slot slot, wire_replica winner,
+void hedging_note_loss(struct quepaxa *self, wire_time now, wire_slot slot, wire_replica winner,
                        struct smr_out *out);
 /* Call it each time that base.chosen rises: it begins or ends the leadership. */
 void hedging_count_wins(struct quepaxa *self, wire_time now, struct smr_out *out);

@@ -122,7 +122,7 @@ static uint32_t commit(struct quepaxa *self, wire_time now, struct proposal *p, 
         take_calls_back(self, now, p, out);
         wire_replica winner =
             p->batch == NULL ? WIRE_NO_REPLICA : wire_batch_open(buf_span(p->batch)).origin;
-        hedging_note_loss(self, p->slot, winner, out);
+        hedging_note_loss(self, now, p->slot, winner, out);
     }
     base->chosen++;
     base->rounds--;

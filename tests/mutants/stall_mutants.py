@@ -34,6 +34,7 @@ STALL_MUTANTS: list[tuple[str, ...]] = [("stall: " + name, *rest) for name, *res
     ("bid that has lost proposes its writes again", HEDGING,
      "    base->fill = 0;\n    proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);\n",
      "    base->fill = 0;\n", "unit-smr"),
+    ("urgent writes compete with the bid that has won", HEDGING, "now + RIVAL_TIME;", "now;", "unit-smr"),
     ("barrier hides a competing bid", HEDGING, "return slot > self->bid_after;", "return slot > self->base.fill;",
      "unit-smr"),
     ("restarted leader is never a rival", HEDGING, "return self->bid_slots > 0 && slot", "return false && slot",

@@ -483,6 +483,20 @@ TEST(test_bid_ends_and_refuses_its_write_when_a_lower_seat_wins)
     ck_assert_ptr_null(done.batches[W + 1]);
 }
 
+TEST(test_urgent_write_waits_for_a_probe_only_soon_after_a_lost_bid)
+{
+    bid_as(2, 0);
+    for (wire_slot slot = 1; slot <= W; slot++)
+        decide(slot, "rival's");
+    submit_urgent();
+    answer_barrier(1, (struct wire_highest_body){.bids = true});
+    ck_assert_uint_eq(done.refusals, 2);
+    ck_assert_ptr_null(done.batches[W + 1]);
+    stand->now += 4 * WIRE_SECOND;
+    submit_urgent();
+    assert_asked(W + 1, PHASE_0, 0, "own");
+}
+
 TEST(test_bid_pauses_while_a_higher_seat_wins_and_ends_when_that_one_leads)
 {
     bid_as(0, 2);
