@@ -483,10 +483,12 @@ void smr_fetch_take(struct smr_fetch *self, wire_time now, const struct wire_mes
 
 /* --- time ------------------------------------------------------------------------------------------- */
 
+/* A piece that was asked for again may have waited for an outage, which says nothing about its cost. */
 static void rest(struct smr_fetch *self, wire_time now, struct smr_out *out)
 {
     assert(self->state == SMR_FETCH_PACING);
-    wire_time rest = self->rests ? 0 : smr_pace_rest(&self->pace, now - self->asked, self->piece);
+    bool goes_on = self->rests || self->repeats > 0;
+    wire_time rest = goes_on ? 0 : smr_pace_rest(&self->pace, now - self->asked, self->piece);
     self->rests = true;
     self->deadline = now + rest;
     if (rest == 0)

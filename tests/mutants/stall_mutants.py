@@ -22,6 +22,8 @@ STALL_MUTANTS: list[tuple[str, ...]] = [("stall: " + name, *rest) for name, *res
     ("follower repeats a step while large replies arrive", ROLE, "self->repeat_at = next_by;", ";", "unit-smr"),
     ("leaders that answer late depose each other for ever", HEDGING, "timing.grace << doublings", "timing.grace",
      "unit-smr"),
+    ("snapshot rests several times as long as an outage", "smr/snapshot/fetch.c", " || self->repeats > 0;", ";",
+     "unit-smr"),
 
     # --- QuePaxa's proposers compete on slow disks ----------------------------------------------------
     ("copies become urgent although the leader was not asked", "client/core/core_hedge.c",

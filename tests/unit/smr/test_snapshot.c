@@ -266,6 +266,19 @@ TEST(test_snapshot_comes_with_rests_while_the_group_is_at_work)
     install_and_compare();
 }
 
+TEST(test_snapshot_has_no_rest_after_a_question_that_was_lost)
+{
+    stand_free(fetcher);
+    pace_bytes = 1;
+    begin_fetcher();
+    want(WIRE_NO_REPLICA);
+    rest();
+    want_later(1000, 0);
+    await_ask();
+    ck_assert_int_le(rest(), WIRE_MS); /* a step of the test's clock */
+    ck_assert_uint_eq(counters()->rests, 1);
+}
+
 /* The peer has not found the way to a process that is just there. */
 TEST(test_snapshot_is_asked_for_again_soon_if_nothing_has_come)
 {
