@@ -516,7 +516,7 @@ void shape_answered(struct client_core *core, struct request *request, bool last
 void shape_adopt(struct client_core *core, struct wire_shape *shape, wire_time asked);
 /* A manager did not understand the MAP request. True: it is asked again, as an older one knows it. */
 bool shape_ask_plainly(struct client_core *core, struct request *request);
-/* The call's last send was not delivered. Unless it is in doubt, it goes to the partition that owns its key now. */
+/* The call's last send was refused, or not delivered. Unless it is in doubt, it goes to the partition that owns its key now. */
 void shape_reroute(struct client_core *core, struct call *call);
 /* The MAP request is about to be sent there. The older question is only for the manager that refused the newer one. */
 void shape_aim(struct request *request, wire_replica to);

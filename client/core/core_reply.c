@@ -137,6 +137,14 @@ static bool is_for_leader(const struct answer *answer)
            answer->message->reply.session != 0;
 }
 
+/* A refused write leaves a partition that has lost its key. That partition may be stopping, and the next send there
+ * could end in doubt. It may free the request. */
+static void follow_table(struct client_core *core, const struct answer *answer)
+{
+    if (answer->request->purpose == REQUEST_FOR_CALL)
+        shape_reroute(core, answer->request->call);
+}
+
 /* NOT_LEADER and IN_DOUBT: elsewhere, at once if the hint is news. */
 static void on_elsewhere(struct client_core *core, const struct answer *answer)
 {
@@ -166,6 +174,7 @@ static void on_elsewhere(struct client_core *core, const struct answer *answer)
         again(core, answer, next, in_doubt                     ? CLIENT_TROUBLE_IN_DOUBT
                                   : is_outside(answer, leader) ? CLIENT_TROUBLE_NOT_GIVEN
                                                                : CLIENT_TROUBLE_NO_LEADER);
+    follow_table(core, answer);
 }
 
 static void on_overload(struct client_core *core, const struct answer *answer)
@@ -176,6 +185,7 @@ static void on_overload(struct client_core *core, const struct answer *answer)
     if (group_shun(core, answer->group, answer->request, false))
         return;
     again(core, answer, answer->from, full ? CLIENT_TROUBLE_FULL : CLIENT_TROUBLE_BUSY);
+    follow_table(core, answer);
 }
 
 /* The session has ended, by count, size or age. What was never in doubt may go on under a new one.

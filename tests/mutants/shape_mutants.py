@@ -11,6 +11,8 @@ SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *res
      "return true;", CLIENT),
     ("write waits for a stopped partition for ever", "client/core/core_shape.c",
      " || (request->in_doubt && is_gone(core, request->group));", ";", CLIENT),
+    ("refused write returns to an emptied partition", "client/core/core_reply.c",
+     "        shape_reroute(core, answer->request->call);", "        ;", CLIENT),
     ("session outlives its partition", "client/core/core_shape.c",
      "        session_gone(core, group, group->life);\n", "", CLIENT),
     ("leader beyond the known replicas is no news", "client/core/core_leader.c",

@@ -300,6 +300,27 @@ TEST(test_shape_takes_a_write_that_was_never_delivered_to_the_new_owner)
     finish_put(call, 0, 10, 1);
 }
 
+/* The shape comes while a send is on its way, and a server of the emptied partition refuses that send. */
+TEST_LOOP(test_shape_takes_a_refused_write_to_the_new_owner_unless_it_is_in_doubt, 0, 3)
+{
+    const enum wire_status statuses[] = {WIRE_STATUS_NOT_LEADER, WIRE_STATUS_BUSY,
+                                         WIRE_STATUS_IN_DOUBT};
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    give_shape(1, 2, 3);
+    world_give_session(world, 1, 9);
+    struct sent write = world_sent_kind(world, WIRE_CALL_WRITE, 1);
+    doubt_shape();
+    give_shape(2, 1, 3);
+    world_reply(world, &write, statuses[_i]);
+    sent_free(&write);
+    if (statuses[_i] == WIRE_STATUS_IN_DOUBT) {
+        finish_put(call, 1, 9, 1);
+        return;
+    }
+    world_give_session(world, 0, 10);
+    finish_put(call, 0, 10, 1);
+}
+
 TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
 {
     finish_put(put_in_doubt(2), 1, 9, 1);
