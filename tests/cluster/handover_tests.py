@@ -14,6 +14,7 @@ from nodes import come_back, report_gap
 from lab import cluster as local
 from lab.checks import end, require, wait_level
 from lab.load import judged_load
+from lab.resident import resident
 
 CALLS = 600
 PAUSE_LIMIT_S = {"rel": 1.0}        # by build; sanitized programs are several times slower
@@ -52,7 +53,7 @@ def test_leader_told_to_end_hands_over(place):
 def roll(place, rf, protocol=None):
     """Restarts every node of a cluster, one at a time, under load."""
     with place.cluster(managers=3, partitions=2, rf=rf, protocol=protocol) as cluster:
-        with judged_load(place, cluster, keys=8, fresh=0.1) as load:
+        with judged_load(place, cluster, keys=8, fresh=0.1) as load, resident(cluster.manager_addrs, place.directory):
             load.wait(CALLS)
             began_ns = time.monotonic_ns()
             leaders = 0

@@ -15,6 +15,7 @@ from lab import cluster as local, network
 from lab.checks import require
 from lab.load import Service, judged_load
 from lab.processes import execute, write
+from lab.resident import resident
 
 SSH = """#!/bin/sh
 while [ "$1" = -o ]; do shift 2; done
@@ -130,9 +131,9 @@ class Machines(contextlib.ExitStack):
 
     @contextlib.contextmanager
     def loaded(self, name="history"):
-        """Clients call meanwhile; their history is judged in the end."""
+        """Clients and a resident call meanwhile, and are judged in the end."""
         os.environ["MADKV_KEY_FILE"] = os.path.join(os.path.dirname(self.file), "keys/admin.key")
-        with Service(self.manager_addrs()) as service, \
+        with Service(self.manager_addrs()) as service, resident(self.manager_addrs(), self.place.directory), \
                 judged_load(self.place, service, name, clients=2, keys=20, prefix=name, pause_s=0.02) as load:
             load.wait(20)
             yield service

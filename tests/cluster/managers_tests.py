@@ -1,5 +1,6 @@
 """The managers change like any group, and are rebuilt from the servers."""
 
+import contextlib
 import json
 import os
 import re
@@ -14,6 +15,7 @@ from machines import Machines
 from lab import cluster as local
 from lab.checks import require, wait_until
 from lab.processes import execute, running
+from lab.resident import resident
 
 EXIT_IDENTITY = 3
 
@@ -96,8 +98,9 @@ def manager_command(line, directory):
 @pytest.mark.parametrize("protocol", ["raft", "chain"])
 def test_rebuild_by_hand_and_neither_old_directory_serves_again(place, protocol):
     """The only manager is lost. Its directory returns, and later so does the one that `rebuild` made."""
-    with place.cluster(managers=1, partitions=1, protocol=protocol) as cluster:
+    with place.cluster(managers=1, partitions=1, protocol=protocol) as cluster, contextlib.ExitStack() as stack:
         cluster.client().call("PUT fruit apple")
+        stack.enter_context(resident(cluster.manager_addrs, place.directory))
         seat = f"{cluster.topology.address('m.0')},{cluster.topology.p2p_address('m.0')}"
 
         def rebuild(*words, source=cluster.data_path("s0.1")):
@@ -118,6 +121,7 @@ def test_rebuild_by_hand_and_neither_old_directory_serves_again(place, protocol)
             wait_until("known to the servers", lambda: all(
                 node["figures"].get("topology.rebuilds") == 1 for name, node in
                 local.nodes_in(local.read_status(cluster.manager_addrs)).items() if name != "m.0"))
+            stack.close()   # judges the resident while the rebuilt manager runs
         for directory, text in ((cluster.data_path("m.0"), "rebuilt since"), (place.path("new"), "newer managers")):
             execute(manager_command(line, directory)).refused(EXIT_IDENTITY, text)
 

@@ -22,6 +22,7 @@ from lab.checks import Place, figure, kill, require, wait_until
 from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
 from lab.processes import Ended, running
+from lab.resident import resident
 from lab.upkeep import MOVED_IN_DOUBT, Emptied
 
 CALLS = 100
@@ -95,11 +96,12 @@ def with_pauses(guest: Guest) -> Guest:
 @contextlib.contextmanager
 def guests(cluster: local.Cluster, place: Place,
            is_refused: Callable[[int, str], bool] = lambda *_: False) -> Iterator[None]:
-    """A counter, a lock, a queue, transfers with audits and backups, and a mirror; judged in the end."""
+    """A counter, a lock, a queue, transfers with audits and backups, a mirror, and a resident; judged in the end."""
     visitors = [with_pauses(kind(cluster.manager_addrs, "guest-", place.directory))
                 for kind in (Programs, Bank, Mirrored) if kind in GUESTS]
     try:
         with contextlib.ExitStack() as stack:
+            stack.enter_context(resident(cluster.manager_addrs, place.directory))
             for visitor in visitors:
                 visitor.is_refused = is_refused
                 stack.enter_context(visitor)

@@ -1,9 +1,12 @@
 """Machines burn: other ones take their places, at other addresses, while clients go on."""
 
 import contextlib
+import itertools
 import os
 import shlex
 from collections.abc import Iterator
+
+import pytest
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
@@ -14,6 +17,7 @@ from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.load import judged_load
 from lab.processes import execute, running
+from lab.resident import resident
 
 CALLS = 300
 REPLACED = ("s0.0", "s0.1", "s0.2", "m.1", "m.2")
@@ -48,7 +52,7 @@ def replace_all_but_one(place: Place, protocol: str) -> None:
     with network.Network([*local.Topology(3, 1, 3).names, *machines.values()]) as net, \
             place.cluster(network=net, protocol=protocol) as cluster:
         first = cluster.manager_addrs
-        with judged_load(place, cluster, f"history.{protocol}") as load:
+        with judged_load(place, cluster, f"history.{protocol}") as load, resident(first, place.directory):
             load.wait(CALLS)
             for name, machine in machines.items():
                 kill(cluster, name)
@@ -72,6 +76,32 @@ def test_every_node_but_one_manager_is_replaced_under_load(place: Place) -> None
     """One after the other, and each new vote counts."""
     for protocol in local.PROTOCOLS if IS_NIGHTLY else (local.MULTIPAXOS, local.CHAIN):
         replace_all_but_one(place, protocol)
+
+
+def machine_of(name: str) -> str:
+    """Replica i of each group runs on machine i."""
+    return name.partition(".")[2]
+
+
+@pytest.mark.parametrize("turn_of", [
+    pytest.param(machine_of, id="machine_by_machine"),
+    pytest.param(lambda name: (name[0] != "m", name), id="managers_first", marks=pytest.mark.nightly),
+    pytest.param(lambda name: (name[0] == "m", name), id="servers_first", marks=pytest.mark.nightly)])
+def test_one_program_lives_through_two_replacements_of_all_machines(place: Place, turn_of) -> None:
+    """Nodes with the same turn die together. The second time, each node gets the first addresses of another one."""
+    with place.cluster(3, 2, 3, strangers=True) as cluster, resident(cluster.manager_addrs, place.directory) as program:
+        first = [cluster.topology.ports[name] for name in cluster.names]
+        for addresses in ([cluster.take_ports(2) for _ in first], [*first[1:], first[0]]):
+            ports = dict(zip(cluster.names, addresses))
+            for _, turn in itertools.groupby(sorted(cluster.names, key=turn_of), turn_of):
+                names = list(turn)
+                kill(cluster, *names)
+                for name in names:
+                    cluster.replace(name, *order(cluster, cluster.manager_addrs, name, ports[name]))
+                for name in names:
+                    admin(cluster.manager_addrs, "replace", name, listed(local.HOST, ports[name]), "--wait")
+            program.wait_for_writes()
+        say(program.require_works())
 
 
 def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:

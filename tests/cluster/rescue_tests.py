@@ -10,10 +10,11 @@ import releases
 from backup_tests import admin, dump, restored
 from harness import EXIT_FAILED, EXIT_OK, EXIT_USAGE, run
 from health_tests import wait_problems
-from nodes import restart
+from nodes import come_back, restart, wipe
 from lab import cluster as local, partitioning
 from lab.checks import Place, figure, kill, require, wait_until
 from lab.processes import execute, running
+from lab.resident import resident
 
 KEYS = [f"key{number}" for number in range(90)]
 TAGGED = [f"{{cart}}/{number}" for number in range(20)]
@@ -64,6 +65,17 @@ def test_versions_rise_with_each_restore_from_whichever_backup(place: Place) -> 
             given = versions(cluster)
         require(min(given) > max(before), f"restore {turn} gives version {min(given)} after {max(before)}")
         before = given
+
+
+def test_running_program_goes_on_after_a_restore_at_the_same_addresses(place: Place) -> None:
+    """It is told that its lock is lost, and its watch is reset."""
+    with place.cluster(1, 2, 1) as cluster:
+        admin(cluster.manager_addrs, "backup", place.path("backup"))
+        with resident(cluster.manager_addrs, place.directory) as program, program.restored():
+            for name in cluster.names:
+                wipe(cluster, name)
+            come_back(cluster, *cluster.names)
+            admin(cluster.manager_addrs, "restore", place.path("backup"))
 
 
 def test_restore_keeps_tagged_keys_together_or_is_refused(place: Place) -> None:

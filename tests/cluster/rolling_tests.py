@@ -2,6 +2,7 @@
 clients wait meanwhile is measured. The released programs are built from the repository's history (releases.py).
 """
 
+import contextlib
 import json
 import os
 import sys
@@ -18,6 +19,7 @@ from lab import cluster as local
 from lab.checks import end, require, wait_level
 from lab.load import judged_load
 from lab.processes import execute
+from lab.resident import resident
 
 CALLS = 600
 CALLS_BETWEEN = 100
@@ -63,6 +65,12 @@ def require_programs(cluster, build, release):
         require_library(cluster, build)
 
 
+def resident_of(place, cluster, release):
+    """A resident, unless the servers of that release know no watches."""
+    has_watches = release not in (releases.FORMAT_3, releases.FORMAT_4)
+    return resident(cluster.manager_addrs, place.directory) if has_watches else contextlib.nullcontext()
+
+
 def upgrade_all(place, release, protocol, managers_first, is_small=False):
     """Released clients call all the while; clients of both versions use the old cluster and the new one. In the end a
     node goes back, if it can. Pauses count until then: a released server that waits to join its chain may leave reads
@@ -70,7 +78,7 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
     released, new = releases.programs(release), os.environ["MADKV_BUILD"]
     partitions, clients = (1, 2) if is_small else (2, 8)
     with place.cluster(protocol=protocol, partitions=partitions, build=released) as cluster:
-        with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load:
+        with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load, resident_of(place, cluster, release):
             load.wait(CALLS)
             require_programs(cluster, new, release)
             began_ns = time.monotonic_ns()

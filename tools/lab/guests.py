@@ -20,6 +20,7 @@ import subprocess
 import sys
 import threading
 import time
+import types
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
@@ -29,6 +30,8 @@ from lab.processes import Ended, execute, read, write
 
 if TYPE_CHECKING:
     import madkv
+
+IS_SANITIZED = os.environ.get("MADKV_BUILD") in ("asan", "tsan")
 
 ADDITIONS = "5"        # of one process
 USERS = 2              # of each program, at the same time
@@ -56,6 +59,15 @@ def library_directory() -> str:
     return os.path.join(local.build_directory(), "client")
 
 
+@functools.cache
+def python_module() -> types.ModuleType:
+    """The tree's module madkv. Python cannot load a library with a sanitizer, so it then takes that of `rel`."""
+    directory = os.path.join(local.build_directory("rel"), "client") if IS_SANITIZED else library_directory()
+    ctypes.CDLL(os.path.join(directory, "libmadkv.so.0"))  # so the module finds this one
+    sys.path.append(os.path.join(local.ROOT, "client"))
+    return importlib.import_module("madkv")
+
+
 def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
     """What a command of madkv-client or madkv-admin prints; it has to end well."""
     done = execute([local.program_path(program), "--manager_addrs", managers, *words], stdin=stdin)
@@ -68,7 +80,7 @@ class Guest(abc.ABC):
     are in `directory`. A write with an unknown outcome is a failure, unless `is_refused` knows better: see Load."""
 
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
-        self.managers = manager_addrs
+        self.managers = manager_addrs   # for the programs that it starts; may be changed meanwhile
         self.prefix = prefix
         self.directory = directory
         self.stopped = threading.Event()
@@ -263,10 +275,7 @@ class Bank(Guest):
 @functools.cache
 def mirrored(manager_addrs: str) -> "tuple[madkv.Client, madkv.Mirror]":
     """Puts the keys, and begins the mirror."""
-    ctypes.CDLL(os.path.join(library_directory(), "libmadkv.so.0"))  # so the module finds this one
-    sys.path.append(os.path.join(local.ROOT, "client"))
-    module = importlib.import_module("madkv")
-    client = module.Client(manager_addrs, notice=None)
+    client = python_module().Client(manager_addrs, notice=None)
     run("madkv-client", manager_addrs, "load",
         stdin="".join(f"PUT {PREFIX}{number} 0\n" for number in range(KEYS)) + "STOP\n")
     mirror = client.mirror(prefix=PREFIX)
@@ -298,7 +307,7 @@ class Mirrored(Guest):
             if random.getrandbits(1):
                 self._change(key, None)
             self._change(key, b"%d" % random.getrandbits(64))
-        except sys.modules["madkv"].Error as error:
+        except python_module().Error as error:
             require(self.is_refused(began_ns, str(error)), f"a call about {key} failed: {error}")
         self.stopped.wait(PAUSE_S)
 
@@ -323,5 +332,5 @@ class Mirrored(Guest):
 
 
 GUESTS: list[type[Guest]] = [Programs, Bank]
-if os.environ.get("MADKV_BUILD") not in ("asan", "tsan"):  # Python cannot load their libraries
+if not IS_SANITIZED:  # Python cannot load their libraries
     GUESTS.append(Mirrored)

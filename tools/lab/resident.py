@@ -1,0 +1,169 @@
+"""A resident: an application that began before an operation, and must work after it without a restart.
+
+    with resident(cluster.manager_addrs, place.directory):
+        ...     # replace, resize, restart
+
+It is one client of the Python module with writers in threads, a watch and a lock, and one madkv-redis. A new client
+proves less: it gets today's addresses, and has nothing that could be out of date.
+"""
+
+import contextlib
+import functools
+import os
+import socket
+import threading
+from collections.abc import Callable, Iterator
+
+from lab import cluster as local
+from lab.checks import Failure, require, wait_until
+from lab.guests import python_module
+from lab.processes import running, wait_listening
+
+PREFIX = "resident/"
+WRITTEN = [f"{PREFIX}{number}" for number in range(3)]   # each by a thread of its own
+PROXIED = PREFIX + "proxied"
+LOCK = "resident-lock"
+LOCK_TTL_S = 120   # outlasts the faults of a test, also on a busy machine
+PAUSE_S = 0.1      # between two writes of a thread
+
+
+class Resident:  # pylint: disable=too-many-instance-attributes
+    """Each writer counts under its key. Each addition must count once, the watch must report each one or a reset, and
+    the lock must stay."""
+
+    def __init__(self, manager_addrs: str, proxy: socket.socket) -> None:
+        self._madkv = python_module()
+        self._client = self._madkv.Client(manager_addrs, notice=None)
+        self._lock = self._client.lock(LOCK, ttl=LOCK_TTL_S, timeout=LOCK_TTL_S)
+        self._proxy = proxy
+        self._threads: list[threading.Thread] = []
+        self._stopped = threading.Event()
+        self._problems: list[str] = []      # that ended a thread
+        self._counts: dict[str, int] = {}   # by key: the last answer
+        self._seen: dict[str, int] = {}     # by key: the last event since a reset
+        self._resets = 0
+        self._rewound: set[str] = set()     # keys whose calls may fail, and whose counts may fall
+
+    def start(self) -> None:
+        """Returns once all parts have worked."""
+        require(self._lock.acquire(), "the resident did not get its lock")
+        adders: dict[str, Callable[[], int]] = {key: functools.partial(self._client.incr, key) for key in WRITTEN}
+        adders[PROXIED] = self._add_by_proxy
+        works = [functools.partial(self._write, key, add) for key, add in adders.items()]
+        self._threads = [threading.Thread(target=self._guard, args=(work,), daemon=True)
+                         for work in (*works, self._watch)]
+        for thread in self._threads:
+            thread.start()
+        self.wait_for_writes()
+
+    def stop(self) -> None:
+        """Also ends calls that wait for the cluster."""
+        self._stopped.set()
+        self._client.close()
+        with contextlib.suppress(OSError):
+            self._proxy.shutdown(socket.SHUT_RDWR)
+        for thread in self._threads:
+            thread.join()
+
+    # -- its threads
+
+    def _guard(self, work: Callable[[], None]) -> None:
+        try:
+            work()
+        except (OSError, ValueError, Failure, self._madkv.Error) as error:
+            self._problems.append(str(error))
+
+    def _add_by_proxy(self) -> int:
+        self._proxy.sendall(f"INCR {PROXIED}\r\n".encode())
+        with self._proxy.makefile("rb") as answers:
+            answer = answers.readline()
+        require(answer.startswith(b":"), f"madkv-redis answered {answer!r}")
+        return int(answer[1:])
+
+    def _write(self, key: str, add: Callable[[], int]) -> None:
+        while not self._stopped.wait(PAUSE_S):
+            try:
+                count = add()
+            except (Failure, self._madkv.Error):
+                if key in self._rewound:
+                    continue
+                raise
+            before = self._counts.get(key, count - 1)
+            require(count == before + 1 or key in self._rewound, f"{key} went from {before} to {count}")
+            self._counts[key] = count
+            if count <= before:
+                self._rewound.discard(key)
+
+    def _watch(self) -> None:
+        for event in self._client.watch(prefix=PREFIX):
+            if event.kind == self._madkv.Kind.RESET:
+                self._seen = {}
+                self._resets += 1
+            elif event.kind != self._madkv.Kind.CURRENT:
+                key, count = event.key.decode(), int(event.value or 0)
+                before = self._seen.get(key, count - 1)
+                require(count == before + 1, f"the watch of {key} went from {before} to {count} without a reset")
+                self._seen[key] = count
+
+    # -- what must hold
+
+    def _wait(self, what: str, condition: Callable[[], object]) -> None:
+        wait_until(what, lambda: self._problems or condition())
+        require(not self._problems, f"the resident failed: {'; '.join(self._problems)}")
+
+    def wait_for_writes(self) -> None:
+        """Until each writer has made another addition, and the watch has reported it."""
+        goals = {key: self._counts.get(key, 0) + 2 for key in (*WRITTEN, PROXIED)}   # one may be under way
+
+        def wait_for(key: str, goal: int) -> None:
+            self._wait(f"written by the resident ({key})", lambda: self._counts.get(key, 0) >= goal)
+            self._wait(f"seen by the resident's watch ({key})", lambda: self._seen.get(key, 0) >= goal)
+        for key, goal in goals.items():
+            wait_for(key, goal)
+
+    def _retake_lock(self, is_lost: bool) -> None:
+        token = self._lock.token
+        try:
+            self._lock.release()
+        except self._madkv.LockLost as error:
+            require(is_lost, f"the resident {error}")
+        else:
+            require(not is_lost, "the resident was not told that its lock is lost")
+        require(self._lock.acquire(), "the resident did not get its lock again")
+        require(self._lock.token > token, f"the lock's token went from {token} to {self._lock.token}")
+
+    def require_works(self) -> str:
+        """Each writer goes on, the watch follows, and the lock was held until now. Returns what was done so far."""
+        self.wait_for_writes()
+        self._retake_lock(is_lost=False)
+        return (f"a program that ran from the beginning has kept its lock, and made {sum(self._counts.values())} "
+                f"additions, each counted once; its watch had {self._resets} resets")
+
+    @contextlib.contextmanager
+    def restored(self) -> Iterator[None]:
+        """Around the loss of the cluster and the restore of a backup from before this resident. Calls may fail until
+        they reach the restored cluster. The watch must report a reset, and the lock its loss."""
+        resets = self._resets
+        self._rewound.update(self._counts)
+        yield
+        self._wait("followed by the resident's writers", lambda: not self._rewound)
+        self._wait("reset (the resident's watch)", lambda: self._resets > resets)
+        self._retake_lock(is_lost=True)
+
+
+@contextlib.contextmanager
+def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
+    """A Resident at work, which must still work when the block ends. The log of its proxy is in `directory`."""
+    port = local.free_ports(1)[0]
+    command = [local.program_path("madkv-redis"), "--manager_addrs", manager_addrs, "--listen", f"{local.HOST}:{port}",
+               "--timeout", "0"]
+    with open(os.path.join(directory, "resident-proxy.log"), "ab") as log, running(command, stderr=log) as proxy:
+        wait_listening(proxy, f"{local.HOST}:{port}", "the resident's madkv-redis does not listen")
+        with socket.create_connection((local.HOST, port)) as connection:
+            program = Resident(manager_addrs, connection)
+            try:
+                program.start()
+                yield program
+                program.require_works()
+            finally:
+                program.stop()
