@@ -14,12 +14,14 @@ It imports nothing from tests/. A program in tools/ finds it by itself; any othe
         checks        `require`, waits, what STATUS says of a node, and a cluster that is judged when it ends
         load          clients that call at random, and their history for madkv-check
         guests        the examples as a load, each with its invariant
+        resident      an application that began before an operation, and must work after it
     Faults
         scene         a cluster under load, in which each fault is proved and told
         plans         the named plans of tools/faults/chaos
         schedule      the random faults of tools/torment
         changes       its random resizes, replacements and restores
         upkeep        carries those out with madkv-admin
+        neighbour     a second cluster, at the addresses that those have freed
     Figures
         measured      a cluster that counts flushes and processor time, and the machine's own limits
         shares        a fixed small share of a processor for each server

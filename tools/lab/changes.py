@@ -1,7 +1,6 @@
 """The changes that tools/torment makes to its cluster, out of a seed. lab/upkeep.py carries them out."""
 
 import dataclasses
-import itertools
 import random
 from collections.abc import Iterator
 
@@ -36,11 +35,13 @@ class Replicate:
 
 @dataclasses.dataclass(frozen=True)
 class Replace:
-    """A node dies for good, and another machine takes its place."""
-    node: str
+    """A machine dies for good, and another one takes its place. Machine i has replica i of each group."""
+    machine: int
+    next_machine: int   # of the next Replace
+    reuses: bool        # the new machine gets addresses that other nodes had before, if there are any
 
     def __str__(self) -> str:
-        return f"replace {self.node}"
+        return f"replace machine {self.machine}" + (", at used addresses" if self.reuses else "")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -62,14 +63,14 @@ Change = Resize | Replicate | Replace | Restore
 class Planner:
     """Follows the shape that its changes give the cluster."""
 
-    def __init__(self, seed: int, managers: int, partitions: int, replicas: int) -> None:
+    def __init__(self, seed: int, partitions: int, replicas: int) -> None:
         self._random = random.Random(f"changes/{seed}")
-        self._managers = managers
         self._partitions = partitions
         self._replicas = replicas
         self._other_replicas = replicas + 2 if replicas < 9 else 7
         self._emptied: dict[str, int] = {}   # the replicas that each emptied partition had
         self._has_backup = False
+        self._machine = 0                    # whose turn it is
 
     def changes(self) -> Iterator[tuple[float, Change]]:
         """Without end: the pause before a change, and the change."""
@@ -94,11 +95,10 @@ class Planner:
         return Replicate(self._replicas)
 
     def _replace(self) -> Change:
-        """Never m.0: the guests keep the addresses that they began with, and need one that is still right."""
-        managers = [f"m.{replica}" for replica in range(1, self._managers)]
-        servers = [f"s{partition}.{replica}" for partition, replica
-                   in itertools.product(range(self._partitions), range(self._replicas))]
-        return Replace(self._random.choice(managers + servers))
+        """Each machine in turn. If fewer replicas have removed it, the last one stands in."""
+        machine = min(self._machine, self._replicas - 1)
+        self._machine = (machine + 1) % self._replicas
+        return Replace(machine, self._machine, reuses=self._random.random() < 0.7)
 
     def _restore(self) -> Change:
         partitions = self._random.randint(1, 2)

@@ -686,8 +686,12 @@ class Cluster:
         self.topology.names.remove(name)
 
     def replace(self, name, ports, flags):
-        """`move` to an empty directory, while the other nodes keep their flags."""
+        """`move` to an empty directory. From their next start, the other nodes' flags name its new addresses."""
         self._keep_flags()
+        moved = {f"{HOST}:{old}": f"{HOST}:{new}" for old, new in zip(self.topology.ports[name], ports)}
+        for other in self._moved.values():
+            for at in (at + 1 for at, flag in enumerate(other) if flag in ("--manager_addrs", "--peer_addrs")):
+                other[at] = ",".join(moved.get(address, address) for address in other[at].split(","))
         self.move(name, ports, flags)
 
     def set_aside(self, name):

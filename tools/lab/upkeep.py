@@ -19,6 +19,7 @@ from lab import cluster as local
 from lab.changes import Change, Replace, Replicate, Resize, Restore
 from lab.checks import Place, require
 from lab.guests import UNKNOWN, run
+from lab.neighbour import neighbour
 from lab.processes import Ended, read, running, write
 
 LIMIT_S = 300.0   # for each wait; only ends a change that hangs
@@ -106,9 +107,19 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self.leaving: set[str] = set()  # servers that the change under way takes out of use
         self.new: set[str] = set()      # nodes on a new machine that may not vote yet
         self.emptied = Emptied(MOVED_IN_DOUBT, ENDED_IN_DOUBT)
+        self.beside = contextlib.ExitStack()   # the second cluster; the caller closes it in the end
         self._place = place
         self._is_calm = is_calm
         self._past = Past()
+        self._used_ports: list[list[int]] = []   # of replaced nodes
+        self._doomed = "m.0"                     # the manager of the machine that is replaced next
+
+    @property
+    def lasting_managers(self) -> str:
+        """The list for a program that starts now. It has no address that the second cluster may take soon: a new
+        client belongs to the first cluster that answers."""
+        topology = self.cluster.topology
+        return ",".join(topology.address(name) for name in topology.group("m") if name != self._doomed)
 
     def carry_out(self, change: Change) -> Steps[None]:
         """To its end."""
@@ -154,9 +165,10 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self.wants_calm = True
         yield from wait("calm before an order", self._is_calm)
 
-    def _order(self, words: Sequence[str], names: Sequence[str]) -> Steps[Starts]:
-        """Gives an order that names these nodes, each at new ports. Ends the calm."""
-        ports = {name: self.cluster.take_ports(2) for name in names}
+    def _order(self, words: Sequence[str], names: Sequence[str],
+               used: dict[str, list[int]] | None = None) -> Steps[Starts]:
+        """Gives an order that names these nodes, each at its `used` ports or at new ones. Ends the calm."""
+        ports = {name: (used or {}).get(name) or self.cluster.take_ports(2) for name in names}
         seats = [word for name in names for word in (name, ",".join(f"{local.HOST}:{port}" for port in ports[name]))]
         lines = yield from self._admin(*words, *seats)
         self.wants_calm = False
@@ -217,15 +229,28 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self._take_out()
 
     def _replace(self, change: Replace) -> Steps[None]:
-        yield from self._calm()
-        self.cluster.kill(change.node)
-        starts = yield from self._order(["replace"], [change.node])
-        self.cluster.replace(change.node, *starts[change.node])
-        self.new.add(change.node)
+        """The second cluster moves from the addresses of the last replaced machine to those of this one."""
         topology = self.cluster.topology
-        yield from self._admin("replace", "--wait", change.node,
-                               f"{topology.address(change.node)},{topology.p2p_address(change.node)}")
+        freed = {name: topology.ports[name] for name in self.cluster.names if name.endswith(f".{change.machine}")}
+        yield from self._calm()
+        self.beside.close()
+        starts: Starts = {}
+        for name in freed:
+            self.cluster.kill(name)
+        for name in freed:
+            used = {name: self._used_ports.pop()} if change.reuses and self._used_ports else {}
+            starts |= yield from self._order(["replace"], [name], used)
+            self.wants_calm = True
+        for name, (ports, flags) in starts.items():
+            self.cluster.replace(name, ports, flags)
+        self.new.update(freed)
+        self.wants_calm = False
+        self._used_ports += freed.values()   # taken from the end, so most nodes get those of another group
+        self.beside.enter_context(neighbour(self._place, freed))
+        for name in freed:
+            yield from self._admin("replace", "--wait", name, f"{topology.address(name)},{topology.p2p_address(name)}")
         self.new.clear()
+        self._doomed = f"m.{change.next_machine}"
 
     # -- restores
 

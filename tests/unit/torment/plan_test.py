@@ -78,7 +78,7 @@ class PlanTest(unittest.TestCase):
 
 def changes_of(seed, count=60):
     """The first changes of a cluster of two partitions of three replicas."""
-    return [change for _, change in itertools.islice(changes.Planner(seed, 3, 2, 3).changes(), count)]
+    return [change for _, change in itertools.islice(changes.Planner(seed, 2, 3).changes(), count)]
 
 
 class ChangesTest(unittest.TestCase):
@@ -91,6 +91,12 @@ class ChangesTest(unittest.TestCase):
     def test_every_kind_comes_soon(self):
         for seed in range(SEEDS):
             self.assertEqual(len({type(change) for change in changes_of(seed, len(changes.DECK))}), 4)
+
+    def test_every_machine_is_replaced_and_addresses_are_reused(self):
+        for seed in range(SEEDS):
+            replaced = [change for change in changes_of(seed) if isinstance(change, changes.Replace)]
+            self.assertEqual([change.machine for change in replaced[:3]], [0, 1, 2])
+            self.assertTrue(any(change.reuses for change in replaced))
 
     def test_partitions_return_in_every_way_and_only_onto_directories_that_fit(self):
         ways = set()   # (left running, on old directories)
