@@ -6,13 +6,22 @@
  * managers, so their load does not grow with the number of idle clients.
  *
  * A server's core asks the managers regularly anyway. It asks other servers only while it cannot
- * reach the managers. */
+ * reach the managers.
+ *
+ * A partition may be stopped 3 s after it was emptied, and a write that it then leaves unanswered
+ * stays in doubt for ever. So after a pause in its questions, a client holds new writes back until
+ * it knows that its table is current. That costs one round trip. Partition 0 is never emptied. */
 #include "client/core/core_inside.h"
 
 /* How long the quick pace lasts after a sign that machines are being replaced. */
 #define ALERT_TIME (30 * WIRE_SECOND)
 /* If the servers give no summary, as released ones do not, the managers are asked this often. */
 #define PLAIN_PERIOD (30 * WIRE_SECOND)
+/* After so long without a question, a partition may be about to stop. */
+#define TABLE_LIFE (1500 * WIRE_MS)
+/* Writes are held for about so long at most, and meanwhile a silent server is given up sooner. */
+#define HOLD_MAX (3 * WIRE_SECOND)
+#define HOLD_PATIENCE (250 * WIRE_MS)
 /* No request has this place. */
 #define QUESTION_PLACE (REQUEST_PLACE_COUNT - 2)
 
@@ -28,12 +37,15 @@ wire_time refresh_deadline(const struct client_core *core)
     const struct refresh *self = &core->refresh;
     if (core->fixed || core->server_groups == 0)
         return WIRE_NEVER;
+    if (self->hold_tag != 0 && core->call_count > 0)
+        return self->asked + HOLD_PATIENCE;
     if (seeks_managers(core))
         return self->asked + CLIENT_REFRESH_BUSY;
     if (core->follows != 0 || (core->last_call == 0 && !core->is_eager))
         return WIRE_NEVER;
     bool has_calls = self->calls != core->last_call && !self->is_plain;
-    bool is_busy = self->tag != 0 || has_calls || self->asked < self->alert_end;
+    bool is_busy =
+        self->tag != 0 || has_calls || self->asked < self->alert_end || self->held_since != 0;
     return self->asked + (is_busy ? CLIENT_REFRESH_BUSY : CLIENT_REFRESH_IDLE);
 }
 
@@ -44,6 +56,29 @@ static struct client_endpoint any_server(struct client_core *core)
     const struct group *group = core->servers[wire_random_below(&core->random, partitions)];
     return (struct client_endpoint){
         group->id, (wire_replica)wire_random_below(&core->random, group->replica_count)};
+}
+
+bool refresh_holds_writes(const struct client_core *core, const struct group *group)
+{
+    return core->refresh.held_since != 0 && group->id != 0;
+}
+
+static void end_hold(struct refresh *self)
+{
+    self->held_since = 0;
+    self->hold_tag = 0;
+}
+
+/* Call it for each new question, before `asked` changes. */
+static void judge_hold(struct client_core *core)
+{
+    struct refresh *self = &core->refresh;
+    if (core->now - self->asked > TABLE_LIFE && core->follows == 0 && core->server_groups > 1) {
+        self->held_since = core->now;
+        self->hold_tag = self->tag;
+    } else if (core->now - self->held_since >= HOLD_MAX) {
+        end_hold(self);
+    }
 }
 
 void refresh_advance(struct client_core *core)
@@ -63,6 +98,7 @@ void refresh_advance(struct client_core *core)
     message->request.kind = WIRE_CALL_TOPOLOGY;
     message->request.tag = self->tag = ++core->last_serial << REQUEST_PLACE_BITS | QUESTION_PLACE;
     message->payload = buf_new(0, &nothing);
+    judge_hold(core);
     self->asked = core->now;
     self->calls = core->last_call;
     core->counters.refreshes++;
@@ -84,6 +120,8 @@ void refresh_follow_shape(struct client_core *core, wire_time asked)
     if (digest != self->digest)
         self->doubted = digest;
     self->digest = digest;
+    if (asked >= self->held_since)
+        end_hold(self);
 }
 
 /* A server's summary may be older than the client's shape: then the managers are asked once. */
@@ -120,10 +158,16 @@ bool refresh_hear(struct client_core *core, struct client_endpoint from,
     if (reply->reply.tag == self->tag)
         note_answer(core, reply);
     self->is_plain = wire_summary_decode(buf_span(reply->payload), &summary) != WIRE_OK;
+    uint64_t doubted = self->doubted;
     if (!self->is_plain)
         take_summary(core, &summary);
     else if (core->now - core->map_time >= PLAIN_PERIOD)
         shape_doubt(core);
+    if (self->hold_tag != 0 && reply->reply.tag >= self->hold_tag) {
+        self->hold_tag = 0;
+        if (self->doubted == doubted) /* else the hold lasts until the new shape comes */
+            end_hold(self);
+    }
     wire_seats_free(&summary.managers);
     return true;
 }

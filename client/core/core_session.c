@@ -37,7 +37,8 @@ static void open_session(struct client_core *core, struct group *group)
 void session_advance(struct client_core *core, struct group *group)
 {
     struct request *request;
-    while ((request = TAILQ_FIRST(&group->waiting)) != NULL && window_open(group)) {
+    while ((request = TAILQ_FIRST(&group->waiting)) != NULL && window_open(group) &&
+           !refresh_holds_writes(core, group)) {
         request->session = group->session;
         request->life = group->life;
         request->number = group->next_number++;

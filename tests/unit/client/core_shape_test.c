@@ -321,6 +321,91 @@ TEST_LOOP(test_shape_takes_a_refused_write_to_the_new_owner_unless_it_is_in_doub
     finish_put(call, 0, 10, 1);
 }
 
+/* Submits a put after a pause in which the core was not woken, as in a client without a thread.
+ * Both partitions have a session. The question for the topology stays unanswered. */
+static uint64_t put_after_pause(uint32_t partition, wire_time pause)
+{
+    finish_put(put_in_doubt(2), 1, 9, 1);
+    uint64_t call = world_call(world, WIRE_KV_PUT, key_in(0), "v");
+    world_give_session(world, 0, 10);
+    finish_put(call, 0, 10, 1);
+    world->ignores_refreshes = true;
+    world->now += pause;
+    return world_call(world, WIRE_KV_PUT, key_in(partition), "v");
+}
+
+/* Answers a question for the topology: it is the core's, or another one. */
+static void answer_refresh(const struct sent *question, bool has_changed)
+{
+    struct wire_summary summary = client_core_summary(world->core);
+    struct wire_writer bytes = {0};
+    summary.digest += has_changed;
+    wire_summary_encode(&summary, &bytes);
+    world_reply_bytes(world, question, wire_writer_span(&bytes));
+    wire_writer_free(&bytes);
+    wire_seats_free(&summary.managers);
+}
+
+TEST(test_shape_that_changed_during_a_pause_comes_before_the_next_write)
+{
+    uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);
+    world_expect_nothing(world);
+    answer_refresh(&world->refresh, true);
+    give_shape(2, 1, 3);
+    finish_put(call, 0, 10, 2);
+}
+
+/* _i: the server is too old to understand the question. */
+TEST_LOOP(test_shape_that_a_server_confirms_lets_a_held_write_go_at_once, 0, 2)
+{
+    uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);
+    if (_i == 0)
+        answer_refresh(&world->refresh, false);
+    else
+        world_reply(world, &world->refresh, WIRE_STATUS_MALFORMED);
+    ck_assert_uint_eq(world->send_count, 1);
+    finish_put(call, 1, 9, 2);
+}
+
+/* _i: the write is for partition 0, after a long pause. */
+TEST_LOOP(test_shape_holds_no_write_of_a_busy_client_and_none_for_the_first_partition, 0, 2)
+{
+    put_after_pause(_i == 0, _i == 0 ? WIRE_SECOND : 60 * WIRE_SECOND);
+    ck_assert_uint_eq(world->send_count, 1);
+}
+
+TEST(test_shape_is_not_confirmed_by_an_answer_from_before_the_pause)
+{
+    finish_put(put_after_pause(1, WIRE_SECOND), 1, 9, 2);
+    struct sent old = world->refresh;
+    world->now += 2 * WIRE_SECOND;
+    world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    answer_refresh(&old, false);
+    world_expect_nothing(world);
+}
+
+TEST(test_shape_is_soon_asked_of_another_server_while_a_write_is_held)
+{
+    uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);
+    world->ignores_refreshes = false;
+    world_pass(world, 300 * WIRE_MS);
+    ck_assert_uint_eq(world->send_count, 1);
+    finish_put(call, 1, 9, 2);
+}
+
+TEST(test_shape_that_no_manager_gives_holds_a_write_only_for_seconds)
+{
+    uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);
+    wire_time until = world->now + 4 * WIRE_SECOND;
+    answer_refresh(&world->refresh, true);
+    do {
+        world_forget(world);
+        world_until_send(world);
+        ck_assert_int_le(world->now, until);
+    } while (world->sends[world->send_count - 1].to.group != 1);
+    finish_put(call, 1, 9, 2);
+}
+
 TEST(test_shape_opens_another_session_at_a_partition_that_began_anew)
 {
     finish_put(put_in_doubt(2), 1, 9, 1);
