@@ -23,7 +23,6 @@ from lab.guests import GUESTS, Bank, Guest, Mirrored, Programs, mirrored
 from lab.load import Load, judged_load
 from lab.processes import Ended, running
 from lab.resident import resident
-from lab.upkeep import MOVED_IN_DOUBT, Emptied
 
 CALLS = 100
 PAIRS = 300
@@ -94,8 +93,7 @@ def with_pauses(guest: Guest) -> Guest:
 
 
 @contextlib.contextmanager
-def guests(cluster: local.Cluster, place: Place,
-           is_refused: Callable[[int, str], bool] = lambda *_: False) -> Iterator[None]:
+def guests(cluster: local.Cluster, place: Place) -> Iterator[None]:
     """A counter, a lock, a queue, transfers with audits and backups, a mirror, and a resident; judged in the end."""
     visitors = [with_pauses(kind(cluster.manager_addrs, "guest-", place.directory))
                 for kind in (Programs, Bank, Mirrored) if kind in GUESTS]
@@ -103,7 +101,6 @@ def guests(cluster: local.Cluster, place: Place,
         with contextlib.ExitStack() as stack:
             stack.enter_context(resident(cluster.manager_addrs, place.directory))
             for visitor in visitors:
-                visitor.is_refused = is_refused
                 stack.enter_context(visitor)
             yield
         for visitor in visitors:
@@ -115,11 +112,9 @@ def guests(cluster: local.Cluster, place: Place,
 
 def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: Place) -> None:
     """The leaders of a target, of a source and of the managers are killed amid moves, and then any nodes."""
-    emptied = Emptied(MOVED_IN_DOUBT)
     with place.cluster(3, 1, 3) as cluster:
         fill(cluster, BALLAST // 2, 1000)
-        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1, is_refused=emptied.is_refused) as load, \
-                guests(cluster, place, emptied.is_refused):
+        with judged_load(place, cluster, clients=2, keys=20, fresh=0.1) as load, guests(cluster, place):
             for count, victims in ((2, ["s1"]), (4, ["s0", "m"]), (1, ["s0"])):
                 partitioning.start(cluster, partitioning.order(cluster, count, "--without_tags", "--rate_mb", "1"))
                 wait_copying(cluster, f"s{count - 1}")
@@ -127,9 +122,7 @@ def test_partitions_go_from_one_to_two_to_four_to_one_while_leaders_die(place: P
                     kill_leader(cluster, group)
                 torment(cluster, load, count)
                 partitioning.run(cluster, count, "--rate_mb", "0")
-                if count == 1:
-                    with emptied.stopping():
-                        partitioning.stop_emptied(cluster, count)
+                partitioning.stop_emptied(cluster, count)
                 require(shares(cluster) == [4096 // count] * count, f"{count} partitions own {shares(cluster)}")
                 load.wait(CALLS)
 
@@ -149,6 +142,19 @@ def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place
             require(sorted(shares(cluster)) == [1365, 1365, 1366], f"three partitions own {shares(cluster)}")
             require(dump(cluster.manager_addrs).startswith(before.removesuffix("STOP\n")), "pairs have changed")
             run("madkv-server", old_flags).refused(EXIT_IDENTITY, "out of date")
+
+
+def test_partitions_that_stop_leave_no_write_of_an_idle_client_in_doubt(place: Place) -> None:
+    """The client has the table of before. The emptied server keeps its connection, but never answers again."""
+    with place.cluster(1, 2, 1) as cluster:
+        key = next(key for key in map("key{}".format, range(100)) if partitions_of(cluster, [key]) == {"s1"})
+        client = cluster.client()
+        client.call(f"PUT {key} before")
+        partitioning.run(cluster, 1)
+        cluster.pause("s1.0")
+        answer = client.call(f"SWAP {key} after")
+        require(answer == [f"SWAP {key} before"], f"the client was told {answer}")
+        kill(cluster, "s1.0")
 
 
 def test_partitions_of_one_replica_do_not_forget_which_slots_have_moved(place: Place) -> None:

@@ -19,7 +19,6 @@ import shutil
 import subprocess
 import sys
 import threading
-import time
 import types
 from collections.abc import Callable
 from typing import TYPE_CHECKING
@@ -77,7 +76,7 @@ def run(program: str, managers: str, *words: str, stdin: str = "") -> str:
 
 class Guest(abc.ABC):
     """Threads that use a cluster again and again from entry to exit. Its keys begin with `prefix`, and its files
-    are in `directory`. A write with an unknown outcome is a failure, unless `is_refused` knows better: see Load."""
+    are in `directory`. A write with an unknown outcome is a failure."""
 
     def __init__(self, manager_addrs: str, prefix: str, directory: str) -> None:
         self.managers = manager_addrs   # for the programs that it starts; may be changed meanwhile
@@ -85,7 +84,6 @@ class Guest(abc.ABC):
         self.directory = directory
         self.stopped = threading.Event()
         self.problems: list[str] = []   # that ended a thread
-        self.is_refused: Callable[[int, str], bool] = lambda *_: False
         self._threads: list[threading.Thread] = []
 
     @abc.abstractmethod
@@ -116,10 +114,9 @@ class Guest(abc.ABC):
             self.problems.append(str(error))
 
     def example(self, program: str, *words: str, allowed: tuple[int, ...] = (0,)) -> Ended:
-        """Runs a program of client/examples/, which has to end with one of these statuses, or at a refused write."""
-        began_ns = time.monotonic_ns()
+        """Runs a program of client/examples/, which has to end with one of these statuses."""
         done = execute([local.program_path("example-" + program), self.managers, *words])
-        require(self.is_refused(began_ns, done.stderr) if UNKNOWN in done.stderr else done.status in allowed,
+        require(done.status in allowed and UNKNOWN not in done.stderr,
                 f"{program} {' '.join(words)} ended with {done.status}: {done.stderr.strip()}")
         return done
 
@@ -148,8 +145,8 @@ class Programs(Guest):
     # -- what they do
 
     def _add(self, _: int) -> None:
-        status, sums = self._run("counter", "visits", "1", ADDITIONS)
-        self._added.append(int(ADDITIONS) if status == 0 else len(sums.split()))
+        self._run("counter", "visits", "1", ADDITIONS)
+        self._added.append(int(ADDITIONS))
 
     def _hold(self, _: int) -> None:
         """Status 1: the lock was lost while the cluster did not answer, and the command was ended."""
@@ -158,8 +155,8 @@ class Programs(Guest):
 
     def _push(self, user: int) -> None:
         task = f"{user}.{len(self._pushed)}"
-        if self._run("queue", "mail", "push", task)[0] == 0:
-            self._pushed.append(task)
+        self._run("queue", "mail", "push", task)
+        self._pushed.append(task)
 
     def _pop(self, _: int) -> None:
         status, said = self._run("queue", "mail", "pop", allowed=(0, EMPTY))
@@ -220,7 +217,7 @@ class Bank(Guest):
         source, target = random.sample(self._names, 2)
         amount = random.randint(1, BALANCE // 10)
         done = self.example("transfer", source, target, str(amount), allowed=(0, 1))
-        require(done.status == 0 or "has only" in done.stderr or UNKNOWN in done.stderr, done.stderr.strip())
+        require(done.status == 0 or "has only" in done.stderr, done.stderr.strip())
         if done.status == 0:
             self._moved.append((source, target, amount))
 
@@ -302,13 +299,12 @@ class Mirrored(Guest):
 
     def _write(self, writer: int) -> None:
         key = f"{PREFIX}{random.randrange(writer, KEYS, WRITERS)}"
-        began_ns = time.monotonic_ns()
         try:
             if random.getrandbits(1):
                 self._change(key, None)
             self._change(key, b"%d" % random.getrandbits(64))
         except python_module().Error as error:
-            require(self.is_refused(began_ns, str(error)), f"a call about {key} failed: {error}")
+            raise Failure(f"a call about {key} failed: {error}") from error
         self.stopped.wait(PAUSE_S)
 
     def _change(self, key: str, value: bytes | None) -> None:

@@ -103,9 +103,7 @@ class Caller(threading.Thread):
         recorded = "SWAP" if op == "CAS" else op
         self.open = Call(self.number, time.monotonic_ns(), None, recorded, key, argument, None)
         lines = self.client.call(line, self.load.call_limit_s)
-        if self.load.is_refused(self.open.invoke_ns, lines[0]):
-            result = REFUSED
-        elif op == "CAS":
+        if op == "CAS":
             require(lines in ([f"CAS {key} swapped"], [f"CAS {key} not_swapped"]), f"{line} was answered {lines}")
             result = "=" + self.seen[key] if lines[0].endswith(" swapped") else REFUSED
         else:
@@ -124,15 +122,13 @@ class Load:
     """Clients at work. See the top of the file."""
 
     def __init__(self, cluster, path, clients=8, keys=5, prefix="k", fresh=0.0, seed=1,
-                 calls_each=None, call_limit_s=CALL_LIMIT_S, shared=True, guarded=0.0, pause_s=0.0,
-                 is_refused=lambda *_: False):
+                 calls_each=None, call_limit_s=CALL_LIMIT_S, shared=True, guarded=0.0, pause_s=0.0):
         """`fresh`: share of the calls that write a new key once, for `read_back`; `guarded`: of CAS.
 
         `calls_each`: a client ends after so many, else when the load does. `call_limit_s`: what
         one call may take before its client gives up with CallTimeout. `shared`: all clients use
         the same keys, else each has so many of its own. `pause_s`: between two calls of a client.
-        `is_refused(began_ns, answer)`: true if the test expects this error of a write that began
-        then, and knows that the write took no effect. Any other error ends the load.
+        Any error ends the load.
         """
         self.cluster = cluster
         self.path = path
@@ -140,7 +136,6 @@ class Load:
         self.fresh = fresh
         self.guarded = guarded
         self.pause_s = pause_s
-        self.is_refused = is_refused
         self.seed = seed
         self.calls_each = calls_each
         self.call_limit_s = call_limit_s

@@ -8,17 +8,16 @@ tools/torment makes its faults in the same thread, so nothing here blocks while 
 import contextlib
 import dataclasses
 import json
-import math
 import shlex
 import shutil
 import time
-from collections.abc import Callable, Generator, Iterator, Sequence
+from collections.abc import Callable, Generator, Iterable, Sequence
 from typing import Any, TypeVar
 
 from lab import cluster as local
 from lab.changes import Change, Replace, Replicate, Resize, Restore
 from lab.checks import Place, require
-from lab.guests import UNKNOWN, run
+from lab.guests import run
 from lab.neighbour import neighbour
 from lab.processes import Ended, read, running, write
 
@@ -27,8 +26,6 @@ AGAIN_S = 0.5     # before a refused command is repeated
 NOT_DONE = 1      # exit status of a command that may be repeated
 MARKS = [f"restored/{number}" for number in range(50)]   # keys whose values name the backup
 UNKNOWN_ADDRESS = "ADDRESS-OF-"   # in a start line, if the node that knows it was slow to answer
-MOVED_IN_DOUBT = f"the key moved to another group while the call was in doubt: {UNKNOWN}"
-ENDED_IN_DOUBT = f"the session ended while the call was in doubt: {UNKNOWN}"   # if the partition has begun anew
 
 Result = TypeVar("Result")
 Steps = Generator[None, None, Result]
@@ -73,30 +70,6 @@ class Past:
     version: int = 0   # the highest that a restored cluster gave
 
 
-class Emptied:
-    """When the servers of emptied partitions were stopped.
-
-    A client with an old table cannot learn the outcome of a write that arrives just then (server/operating.md). Such a
-    partition owns no key, so the write must have no effect.
-    """
-
-    def __init__(self, *errors: str) -> None:
-        """`errors`: with which such a write may end."""
-        self._errors = errors
-        self._stopped_ns = 0.0   # when the last server ended; infinite while they stop
-
-    @contextlib.contextmanager
-    def stopping(self) -> Iterator[None]:
-        """Around the kills."""
-        self._stopped_ns = math.inf
-        yield
-        self._stopped_ns = time.monotonic_ns()
-
-    def is_refused(self, began_ns: int, error: str) -> bool:
-        """For Load and Guest: returns true if this error has just ended such a write."""
-        return began_ns < self._stopped_ns and any(text in error for text in self._errors)
-
-
 class Upkeep:  # pylint: disable=too-many-instance-attributes
     """The operator of one cluster."""
 
@@ -106,7 +79,6 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         self.wants_calm = False         # no new fault may begin
         self.leaving: set[str] = set()  # servers that the change under way takes out of use
         self.new: set[str] = set()      # nodes on a new machine that may not vote yet
-        self.emptied = Emptied(MOVED_IN_DOUBT, ENDED_IN_DOUBT)
         self.beside = contextlib.ExitStack()   # the second cluster; the caller closes it in the end
         self._place = place
         self._is_calm = is_calm
@@ -186,11 +158,9 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
             self.cluster.set_aside(name)
         self.leaving.clear()
 
-    def _stop_emptied(self, names: Sequence[str]) -> None:
-        if names:
-            with self.emptied.stopping():
-                for name in names:
-                    self.cluster.kill(name)
+    def _kill(self, names: Iterable[str]) -> None:
+        for name in names:
+            self.cluster.kill(name)
 
     # -- changes
 
@@ -201,7 +171,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
                  for replica in range(len(topology.group("s0")))]
         fresh = [name for name in added if group_of(name) not in change.reused]
         yield from self._calm()
-        self._stop_emptied([name for name in self.cluster.aside if group_of(name) in map(group_of, fresh)])
+        self._kill([name for name in self.cluster.aside if group_of(name) in map(group_of, fresh)])
         starts = yield from self._order(["--no_wait", "--without_tags", "partitions", str(change.count)], fresh)
         self.leaving.update(name for name in self.cluster.servers if group_of(name) not in groups)
         for name in added:
@@ -211,7 +181,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
                 self.cluster.take_back(name)
         topology.partitions = max(topology.partitions, change.count)
         yield from self._finish("partitions", str(change.count))
-        self._stop_emptied([] if change.leaves_running else sorted(self.leaving))
+        self._kill([] if change.leaves_running else sorted(self.leaving))
         self._take_out()
         topology.partitions = change.count
 
@@ -224,8 +194,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         for name in added:
             self.cluster.add(name, *starts[name])
         yield from self._finish("replicas", str(change.count))
-        for name in sorted(self.leaving):
-            self.cluster.kill(name)
+        self._kill(sorted(self.leaving))
         self._take_out()
 
     def _replace(self, change: Replace) -> Steps[None]:
@@ -235,8 +204,7 @@ class Upkeep:  # pylint: disable=too-many-instance-attributes
         yield from self._calm()
         self.beside.close()
         starts: Starts = {}
-        for name in freed:
-            self.cluster.kill(name)
+        self._kill(freed)
         for name in freed:
             used = {name: self._used_ports.pop()} if change.reuses and self._used_ports else {}
             starts |= yield from self._order(["replace"], [name], used)
