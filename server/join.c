@@ -27,8 +27,9 @@ static void read_shape(const struct node *node)
 static void find_managers(struct node *node)
 {
     stored_read(node, joiner.identity.cluster);
+    bool has_all = stored_avoid_strangers(node);
     read_shape(node);
-    if (joiner.result.error == WIRE_FAILED && stored_add_managers(node))
+    if (joiner.result.error == WIRE_FAILED && !has_all && stored_add_managers(node))
         read_shape(node);
     if (client_ask_refusal() != NULL)
         wire_warn("%s", client_ask_refusal());

@@ -6,6 +6,7 @@
 #include "actors/os/process.h"
 #include "client/net/ask.h"
 #include "server/coordinator/conductor.h"
+#include "wire/base/figures.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -76,6 +77,44 @@ bool stored_add_managers(struct node *node)
         adds = adds || i >= stored.given_count || strcmp(node->managers[i], stored.given[i]) != 0;
     }
     return adds;
+}
+
+/* Returns a bit for each place at which a manager of another cluster answers. */
+static unsigned find_strangers(const struct client_managers *list, uint64_t cluster)
+{
+    const char *addresses[WIRE_REPLICA_COUNT_MAX] = {NULL};
+    struct client_status answers[WIRE_REPLICA_COUNT_MAX] = {{0}};
+    unsigned strangers = 0;
+    for (wire_replica i = 0; i < list->count; i++)
+        addresses[i] = list->places[i].address;
+    client_status_many(addresses, list->count, STATUS_MS, answers);
+    for (wire_replica i = 0; i < list->count; i++) {
+        struct wire_figure named;
+        if (wire_figure_find(wire_writer_span(&answers[i].figures), "map.cluster", &named))
+            strangers |= (unsigned)(named.number != 0 && named.number != cluster) << i;
+        wire_writer_free(&answers[i].figures);
+    }
+    return strangers;
+}
+
+bool stored_avoid_strangers(struct node *node)
+{
+    struct client_managers list;
+    uint64_t cluster = stored.topology.shape.map.cluster;
+    client_managers_init(&list, node->managers, node->manager_count);
+    client_managers_restore(&list, &stored.topology, 0);
+    if (cluster == 0 || list.count == list.total)
+        return false; /* the flags name no other address than the directory */
+    unsigned strangers = find_strangers(&list, cluster), given = (1u << list.given_count) - 1;
+    if (strangers == 0 || (strangers & given) == given)
+        return false;
+    list_managers(node, 0);
+    node->manager_count = 0;
+    for (wire_replica i = 0; i < stored.list.count; i++) {
+        if ((strangers >> i & 1) == 0)
+            node->managers[node->manager_count++] = stored.list.places[i].address;
+    }
+    return true;
 }
 
 /* If the managers are silent, the given addresses keep their positions: silence does not show that

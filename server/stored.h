@@ -16,6 +16,10 @@ void stored_read(const struct node *node, uint64_t cluster);
 bool stored_is_left_over(const struct node *node, struct wire_birth disk);
 /* Adds the stored managers to node->managers. Returns false if it names them all already. */
 bool stored_add_managers(struct node *node);
+/* Another cluster may have taken an address that a manager had before. If so, and unless it has all
+ * of --manager_addrs, node->managers becomes the given and stored addresses without that cluster's.
+ * Returns true then. Call it before stored_add_managers. */
+bool stored_avoid_strangers(struct node *node);
 /* Replaces the stored shape with a newer one from the managers. Leaves *shape empty. */
 void stored_take_shape(struct wire_shape *shape);
 

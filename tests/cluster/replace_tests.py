@@ -10,9 +10,9 @@ import pytest
 
 from backup_tests import admin
 from checkpoint_tests import SMALL, require_same_state, volume
-from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, in_own_network, require_ends_well,
-                     run, say)
-from nodes import SERVERS, come_back, die_at, healthy_status, wait_end
+from harness import (EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_USAGE, IS_NIGHTLY, in_own_network, nobody,
+                     require_ends_well, run, say)
+from nodes import SERVERS, come_back, die_at, flags_of, healthy_status, run_node, wait_end
 from lab import cluster as local, network
 from lab.checks import Place, figure, kill, require, wait_level, wait_until
 from lab.load import judged_load
@@ -102,6 +102,17 @@ def test_one_program_lives_through_two_replacements_of_all_machines(place: Place
                     admin(cluster.manager_addrs, "replace", name, listed(local.HOST, ports[name]), "--wait")
             program.wait_for_writes()
         say(program.require_works())
+
+
+def test_server_starts_although_another_cluster_has_an_address_of_its_flags(place: Place) -> None:
+    """Its directory names the present managers. Flags that name only the other cluster are still refused."""
+    with place.cluster(1, 1, 1) as cluster, place.cluster(1, 1, 1) as other:
+        cluster.client().call("PUT k v")
+        kill(cluster, "s0.0")
+        run_node(cluster, "s0.0", manager_addrs=other.manager_addrs).refused(EXIT_IDENTITY, "belongs to cluster")
+        cluster.set_flags("s0.0", flags_of(cluster, "s0.0", manager_addrs=f"{other.manager_addrs},{nobody()}"))
+        come_back(cluster, "s0.0")
+        require(cluster.client().call("GET k") == ["GET k v"], "the value is gone")
 
 
 def test_new_machine_catches_up_before_it_takes_the_place(place: Place) -> None:
