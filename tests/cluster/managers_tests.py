@@ -44,14 +44,15 @@ def test_managers_of_chains_go_from_one_to_three_to_five_and_back(place):
         machines.apply("bcd", 1, "a")
         with machines.loaded():
             require("give clients the managers' new list" in machines.apply("bcd", 1, "abc"), "no word on clients")
-        kill(machines, "b", "s0.0")
-        machines.lose("a")
-        call(machines, "abc", "put", "fruit", "apple").succeeded()   # the other managers have cut s0.0 out
-        machines.apply("bcd", 1, "ebcdf")
-        machines.shell("c", f"rm -r {place.path('disk')}/backer.m.2")
-        kill(machines, "c", "m.2")
-        machines.apply("bcd", 1, "ebcdf")
-        machines.apply("bcd", 1, "e")
+        with resident(machines.manager_addrs(), place.directory):
+            kill(machines, "b", "s0.0")
+            machines.lose("a")
+            call(machines, "abc", "put", "fruit", "apple").succeeded()   # the other managers have cut s0.0 out
+            machines.apply("bcd", 1, "ebcdf")
+            machines.shell("c", f"rm -r {place.path('disk')}/backer.m.2")
+            kill(machines, "c", "m.2")
+            machines.apply("bcd", 1, "ebcdf")
+            machines.apply("bcd", 1, "e")
         require(machines.nodes_on("b") == machines.nodes_on("e") == 1, "retired managers still run")
         machines.run("stop")
         machines.shell("e", f"rm {place.path('disk')}/backer.m.0/topology")   # no peer can tell how it was founded
