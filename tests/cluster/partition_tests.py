@@ -147,7 +147,7 @@ def test_partitions_of_raft_and_chains_grow_shrink_and_grow_on_empty_disks(place
 def test_partitions_that_stop_leave_no_write_of_an_idle_client_in_doubt(place: Place) -> None:
     """The client has the table of before. The emptied server keeps its connection, but never answers again."""
     with place.cluster(1, 2, 1) as cluster:
-        key = next(key for key in map("key{}".format, range(100)) if partitions_of(cluster, [key]) == {"s1"})
+        key = next(f"key{number}" for number in range(100) if partitions_of(cluster, [f"key{number}"]) == {"s1"})
         client = cluster.client()
         client.call(f"PUT {key} before")
         partitioning.run(cluster, 1)

@@ -78,7 +78,8 @@ def upgrade_all(place, release, protocol, managers_first, is_small=False):
     released, new = releases.programs(release), os.environ["MADKV_BUILD"]
     partitions, clients = (1, 2) if is_small else (2, 8)
     with place.cluster(protocol=protocol, partitions=partitions, build=released) as cluster:
-        with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load, resident_of(place, cluster, release):
+        with judged_load(place, cluster, clients=clients, keys=8, fresh=0.1) as load, \
+                resident_of(place, cluster, release):
             load.wait(CALLS)
             require_programs(cluster, new, release)
             began_ns = time.monotonic_ns()
