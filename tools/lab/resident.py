@@ -19,10 +19,7 @@ from lab.checks import Failure, require, wait_until
 from lab.guests import python_module
 from lab.processes import running, wait_listening
 
-PREFIX = "resident/"
-WRITTEN = [f"{PREFIX}{number}" for number in range(3)]   # each by a thread of its own
-PROXIED = PREFIX + "proxied"
-LOCK = "resident-lock"
+WRITERS = 3        # threads of the client; one more calls the proxy
 LOCK_TTL_S = 120   # outlasts the faults of a test, also on a busy machine
 PAUSE_S = 0.1      # between two writes of a thread
 
@@ -31,10 +28,13 @@ class Resident:  # pylint: disable=too-many-instance-attributes
     """Each writer counts under its key. Each addition must count once, the watch must report each one or a reset, and
     the lock must stay."""
 
-    def __init__(self, manager_addrs: str, proxy: socket.socket) -> None:
+    def __init__(self, manager_addrs: str, name: str, proxy: socket.socket) -> None:
+        """`name`: of its lock; its other keys begin with that and a slash."""
+        self._prefix = name + "/"
+        self._keys = [f"{self._prefix}{number}" for number in range(WRITERS + 1)]
         self._madkv = python_module()
         self._client = self._madkv.Client(manager_addrs, notice=None)
-        self._lock = self._client.lock(LOCK, ttl=LOCK_TTL_S, timeout=LOCK_TTL_S)
+        self._lock = self._client.lock(name, ttl=LOCK_TTL_S, timeout=LOCK_TTL_S)
         self._proxy = proxy
         self._threads: list[threading.Thread] = []
         self._stopped = threading.Event()
@@ -47,9 +47,8 @@ class Resident:  # pylint: disable=too-many-instance-attributes
     def start(self) -> None:
         """Returns once all parts have worked."""
         require(self._lock.acquire(), "the resident did not get its lock")
-        adders: dict[str, Callable[[], int]] = {key: functools.partial(self._client.incr, key) for key in WRITTEN}
-        adders[PROXIED] = self._add_by_proxy
-        works = [functools.partial(self._write, key, add) for key, add in adders.items()]
+        adders = [self._client.incr] * WRITERS + [self._add_by_proxy]
+        works = [functools.partial(self._write, key, add) for key, add in zip(self._keys, adders)]
         self._threads = [threading.Thread(target=self._guard, args=(work,), daemon=True)
                          for work in (*works, self._watch)]
         for thread in self._threads:
@@ -73,17 +72,17 @@ class Resident:  # pylint: disable=too-many-instance-attributes
         except (OSError, ValueError, Failure, self._madkv.Error) as error:
             self._problems.append(str(error))
 
-    def _add_by_proxy(self) -> int:
-        self._proxy.sendall(f"INCR {PROXIED}\r\n".encode())
+    def _add_by_proxy(self, key: str) -> int:
+        self._proxy.sendall(f"INCR {key}\r\n".encode())
         with self._proxy.makefile("rb") as answers:
             answer = answers.readline()
         require(answer.startswith(b":"), f"madkv-redis answered {answer!r}")
         return int(answer[1:])
 
-    def _write(self, key: str, add: Callable[[], int]) -> None:
+    def _write(self, key: str, add: Callable[[str], int]) -> None:
         while not self._stopped.wait(PAUSE_S):
             try:
-                count = add()
+                count = add(key)
             except (Failure, self._madkv.Error):
                 if key in self._rewound:
                     continue
@@ -95,7 +94,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
                 self._rewound.discard(key)
 
     def _watch(self) -> None:
-        for event in self._client.watch(prefix=PREFIX):
+        for event in self._client.watch(prefix=self._prefix):
             if event.kind == self._madkv.Kind.RESET:
                 self._seen = {}
                 self._resets += 1
@@ -113,7 +112,7 @@ class Resident:  # pylint: disable=too-many-instance-attributes
 
     def wait_for_writes(self) -> None:
         """Until each writer has made another addition, and the watch has reported it."""
-        goals = {key: self._counts.get(key, 0) + 2 for key in (*WRITTEN, PROXIED)}   # one may be under way
+        goals = {key: self._counts.get(key, 0) + 2 for key in self._keys}   # one may be under way
 
         def wait_for(key: str, goal: int) -> None:
             self._wait(f"written by the resident ({key})", lambda: self._counts.get(key, 0) >= goal)
@@ -160,7 +159,7 @@ def resident(manager_addrs: str, directory: str) -> Iterator[Resident]:
     with open(os.path.join(directory, "resident-proxy.log"), "ab") as log, running(command, stderr=log) as proxy:
         wait_listening(proxy, f"{local.HOST}:{port}", "the resident's madkv-redis does not listen")
         with socket.create_connection((local.HOST, port)) as connection:
-            program = Resident(manager_addrs, connection)
+            program = Resident(manager_addrs, f"resident{port}", connection)
             try:
                 program.start()
                 yield program
