@@ -6,7 +6,6 @@
 #include "actors/os/process.h"
 #include "client/net/ask.h"
 #include "server/coordinator/conductor.h"
-#include "wire/base/figures.h"
 #include "wire/cli/say.h"
 
 enum {
@@ -79,7 +78,7 @@ bool stored_add_managers(struct node *node)
     return adds;
 }
 
-/* Returns a bit for each place at which a manager of another cluster answers. */
+/* Returns a bit for each place at which a node of another cluster answers. */
 static unsigned find_strangers(const struct client_managers *list, uint64_t cluster)
 {
     const char *addresses[WIRE_REPLICA_COUNT_MAX] = {NULL};
@@ -89,9 +88,8 @@ static unsigned find_strangers(const struct client_managers *list, uint64_t clus
         addresses[i] = list->places[i].address;
     client_status_many(addresses, list->count, STATUS_MS, answers);
     for (wire_replica i = 0; i < list->count; i++) {
-        struct wire_figure named;
-        if (wire_figure_find(wire_writer_span(&answers[i].figures), "map.cluster", &named))
-            strangers |= (unsigned)(named.number != 0 && named.number != cluster) << i;
+        uint64_t found = client_status_cluster(&answers[i]);
+        strangers |= (unsigned)(found != 0 && found != cluster) << i;
         wire_writer_free(&answers[i].figures);
     }
     return strangers;
