@@ -202,6 +202,7 @@ struct refresh {
     uint64_t digest;           /* of the core's shape; 0: it has none */
     uint64_t doubted;          /* the managers were asked because a server had this one */
     wire_time held_since;      /* new writes wait for a current table since then; 0: they do not */
+    uint64_t released;         /* calls up to this id have waited once, and are not held again */
     uint64_t hold_tag;         /* of the first question since then; 0: a server has answered */
 };
 
@@ -445,8 +446,8 @@ bool home_is_meant(const struct client_core *core, uint32_t group, const struct 
 wire_time refresh_deadline(const struct client_core *core);
 /* Asks it, if it is. */
 void refresh_advance(struct client_core *core);
-/* Returns true if the group's waiting writes must get no number yet, because the table may be old. */
-bool refresh_holds_writes(const struct client_core *core, const struct group *group);
+/* Returns true if that waiting write must get no number yet, because the table may be old. */
+bool refresh_holds_write(const struct client_core *core, const struct request *write);
 /* There is a sign that machines are being replaced. */
 void refresh_alert(struct client_core *core);
 /* The core has a new shape, which it asked for at that time. */

@@ -58,13 +58,17 @@ static struct client_endpoint any_server(struct client_core *core)
         group->id, (wire_replica)wire_random_below(&core->random, group->replica_count)};
 }
 
-bool refresh_holds_writes(const struct client_core *core, const struct group *group)
+bool refresh_holds_write(const struct client_core *core, const struct request *write)
 {
-    return core->refresh.held_since != 0 && group->id != 0;
+    const struct refresh *self = &core->refresh;
+    return self->held_since != 0 && write->group != 0 && write->call->id > self->released;
 }
 
-static void end_hold(struct refresh *self)
+static void end_hold(struct client_core *core)
 {
+    struct refresh *self = &core->refresh;
+    if (self->held_since != 0)
+        self->released = core->last_call;
     self->held_since = 0;
     self->hold_tag = 0;
 }
@@ -74,10 +78,12 @@ static void judge_hold(struct client_core *core)
 {
     struct refresh *self = &core->refresh;
     if (core->now - self->asked > TABLE_LIFE && core->follows == 0 && core->server_groups > 1) {
+        if (self->held_since != 0) /* a slow event loop begins a hold in each of its turns */
+            self->released = self->calls;
         self->held_since = core->now;
         self->hold_tag = self->tag;
     } else if (core->now - self->held_since >= HOLD_MAX) {
-        end_hold(self);
+        end_hold(core);
     }
 }
 
@@ -121,7 +127,7 @@ void refresh_follow_shape(struct client_core *core, wire_time asked)
         self->doubted = digest;
     self->digest = digest;
     if (asked >= self->held_since)
-        end_hold(self);
+        end_hold(core);
 }
 
 /* A server's summary may be older than the client's shape: then the managers are asked once. */
@@ -158,15 +164,15 @@ bool refresh_hear(struct client_core *core, struct client_endpoint from,
     if (reply->reply.tag == self->tag)
         note_answer(core, reply);
     self->is_plain = wire_summary_decode(buf_span(reply->payload), &summary) != WIRE_OK;
-    uint64_t doubted = self->doubted;
     if (!self->is_plain)
         take_summary(core, &summary);
     else if (core->now - core->map_time >= PLAIN_PERIOD)
         shape_doubt(core);
     if (self->hold_tag != 0 && reply->reply.tag >= self->hold_tag) {
         self->hold_tag = 0;
-        if (self->doubted == doubted) /* else the hold lasts until the new shape comes */
-            end_hold(self);
+        bool awaits_shape = !self->is_plain && summary.digest != self->digest && core->doubts_map;
+        if (!awaits_shape)
+            end_hold(core);
     }
     wire_seats_free(&summary.managers);
     return true;

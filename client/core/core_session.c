@@ -38,7 +38,7 @@ void session_advance(struct client_core *core, struct group *group)
 {
     struct request *request;
     while ((request = TAILQ_FIRST(&group->waiting)) != NULL && window_open(group) &&
-           !refresh_holds_writes(core, group)) {
+           !refresh_holds_write(core, request)) {
         request->session = group->session;
         request->life = group->life;
         request->number = group->next_number++;

@@ -75,12 +75,14 @@ def test_admin_stays_with_its_first_cluster(place: Place) -> None:
 
 
 def test_server_is_replaced_although_another_cluster_has_its_address(place: Place) -> None:
-    """Neither madkv-admin nor the manager takes that cluster's s0.0 for a sign of life."""
-    with place.cluster(1, 1, 3, strangers=True) as cluster:
+    """Neither madkv-admin nor the manager takes that cluster's s0.0 for a leader, or for a sign of life."""
+    with place.cluster(1, 1, 3, strangers=True, protocol=local.RAFT, server_args=["--allow_admin"]) as cluster:
         kill(cluster, "s0.0")
         ports = local.Topology(1, 1, 1).choose_ports()
         ports["s0.0"][0] = cluster.topology.ports["s0.0"][0]
-        with place.cluster(1, 1, 1, ports=ports, strangers=True):
+        with place.cluster(1, 1, 1, ports=ports, strangers=True, server_args=["--allow_admin"]):
+            run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, "prefer", "s0.2"]).succeeded()
+            wait_until("led by s0.2", lambda: cluster.leader("s0") == "s0.2")
             cluster.move("s0.0", *order(cluster, cluster.manager_addrs, "s0.0"))
             cluster.wait_healthy()
 

@@ -67,6 +67,7 @@ def parse(command: str, given: list[str]) -> tuple[list[str], set[str]]:
 def main(command: str, given: list[str]) -> int:
     """Runs one of COMMANDS, and returns its exit status."""
     name, status = command if lab.IS_INSTALLED else f"cluster::{command}", 1
+    os.environ.pop("MADKV_CLUSTER", None)  # the hosts file and its state say which cluster is meant
     try:
         words, flags = parse(command, given)
         hosts = Hosts(words[0])

@@ -109,6 +109,13 @@ static bool follow_restore(struct gather *self, const struct client_status *answ
     return false;
 }
 
+/* A chain's head says that it leads even if it has lost its members and the managers. */
+static bool serves(const struct picture_replica *leader, uint64_t cluster)
+{
+    const struct picture_number managed = picture_figure(leader, "topology.managers_reachable");
+    return leader->cluster == cluster && !(leader->in_chain && managed.known && managed.value == 0);
+}
+
 /* A name that has led to a stranger may be right by the next round. asked: when this round began. */
 static void note_who_answered(struct gather *self, const struct picture *picture, wire_time asked)
 {
@@ -116,13 +123,13 @@ static void note_who_answered(struct gather *self, const struct picture *picture
     self->strangers = 0;
     for (size_t g = 0; g < picture->group_count; g++) {
         const struct picture_group *group = &picture->groups[g];
-        if (group->has_leader && group->replicas[group->leader].cluster == picture->cluster)
+        if (group->has_leader && serves(&group->replicas[group->leader], picture->cluster))
             client_home_note_served(&self->home, asked);
         for (wire_replica r = 0; r < group->replica_count; r++) {
             const struct picture_replica *replica = &group->replicas[r];
             if (replica->state == PICTURE_STRANGER && self->asker != NULL)
                 client_asker_hang_up(self->asker, replica->address);
-            if (group->id == WIRE_GROUP_MANAGERS && replica->cluster != 0 && replica->cluster != picture->cluster)
+            if (group->id == WIRE_GROUP_MANAGERS && replica->cluster != 0 && !client_home_admits(&self->home, replica->cluster))
                 self->strangers |= 1u << r;
         }
     }

@@ -384,6 +384,31 @@ TEST(test_shape_is_not_confirmed_by_an_answer_from_before_the_pause)
     world_expect_nothing(world);
 }
 
+/* The program computes for 2 s in each turn of its loop. _i: it reads answers before it calls. */
+TEST_LOOP(test_shape_holds_a_write_of_a_slow_event_loop_for_one_turn, 0, 2)
+{
+    uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);
+    client_core_lost(world->core, world->now, (struct client_endpoint){0, 0}, &world->out);
+    world->now += 2 * WIRE_SECOND;
+    if (_i == 1)
+        answer_refresh(&world->refresh, false);
+    else
+        world_call(world, WIRE_KV_PUT, key_in(1), "w");
+    ck_assert_uint_eq(world->send_count, 1);
+    finish_put(call, 1, 9, 2);
+}
+
+TEST(test_shape_that_is_still_awaited_holds_a_write_after_the_next_pause)
+{
+    finish_put(put_after_pause(1, WIRE_SECOND), 1, 9, 2);
+    answer_refresh(&world->refresh, true);
+    expect(WIRE_CALL_READ, WIRE_GROUP_MANAGERS);
+    world->now += 2 * WIRE_SECOND;
+    world_call(world, WIRE_KV_PUT, key_in(1), "v");
+    answer_refresh(&world->refresh, true);
+    world_expect_nothing(world);
+}
+
 TEST(test_shape_is_soon_asked_of_another_server_while_a_write_is_held)
 {
     uint64_t call = put_after_pause(1, 2 * WIRE_SECOND);

@@ -62,6 +62,7 @@ static const char *order(const struct cluster *cluster, const struct wire_seat *
     if (leader.replica == WIRE_NO_REPLICA)
         return "no replica of the group says that it leads: is a majority of them up?";
     const struct client_order order = {.address = cluster_address(cluster, &leader),
+                                       .cluster = cluster->shape.map.cluster,
                                        .group = wish->group,
                                        .action = WIRE_ADMIN_PREFER,
                                        .replica = wish->replica};

@@ -6,6 +6,7 @@
 #include "actors/topology_file.h"
 #include "tools/admin/retry.h"
 #include "tools/admin/survey.h"
+#include "tools/monitor/picture.h"
 #include "wire/cli/say.h"
 
 enum { LOOK_AGAIN_MS = 50 }; /* the first pause while a group has no leader */
@@ -123,7 +124,8 @@ static wire_replica ask_who_leads(const struct cluster *cluster, uint32_t group)
     for (wire_replica i = 0; i < cluster_group_size(cluster, group); i++) {
         const struct wire_seat seat = {.group = group, .replica = i};
         struct client_status status = status_ask_once(cluster_address(cluster, &seat), STATUS_MS);
-        bool leads = status_leads(&status);
+        bool leads = status_leads(&status) && status.sender.group == group &&
+                     !picture_is_foreign(&status, cluster->shape.map.cluster);
         wire_writer_free(&status.figures);
         if (leads)
             return seat.replica;

@@ -66,6 +66,7 @@ static const char *hand_over(const struct cluster *cluster, const struct wire_se
             "`madkv-admin prefer %s`",
             wire_node_text(to->group, to->replica, node));
     const struct client_order order = {.address = cluster_address(cluster, &from),
+                                       .cluster = cluster->shape.map.cluster,
                                        .group = to->group,
                                        .action = WIRE_ADMIN_MOVE_LEADER,
                                        .replica = to->replica};
