@@ -142,15 +142,18 @@ static void answer_looks(uint64_t version)
 /* Begins a read, whose LOOKs are answered only after that time. Returns true if it had failed by then. */
 static bool is_too_late(wire_time time)
 {
-    conduct(CALL, true);
-    struct wire_message looks[PARTITIONS] = {expect_call(0, WIRE_KV_LOOK),
-                                             expect_call(1, WIRE_KV_LOOK)};
+    struct wire_message looks[PARTITIONS] = {0}; /* the first of each; pauses and pings may come before */
     bool has_failed = false;
     wire_time end = now + time;
+    conduct(CALL, true);
     pass(time);
     now = end;
-    for (const struct wire_message *m; (m = said()) != NULL;)
+    for (const struct wire_message *m; (m = said()) != NULL;) {
         has_failed |= m->type == WIRE_MESSAGE_CONDUCTED;
+        if (m->type == WIRE_MESSAGE_REQUEST && wire_kv_op_of(buf_span(m->payload)) == WIRE_KV_LOOK &&
+            looks[m->sender.group].payload == NULL)
+            looks[m->sender.group] = *m;
+    }
     for (uint32_t i = 0; i < PARTITIONS; i++)
         reply(&looks[i], WIRE_STATUS_OK, 0, span_of(NULL, 0));
     while (has_failed && said() != NULL)
