@@ -142,7 +142,8 @@ static void answer_looks(uint64_t version)
 /* Begins a read, whose LOOKs are answered only after that time. Returns true if it had failed by then. */
 static bool is_too_late(wire_time time)
 {
-    struct wire_message looks[PARTITIONS] = {0}; /* the first of each; pauses and pings may come before */
+    struct wire_message looks[PARTITIONS] = {
+        0}; /* the first of each; pauses and pings may come before */
     bool has_failed = false;
     wire_time end = now + time;
     conduct(CALL, true);
@@ -150,7 +151,8 @@ static bool is_too_late(wire_time time)
     now = end;
     for (const struct wire_message *m; (m = said()) != NULL;) {
         has_failed |= m->type == WIRE_MESSAGE_CONDUCTED;
-        if (m->type == WIRE_MESSAGE_REQUEST && wire_kv_op_of(buf_span(m->payload)) == WIRE_KV_LOOK &&
+        if (m->type == WIRE_MESSAGE_REQUEST &&
+            wire_kv_op_of(buf_span(m->payload)) == WIRE_KV_LOOK &&
             looks[m->sender.group].payload == NULL)
             looks[m->sender.group] = *m;
     }
