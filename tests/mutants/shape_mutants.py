@@ -4,7 +4,7 @@ CLIENT, MANAGER = "unit-client-core", "unit-manager"
 SHAPE_MUTANTS: list[tuple[str, ...]] = [("shape: " + name, *rest) for name, *rest in [
     ("any refusal ends a write's doubt", "client/core/core_route.c",
      "    if (has_moved)\n        request->in_doubt = false;", "    request->in_doubt = false;", CLIENT),
-    ("refusal of a stranger ends a write's doubt", "client/core/core_reply.c",
+    ("late refusal of a stranger counts as final", "client/core/core_reply.c",
      "return is_meant(core, answer) && span_equal(", "return span_equal(", CLIENT),
     ("write in doubt follows the table", "client/core/core_shape.c",
      "return !request_maybe_proposed(request) || (request->in_doubt && is_gone(core, request->group));",

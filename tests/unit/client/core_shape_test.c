@@ -184,6 +184,16 @@ TEST_LOOP(test_shape_late_refusal_from_the_log_ends_the_repeats_of_a_write, 0, 2
     finish_put(call, 1, 10, 1);
 }
 
+TEST(test_shape_late_refusal_of_a_stranger_changes_nothing)
+{
+    put_in_doubt(1);
+    world_until_send(world);
+    world_forget(world);
+    refuse(&sent, 1);
+    world_pass(world, CLIENT_TRY_TIMEOUT / 2);
+    world_expect_nothing(world);
+}
+
 TEST(test_shape_with_a_second_partition_takes_a_read_there_before_any_refusal)
 {
     world_call(world, WIRE_KV_GET, key_in(1), NULL);
