@@ -110,13 +110,7 @@ static void learn_map(struct state *self)
 static bool is_up(const struct state *self, size_t node)
 {
     const struct client_status *answer = &self->answers[node];
-    struct wire_figure named = {.number = answer->sender.cluster};
-    if (answer->error != WIRE_OK)
-        return false;
-    if (answer->sender.group == WIRE_GROUP_MANAGERS && /* they sign with a hash of their flags */
-        !wire_figure_find(wire_writer_span(&answer->figures), "map.cluster", &named))
-        return true;
-    return is_own(self, named.number);
+    return answer->error == WIRE_OK && is_own(self, client_status_cluster(answer));
 }
 
 static bool find_figure(const struct state *self, size_t node, const char *name, struct wire_figure *figure)
