@@ -9,10 +9,14 @@
 #include "smr/config.h"
 #include "smr/counters.h"
 #include "smr/out.h"
+#include "smr/peer.h"
 
-struct smr_peer {
-    struct wire_birth birth; /* newest known disk; generation 0: none known */
-    uint64_t start;          /* newest known life on that disk */
+/* What the door thinks of a message's sender. */
+enum smr_sender_kind {
+    SMR_SENDER_CURRENT,   /* the newest known process of a replica of the group, or a newer one */
+    SMR_SENDER_FOREIGN,   /* no replica of this group */
+    SMR_SENDER_OLD_DISK,  /* a disk that was replaced, or a rival of the known one */
+    SMR_SENDER_OLD_START, /* an earlier process on the known disk */
 };
 
 struct smr_peers {
@@ -29,6 +33,9 @@ static inline bool smr_peers_is_stranger(const struct smr_peers *self, const str
 {
     return sender->founded != 0 && self->self.founded != 0 && sender->founded != self->self.founded;
 }
+
+/* The one judge of senders. It changes nothing. */
+enum smr_sender_kind smr_peers_judge(const struct smr_peers *self, const struct wire_sender *sender);
 
 /* Does the sender belong to the own group at all, whatever disk it speaks from? Counted if not. */
 bool smr_peers_belongs(const struct smr_peers *self, const struct wire_sender *sender,

@@ -48,6 +48,12 @@
 enum { UNSOUGHT_MAX = 10 }; /* looks, some seconds: then people are told why nothing happens */
 enum { GENERATIONS = 1000 }; /* of managers in each electorate: disk 2001 is the first of electorate 2 */
 
+/* An answer goes with the disk that gave it, as soon as anybody names a newer one (smr/peer.h). */
+static const struct birth_answer *answer_of(const struct keeper *self, wire_replica peer)
+{
+    return &self->peers.known[peer].disk.answer;
+}
+
 /* The first so many seats are asked. */
 static uint8_t witnesses(const struct keeper *self)
 {
@@ -86,12 +92,13 @@ struct wire_generations birth_generations(const struct keeper *self)
 static void speak_from(struct keeper *self, struct wire_birth birth)
 {
     self->self.birth = self->learner.birth = birth;
-    self->peers.known[self->self.replica].birth = birth;
+    smr_peer_become(&self->peers.known[self->self.replica], birth, self->self.start);
 }
 
 static void forget_answers(struct keeper *self)
 {
-    memset(self->answers, 0, sizeof self->answers);
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        self->peers.known[i].disk.answer = (struct birth_answer){0};
     self->adopted = false;
     self->wanted = 0;
     self->other = 0;
@@ -110,7 +117,7 @@ void birth_load(struct keeper *self)
         self->counters.rebirths_begun++;
     for (int i = 0; i < self->peers.replica_count; i++) {
         if (i != own && self->hard.births[i].generation > 0)
-            self->peers.known[i].birth = self->hard.births[i];
+            smr_peer_become(&self->peers.known[i], self->hard.births[i], 0);
     }
 }
 
@@ -147,7 +154,8 @@ static void record(struct keeper *self, wire_replica replica, struct wire_birth 
     assert(replica != self->self.replica);
     assert(birth.generation >= self->hard.births[replica].generation);
     self->hard.births[replica] = birth;
-    self->peers.known[replica] = (struct smr_peer){.birth = birth};
+    if (!birth_equal(self->peers.known[replica].birth, birth))
+        smr_peer_become(&self->peers.known[replica], birth, 0);
     self->counters.births_recorded++;
     keeper_put_state(self, out);
 }
@@ -162,7 +170,7 @@ void birth_prefer_recorded(struct keeper *self, const struct wire_message *m)
     struct wire_birth recorded = self->hard.births[from];
     if (recorded.generation > 0 && birth_equal(m->sender.birth, recorded) &&
         !birth_equal(self->peers.known[from].birth, recorded))
-        self->peers.known[from] = (struct smr_peer){.birth = recorded};
+        smr_peer_become(&self->peers.known[from], recorded, 0);
 }
 
 static void answer_birth(struct keeper *self, const struct wire_message *m, enum wire_role to,
@@ -210,18 +218,11 @@ void birth_refuse(struct keeper *self, const struct wire_message *m, struct smr_
 
 /* --- may it vote? --------------------------------------------------------------------------------- */
 
-/* An answer of a disk that nobody named a newer one of. */
-static bool counts(const struct keeper *self, wire_replica peer)
-{
-    const struct birth_answer *answer = &self->answers[peer];
-    return answer->recorded && answer->generation >= self->hard.births[peer].generation;
-}
-
 static unsigned count_answers(const struct keeper *self, bool of_voters)
 {
     unsigned count = 0;
     for (wire_replica i = 0; i < witnesses(self); i++)
-        count += counts(self, i) && (self->answers[i].votes || !of_voters);
+        count += answer_of(self, i)->recorded && (answer_of(self, i)->votes || !of_voters);
     return count;
 }
 
@@ -231,7 +232,7 @@ static bool others_vote(const struct keeper *self)
 {
     unsigned voters = 0;
     for (wire_replica i = 0; i < self->replica_count; i++)
-        voters += self->answers[i].given && self->answers[i].votes;
+        voters += answer_of(self, i)->given && answer_of(self, i)->votes;
     return voters >= others_needed(self);
 }
 
@@ -254,7 +255,7 @@ static uint32_t generations_taken(const struct keeper *self)
 static bool anybody_promised(const struct keeper *self)
 {
     for (wire_replica i = 0; i < self->replica_count; i++) {
-        if (self->answers[i].given && (!ballot_is_none(self->answers[i].promised) || self->answers[i].highest > 0))
+        if (answer_of(self, i)->given && (!ballot_is_none(answer_of(self, i)->promised) || answer_of(self, i)->highest > 0))
             return true;
     }
     return false;
@@ -273,8 +274,8 @@ static void adopt(struct keeper *self, wire_time now, struct smr_out *out)
     struct wire_ballot highest = self->hard.promised;
     self->wanted = self->hard.chosen;
     for (wire_replica i = 0; i < self->replica_count; i++) {
-        const struct birth_answer *answer = &self->answers[i];
-        if (!counts(self, i) || !answer->votes)
+        const struct birth_answer *answer = answer_of(self, i);
+        if (!answer->recorded || !answer->votes)
             continue;
         if (ballot_less(highest, answer->promised))
             highest = answer->promised;
@@ -343,8 +344,7 @@ void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out)
 
 static bool must_ask(const struct keeper *self, wire_replica peer)
 {
-    bool answered = self->votes ? self->answers[peer].recorded
-                                : counts(self, peer) && self->answers[peer].votes;
+    bool answered = answer_of(self, peer)->recorded && (self->votes || answer_of(self, peer)->votes);
     return peer != self->self.replica && !self->adopted && !answered;
 }
 
@@ -425,11 +425,10 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
     self->has_predecessor &= !m->birth_known.votes;
     if (!m->birth_known.recorded)
         hear_of_another(self, now, m, out);
-    self->answers[m->sender.replica] = (struct birth_answer){
+    self->peers.known[m->sender.replica].disk.answer = (struct birth_answer){
         .given = true,
         .recorded = m->birth_known.recorded,
         .votes = m->birth_known.votes,
-        .generation = m->sender.birth.generation,
         .promised = m->birth_known.promised,
         .highest = m->birth_known.highest,
     };

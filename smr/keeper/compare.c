@@ -128,7 +128,7 @@ static void note_same(struct keeper *self, struct peer_verdict *verdict, wire_sl
 static void note_different(struct keeper *self, wire_replica peer, wire_slot slot,
                            struct smr_out *out)
 {
-    struct peer_verdict *verdict = &self->comparison.verdicts[peer];
+    struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
     self->counters.digests_different++;
     if (verdict->different == 0) {
         smr_events_add_number(&self->events, self->now, SMR_EVENT_DIFFERS, peer);
@@ -146,10 +146,9 @@ void compare_receive_answer(struct keeper *self, const struct wire_message *m, s
 {
     const struct wire_compared_body *theirs = &m->compared;
     wire_replica peer = m->sender.replica;
-    struct peer_verdict *verdict = &self->comparison.verdicts[peer];
+    struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
     history_note(self, m);
-    if (verdict->life != smr_life(&m->sender))
-        *verdict = (struct peer_verdict){.life = smr_life(&m->sender)};
+    verdict->has_answered = true;
     struct own_digest *own = theirs->slot == 0 ? NULL : digest_of(self, theirs->slot, out);
     if (own == NULL)
         return;
@@ -168,8 +167,8 @@ void compare_figures(const struct keeper *self, struct wire_writer *out)
 {
     char prefix[] = "peer_N";
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
-        const struct peer_verdict *verdict = &self->comparison.verdicts[peer];
-        if (verdict->life == 0 || verdict->life != self->programs[peer].life)
+        const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
+        if (!verdict->has_answered)
             continue;
         prefix[sizeof prefix - 2] = (char)('0' + peer);
         wire_figure_number_of(out, prefix, "same_slot", verdict->same);

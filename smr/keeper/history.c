@@ -36,7 +36,8 @@ void history_settle(struct keeper *self, wire_time now, struct smr_out *out)
     if (self->history.waits_until == WIRE_NEVER)
         return;
     for (wire_replica peer = 0; peer < self->replica_count; peer++)
-        have_answered &= peer == self->self.replica || self->programs[peer].has_answered;
+        have_answered &=
+            peer == self->self.replica || self->peers.known[peer].process.program.has_answered;
     if (!have_answered && now < self->history.waits_until)
         return;
     self->history.waits_until = WIRE_NEVER;
@@ -84,12 +85,11 @@ bool history_check(const struct keeper *self, const struct wire_compare_body *sa
 
 void history_note(struct keeper *self, const struct wire_message *m)
 {
-    struct peer_history *last = &self->history.peers[m->sender.replica];
-    bool is_same_process = last->nonce == m->sender.birth.nonce && last->start == m->sender.start;
+    struct peer_history *last = &self->peers.known[m->sender.replica].disk.history;
+    bool is_same_process = last->start == m->sender.start;
     if (is_same_process && (int64_t)(m->compared.serial - last->serial) < 0)
         return; /* a late answer */
-    *last = (struct peer_history){.nonce = m->sender.birth.nonce,
-                                  .start = m->sender.start,
+    *last = (struct peer_history){.start = m->sender.start,
                                   .serial = m->compared.serial,
                                   .position = {m->compared.promised, m->compared.chosen},
                                   .quoted = is_same_process ? last->quoted : 0};
@@ -98,9 +98,7 @@ void history_note(struct keeper *self, const struct wire_message *m)
 struct wire_compare_body history_of(const struct keeper *self, wire_replica peer)
 {
     const struct smr_peer *known = &self->peers.known[peer];
-    struct peer_history last = self->history.peers[peer];
-    if (last.nonce != known->birth.nonce)
-        last = (struct peer_history){0};
+    const struct peer_history last = known->disk.history;
     return (struct wire_compare_body){.nonce = known->birth.nonce,
                                       .highest_start = known->start,
                                       .start = last.start,
@@ -113,7 +111,7 @@ struct wire_compare_body history_of(const struct keeper *self, wire_replica peer
  * with the same start show themselves so, since each gets only the answers to its own questions. */
 static bool quotes_older_answer(struct keeper *self, const struct wire_message *m)
 {
-    struct peer_history *last = &self->history.peers[m->sender.replica];
+    struct peer_history *last = &self->peers.known[m->sender.replica].disk.history;
     if (m->type != WIRE_MESSAGE_COMPARE || last->start != m->sender.start)
         return false;
     uint64_t before = last->quoted;
@@ -127,12 +125,12 @@ static bool quotes_older_answer(struct keeper *self, const struct wire_message *
 void history_remind(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica peer = m->sender.replica;
-    const struct peer_history *last = &self->history.peers[peer];
-    const struct peer_program *program = &self->programs[peer];
+    const struct peer_history *last = &self->peers.known[peer].disk.history;
+    const struct peer_program *program = &self->peers.known[peer].process.program;
     bool is_downgraded = program->has_answered && !programs_can_compare(self, peer);
     bool may_be_new = m->type == WIRE_MESSAGE_FEATURES_ASK || last->start != m->sender.start;
     if (m->sender.role != WIRE_ROLE_LEARNER || m->payload != NULL || last->start == 0 ||
-        last->nonce != m->sender.birth.nonce || is_downgraded)
+        !birth_equal(self->peers.known[peer].birth, m->sender.birth) || is_downgraded)
         return;
     if (quotes_older_answer(self, m) || may_be_new)
         keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_COMPARE, m)->compare =

@@ -21,16 +21,6 @@ struct slot_cached {
     wire_time put_at;           /* when that was; 0: in an earlier life */
 };
 
-/* What a peer said about a disk of this replica that does not vote yet. */
-struct birth_answer {
-    bool given;                  /* it has said something */
-    bool recorded;               /* it has written that disk down */
-    bool votes;                  /* it remembers all it ever said */
-    uint32_t generation;         /* of the disk it spoke from */
-    struct wire_ballot promised; /* by it */
-    wire_slot highest;           /* up to which it voted */
-};
-
 struct keeper;
 
 /* What a protocol does of its own. */
@@ -68,18 +58,6 @@ struct keeper_protocol {
     void (*free_own)(void *own); /* gives back what that holds; NULL: nothing */
 };
 
-/* What the keeper knows of the program that a peer runs (programs.c). */
-struct peer_program {
-    uint64_t life;     /* smr_life of the process that this is about */
-    bool has_answered; /* it said which features it knows, or showed that it knows none */
-    uint64_t known;    /* these; 0 before that */
-    bool is_asked;     /* a question is unanswered */
-    bool is_probed;    /* so is the BIRTH that went with it */
-    unsigned ignored;  /* questions in a row of which it answered only the BIRTH */
-    wire_time ask_at;  /* its messages cause no further question before then */
-    bool is_reported;  /* the log has said that it is too old */
-};
-
 enum { KEEPER_DIGESTS = 16 }; /* kept for peers that are some seconds behind */
 
 /* A digest of this replica, and what peers have in its place (compare.c). */
@@ -88,33 +66,10 @@ struct own_digest {
     uint64_t others[WIRE_REPLICA_COUNT_MAX]; /* by voter: its hash that differs; 0: none does */
 };
 
-/* How one process of a peer compares with this replica. */
-struct peer_verdict {
-    uint64_t life;       /* smr_life of that process */
-    wire_slot same;      /* the newest slot after which both had the same state */
-    wire_slot different; /* a later one at which they differ; 0: none is known */
-};
-
 struct comparison {
     struct own_digest digests[KEEPER_DIGESTS]; /* a ring */
     size_t newest;                             /* index */
     struct own_digest from_log;                /* of a slot of which only a peer took a digest */
-    struct peer_verdict verdicts[WIRE_REPLICA_COUNT_MAX]; /* by replica */
-};
-
-/* How far a disk is. Neither field ever falls. */
-struct position {
-    struct wire_ballot promised; /* its promise */
-    wire_slot chosen;            /* it holds all slots up to this one */
-};
-
-/* A peer's last COMPARED. */
-struct peer_history {
-    uint64_t nonce;           /* of its disk */
-    uint64_t start;           /* of its process; 0: there was no answer */
-    uint64_t serial;          /* of the answer */
-    struct position position; /* as it said */
-    uint64_t quoted;          /* the own answer that its last question repeated, counted from 1 */
 };
 
 /* What shows that a disk went back in time (history.c). */
@@ -123,7 +78,6 @@ struct history {
     struct position durable; /* where it is */
     wire_time waits_until;   /* the own proposer hears nothing before; WIRE_NEVER: it need not wait */
     uint64_t answers;        /* COMPARED that this process has sent */
-    struct peer_history peers[WIRE_REPLICA_COUNT_MAX]; /* by replica */
 };
 
 /* What pings.c keeps. */
@@ -145,7 +99,7 @@ struct keeper {
     void *own;                    /* what the protocol keeps of its own; NULL: nothing */
     wire_slot told_chosen;        /* of a chain: the bar the own proposer was told last */
     struct smr_timing timing;     /* see smr/config.h */
-    struct smr_peers peers;       /* whom it lets in */
+    struct smr_peers peers;       /* all that it knows of its peers, but for hard.births */
     struct smr_log log;           /* read only; the caller's */
     bool loaded;                  /* the first wake has read it */
 
@@ -221,7 +175,6 @@ struct keeper {
     wire_time complained;         /* people were told last of a slot that nobody can repair */
 
     bool votes;                   /* hard.admitted, and that is durable */
-    struct birth_answer answers[WIRE_REPLICA_COUNT_MAX]; /* newest of each peer, while it does not */
     bool adopted;                 /* reborn: enough have answered */
     uint32_t other;               /* a manager: highest generation, not below the own one, that a peer
                                      knows another disk of; 0: none */
@@ -233,7 +186,6 @@ struct keeper {
     uint64_t features;            /* that the machine of this program knows */
     bool is_founder;              /* as in smr_config */
     uint64_t features_used;       /* in the group, as the applier said last */
-    struct peer_program programs[WIRE_REPLICA_COUNT_MAX]; /* by replica */
     struct comparison comparison; /* with the peers' data */
     struct pings pings;           /* how slow this replica is */
     struct history history;       /* of the own disk and the peers' */
@@ -348,7 +300,7 @@ bool programs_can_compare(const struct keeper *self, wire_replica peer);
 void programs_ask_if_unknown(struct keeper *self, wire_replica peer, struct smr_out *out);
 /* The own applier says that the group uses these features. */
 void programs_note_used(struct keeper *self, uint64_t features);
-/* Any message of the group. Call it before a FEATURES is handled. */
+/* Any message that the door has let in. Call it before a FEATURES is handled. */
 void programs_note_sender(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* FEATURES_ASK of the own API. */
 void programs_ask_all(struct keeper *self, struct smr_out *out);

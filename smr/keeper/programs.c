@@ -20,12 +20,14 @@ static bool lacks_features(const struct keeper *self, const struct peer_program 
 
 bool programs_is_fit(const struct keeper *self, wire_replica replica)
 {
-    return replica == self->self.replica || !lacks_features(self, &self->programs[replica]);
+    return replica == self->self.replica ||
+           !lacks_features(self, &self->peers.known[replica].process.program);
 }
 
 bool programs_can_compare(const struct keeper *self, wire_replica peer)
 {
-    return (self->features & self->programs[peer].known & WIRE_FEATURE_COMPARE) != 0;
+    return (self->features & self->peers.known[peer].process.program.known &
+            WIRE_FEATURE_COMPARE) != 0;
 }
 
 void programs_note_used(struct keeper *self, uint64_t features)
@@ -37,7 +39,7 @@ void programs_note_used(struct keeper *self, uint64_t features)
 
 static void ask(struct keeper *self, wire_replica peer, struct smr_out *out)
 {
-    struct peer_program *program = &self->programs[peer];
+    struct peer_program *program = &self->peers.known[peer].process.program;
     smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR,
                  peer);
     program->is_probed = program->is_asked && self->votes;
@@ -49,7 +51,7 @@ static void ask(struct keeper *self, wire_replica peer, struct smr_out *out)
 
 void programs_ask_if_unknown(struct keeper *self, wire_replica peer, struct smr_out *out)
 {
-    if (self->programs[peer].known == 0)
+    if (self->peers.known[peer].process.program.known == 0)
         smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_FEATURES_ASK, WIRE_ROLE_ACCEPTOR,
                      peer);
 }
@@ -64,7 +66,7 @@ static void tell_api(const struct keeper *self, wire_replica replica, uint64_t k
 
 static void take_answer(struct keeper *self, wire_replica peer, uint64_t known, struct smr_out *out)
 {
-    struct peer_program *program = &self->programs[peer];
+    struct peer_program *program = &self->peers.known[peer].process.program;
     program->has_answered = true;
     program->known = known;
     tell_api(self, peer, known, out);
@@ -77,25 +79,14 @@ static void take_answer(struct keeper *self, wire_replica peer, uint64_t known, 
                  peer);
 }
 
-/* Checks the sender here, because the keeper accepts a BIRTH or a snapshot's piece from any disk
- * and any start of a peer. */
-static bool is_current_process(const struct keeper *self, const struct wire_message *m)
-{
-    const struct smr_peer *known = &self->peers.known[m->sender.replica];
-    return birth_equal(m->sender.birth, known->birth) && m->sender.start >= known->start;
-}
-
 /* Ignores messages with a payload: they may still turn out to be damaged, and must then have no
  * effect. */
 void programs_note_sender(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     wire_replica peer = m->sender.replica;
-    struct peer_program *program = &self->programs[peer];
-    if (peer == self->self.replica || self->features == 0 || m->payload != NULL ||
-        !is_current_process(self, m))
+    struct peer_program *program = &self->peers.known[peer].process.program;
+    if (peer == self->self.replica || self->features == 0 || m->payload != NULL)
         return;
-    if (program->life != smr_life(&m->sender))
-        *program = (struct peer_program){.life = smr_life(&m->sender)};
     bool is_open = !program->has_answered || lacks_features(self, program);
     if (is_open && m->type != WIRE_MESSAGE_FEATURES && self->now >= program->ask_at)
         ask(self, peer, out);
@@ -123,7 +114,7 @@ void programs_receive_ask(const struct keeper *self, const struct wire_message *
 
 void programs_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
-    struct peer_program *program = &self->programs[m->sender.replica];
+    struct peer_program *program = &self->peers.known[m->sender.replica].process.program;
     program->is_asked = program->is_probed = false;
     program->ignored = 0;
     take_answer(self, m->sender.replica, m->features.known, out);
@@ -132,7 +123,7 @@ void programs_receive_answer(struct keeper *self, const struct wire_message *m, 
 void programs_receive_birth_known(struct keeper *self, const struct wire_message *m,
                                   struct smr_out *out)
 {
-    struct peer_program *program = &self->programs[m->sender.replica];
+    struct peer_program *program = &self->peers.known[m->sender.replica].process.program;
     if (!program->is_probed)
         return;
     program->is_probed = false;

@@ -56,9 +56,9 @@ static void forget_votes(struct proposer *self, wire_replica of)
 static void learn(struct proposer *self, wire_time now, wire_replica of, uint32_t generation,
                   struct smr_out *out)
 {
-    if (generation <= self->births.of[of])
+    if (generation <= self->peers.known[of].named)
         return;
-    self->births.of[of] = generation;
+    self->peers.known[of].named = generation;
     forget_votes(self, of);
     if (of == self->self.replica && generation > self->self.birth.generation)
         proposer_give_up(self, now, WIRE_LOSS_DISK, out); /* this one is the old disk */
@@ -68,6 +68,12 @@ void births_name(struct proposer *self, wire_time now, const uint32_t *generatio
 {
     for (wire_replica i = 0; i < self->peers.replica_count; i++)
         learn(self, now, i, generations[i], out);
+}
+
+void births_list(const struct proposer *self, uint32_t *generations)
+{
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        generations[i] = self->peers.known[i].named;
 }
 
 bool births_admit(struct proposer *self, wire_time now, const struct wire_message *m,
@@ -81,7 +87,7 @@ bool births_admit(struct proposer *self, wire_time now, const struct wire_messag
     learn(self, now, from, m->sender.birth.generation, out);
     if (named != NULL)
         births_name(self, now, named->of, out);
-    if (m->sender.birth.generation >= self->births.of[from])
+    if (m->sender.birth.generation >= self->peers.known[from].named)
         return true;
     self->counters.old_votes++;
     return false;

@@ -91,7 +91,7 @@ static struct wire_electorate next_electorate(const struct proposer *self)
     assert(self->known.before == 0); /* one change at a time */
     struct wire_electorate next = {
         .number = self->known.number + 1, .voters = self->plan.wish, .before = self->known.voters};
-    memcpy(next.disks, self->births.of, sizeof next.disks);
+    births_list(self, next.disks);
     return next;
 }
 
@@ -104,7 +104,7 @@ static void consult(struct proposer *self, enum wire_electorate_op op, struct sm
     m->consult.op = (uint8_t)op;
     m->consult.about = op == WIRE_ELECTORATE_BEGIN ? next_electorate(self) : self->known;
     if (op == WIRE_ELECTORATE_SETTLE) /* manager/own_group.h says why */
-        memcpy(m->consult.about.disks, self->births.of, sizeof m->consult.about.disks);
+        births_list(self, m->consult.about.disks);
 }
 
 /* An acceptor reports its progress only when it accepts a slot, and there may be no writes. */
