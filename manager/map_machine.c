@@ -606,7 +606,7 @@ static bool map_fits(struct span bytes, const struct smr_totals *totals)
 struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
-        .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
+        .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
                     WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN,
         .describe = map_describe,
         .summarize = map_summarize,

@@ -46,6 +46,8 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
                                struct smr_log log)
 {
     struct smr_config acceptors = *config;
+    struct smr_config streamers = *config;
+    streamers.withholds_state = log.ops->marks(log.self).doubt == WIRE_DOUBT_DIVERGED;
     acceptors.checkpointing.keeps_all = machine.base == NULL;
     acceptors.features = machine.ops->features;
     return (struct smr_group){
@@ -55,7 +57,7 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
         .acceptor = smr_group_keeper(&acceptors, log),
         .applier = smr_applier_new(config, machine),
         .checkpointer = smr_checkpointer_new(config, machine),
-        .streamer = smr_streamer_new(config, machine),
+        .streamer = smr_streamer_new(&streamers, machine),
     };
 }
 

@@ -8,6 +8,7 @@
 
 #include "wire/base/buf.h"
 #include "wire/base/error.h"
+#include "wire/log/marks.h"
 #include "wire/log/record.h"
 
 struct smr_log_entry {
@@ -53,8 +54,11 @@ struct smr_log_ops {
     /* Does a short step towards giving disk space back, if that is due. Returns when to call it again. NULL: this log has
      * no file. */
     wire_time (*compact)(void *self, wire_time now);
-    /* Notes durably that the next start has to set this disk aside. why: WIRE_OUTDATED or WIRE_DIVERGED. The process must
-     * end afterwards. NULL: this log has no directory. */
+    /* The replica's marks; and their replacement, which is durable at once. put_marks returns false if it failed. */
+    struct wire_marks (*marks)(void *self);
+    bool (*put_marks)(void *self, const struct wire_marks *marks);
+    /* Notes durably that the next start has to set this disk aside, if `why` is WIRE_OUTDATED or WIRE_DIVERGED; or its state
+     * alone, if it is WIRE_OVERRULED. The process must end afterwards. NULL: this log has no directory. */
     void (*retire)(void *self, enum wire_error why);
     void (*close)(void *self);
 };

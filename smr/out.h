@@ -85,7 +85,8 @@ void smr_out_say(struct smr_out *out, bool fleeting, const char *format, ...)
 void smr_out_warn(struct smr_out *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
 /* The role cannot go on, because its disk is damaged or it must not vote: the process ends with this text,
- * which is static. With WIRE_OUTDATED and WIRE_DIVERGED it starts again, as a new disk. The first call counts. */
+ * which is static. With WIRE_AGAIN, and with the reasons for `retire` (smr/log.h), it starts again. The first call
+ * counts. */
 void smr_out_die(struct smr_out *out, enum wire_error why, const char *text);
 
 /* Drops all effects and what they own; keeps the memory of the list. */

@@ -45,17 +45,18 @@ struct peer_program {
 /* How the peer's data compare with the own ones (smr/keeper/compare.c). */
 struct peer_verdict {
     bool has_answered;   /* it has sent a COMPARED */
+    bool is_witness;     /* by the last one */
     wire_slot same;      /* the newest slot after which both had the same state */
     wire_slot different; /* a later one at which they differ; 0: none is known */
 };
 
 /* The peer's last answer to a replica in doubt (smr/keeper/doubt.c). */
 struct peer_report {
-    wire_time asked_at;       /* when the question was sent; 0: there was no answer */
-    wire_time sound_since;    /* likewise of the first of a row of sound answers; 0: it is not */
-    uint8_t soundness;        /* enum wire_soundness */
-    struct position position; /* as it said */
-    wire_slot highest;        /* up to which it voted */
+    wire_time asked_at;    /* when the question was sent; 0: there was no answer */
+    wire_time sound_since; /* likewise of the first of a row of sound answers; 0: it is not */
+    uint8_t soundness;     /* enum wire_soundness */
+    wire_slot chosen;      /* it holds all slots up to this one */
+    wire_slot highest;     /* up to which it voted */
 };
 
 struct smr_peer {

@@ -250,18 +250,19 @@ static void carry_out_one(struct actor *self, struct smr_effect *effect)
 }
 
 /* No other thread may serve meanwhile, so the process hands nothing over. */
-static void start_as_new_disk(const struct actor *self)
+static void start_again(const struct actor *self)
 {
-    wire_warn("%s: %s; it starts again as a new disk", self->role.ops->name, self->out.fatal_text);
-    if (self->log.ops->retire != NULL)
+    wire_warn("%s: %s; it starts again", self->role.ops->name, self->out.fatal_text);
+    if (self->out.fatal != WIRE_AGAIN && self->log.ops->retire != NULL)
         self->log.ops->retire(self->log.self, self->out.fatal);
     process_exec();
 }
 
 static void carry_out(struct actor *self)
 {
-    if (self->out.fatal == WIRE_OUTDATED || self->out.fatal == WIRE_DIVERGED)
-        start_as_new_disk(self);
+    enum wire_error fatal = self->out.fatal;
+    if (fatal == WIRE_AGAIN || fatal == WIRE_OUTDATED || fatal == WIRE_DIVERGED || fatal == WIRE_OVERRULED)
+        start_again(self);
     if (self->out.fatal != WIRE_OK)
         wire_say_die(process_exit_of(self->out.fatal), "%s: %s", self->role.ops->name,
                      self->out.fatal_text);

@@ -8,11 +8,13 @@
 #include <unistd.h>
 
 #include "actors/os/disk.h"
+#include "actors/storage/marks_file.h"
 #include "wire/base/figures.h"
 #include "wire/cli/say.h"
 
 #define OUTDATED "outdated"
 #define DIVERGED "diverged"
+#define OVERRULED "overruled"
 #define ORDER ".new" /* the order is a folder with this ending, into which the files move */
 
 enum { FOLDER_MODE = 0700, OPEN_FOLDERS_MAX = 8 };
@@ -28,20 +30,24 @@ static const char *join(char path[PATH_MAX], const char *directory, const char *
 int retired_order(const char *directory, enum wire_error why)
 {
     char order[PATH_MAX];
-    join(order, directory, why == WIRE_OUTDATED ? OUTDATED ORDER : DIVERGED ORDER);
+    join(order, directory,
+         why == WIRE_OUTDATED   ? OUTDATED ORDER
+         : why == WIRE_DIVERGED ? DIVERGED ORDER
+                                : OVERRULED ORDER);
     if (mkdir(order, FOLDER_MODE) != 0 && errno != EEXIST)
         return errno;
     return disk_sync_directory(directory);
 }
 
 /* The state goes first: a state without a log looks like damage (actors/node.c). */
-static int move_files(const char *directory, const char *order)
+static int move_files(const char *directory, const char *order, bool keeps_log)
 {
-    static const char *const names[] = {"state", "state.damaged", "journal", "data.mdb",
-                                        "lock.mdb"};
+    static const char *const names[] = {"state",    "state.damaged", "journal",
+                                        "data.mdb", "lock.mdb",      MARKS_FILE};
+    size_t count = keeps_log ? 1 : sizeof names / sizeof names[0];
     char from[PATH_MAX], to[PATH_MAX];
     int code = 0;
-    for (size_t i = 0; code == 0 && i < sizeof names / sizeof names[0]; i++) {
+    for (size_t i = 0; code == 0 && i < count; i++) {
         if (rename(join(from, directory, names[i]), join(to, order, names[i])) != 0)
             code = errno == ENOENT ? 0 : errno;
         else
@@ -63,24 +69,28 @@ static int file_away(const char *order, const char *folder, char target[PATH_MAX
     return rename(order, target) != 0 ? errno : disk_sync_directory(folder);
 }
 
-static int finish(const char *directory, const char *order_name, const char *folder_name)
+static int finish(const char *directory, const char *order_name, const char *folder_name,
+                  bool keeps_log)
 {
     char order[PATH_MAX], folder[PATH_MAX], target[PATH_MAX];
     if (access(join(order, directory, order_name), F_OK) != 0)
         return errno == ENOENT ? 0 : errno;
-    int code = move_files(directory, order);
+    int code = move_files(directory, order, keeps_log);
     if (code == 0)
         code = file_away(order, join(folder, directory, folder_name), target);
     if (code != 0)
         return code;
-    wire_warn("the old log and state of this replica are set aside in '%s'", target);
+    wire_warn("the old %s set aside in '%s'",
+              keeps_log ? "state of this replica is" : "log and state of this replica are", target);
     return disk_sync_directory(directory);
 }
 
 int retired_finish(const char *directory)
 {
-    int code = finish(directory, DIVERGED ORDER, DIVERGED);
-    return code != 0 ? code : finish(directory, OUTDATED ORDER, OUTDATED);
+    int code = finish(directory, OVERRULED ORDER, DIVERGED, true);
+    if (code == 0)
+        code = finish(directory, DIVERGED ORDER, DIVERGED, false);
+    return code != 0 ? code : finish(directory, OUTDATED ORDER, OUTDATED, false);
 }
 
 static int remove_entry(const char *path, const struct stat *status, int kind, struct FTW *place)

@@ -13,7 +13,7 @@
 #include "wire/base/error.h"
 #include "wire/base/pack.h"
 
-/* Leaves the order, durably. why: WIRE_OUTDATED or WIRE_DIVERGED. */
+/* Leaves the order, durably. why: WIRE_OUTDATED or WIRE_DIVERGED; or WIRE_OVERRULED, which moves only the state, to diverged/N. */
 int retired_order(const char *directory, enum wire_error why);
 /* Carries the order out, if there is one. The directory must be locked, and its files closed. */
 int retired_finish(const char *directory);

@@ -10,6 +10,7 @@
 #include "actors/os/clock.h"
 #include "actors/storage/database.h"
 #include "actors/os/disk.h"
+#include "actors/storage/marks_file.h"
 #include "actors/storage/retired.h"
 #include "actors/storage/store_private.h"
 #include "wire/log/batch.h"
@@ -460,6 +461,20 @@ static void store_close_log(void *self)
     (void)self; /* the store owns its log */
 }
 
+static struct wire_marks store_marks(void *store)
+{
+    return ((const struct store *)store)->marks;
+}
+
+static bool store_put_marks(void *store, const struct wire_marks *marks)
+{
+    struct store *self = store;
+    if (marks_file_write(self->path, marks) != 0)
+        return false;
+    self->marks = *marks;
+    return true;
+}
+
 static void store_retire(void *store, enum wire_error why)
 {
     const struct store *self = store;
@@ -483,6 +498,8 @@ static const struct smr_log_ops store_ops = {
     .room = store_room_to_spare,
     .is_low = store_is_low,
     .compact = store_compact,
+    .marks = store_marks,
+    .put_marks = store_put_marks,
     .retire = store_retire,
     .close = store_close_log,
 };

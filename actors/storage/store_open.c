@@ -19,6 +19,7 @@
 #include "actors/os/disk.h"
 #include "actors/os/random.h"
 #include "actors/storage/renew.h"
+#include "actors/storage/marks_file.h"
 #include "actors/storage/retired.h"
 #include "actors/storage/store_private.h"
 #include "smr/memory/memory_log.h"
@@ -529,6 +530,9 @@ static int prepare_journal(struct opening *self)
 static enum wire_error count_start(struct opening *self)
 {
     struct store *store = self->store;
+    store->marks = marks_file_read(store->path);
+    if (store->identity.start < store->marks.least_start)
+        store->identity.start = store->marks.least_start; /* the journal counts from there, too */
     struct wire_identity next = store->identity;
     next.start++;
     if (store->damage != NULL) { /* LMDB might write over more of it */
@@ -770,5 +774,7 @@ enum wire_error store_put_identity(struct store *self, const struct wire_identit
 enum wire_error store_wipe(struct store *self, const struct wire_identity *identity)
 {
     assert(self->path != NULL && self->queue_count == self->held_count && !self->state_queued);
-    return put_identity(self, identity, &(struct wire_mark){.mark = random_u64()});
+    enum wire_error error = put_identity(self, identity, &(struct wire_mark){.mark = random_u64()});
+    self->marks = (struct wire_marks){0};
+    return error == WIRE_OK && marks_file_write(self->path, &self->marks) != 0 ? WIRE_FAILED : error;
 }

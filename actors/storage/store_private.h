@@ -20,6 +20,7 @@ struct store_entry {
 
 struct store {
     struct wire_identity identity; /* as it is durable */
+    struct wire_marks marks;       /* likewise */
     struct smr_log memory;         /* without a directory: the log itself; else zero */
     char *path;                    /* the directory, NULL without one */
     int directory;                 /* its descriptor, -1 if none */

@@ -8,6 +8,7 @@
 #include "server/store/kv_founding.h"
 #include "smr/applier/image.h"
 #include "smr/config.h"
+#include "wire/log/marks.h"
 
 enum { NO_TIMEOUT = -1 };
 
@@ -292,20 +293,27 @@ static void say_waiting(struct joiner *self)
 }
 
 /* A registration puts the earlier disk out of date for good, so it waits until the group does not
- * miss that disk. If all replicas were started on wrong directories, the right ones stay good. */
+ * miss that disk. If all replicas were started on wrong directories, the right ones stay good.
+ *
+ * But if the others went back in time and none of them votes, they resume only once this seat has
+ * answered them (smr/keeper/doubt.c). So it registers at once, and catches up afterwards. */
 static enum join_task count_peers(struct joiner *self)
 {
     unsigned count = 0;
+    unsigned outdated = 0;
     self->up = 0;
     for (wire_replica i = 0; i < self->seats; i++) {
         self->up |= (unsigned)is_up(self, i) << i;
         count += remembers(self, i);
+        outdated += joiner_peer_figure(self, i, "acceptor.doubt") == WIRE_DOUBT_OUTDATED;
     }
     if ((self->up >> self->flags.replica & 1) != 0) {
         join_refuse(self, WIRE_EXIT_IDENTITY, JOIN_RUNS_ALREADY, self->listed, join_path(self));
         return JOIN_REFUSE;
     }
-    self->are_peers_ready = count >= peers_needed(self);
+    bool is_awaited = count == 0 && outdated >= smr_quorum(self->seats);
+    self->has_caught_up |= is_awaited;
+    self->are_peers_ready = count >= peers_needed(self) || is_awaited;
     if (!self->are_peers_ready && !self->said_waiting)
         say_waiting(self);
     return self->flags.accept_data_loss ? await_peers(self)

@@ -19,6 +19,7 @@ static void answer_order(struct api *self, const struct wire_client *client, uin
 static enum wire_role role_for(uint8_t action)
 {
     return action == WIRE_ADMIN_CHECKPOINT ? WIRE_ROLE_APPLIER
+           : action == WIRE_ADMIN_KEEP     ? WIRE_ROLE_ACCEPTOR
            : action == WIRE_ADMIN_VERIFY   ? WIRE_ROLE_STREAMER
                                            : WIRE_ROLE_PROPOSER;
 }

@@ -207,7 +207,7 @@ void birth_refuse(struct keeper *self, const struct wire_message *m, struct smr_
     wire_replica from = m->sender.replica;
     const struct wire_birth *known = &self->hard.births[from];
     bool asks = m->type == WIRE_MESSAGE_ASK || m->type == WIRE_MESSAGE_ASK_VOTE ||
-                m->type == WIRE_MESSAGE_HEARTBEAT || m->type == WIRE_MESSAGE_LEARN;
+                m->type == WIRE_MESSAGE_HEARTBEAT || m->type == WIRE_MESSAGE_LEARN || m->type == WIRE_MESSAGE_SOUNDNESS;
     if (!asks || from == self->self.replica || known->generation == 0 ||
         birth_equal(m->sender.birth, *known))
         return;
@@ -267,30 +267,45 @@ static bool is_first(const struct keeper *self)
            (!anybody_promised(self) || count_answers(self, true) >= others_needed(self) - 1);
 }
 
+/* A chain's epochs are no promises. */
+void birth_promise(struct keeper *self, struct wire_ballot highest, struct smr_out *out)
+{
+    assert(!self->votes);
+    if (!self->protocol->disks_vote)
+        return;
+    if (self->protocol->compares_logs)
+        highest.replica = WIRE_NO_REPLICA; /* above every candidate of that round */
+    if (ballot_less(self->hard.promised, highest))
+        keeper_promise(self, highest, out);
+}
+
+void birth_adopt(struct keeper *self, wire_time now, wire_slot wanted, struct smr_out *out)
+{
+    assert(!self->votes && !self->adopted);
+    self->wanted = wanted;
+    self->adopted = true;
+    /* A process on the old disk may live yet: until now it could renew its leases, and grant others theirs. */
+    self->helps_after = now + smr_lease_granted(SMR_LEASE_MAX);
+    keeper_tell_proposer(self, now, out);
+    learner_ask_if_wanting(self, now, out);
+}
+
 /* Enough have answered: from here on nothing below what they promised is promised here. */
 static void adopt(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    assert(!self->hard.admitted && !self->adopted);
     struct wire_ballot highest = self->hard.promised;
-    self->wanted = self->hard.chosen;
+    wire_slot wanted = self->hard.chosen;
     for (wire_replica i = 0; i < self->replica_count; i++) {
         const struct birth_answer *answer = answer_of(self, i);
         if (!answer->recorded || !answer->votes)
             continue;
         if (ballot_less(highest, answer->promised))
             highest = answer->promised;
-        if (answer->highest > self->wanted)
-            self->wanted = answer->highest;
+        if (answer->highest > wanted)
+            wanted = answer->highest;
     }
-    if (self->protocol->compares_logs)
-        highest.replica = WIRE_NO_REPLICA; /* above every candidate of that round */
-    if (ballot_less(self->hard.promised, highest))
-        keeper_promise(self, highest, out);
-    self->adopted = true;
-    /* A process on the old disk may live yet: until now it could renew its leases, and grant others theirs. */
-    self->helps_after = now + smr_lease_granted(SMR_LEASE_MAX);
-    keeper_tell_proposer(self, now, out);
-    learner_ask_if_wanting(self, now, out);
+    birth_promise(self, highest, out);
+    birth_adopt(self, now, wanted, out);
 }
 
 static void admit(struct keeper *self, struct smr_out *out)
@@ -303,7 +318,7 @@ static void admit(struct keeper *self, struct smr_out *out)
 
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (self->hard.admitted || !self->loaded || self->has_predecessor)
+    if (self->hard.admitted || !self->loaded || self->has_predecessor || self->marks.doubt != WIRE_DOUBT_NONE)
         return;
     if (!self->adopted && self->self.birth.generation <= generations_taken(self) && self->other < generations_taken(self))
         self->other = generations_taken(self);
@@ -325,7 +340,7 @@ void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
 
 void birth_durable(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (self->votes || !self->hard.admitted)
+    if (self->votes || !self->hard.admitted || self->marks.doubt != WIRE_DOUBT_NONE)
         return;
     self->votes = true;
     forget_answers(self);
@@ -432,7 +447,7 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
         .promised = m->birth_known.promised,
         .highest = m->birth_known.highest,
     };
-    if (!self->hard.admitted)
+    if (!self->hard.admitted || self->marks.doubt == WIRE_DOUBT_OUTDATED)
         take_over_births(self, &m->birth_known.births, out);
 }
 

@@ -2,9 +2,17 @@
  * memory or a disk that went back in time has made them differ.
  *
  * The applier hands over a digest about once a second (smr/applier/applier_digest.c). The keeper
- * then asks each peer for its digest of that slot, or its newest before. If a majority of the group
- * agrees on another digest, this replica is the wrong one: its process sets the directory aside and
- * starts again as a new disk. Any other difference only raises an alarm.
+ * then asks each peer for its digest of that slot, or its newest before. If witnesses that are a
+ * majority of the group agree on another digest, this replica is in doubt (smr/keeper/doubt.c). Any
+ * other difference only raises an alarm, and an operator decides (smr/keeper/keep.c).
+ *
+ * A copy is no witness: it has the state of the replica that it was copied from, right or wrong. So
+ * a replica marks itself before it takes a peer's state. It drops the mark once all other voters
+ * have shown the same state, since then no dispute is older than the copy.
+ *
+ * Nor may a dispute end because one party falls behind and copies the other. So a replica marks
+ * whom it differs from. Until that is settled, it takes a snapshot only from a witness that it does
+ * not differ from.
  *
  * Question and answer also carry what smr/keeper/history.c needs. */
 #include "smr/keeper/keeper_state.h"
@@ -36,7 +44,7 @@ static struct own_digest *find_digest(struct comparison *self, wire_slot slot)
     return NULL;
 }
 
-static void ask(struct keeper *self, wire_replica peer, wire_slot slot, struct smr_out *out)
+void compare_ask(struct keeper *self, wire_replica peer, wire_slot slot, struct smr_out *out)
 {
     struct wire_message *m =
         smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_COMPARE, WIRE_ROLE_ACCEPTOR, peer);
@@ -44,14 +52,64 @@ static void ask(struct keeper *self, wire_replica peer, wire_slot slot, struct s
     m->compare.slot = slot;
 }
 
+/* If that fails, it is repeated after the next digest. */
+static void store_marks(const struct keeper *self)
+{
+    const struct wire_marks stored = self->log.ops->marks(self->log.self);
+    if (stored.doubt == self->marks.doubt &&
+        (stored.is_copy != self->marks.is_copy || stored.opponents != self->marks.opponents))
+        self->log.ops->put_marks(self->log.self, &self->marks);
+}
+
+void compare_note_copy(struct keeper *self, wire_slot slot)
+{
+    self->comparison.copied = slot;
+    self->marks.is_copy = true;
+    store_marks(self);
+}
+
+void compare_forget_disputes(struct keeper *self)
+{
+    self->marks.opponents = 0;
+    store_marks(self);
+}
+
+bool compare_trusts(const struct keeper *self, wire_replica peer)
+{
+    unsigned opponents = self->marks.opponents & ((1U << self->replica_count) - 1);
+    return opponents == 0 || self->stateless ||
+           ((opponents >> peer & 1U) == 0 && self->peers.known[peer].process.verdict.is_witness);
+}
+
+bool compare_is_stranded(const struct keeper *self)
+{
+    bool is = self->fetching;
+    for (wire_replica peer = 0; peer < self->replica_count; peer++)
+        is &= peer == self->self.replica || !compare_trusts(self, peer);
+    return is;
+}
+
+static bool is_confirmed(const struct keeper *self)
+{
+    bool by_all = !self->fetching && !self->stateless;
+    for (wire_replica peer = 0; peer < self->electorate.voters; peer++) {
+        const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
+        by_all &= peer == self->self.replica ||
+                  (verdict->same > self->comparison.copied && verdict->different == 0);
+    }
+    return by_all;
+}
+
 void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     keep_digest(&self->comparison, &m->digest);
+    self->marks.is_copy &= !is_confirmed(self);
+    store_marks(self);
     if (self->self.replica >= self->replica_count || self->replays_to != 0)
         return;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
         if (programs_can_compare(self, peer))
-            ask(self, peer, m->digest.slot, out);
+            compare_ask(self, peer, m->digest.slot, out);
         else if (peer != self->self.replica)
             programs_ask_if_unknown(self, peer, out);
     }
@@ -60,16 +118,19 @@ void compare_receive_digest(struct keeper *self, const struct wire_message *m, s
 void compare_receive_question(struct keeper *self, const struct wire_message *m,
                               struct smr_out *out)
 {
-    if (!history_check(self, &m->compare, out) || m->sender.role != WIRE_ROLE_LEARNER)
+    history_check(self, m, out);
+    if (m->sender.role != WIRE_ROLE_LEARNER)
         return;
-    const struct own_digest *found = find_digest(&self->comparison, m->compare.slot);
+    doubt_ask_back(self, m, out);
+    const struct own_digest *found =
+        keep_is_overruled(self) ? NULL : find_digest(&self->comparison, m->compare.slot);
     const struct wire_digest_body own = found == NULL ? (struct wire_digest_body){0} : found->of;
     struct wire_message *n = keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_COMPARED, m);
     n->compared = (struct wire_compared_body){.slot = own.slot,
                                               .batch = own.batch,
                                               .log = own.log,
                                               .state = own.state,
-                                              .votes = self->votes};
+                                              .votes = self->votes && !self->marks.is_copy};
     history_sign(self, &n->compared);
 }
 
@@ -112,17 +173,22 @@ static bool is_outvoted(const struct keeper *self, const struct own_digest *dige
 {
     unsigned count = 0;
     for (wire_replica peer = 0; peer < self->electorate.voters; peer++)
-        count += digest->others[peer] == hash;
+        count +=
+            digest->others[peer] == hash && self->peers.known[peer].process.verdict.different != 0;
     return self->electorate.before == 0 && count >= smr_quorum(self->electorate.voters);
 }
 
-static void note_same(struct keeper *self, struct peer_verdict *verdict, wire_slot slot)
+static void note_same(struct keeper *self, wire_replica peer, wire_slot slot)
 {
+    struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
     self->counters.digests_same++;
     if (slot > verdict->same)
         verdict->same = slot;
-    if (slot > verdict->different)
-        verdict->different = 0;
+    if (slot <= verdict->different)
+        return;
+    verdict->different = 0;
+    if (slot >= self->history.loaded.chosen) /* else it may be from before the dispute */
+        self->marks.opponents &= ~(1U << peer);
 }
 
 static void note_different(struct keeper *self, wire_replica peer, wire_slot slot,
@@ -134,12 +200,15 @@ static void note_different(struct keeper *self, wire_replica peer, wire_slot slo
         smr_events_add_number(&self->events, self->now, SMR_EVENT_DIFFERS, peer);
         smr_out_warn(out,
                      "replica %u has other data than this one at slot %" PRIu64
-                     ": start all replicas of the group, so that a majority can tell which is "
-                     "wrong; nothing is deleted",
+                     ": nothing is deleted unless a majority can tell which is wrong; "
+                     "'madkv-admin status' says what to do",
                      peer, slot);
     }
     if (slot > verdict->different)
         verdict->different = slot;
+    if (!self->keep.is_due)
+        self->marks.opponents |= 1U << peer;
+    store_marks(self);
 }
 
 void compare_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out)
@@ -148,24 +217,31 @@ void compare_receive_answer(struct keeper *self, const struct wire_message *m, s
     wire_replica peer = m->sender.replica;
     struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
     history_note(self, m);
+    doubt_note_compared(self, m);
     verdict->has_answered = true;
+    verdict->is_witness = theirs->votes;
     struct own_digest *own = theirs->slot == 0 ? NULL : digest_of(self, theirs->slot, out);
     if (own == NULL)
         return;
     uint64_t difference = find_difference(&own->of, theirs);
     own->others[peer] = theirs->votes ? difference : 0;
-    if (difference != 0 && is_outvoted(self, own, difference))
-        smr_out_die(out, WIRE_DIVERGED,
-                    "the data of this replica differ from those of a majority of its group");
-    else if (difference != 0)
-        note_different(self, peer, theirs->slot, out);
-    else if (own->of.state != 0)
-        note_same(self, verdict, theirs->slot);
+    if (difference == 0) {
+        if (own->of.state != 0)
+            note_same(self, peer, theirs->slot);
+        return;
+    }
+    note_different(self, peer, theirs->slot, out);
+    if (is_outvoted(self, own, difference))
+        doubt_data(self, theirs->slot, out);
+    else
+        keep_note_difference(self, m, out);
 }
 
 void compare_figures(const struct keeper *self, struct wire_writer *out)
 {
     char prefix[] = "peer_N";
+    if (compare_is_stranded(self))
+        wire_figure_number(out, "acceptor.is_stranded", 1);
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
         const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
         if (!verdict->has_answered)

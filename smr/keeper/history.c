@@ -10,6 +10,7 @@
  *   - an answer in its own start that this process did not send (there are two copies);
  *   - a promise or a chosen slot from an earlier start that it did not find when it started.
  *
+ * It is then in doubt (smr/keeper/doubt.c).
  * Witnesses remember in memory only, so an operator may put back all replicas of a stopped group. */
 #include "smr/keeper/keeper_state.h"
 
@@ -70,15 +71,10 @@ static bool is_outdated(const struct keeper *self, const struct wire_compare_bod
            history->loaded.chosen < said->chosen;
 }
 
-bool history_check(const struct keeper *self, const struct wire_compare_body *said,
-                   struct smr_out *out)
+void history_check(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
-    if (said->nonce != self->self.birth.nonce || !is_outdated(self, said))
-        return true;
-    smr_out_die(out, WIRE_OUTDATED,
-                "this replica's disk went back in time, or a copy of it has run elsewhere: a peer "
-                "remembers it in a later state");
-    return false;
+    if (m->compare.nonce == self->self.birth.nonce && is_outdated(self, &m->compare))
+        doubt_disk(self, m->compare.highest_start, &m->sender, out);
 }
 
 /* --- the peers' disks ------------------------------------------------------------------------- */

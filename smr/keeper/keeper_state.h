@@ -70,6 +70,7 @@ struct comparison {
     struct own_digest digests[KEEPER_DIGESTS]; /* a ring */
     size_t newest;                             /* index */
     struct own_digest from_log;                /* of a slot of which only a peer took a digest */
+    wire_slot copied; /* of a copy: digests after this slot are of the copied state */
 };
 
 /* What shows that a disk went back in time (history.c). */
@@ -78,6 +79,19 @@ struct history {
     struct position durable; /* where it is */
     wire_time waits_until;   /* the own proposer hears nothing before; WIRE_NEVER: it need not wait */
     uint64_t answers;        /* COMPARED that this process has sent */
+};
+
+/* The timers of a replica in doubt (doubt.c). */
+struct doubt {
+    wire_time ask_at;  /* the peers are asked then; WIRE_NEVER: there is no doubt */
+    wire_time warn_at; /* the log says then that the doubt lasts; WIRE_NEVER: it has */
+};
+
+/* An operator's last order KEEP (keep.c). */
+struct keep_order {
+    wire_replica replica; /* whose data are the right ones */
+    wire_time until;      /* the order counts until then */
+    bool is_due;          /* the state goes once the next commit is durable */
 };
 
 /* What pings.c keeps. */
@@ -174,8 +188,8 @@ struct keeper {
     wire_time refusal_said;       /* people were told last of a piece of a snapshot that does not fit */
     wire_time complained;         /* people were told last of a slot that nobody can repair */
 
-    bool votes;                   /* hard.admitted, and that is durable */
-    bool adopted;                 /* reborn: enough have answered */
+    bool votes;                   /* hard.admitted, that is durable, and there is no doubt */
+    bool adopted;                 /* reborn or resuming: enough have answered */
     uint32_t other;               /* a manager: highest generation, not below the own one, that a peer
                                      knows another disk of; 0: none */
     bool sought;                  /* likewise: a peer's proposer has come to this process */
@@ -189,6 +203,9 @@ struct keeper {
     struct comparison comparison; /* with the peers' data */
     struct pings pings;           /* how slow this replica is */
     struct history history;       /* of the own disk and the peers' */
+    struct wire_marks marks;      /* as this process found them, but for is_copy and opponents */
+    struct doubt doubt;           /* see there */
+    struct keep_order keep;       /* see there */
     bool has_predecessor;         /* as in smr_config, until a voter has answered */
     wire_slot replays_to;         /* a manager cannot tell its cluster before it has applied this slot; 0: it can */
     bool has_met_stranger;        /* the log has said that a peer is of another cluster */
@@ -283,6 +300,9 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
 /* A message of a proposer while this disk does not vote. */
 void birth_hear(struct keeper *self, wire_time now, const struct wire_message *m,
                 struct smr_out *out);
+/* A disk that does not vote takes over a peer's promise; and it sets out to learn up to that slot, before it votes. */
+void birth_promise(struct keeper *self, struct wire_ballot highest, struct smr_out *out);
+void birth_adopt(struct keeper *self, wire_time now, wire_slot wanted, struct smr_out *out);
 /* Takes the next step towards voting if all it needs is there. */
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out);
 void birth_durable(struct keeper *self, wire_time now, struct smr_out *out);
@@ -315,7 +335,49 @@ void programs_receive_birth_known(struct keeper *self, const struct wire_message
 void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void compare_receive_question(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void compare_receive_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Asks the peer for its newest digest up to that slot. */
+void compare_ask(struct keeper *self, wire_replica peer, wire_slot slot, struct smr_out *out);
+/* The state after that slot comes from a peer, or will. */
+void compare_note_copy(struct keeper *self, wire_slot slot);
+/* Returns true if a snapshot of that peer may replace the own state. */
+bool compare_trusts(const struct keeper *self, wire_replica peer);
+/* Returns true if this replica needs a snapshot, and trusts no peer's. */
+bool compare_is_stranded(const struct keeper *self);
+/* The own state goes, and with it all disputes over it. */
+void compare_forget_disputes(struct keeper *self);
 void compare_figures(const struct keeper *self, struct wire_writer *out);
+
+/* --- doubt.c --- */
+
+/* The own disk went back in time; a peer knows that start of it. accuser: that peer, or NULL. Ends the process, unless it is in
+ * doubt already. */
+void doubt_disk(struct keeper *self, uint64_t known_start, const struct wire_sender *accuser, struct smr_out *out);
+/* A majority has other data after that slot. Likewise. */
+void doubt_data(struct keeper *self, wire_slot slot, struct smr_out *out);
+/* The hard state was read, and birth_load has seen it. */
+void doubt_load(struct keeper *self, wire_time now);
+/* COMPARE and COMPARED of a peer. */
+void doubt_ask_back(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+void doubt_note_compared(struct keeper *self, const struct wire_message *m);
+/* Any message that the door has refused. */
+void doubt_note_refused(struct keeper *self, const struct wire_message *m);
+/* SOUNDNESS of a peer. */
+void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* A peer has promised that ballot, or sends an entry of it. */
+void doubt_note_ballot(struct keeper *self, struct wire_ballot ballot, struct smr_out *out);
+void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out);
+void doubt_figures(const struct keeper *self, struct wire_writer *out);
+
+/* --- keep.c --- */
+
+/* ADMIN of the own API. */
+void keep_receive_order(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* Returns true if an operator keeps a replica whose data differ from the own ones. */
+bool keep_is_overruled(const struct keeper *self);
+/* A COMPARED that shows other data. */
+void keep_note_difference(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+/* All that was put is durable. */
+void keep_durable(const struct keeper *self, struct smr_out *out);
 
 /* --- pings.c --- */
 
@@ -335,8 +397,8 @@ void history_settle(struct keeper *self, wire_time now, struct smr_out *out);
 struct wire_compare_body history_of(const struct keeper *self, wire_replica peer);
 /* Any message of the group, before the door has seen it. */
 void history_remind(struct keeper *self, const struct wire_message *m, struct smr_out *out);
-/* Takes a peer's COMPARE. Returns false, and ends the process, if the own disk went back in time. */
-bool history_check(const struct keeper *self, const struct wire_compare_body *said, struct smr_out *out);
+/* Takes a peer's COMPARE. Raises a doubt if the own disk went back in time. */
+void history_check(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* Completes an own COMPARED; notes a peer's. */
 void history_sign(struct keeper *self, struct wire_compared_body *answer);
 void history_note(struct keeper *self, const struct wire_message *m);

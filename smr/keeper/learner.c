@@ -78,7 +78,7 @@ static bool lacks_slots(const struct keeper *self)
 
 static bool wants_slots(const struct keeper *self)
 {
-    return lacks_slots(self) || self->curious || self->stateless;
+    return (lacks_slots(self) || self->curious || self->stateless) && self->marks.doubt != WIRE_DOUBT_DIVERGED;
 }
 
 void learner_ask_if_wanting(struct keeper *self, wire_time now, struct smr_out *out)
@@ -167,6 +167,10 @@ static void learn_slot(struct keeper *self, wire_time now, const struct wire_ent
     if (!entry->chosen || (entry->slot != self->hard.chosen + 1 && !repairs) ||
         !keeper_has_place(self, entry->slot))
         return;
+    if (entry->slot == 1 && (self->self.birth.generation > 1 || self->electorate.number > 0))
+        compare_note_copy(self, 0); /* this disk had no part in the log's beginning */
+    if (self->protocol->compares_logs)
+        doubt_note_ballot(self, entry->ballot, out);
     if (entry->slot == self->hard.chosen + 1 && self->protocol->make_way != NULL)
         self->protocol->make_way(self, entry, out);
     struct smr_log_entry learned = {.slot = entry->slot,

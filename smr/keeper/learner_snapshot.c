@@ -89,6 +89,7 @@ void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out)
         if (!self->fetching) {
             self->counters.fetches_wanted++;
             self->held_there = 0;
+            compare_note_copy(self, self->applied);
         }
         send_fetch(self, from, out);
     } else {
@@ -137,6 +138,8 @@ void learner_relay_ask(struct keeper *self, const struct wire_message *m, struct
 {
     wire_replica peer = m->snapshot_ask.peer;
     assert(peer < self->peers.replica_count && peer != self->self.replica);
+    if (!compare_trusts(self, peer))
+        return;
     struct wire_message *n = smr_out_send(out, SMR_SEND, &self->learner, WIRE_MESSAGE_SNAPSHOT_ASK,
                                           WIRE_ROLE_STREAMER, peer);
     n->snapshot_ask = m->snapshot_ask;
@@ -179,6 +182,7 @@ void learner_jump(struct keeper *self, wire_time now, wire_slot slot, struct smr
 {
     assert(slot > self->hard.cut && slot == self->saved);
     self->counters.jumps++;
+    compare_note_copy(self, slot - 1);
     self->handed_from = 0;
     self->hard.cut = slot;
     if (slot > self->hard.chosen)

@@ -23,6 +23,7 @@ struct memory_log {
     bool full;                           /* commits find no room */
     uint64_t bytes;                      /* of the batches of records */
     bool low;                            /* there is little */
+    struct wire_marks marks;             /* durable */
 };
 
 static struct record *find(struct memory_log *log, wire_slot slot)
@@ -207,6 +208,17 @@ static void memory_close(void *self)
     free(log);
 }
 
+static struct wire_marks memory_marks(void *self)
+{
+    return ((const struct memory_log *)self)->marks;
+}
+
+static bool memory_put_marks(void *self, const struct wire_marks *marks)
+{
+    ((struct memory_log *)self)->marks = *marks;
+    return true;
+}
+
 static const struct smr_log_ops memory_ops = {
     .read = memory_read,
     .load = memory_load,
@@ -219,6 +231,8 @@ static const struct smr_log_ops memory_ops = {
     .leave = memory_leave,
     .room = memory_room,
     .is_low = memory_is_low,
+    .marks = memory_marks,
+    .put_marks = memory_put_marks,
     .close = memory_close,
 };
 

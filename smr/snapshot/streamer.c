@@ -16,6 +16,7 @@
 
 struct streamer {
     struct wire_sender self;     /* how it signs */
+    bool withholds_state;            /* as in smr_config */
     struct smr_peers peers;      /* whom it lets in */
     const struct smr_base *base; /* what it reads; NULL: nothing */
     const struct smr_machine_ops *machine; /* whose state that is */
@@ -281,8 +282,8 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     smr_scrub_give_up(&self->scrub, now);
     if (now >= self->look_at)
         look_for_room(self, now);
-    if (spares_room(self, now) || is_busy(self, now, reader_of(m))) {
-        deny(self, m, true, out);
+    if (self->withholds_state || spares_room(self, now) || is_busy(self, now, reader_of(m))) {
+        deny(self, m, !self->withholds_state, out);
         return;
     }
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
@@ -402,6 +403,7 @@ struct smr_role smr_streamer_new(const struct smr_config *config, struct smr_mac
     self->self = config->self;
     self->self.role = WIRE_ROLE_STREAMER;
     self->base = machine.base;
+    self->withholds_state = config->withholds_state;
     self->machine = machine.ops;
     self->piece_bytes = config->checkpointing.piece_bytes;
     if (self->piece_bytes == 0 || self->piece_bytes > WIRE_PIECE_BYTES)

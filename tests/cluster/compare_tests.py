@@ -52,11 +52,11 @@ def is_set_aside(cluster, name, folder):
     return os.path.exists(os.path.join(cluster.data_path(name), folder, "1", "data.mdb"))
 
 
-def wait_witnessed(cluster, name):
+def wait_witnessed(cluster, name, witness=None):
     """Until a peer has heard from the node that it holds all slots that are chosen by now."""
     slot = figure(cluster, name, "acceptor.chosen_slot")
     group, replica = name.split(".")
-    witness = f"{group}.{(int(replica) + 1) % 3}"
+    witness = witness or f"{group}.{(int(replica) + 1) % 3}"
     cluster.wait_for("witnessed", lambda status: local.nodes_in(status)[witness]["figures"].get(
         f"peer_{replica}.same_slot", 0) > slot)
 
@@ -132,23 +132,81 @@ def test_interrupted_move_of_an_outdated_disk_is_finished_and_its_files_go_later
         wait_until("rid of the old files", lambda: not (directory / "outdated").exists())
 
 
+def diverge(place, cluster):
+    """s0.1 forgets writes that s0.2 never had, while its only witness is down. Then s0.2 stays down."""
+    kill(cluster, "s0.1", "s0.2")
+    copy(place, cluster, "s0.1")
+    restart(cluster, "s0.1")
+    put(cluster, "lost", 5)
+    wait_until("applied", lambda: figure(cluster, "s0.0", "applier.applied_commands") >= 5)
+    end(cluster, "s0.0")
+    kill(cluster, "s0.1")
+    put_back(place, cluster, "s0.1")
+    restart(cluster, "s0.1", "s0.2")
+    put(cluster, "kept", 20)
+    kill(cluster, "s0.2")
+    restart(cluster, "s0.0")
+    wait_for_problem(cluster, "diverged", "s0.0", "s0.1")
+
+
+def wait_for_problem(cluster, word, *names):
+    cluster.wait_for(f"with the problem {word}", lambda status: set(names) == {
+        problem["node"] for problem in status["problems"] if problem["problem"] == word})
+
+
+def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
+    with place.cluster(managers=1, protocol=local.MULTIPAXOS, alarms=True, server_args=["--allow_admin"]) as cluster:
+        diverge(place, cluster)
+        shutil.rmtree(cluster.data_path("s0.2"))
+        restart(cluster, "s0.2")
+        wait_for_problem(cluster, "diverged", *SERVERS)
+        wait_until("shown by status", lambda: '"lost4": ' in admin(cluster, "status").stdout or
+                   '"kept0": ' in admin(cluster, "status").stdout)
+        shown = admin(cluster, "diff", "S0.0", "s0.1").succeeded().stdout
+        require('"lost4": s0.0 has "v", s0.1 has none' in shown and "keys differ" in shown, shown)
+        require(not any(is_set_aside(cluster, name, "diverged") for name in SERVERS), "a copy has judged")
+        admin(cluster, "keep", "s0.0").succeeded()
+        require_health_is_true(cluster)
+        require(Path(cluster.data_path("s0.1"), "diverged", "1", "state", "data.mdb").exists(), "its state is gone")
+        kill(cluster, "s0.0")
+        require(count_of(cluster, "lost") == 5, "the others have not the kept replica's keys")
+
+
+@pytest.mark.cases(
+    "protocol, is_last_put_back",
+    test_hosts_that_all_go_back_in_turn_serve_again=(local.MULTIPAXOS, True),
+    test_chain_whose_hosts_all_go_back_in_turn_serves_again=(local.CHAIN, True),
+    test_majority_that_goes_back_keeps_its_data_until_the_operator_decides=(local.RAFT, False),
+)
+def test_majority_goes_back(place, protocol, is_last_put_back):
+    with place.cluster(managers=1, protocol=protocol, alarms=True, server_args=["--allow_admin"]) as cluster:
+        put(cluster, "a", 10)
+        kill(cluster, *SERVERS)
+        for name in SERVERS:
+            copy(place, cluster, name)
+        come_back(cluster, *SERVERS)
+        put(cluster, "b", 10)
+        wait_witnessed(cluster, "s0.0", "s0.2")
+        wait_witnessed(cluster, "s0.1", "s0.2")
+        kill(cluster, "s0.0", "s0.1")
+        for name in ("s0.0", "s0.1"):
+            put_back(place, cluster, name)
+        restart(cluster, "s0.0", "s0.1")
+        wait_for_problem(cluster, "outdated", "s0.0", "s0.1")
+        if is_last_put_back:
+            kill(cluster, "s0.2")
+            put_back(place, cluster, "s0.2")
+            restart(cluster, "s0.2")
+        else:
+            admin(cluster, "keep", "s0.2").succeeded()
+        require_health_is_true(cluster)
+        require(not any(is_set_aside(cluster, name, "outdated") for name in SERVERS), "a replica gave up its data")
+        require(count_of(cluster, "a") == 10 and (is_last_put_back or count_of(cluster, "b") == 10), "keys are missing")
+
+
 def test_replicas_that_differ_raise_an_alarm_and_a_majority_repairs_the_odd_one(place):
-    """s0.1 forgets writes that s0.2 never had, while its only witness is down."""
     with place.cluster(managers=1, protocol=local.MULTIPAXOS, alarms=True) as cluster:
-        kill(cluster, "s0.1", "s0.2")
-        copy(place, cluster, "s0.1")
-        restart(cluster, "s0.1")
-        put(cluster, "lost", 5)
-        wait_until("applied", lambda: figure(cluster, "s0.0", "applier.applied_commands") >= 5)
-        end(cluster, "s0.0")
-        kill(cluster, "s0.1")
-        put_back(place, cluster, "s0.1")
-        restart(cluster, "s0.1", "s0.2")
-        put(cluster, "kept", 20)
-        kill(cluster, "s0.2")
-        restart(cluster, "s0.0")
-        cluster.wait_for("with an alarm", lambda status: {"s0.0", "s0.1"} == {
-            problem["node"] for problem in status["problems"] if problem["problem"] == "diverged"})
+        diverge(place, cluster)
         require_unverified(cluster, "has other data")
         require(not any(is_set_aside(cluster, name, "diverged") for name in SERVERS), "no majority has judged")
         restart(cluster, "s0.2")

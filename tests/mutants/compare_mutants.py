@@ -12,7 +12,7 @@ COMPARE_MUTANTS = [
     ("compare: two copies with the same start go unnoticed", HISTORY, "return last->quoted < before;", "return false;",
      UNIT),
     ("compare: states are not compared", COMPARE, "if (differ(own->state, theirs->state))", "if (false)", UNIT),
-    ("compare: no majority is ever found", COMPARE, "difference != 0 && is_outvoted(", "false && is_outvoted("),
+    ("compare: no majority is ever found", COMPARE, "if (is_outvoted(", "if (false && is_outvoted("),
     ("compare: hash of the log begins anywhere", DIGEST, "else if (digests->log != 0)", "else"),
     ("compare: hash of the log goes on over a snapshot", "smr/applier/applier_restore.c",
      "        self->digests = (struct digests){0};\n", ""),

@@ -347,7 +347,7 @@ MUTANTS = [
     ("reborn counts an answer of a disk that is gone", "smr/peer.h",
      "    if (!is_same_disk)\n", "    if (false)\n", "unit-smr or simulator"),
     ("reborn forgets the births it is told", "smr/keeper/birth.c",
-     "    if (!self->hard.admitted)\n        take_over_births(", "    if (false)\n        take_over_births(",
+     "if (!self->hard.admitted || self->marks.doubt ==", "if (self->marks.doubt ==",
      "unit-smr or simulator"),
     ("manager reborn among others that do not vote", "smr/keeper/birth.c",
      "        voters += answer_of(self, i)->given && answer_of(self, i)->votes;",

@@ -32,6 +32,7 @@ PROFILES = {
     "partitions": ["--scenario", "mixture", "--always", "partitions"],
     "partitions and replicas": ["--scenario", "mixture", "--always", "partitions,replicas"],
     "damaged states": ["--scenario", "mixture", "--always", "damage_base"],
+    "wrong copies": ["--scenario", "mixture", "--always", "wrong_copies"],
     "copied disks": ["--scenario", "mixture", "--always", "copy_disk"],
     "deposed leaders": focus(f"{CUTS},late_step_down,other_lease,drift", "multipaxos"),
     "mixed leases": focus(f"{CUTS},late_step_down,own_leases,drift", "multipaxos"),

@@ -4,6 +4,7 @@
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
+#include "tests/sim/sim_repair.h"
 #include "tests/sim/sim_serial.h"
 #include "tests/sim/sim_truth.h"
 
@@ -217,6 +218,11 @@ static void live(struct sim *sim, wire_time until, bool (*is_done)(struct sim *)
     }
 }
 
+void sim_pass(struct sim *sim, wire_time time)
+{
+    live(sim, sim->now + time, NULL);
+}
+
 /* Every call is answered and every group is led, or a doomed life has had its time. */
 static bool is_served(struct sim *sim)
 {
@@ -295,7 +301,7 @@ static const char *health_trouble(struct sim *sim)
     return sim_has_managers(sim) && is_upgraded ? sim_health_trouble(sim) : NULL;
 }
 
-static bool has_converged(struct sim *sim)
+bool sim_has_converged(struct sim *sim)
 {
     for (int i = 0; i < sim->node_count; i++) {
         if (lag_of(sim, &sim->nodes[i]) != NULL)
@@ -306,10 +312,10 @@ static bool has_converged(struct sim *sim)
 
 /* Some seconds without faults later all replicas are equal; later where several fetch snapshots, for of
  * each replica one does at a time, and who began and went elsewhere is waited for. */
-static void converge(struct sim *sim)
+void sim_converge(struct sim *sim)
 {
     wire_time until = sim->now + CONVERGED_WITHIN;
-    live(sim, until, has_converged);
+    live(sim, until, sim_has_converged);
     for (int i = 0; i < sim->node_count; i++) {
         if (lag_of(sim, &sim->nodes[i]) != NULL)
             sim_fail(sim, "%s %s, long after healing", sim->nodes[i].name, lag_of(sim, &sim->nodes[i]));
@@ -323,7 +329,7 @@ static void converge(struct sim *sim)
 }
 
 /* `status` says healthy, so a new client's calls must be answered. */
-static void serve_new_client(struct sim *sim)
+void sim_serve_new_client(struct sim *sim)
 {
     sim->clients[0].calls_left = NEW_CLIENT_CALLS;
     sim->clients[0].timeout = 0;
@@ -347,7 +353,7 @@ static void await_repair(struct sim *sim, const char *fault)
     live(sim, sim->now + FOUND_WITHIN, has_found_all);
     if (!has_found_all(sim))
         sim_fail(sim, "nobody finds %s", fault);
-    converge(sim);
+    sim_converge(sim);
 }
 
 /* The peers have to see the disk go on before it goes back. */
@@ -356,7 +362,7 @@ static void spoil_replicas(struct sim *sim)
     if (sim->copy.log.ops != NULL) {
         if (sim_chance(sim, 300))
             sim_copy_clone(sim);
-        converge(sim);
+        sim_converge(sim);
         live(sim, sim->now + WITNESSED_WITHIN, NULL);
         sim_health_ask(sim);
         live(sim, sim->now + WITNESSED_WITHIN, NULL);
@@ -365,6 +371,10 @@ static void spoil_replicas(struct sim *sim)
     }
     if (sim->weather.diverges && sim_diverge(sim))
         await_repair(sim, "the replica whose state went wrong");
+    if (sim->weather.puts_back_many)
+        sim_repair_put_back_many(sim);
+    if (sim->weather.spreads_wrong_state)
+        sim_repair_spread_wrong_state(sim);
 }
 
 /* In some lives the idle cluster gets one more order, or just runs on. */
@@ -374,15 +384,15 @@ static void finish(struct sim *sim)
     sim_rest_end(sim);
     finish_orders(sim);
     if (sim_chance(sim, 250)) {
-        converge(sim);
+        sim_converge(sim);
         sim_operator_wish(sim);
         live(sim, sim->now + (wire_time)sim_below(sim, 10 * WIRE_SECOND), NULL);
         finish_orders(sim);
     }
-    converge(sim);
+    sim_converge(sim);
     spoil_replicas(sim);
-    serve_new_client(sim);
-    converge(sim);
+    sim_serve_new_client(sim);
+    sim_converge(sim);
 }
 
 static bool is_absent(const struct sim *sim, const struct sim_node *node)

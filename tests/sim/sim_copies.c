@@ -6,6 +6,7 @@
 
 #include <stdlib.h>
 
+#include "smr/keeper/keeper.h"
 #include "wire/log/batch.h"
 
 /* --- copies of disks -------------------------------------------------------------------------- */
@@ -26,6 +27,8 @@ static struct smr_log copy_log(struct smr_log from)
     }
     to.ops->put_state(to.self, &state);
     to.ops->commit(to.self);
+    const struct wire_marks marks = from.ops->marks(from.self);
+    to.ops->put_marks(to.self, &marks);
     return to;
 }
 
@@ -49,6 +52,27 @@ static struct smr_base copy_base(struct smr_base from)
     return to;
 }
 
+struct sim_directory sim_copy_of(const struct sim_directory *dir)
+{
+    struct sim_directory copy = *dir;
+    copy.log = copy_log(dir->log);
+    copy.base = copy_base(dir->base);
+    copy.topology = (struct wire_writer){0};
+    wire_write_raw(&copy.topology, wire_writer_span(&dir->topology));
+    return copy;
+}
+
+void sim_copy_start_on(struct sim *sim, struct sim_node *node, struct sim_directory *copy)
+{
+    sim_note(sim, "%-4s ******** starts on the copy of its disk", node->name);
+    sim_node_crash(sim, node);
+    sim_directory_free(&node->dir);
+    node->dir = *copy;
+    *copy = (struct sim_directory){0};
+    node->is_outdated = true;
+    sim_node_start(sim, node);
+}
+
 void sim_copy_take(struct sim *sim, struct sim_node *node)
 {
     const struct sim_directory *dir = &node->dir;
@@ -57,11 +81,7 @@ void sim_copy_take(struct sim *sim, struct sim_node *node)
         return;
     sim_note(sim, "%-4s ******** its disk is copied", node->name);
     sim_directory_free(&sim->copy);
-    sim->copy = *dir;
-    sim->copy.log = copy_log(dir->log);
-    sim->copy.base = copy_base(dir->base);
-    sim->copy.topology = (struct wire_writer){0};
-    wire_write_raw(&sim->copy.topology, wire_writer_span(&dir->topology));
+    sim->copy = sim_copy_of(dir);
     sim->copied_node = node->index;
 }
 
@@ -105,13 +125,7 @@ bool sim_copy_put_back(struct sim *sim)
     if (!has_witnesses(sim, node) || was_alone(&sim->copy) || sim->copy.host != node->dir.host ||
         sim->copy.disk.generation != node->dir.disk.generation)
         return false;
-    sim_note(sim, "%-4s ******** starts on the copy of its disk", node->name);
-    sim_node_crash(sim, node);
-    sim_directory_free(&node->dir);
-    node->dir = sim->copy;
-    sim->copy = (struct sim_directory){0};
-    node->is_outdated = true;
-    sim_node_start(sim, node);
+    sim_copy_start_on(sim, node, &sim->copy);
     return true;
 }
 
@@ -151,13 +165,57 @@ struct buf *sim_diverged_batch(struct span bytes)
     return altered;
 }
 
-/* As start_as_new_disk of actors/runtime/actor.c. */
+void sim_copy_drop_state(struct sim_node *node)
+{
+    smr_memory_base_free(&node->dir.base);
+    node->dir.base = smr_memory_base_new();
+    smr_memory_base_set_full(node->dir.base, node->disk_full);
+    node->dir.base_lost = true;
+    node->dir.saved = 0;
+}
+
+/* --- reactions -------------------------------------------------------------------------------- */
+
+/* No automatic step removes the last right copy of an answered write. */
+static void check_giving_up(struct sim *sim, const struct sim_node *node)
+{
+    const struct sim_cluster_group *group = &sim->groups[node->group_index];
+    bool is_last = true;
+    for (int i = 0; i < group->replica_count; i++) {
+        const struct sim_node *other = &sim->nodes[group->first_node + i];
+        wire_slot held =
+            other->alive ? smr_keeper_chosen(other->roles.acceptor) : other->dir.durable_chosen;
+        is_last &= other == node || other->diverges || other->is_suspect || held < node->dir.saved;
+    }
+    if (is_last && !node->diverges && !node->is_suspect)
+        sim_fail(sim, "%s gives up the last right copy of its data", node->name);
+    if (group->keeps_its_data)
+        sim_fail(sim, "%s gives up its data, and no majority can refill it", node->name);
+}
+
+/* As start_again of actors/runtime/actor.c. */
 bool sim_copy_is_found(struct sim *sim, struct sim_node *node, enum wire_error why)
 {
-    if (!(why == WIRE_OUTDATED && node->is_outdated) && !(why == WIRE_DIVERGED && node->diverges))
+    bool may_be_wrong = node->diverges || node->is_suspect;
+    if (why == WIRE_AGAIN && (node->is_outdated || may_be_wrong)) {
+        bool resumes = node->dir.log.ops->marks(node->dir.log.self).doubt == WIRE_DOUBT_NONE;
+        sim->happenings->disks_resumed += resumes;
+        node->is_outdated &= !resumes;
+        sim_fault_crash(sim, node, resumes ? "ends, and resumes" : "ends, and is in doubt");
+        return true;
+    }
+    if (why == WIRE_OVERRULED && may_be_wrong) {
+        sim->happenings->states_overruled++;
+        node->diverges = false;
+        sim_fault_crash(sim, node, "ends, and sets its state aside");
+        sim_copy_drop_state(node);
+        return true;
+    }
+    if (!(why == WIRE_OUTDATED && node->is_outdated) && !(why == WIRE_DIVERGED && may_be_wrong))
         return false;
+    check_giving_up(sim, node);
     sim->happenings->disks_put_back += node->is_outdated;
-    sim->happenings->states_diverged += node->diverges;
+    sim->happenings->states_diverged += may_be_wrong;
     node->is_outdated = node->diverges = false;
     sim_fault_crash(sim, node, "ends, and sets its disk aside");
     sim_wipe(sim, node, false);

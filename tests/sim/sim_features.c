@@ -140,6 +140,10 @@ static const struct feature features[] = {
     FIELD("wipes", weather.wipes, 400, FROM_TO(200, 550), "replicas restart on empty disks"),
     FIELD("short_reigns", weather.short_reigns, 30, ON, "new leaders are cut off at once"),
     FIELD("divergence", weather.diverges, 60, ON, "in the end a replica's state goes wrong"),
+    FIELD("many_put_back", weather.puts_back_many, 120, ON,
+          "in the end several disks go back in time"),
+    FIELD("wrong_copies", weather.spreads_wrong_state, 80, ON,
+          "in the end replicas copy a wrong state"),
 
     /* faults that strike */
     KIND("copy_disk", 150, "a disk is copied, and in the end the copy is put back"),

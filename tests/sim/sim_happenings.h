@@ -67,6 +67,10 @@ struct sim_happenings {
     X(wiped_leaders)                                                                               \
     X(old_disks_back)                                                                              \
     X(disks_put_back)                                                                              \
+    X(groups_put_back)                                                                             \
+    X(disks_resumed)                                                                               \
+    X(states_overruled)                                                                            \
+    X(replicas_stranded)                                                                           \
     X(disks_cloned)                                                                                \
     X(states_diverged)                                                                             \
     X(large_conflicts)                                                                             \

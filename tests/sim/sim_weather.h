@@ -60,6 +60,8 @@ struct sim_weather {
     size_t page_bytes;                      /* that a mover reads at a time */
     struct smr_timing timing;               /* of the protocol: safety must not depend on it */
     struct sim_variations varies;           /* from the shipped timing */
+    bool puts_back_many;       /* in the end several disks go back in time (sim_repair.c) */
+    bool spreads_wrong_state;  /* in the end replicas copy a wrong state; likewise */
     bool diverges;             /* in the end a replica's state goes wrong (sim_copies.c) */
     bool has_small_limits;     /* so that a life of seconds reaches them */
     bool has_elastic_managers; /* even if their number never changes */

@@ -11,6 +11,7 @@
 #include "tools/monitor/stages.h"
 #include "tools/monitor/words.h"
 #include "wire/log/feature.h"
+#include "wire/log/marks.h"
 
 enum {
     STALL_US = 1000000, /* a leader that waits so long for its own disk is named */
@@ -297,13 +298,32 @@ static bool replica_waits_for_disk(const struct subject *of, char text[PICTURE_R
                                           words_age(age, waits.value / 1000));
 }
 
+static bool replica_is_outdated(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "acceptor.doubt").value == WIRE_DOUBT_OUTDATED &&
+           say(text, "%s: its disk went back in time; it keeps its data and has stopped", of->name);
+}
+
+static bool replica_is_outvoted(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "acceptor.doubt").value == WIRE_DOUBT_DIVERGED &&
+           say(text, "%s has other data than a majority; it keeps them and has stopped", of->name);
+}
+
+static bool replica_is_stranded(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "acceptor.is_stranded").value != 0 &&
+           say(text, "%s has other data than its group, has fallen behind, and keeps them",
+               of->name);
+}
+
 /* In its own words, if it has any. */
 static bool replica_has_no_vote(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     struct span standing;
     char words[PICTURE_REASON_BYTES / 2]; /* no byte that a terminal must not get */
     if (of->replica->state != PICTURE_UP || of->replica->votes || of->replica->is_full ||
-        of->replica->is_too_old)
+        of->replica->is_too_old || picture_figure(of->replica, "acceptor.doubt").known)
         return false;
     if (!picture_text(of->replica, "acceptor.standing", &standing))
         return say(text, "%s may not vote yet", of->name);

@@ -23,6 +23,11 @@
       "check the hosts and ports in --manager_addrs; start the managers")                          \
     X(OTHER_CLUSTER, "other_cluster", true, manager_is_of_other_cluster,                           \
       "correct --manager_addrs or DNS; or restart with the other one as --cluster")                \
+    X(OUTDATED, "outdated", true, replica_is_outdated,                                             \
+      "start its group; if most went back, put their newer disks back, or order 'madkv-admin "     \
+      "keep'")                                                                                     \
+    X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \
+      "start the others of its group: they refill it; else salvage its directory")                 \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
       "free space on these disks, and it continues")                                               \
@@ -30,7 +35,9 @@
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \
     X(DIVERGED, "diverged", true, replica_differs,                                                 \
-      "start all replicas of its group: a majority repairs the wrong one")                         \
+      "start all its group; if this stays, name the right replica with 'madkv-admin keep'")        \
+    X(STRANDED, "stranded", true, replica_is_stranded,                                             \
+      "name another replica with 'madkv-admin keep'; if this one is right, salvage it")            \
     X(NO_WRITE, "no_write", false, group_passes_no_write,                                          \
       "read its leader's log; check its replicas' disks and network")                              \
     X(NO_ADDRESS, "no_address", true, replica_lacks_address,                                       \

@@ -18,7 +18,9 @@
     X(IN_USE, "in use")                                                                            \
     X(USAGE, "usage")                                                                              \
     X(OUTDATED, "an older copy of a disk")                                                         \
-    X(DIVERGED, "other data than the majority's")
+    X(DIVERGED, "other data than the majority's")                                                  \
+    X(OVERRULED, "other data than the kept replica's")                                             \
+    X(AGAIN, "has to start again")
 
 enum wire_error {
 #define X(name, text) WIRE_##name,

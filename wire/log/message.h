@@ -260,7 +260,7 @@ struct wire_generations {
 #define WIRE_STATUS_FIELDS(F) F(u64, tag)
 
 /* --- orders: a tool of an operator -> API -> the actor concerned, and back --------------------------- */
-/* action: enum wire_admin_action. replica: of MOVE_LEADER the successor, of PREFER the preferred one. To the API
+/* action: enum wire_admin_action. replica: of MOVE_LEADER the successor, of PREFER and KEEP the named one. To the API
  * of any replica, as a REQUEST is sent (role CLIENT, the group's number in the head); refused unless that process
  * was started with --allow_admin. Answered once, within some seconds. */
 #define WIRE_ADMIN_FIELDS(F) F(u64, tag) F(u8, action) F(replica, replica)
@@ -421,10 +421,15 @@ struct wire_generations {
 #define WIRE_COMPARE_FIELDS(F)                                                                     \
     F(slot, slot) F(u64, nonce) F(u64, highest_start) F(u64, start) F(u64, serial)                 \
     F(ballot, promised) F(slot, chosen)
-/* That digest; slot 0: there is none. serial: numbers the answers of this process. promised, chosen: its disk is durably
- * that far. */
+/* That digest; slot 0: there is none. votes: its state counts in a dispute. serial: numbers the answers of this process.
+ * promised, chosen: its disk is durably that far. */
 #define WIRE_COMPARED_FIELDS(F)                                                                    \
     WIRE_DIGEST_FIELDS(F) F(flag, votes) F(u64, serial) F(ballot, promised) F(slot, chosen)
+/* How the sender is (smr/keeper/doubt.c). asks: it is in doubt, and wants the same of the receiver. at: the asker's clock.
+ * soundness: enum wire_soundness. The accuser is that of its marks (wire/log/marks.h). */
+#define WIRE_SOUNDNESS_FIELDS(F)                                                                   \
+    F(flag, asks) F(u64, at) F(u8, soundness) F(ballot, promised) F(slot, chosen) F(slot, highest) \
+    F(u64, accuser_nonce) F(u64, accuser_start)
 
 /* --- slow replicas (smr/lag/lag.h) ---------------------------------------------------------------- */
 /* What a replica says of itself: how many microseconds each of its parts waits, whether it is slow, and whether a thread
@@ -534,7 +539,8 @@ struct wire_generations {
     M(DECIDED, decided, false)                                                                     \
     M(BARRIER, barrier, false)                                                                     \
     M(HIGHEST, highest, false)                                                                     \
-    M(TOPOLOGY, topology, true)
+    M(TOPOLOGY, topology, true)                                                                    \
+    M(SOUNDNESS, soundness, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */
@@ -593,6 +599,17 @@ enum wire_standing {
     WIRE_STANDING_ASKING,   /* reborn: peers are asked what they remember */
     WIRE_STANDING_CATCHING_UP, /* reborn: it fetches what was chosen, up to `wanted` */
     WIRE_STANDINGS
+};
+
+/* How a replica's data are (SOUNDNESS). */
+enum wire_soundness {
+    WIRE_SOUNDNESS_SOUND,    /* it votes, and has its log and its state */
+    WIRE_SOUNDNESS_DAMAGED,  /* it votes, but lacks its state or a record of its log */
+    WIRE_SOUNDNESS_NEW,      /* its disk does not vote yet */
+    WIRE_SOUNDNESS_OUTDATED, /* its disk went back in time */
+    WIRE_SOUNDNESS_RESUMING, /* likewise, and it catches up to vote again */
+    WIRE_SOUNDNESS_DIVERGED, /* its data differ from those of a majority */
+    WIRE_SOUNDNESSES
 };
 
 /* What a client asks of an API (REQUEST.kind). */
@@ -674,6 +691,7 @@ enum wire_admin_action {
     WIRE_ADMIN_CHECKPOINT,  /* of any replica: begin a checkpoint; STATUS tells when it is durable */
     WIRE_ADMIN_PREFER,      /* of a leader: that replica is to lead whenever it can; WIRE_NO_REPLICA: any may */
     WIRE_ADMIN_VERIFY,      /* of any replica, by any reader: compare all saved pairs with their digest; STATUS tells when */
+    WIRE_ADMIN_KEEP,        /* of any replica: the data of that replica are the right ones (smr/keeper/keep.c) */
     WIRE_ADMIN_ACTIONS
 };
 

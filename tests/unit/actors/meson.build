@@ -28,6 +28,7 @@ actors_test_exe = executable(
   'runtime_test.c',
   'selector_test.c',
   'small_disk.c',
+  'marks_test.c',
   'small_file_test.c',
   'socket_test.c',
   'speaker_test.c',

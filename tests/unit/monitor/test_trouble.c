@@ -7,6 +7,7 @@
 #include "tools/monitor/view/render.h"
 #include "tools/monitor/trouble.h"
 #include "wire/log/feature.h"
+#include "wire/log/marks.h"
 
 static struct canned canned;
 
@@ -67,6 +68,21 @@ static void silence_majority(void)
 static void depose_leader(void)
 {
     canned_say(&canned, S01, "asking", 4, 1, 120, 120);
+}
+
+static void go_back(void)
+{
+    say(S02, "acceptor.doubt", WIRE_DOUBT_OUTDATED);
+}
+
+static void be_outvoted(void)
+{
+    say(S02, "acceptor.doubt", WIRE_DOUBT_DIVERGED);
+}
+
+static void strand(void)
+{
+    say(S02, "acceptor.is_stranded", 1);
 }
 
 static void lack_address(void)
@@ -264,6 +280,9 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_KEYS_WAIT] = keep_key,
     [TROUBLE_SLOTS_ASTRAY] = lose_slots,
     [TROUBLE_RESTORING] = interrupt_restore,
+    [TROUBLE_OUTDATED] = go_back,
+    [TROUBLE_OUTVOTED] = be_outvoted,
+    [TROUBLE_STRANDED] = strand,
     [TROUBLE_LEFT_OVER] = leave_running,
     [TROUBLE_TOO_OLD] = run_too_old,
     [TROUBLE_BAD_TOPOLOGY] = garble_topology,

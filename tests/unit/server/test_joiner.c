@@ -3,6 +3,7 @@
 #include "smr/memory/memory_base.h"
 #include "smr/snapshot/snapshot.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/marks.h"
 
 enum { CLUSTER = 5, OWN = 1, STEPS_MAX = 40 };
 
@@ -103,6 +104,20 @@ TEST(test_disk_that_waits_for_its_peers_joins_their_next_incarnation)
     ck_assert_int_eq(run(), JOIN_SERVE);
     ck_assert(joiner.state.admitted && joiner.identity.birth.generation == 3);
     ck_assert(joiner.identity.incarnation == 1 && joiner.call.incarnation == 1);
+}
+
+TEST(test_disk_does_not_wait_for_outdated_peers_that_wait_for_it)
+{
+    begin(3, "d");
+    servers[3].birth = (struct wire_birth){1, 9};
+    for (wire_replica i = 1; i < 3; i++) {
+        struct client_status *peer = &joiner.result.peers[i];
+        ck_assert_int_eq(run(), JOIN_PAUSE);
+        peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = i};
+        wire_figure_number(&peer->figures, "acceptor.doubt", WIRE_DOUBT_OUTDATED);
+    }
+    ck_assert_int_eq(run(), JOIN_SERVE);
+    ck_assert(!joiner.state.admitted);
 }
 
 /* Its peers have cut their logs at slot 9. */

@@ -67,15 +67,17 @@ TEST_LOOP(test_replica_is_wrong_only_against_a_majority_of_voters_that_agree, 0,
         struct wire_compared_body first, second;
         enum wire_error fatal;
     } cases[] = {
-        {{.state = OTHER, .votes = true}, {.state = OTHER, .votes = true}, WIRE_DIVERGED},
-        {{.log = OTHER, .votes = true}, {.log = OTHER, .votes = true}, WIRE_DIVERGED},
-        {{.batch = OTHER, .votes = true}, {.batch = OTHER, .votes = true}, WIRE_DIVERGED},
+        {{.state = OTHER, .votes = true}, {.state = OTHER, .votes = true}, WIRE_AGAIN},
+        {{.log = OTHER, .votes = true}, {.log = OTHER, .votes = true}, WIRE_AGAIN},
+        {{.batch = OTHER, .votes = true}, {.batch = OTHER, .votes = true}, WIRE_AGAIN},
         {{.state = OTHER, .votes = true}, {.state = THIRD, .votes = true}, WIRE_OK},
         {{.state = OTHER, .votes = false}, {.state = OTHER, .votes = true}, WIRE_OK},
     };
     answer(1, cases[_i].first);
     answer(2, cases[_i].second);
     ck_assert_int_eq(stand->out.fatal, cases[_i].fatal);
+    ck_assert_int_eq(stand->log.ops->marks(stand->log.self).doubt,
+                     cases[_i].fatal == WIRE_OK ? WIRE_DOUBT_NONE : WIRE_DOUBT_DIVERGED);
 }
 
 TEST_LOOP(test_disk_is_outdated_if_a_peer_remembers_a_past_that_it_lacks, 0, 6)
@@ -85,10 +87,10 @@ TEST_LOOP(test_disk_is_outdated_if_a_peer_remembers_a_past_that_it_lacks, 0, 6)
         enum wire_error fatal;
     } cases[] = {
         {{.highest_start = START, .start = START - 1, .promised = {3, 1}}, WIRE_OK},
-        {{.highest_start = START + 1}, WIRE_OUTDATED},
-        {{.start = START, .serial = 12345}, WIRE_OUTDATED},
-        {{.start = START - 1, .promised = {4, 1}}, WIRE_OUTDATED},
-        {{.start = START - 1, .chosen = 1}, WIRE_OUTDATED},
+        {{.highest_start = START + 1}, WIRE_AGAIN},
+        {{.start = START, .serial = 12345}, WIRE_AGAIN},
+        {{.start = START - 1, .promised = {4, 1}}, WIRE_AGAIN},
+        {{.start = START - 1, .chosen = 1}, WIRE_AGAIN},
         {{.highest_start = START + 1, .nonce = 1}, WIRE_OK}, /* of another disk */
     };
     struct wire_compare_body said = cases[_i].said;

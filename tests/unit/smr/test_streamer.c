@@ -48,6 +48,18 @@ static bool is_idle(void)
 
 TEST_CASE("streamer", "streamer", .setup = setup, .teardown = teardown);
 
+TEST(test_streamer_gives_nobody_a_state_that_a_majority_has_outvoted)
+{
+    struct smr_config config = streamer->config;
+    config.withholds_state = true;
+    stand_free(streamer);
+    streamer = stand_new(&config, smr_streamer_new(&config, (struct smr_machine){.ops = &snapshot_machine_ops, .base = &base}),
+                         (struct smr_log){0});
+    const struct wire_message *answer = answer_to(ask_of(0, SLOT, 0));
+    ck_assert_int_eq(answer->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
+    ck_assert_uint_eq(answer->snapshot_denied.newest, 0);
+}
+
 TEST(test_streamer_serves_one_peer_at_a_time)
 {
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);

@@ -79,14 +79,14 @@ groups:
           summary: "group {{ $labels.group }} takes no writes: `madkv-monitor --once` says what to do"
 
       - alert: MadkvDiverged
-        expr: madkv_problem{problem=~"diverged"} == 1 or madkv_notice{notice="was_diverged"} == 1
+        expr: madkv_problem{problem=~"diverged|outvoted|stranded"} == 1 or madkv_notice{notice="was_diverged"} == 1
         labels: {severity: page}
         annotations:
           summary: "{{ $labels.node }} has or had other data than its group: `madkv-monitor --once` says what to do"
 
       # All else that makes a cluster unhealthy. The alerts above tell of those that are left out here.
       - alert: MadkvProblem
-        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost|no_write|diverged"} == 1
+        expr: madkv_problem{problem!~"key_refused|unseen|other_cluster|stopped|no_leader|silent|stranger|garbled|no_address|disk_full|refuses_writes|chain_lost|no_write|diverged|outvoted|stranded"} == 1
         for: 1m
         labels: {severity: ticket}
         annotations:
