@@ -33,7 +33,9 @@ struct admin_command {
 extern const struct admin_command admin_backup;
 extern const struct admin_command admin_check;
 extern const struct admin_command admin_checkpoint;
+extern const struct admin_command admin_diff;
 extern const struct admin_command admin_dump;
+extern const struct admin_command admin_keep;
 extern const struct admin_command admin_keys;
 extern const struct admin_command admin_lease;
 extern const struct admin_command admin_managers;

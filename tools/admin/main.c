@@ -19,7 +19,8 @@ static const struct admin_command *const commands[] = {
     &admin_status,   &admin_replace, &admin_transfer,   &admin_prefer,     &admin_backup,
     &admin_check,    &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
     &admin_dump,     &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
-    &admin_topology, &admin_verify,  &admin_lease,      &admin_managers,   &admin_rebuild,
+    &admin_topology, &admin_verify,  &admin_diff,       &admin_keep,       &admin_lease,
+    &admin_managers, &admin_rebuild,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 

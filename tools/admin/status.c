@@ -1,6 +1,7 @@
 /* madkv-admin status: the picture that madkv-monitor shows, once. */
 #include "tools/admin/home.h"
 #include "tools/admin/admin.h"
+#include "tools/admin/dispute.h"
 #include "tools/monitor/view/render.h"
 #include "wire/cli/say.h"
 
@@ -17,6 +18,8 @@ static int run(const struct admin *admin, int count, char **arguments)
         render_json(picture, &out);
     else
         render_text(picture, false, NULL, &out);
+    if (!admin->json)
+        dispute_describe(picture, &out);
     if (!wire_print(wire_writer_span(&out)))
         status = WIRE_EXIT_FAILED;
     if (client_ask_refusal() != NULL)

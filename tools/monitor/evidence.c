@@ -84,6 +84,12 @@ bool evidence_is_on_its_way(const struct picture *picture)
     return false;
 }
 
+bool evidence_differs(const struct picture_replica *one, const struct picture_replica *other)
+{
+    return one->state == PICTURE_UP && other->state == PICTURE_UP &&
+           slot_between(one, other, "different_slot") != 0;
+}
+
 wire_slot evidence_difference(const struct picture_group *group,
                               const struct picture_replica *replica, wire_replica *peer)
 {

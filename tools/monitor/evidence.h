@@ -12,6 +12,8 @@ bool evidence_is_offered(const struct picture_replica *replica);
 void evidence_judge(struct picture_group *group);
 /* Returns true if some evidence is missing that has not had its time yet. */
 bool evidence_is_on_its_way(const struct picture *picture);
+/* Returns true if both are up, and one of them has found that their data differ. */
+bool evidence_differs(const struct picture_replica *one, const struct picture_replica *other);
 /* Returns a slot at which the replica has other data than *peer, unless a majority agrees with it.
  * Else returns 0. */
 wire_slot evidence_difference(const struct picture_group *group,
