@@ -4,23 +4,19 @@
 
 #include "actors/os/crash.h"
 #include "actors/flags_file.h"
-#include "actors/net/link.h"
 #include "actors/node.h"
 #include "actors/net/places.h"
 #include "actors/os/process.h"
 #include "actors/os/random.h"
 #include "actors/os/small_file.h"
-#include "client/net/ask.h"
 #include "manager/lookout.h"
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
-#include "manager/predecessor.h"
 #include "manager/rebuild.h"
+#include "manager/start.h"
 #include "manager/stored.h"
 #include "wire/cluster/map.h"
 #include "wire/cli/say.h"
-
-enum { ANSWER_MS = 500 }; /* for another manager */
 
 /* What the command line said. */
 struct settings {
@@ -247,31 +243,6 @@ static void require_memory(const struct node *node, const struct wire_map *map)
                         "a directory with --server_rf above 1, because managers must remember the disks of all replicas");
 }
 
-/* A directory that has been this manager's keeps the flags that it began with, so an empty one must not begin with flags
- * that a majority of the managers contradicts. */
-static void check_founders(const struct node *node, const struct wire_identity *found)
-{
-    const struct wire_sender own = {.cluster = found->topology, .group = node->group, .replica = node->replica};
-    char line[LINK_LINE_BYTES];
-    unsigned others = 0;
-    for (wire_replica peer = 0; peer < node->replica_count; peer++) {
-        const char *address = node->peers[peer].text;
-        struct wire_sender there;
-        if (peer == node->replica || !client_who_is(address, ANSWER_MS, &there))
-            continue;
-        bool is_other = there.group == node->group && there.replica == peer && there.cluster != own.cluster;
-        if (is_other && !link_judge(address, &own, peer, &there, line) && ++others == smr_quorum(node->replica_count))
-            wire_say_die(WIRE_EXIT_TOPOLOGY, "%s", line);
-    }
-}
-
-static void check_start(struct node *node, const struct wire_identity *found)
-{
-    node_check_ports(node);
-    if (found->birth.generation == 0)
-        check_founders(node, found);
-}
-
 /* Returns the command REBUILD that `madkv-admin rebuild` has left in the directory, or NULL. */
 static struct buf *read_rebuild(struct node *node)
 {
@@ -284,16 +255,6 @@ static struct buf *read_rebuild(struct node *node)
     struct buf *command = error == WIRE_OK ? wire_writer_take(&bytes) : NULL;
     wire_writer_free(&bytes);
     return command;
-}
-
-/* Once the group has changed, the flags no longer say how many managers vote. */
-static void note_electorate(struct node *node, const struct wire_managers *managers)
-{
-    struct wire_hard_state state = node_state(node);
-    if (managers->version == 0 || state.electorate.voters != 0)
-        return;
-    state.electorate = managers->electorate;
-    node_put_state(node, &state);
 }
 
 /* Of chains the managers are the oracle. */
@@ -318,7 +279,7 @@ int main(int argc, char **argv)
     node.protocol = map.protocol == WIRE_PROTOCOL_RAFT ? WIRE_PROTOCOL_RAFT : WIRE_PROTOCOL_MULTIPAXOS;
     if (map.protocol == WIRE_PROTOCOL_CHAIN)
         oversee_chains(&node, &map);
-    node.check = check_start;
+    start_prepare(&node, &founding, &shape);
 
     const struct wire_identity known = {.topology = founding_hash(&founding),
                                         .keepers = wire_electorate_keepers(&shape.managers.electorate)};
@@ -329,16 +290,8 @@ int main(int argc, char **argv)
         wire_say_die(WIRE_EXIT_TOPOLOGY, "backer_path '%s' was founded with other flags than %.400s; give those, or another directory",
                      settings.node.backer_path, (const char *)description->data);
     struct buf *opening = read_rebuild(&node);
-    if (node_state(&node).admitted)
-        predecessor_check_rebuilds(&node, &founding, &shape);
-    else
-        predecessor_spare(&node, &founding, &shape, opening != NULL && founding.rebuilds != 0);
-    node_ensure_birth(&node);
-    note_electorate(&node, &shape.managers);
+    start_finish(&node, opening != NULL && founding.rebuilds != 0);
     wire_shape_free(&shape);
-    /* Alone there is nobody to ask; in a group the acceptor asks the others (smr/keeper/birth.c). */
-    if (node_is_alone(&node) && !node_state(&node).admitted && !node.has_predecessor)
-        node_admit(&node);
 
     const struct map_flags told = {.map = &map,
                                    .manager_count = founding.managers,

@@ -380,6 +380,7 @@ static void finish(struct sim *sim)
         finish_orders(sim);
     }
     converge(sim);
+    sim_start_clone(sim, &sim->nodes[sim->seed % 3 % (uint64_t)sim->node_count]);
     spoil_replicas(sim);
     serve_new_client(sim);
     converge(sim);

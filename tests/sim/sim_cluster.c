@@ -134,7 +134,7 @@ static struct sim_cluster_group *add_group(struct sim *sim, struct kv_founding f
 
 /* --- the founding ----------------------------------------------------------------------------- */
 
-/* A node without a joiner knows its cluster from its flags. Several managers admit each other. */
+/* A server without managers knows its cluster from its flags. */
 static void prepare_directory(const struct sim *sim, struct sim_node *node)
 {
     const struct wire_hard_state admitted = {.admitted = true};
@@ -142,10 +142,8 @@ static void prepare_directory(const struct sim *sim, struct sim_node *node)
         (struct wire_identity){.cluster = SIM_CLUSTER,
                                .replica_count = sim->groups[node->group_index].voters[0],
                                .partitions = 1,
-                               .is_founder = node->group != WIRE_GROUP_MANAGERS,
+                               .is_founder = true,
                                .birth = {.generation = 1, .nonce = 100 + (uint64_t)node->index}};
-    if (sim->admin.managers > 1)
-        return;
     node->dir.log.ops->put_state(node->dir.log.self, &admitted);
     node->dir.log.ops->commit(node->dir.log.self);
 }
@@ -177,7 +175,7 @@ void sim_cluster_build(struct sim *sim)
         sim_seat_place(&seat, i);
         if (sim_node_is_managed(sim, node))
             memcpy(servers[call.map.server_count++].address, seat.api, sizeof seat.api);
-        else
+        else if (!sim_has_managers(sim))
             prepare_directory(sim, node);
     }
     if (sim_has_managers(sim))

@@ -76,6 +76,13 @@ void sim_join_event(struct sim *sim, struct sim_node *node, const struct sim_eve
 /* Ends the node's joiner, if it has one. */
 void sim_join_free(struct sim_node *node);
 
+/* --- sim_start.c ------------------------------------------------------------------------------ */
+
+/* A manager's process begins: it runs the starter, and serves if that allows it. */
+void sim_start_manager(struct sim *sim, struct sim_node *node);
+/* In a healthy cluster: if the node is a manager with peers, its clone starts, and must end. */
+void sim_start_clone(struct sim *sim, const struct sim_node *node);
+
 /* --- sim_neighbour.c -------------------------------------------------------------------------- */
 
 /* The second cluster gets a call that was meant for that endpoint. Returns true with its answer,

@@ -64,6 +64,8 @@ struct sim_happenings {
     X(bases_discarded)                                                                             \
     X(bases_lost_by_leaders)                                                                       \
     X(bases_repaired)                                                                              \
+    X(managers_held_back)                                                                          \
+    X(clones_refused)                                                                              \
     X(wiped_leaders)                                                                               \
     X(old_disks_back)                                                                              \
     X(disks_put_back)                                                                              \

@@ -16,31 +16,6 @@ uint8_t sim_managers_max(const struct sim *sim)
     return sim->admin.changes_managers ? MANAGERS_MAX : sim->admin.managers;
 }
 
-/* As manager/main.c. A founder of several may have asked no peer, and then learns of changes from
- * their answers. */
-void sim_managers_prepare(struct sim *sim, struct sim_node *node)
-{
-    const struct wire_managers *record = &sim->shape.managers;
-    struct wire_hard_state state;
-    wire_slot highest;
-    if (node->dir.identity.cluster == 0)
-        node->dir.identity = (struct wire_identity){
-            .cluster = SIM_CLUSTER + record->rebuilds,
-            .replica_count = (uint8_t)(node->replica + 1) | 1,
-            .birth = {.generation = 1, .nonce = 100 + (uint64_t)node->index}};
-    if (node->dir.identity.replica_count < sim->admin.managers)
-        node->dir.identity.replica_count = sim->admin.managers;
-    if (record->version == 0 ||
-        node->dir.log.ops->load(node->dir.log.self, &state, &highest) != WIRE_OK ||
-        state.electorate.voters != 0 ||
-        (record->founders > 1 && node->replica < record->founders && sim_chance(sim, 500)))
-        return;
-    state.electorate = record->electorate;
-    state.admitted |= node->disks == 0 && node->replica == 0 && record->founders == 1;
-    node->dir.log.ops->put_state(node->dir.log.self, &state);
-    node->dir.log.ops->commit(node->dir.log.self);
-}
-
 /* --- other numbers ---------------------------------------------------------------------------- */
 
 /* As is_safe_to_wish of sim_operator.c. */

@@ -79,8 +79,6 @@ static inline bool sim_operator_has_work(const struct sim_operator *self)
 
 /* Returns how many managers the life may come to have. */
 uint8_t sim_managers_max(const struct sim *sim);
-/* A manager's process begins: it completes its directory. */
-void sim_managers_prepare(struct sim *sim, struct sim_node *node);
 /* The operator looks at a founded cluster. */
 void sim_managers_look(struct sim *sim);
 

@@ -123,6 +123,7 @@ static void make_manager(struct sim *sim, struct sim_node *node, struct smr_conf
     const struct sim_cluster_group *first = &sim->groups[1];
     config->is_elastic = sim->weather.has_elastic_managers || sim->admin.changes_managers ||
                          sim->shape.managers.version != 0;
+    config->has_predecessor = node->has_predecessor;
     config->opening = wire_writer_span(&sim->opening);
     node->machine = map_machine_new(&(struct map_flags){.access = sim_access_store(sim, node),
                                                         .base = &node->dir.base,
