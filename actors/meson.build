@@ -5,7 +5,7 @@ actors_lib = static_library('actors', files(
   'os/bell.c', 'os/clock.c', 'os/crash.c', 'os/disk.c', 'os/notify.c', 'os/process.c', 'os/random.c', 'os/selector.c',
   'os/small_file.c', 'os/thread.c',
   'runtime/actor.c', 'runtime/actor_figures.c', 'runtime/actor_link.c', 'runtime/actor_reach.c', 'runtime/replica.c',
-  'runtime/runtime.c',
+  'runtime/actor_clones.c', 'runtime/runtime.c',
   'storage/aside.c', 'storage/retired.c',
   'storage/base.c', 'storage/base_compact.c', 'storage/base_merge.c', 'storage/base_read.c', 'storage/base_room.c',
   'storage/base_runs.c', 'storage/base_write.c', 'storage/compaction.c', 'storage/convert.c', 'storage/database.c',

@@ -434,6 +434,8 @@ static bool drain(struct actor *self, struct actor_socket *socket)
         struct wire_message message;
         enum frames_outcome outcome = actor_receive(self, socket, &message);
         socket->ready = outcome != FRAMES_NOTHING;
+        if (outcome == FRAMES_NOTHING && socket->link == ACTOR_LINK_PEER)
+            actor_check_connection(self, socket);
         if (outcome == FRAMES_NOTHING)
             return i > 0;
         if (outcome != FRAMES_MESSAGE)

@@ -191,9 +191,8 @@ static void pack(struct actor *self, struct actor_route *route, wire_time due,
         route->parcel_due = 0;
 }
 
-/* to: the connection, where the socket is a ROUTER; else NULL. False: it was not taken. */
-static bool put_on(struct actor *self, struct actor_socket *socket, const struct wire_client *to,
-                   const struct wire_message *message)
+bool actor_put_on(struct actor *self, struct actor_socket *socket, const struct wire_client *to,
+                  const struct wire_message *message)
 {
     socket->sent = true;
     return socket->channel != NULL ? socket->channel->send(socket->handle, to, message, &self->scratch)
@@ -203,7 +202,7 @@ static bool put_on(struct actor *self, struct actor_socket *socket, const struct
 static bool put_outside(struct actor *self, const struct actor_route *route, const struct wire_message *message)
 {
     const struct wire_client *to = route->routed ? &route->to : NULL;
-    return put_on(self, &self->sockets[route->socket], route->handle == self->door ? &message->client : to, message);
+    return actor_put_on(self, &self->sockets[route->socket], route->handle == self->door ? &message->client : to, message);
 }
 
 /* Out of this process. */
@@ -615,11 +614,14 @@ static void note_identity(struct actor *self, const struct wire_message *message
 
 bool actor_take_outside(struct actor *self, struct actor_socket *socket, const struct wire_message *message)
 {
-    if (socket->link == ACTOR_LINK_PEERS)
+    bool is_held = socket->link == ACTOR_LINK_PEERS && actor_holds_back(self, message);
+    if (socket->link == ACTOR_LINK_PEERS && !is_held)
         note_identity(self, message);
+    if (socket->link == ACTOR_LINK_PEER)
+        actor_hear_peer(self, message);
     if (socket->link == ACTOR_LINK_PEERS && message->type == WIRE_MESSAGE_STATUS_ASK) {
         struct wire_message answer = actor_status(self, message);
-        put_on(self, socket, &message->client, &answer);
+        actor_put_on(self, socket, &message->client, &answer);
         wire_message_clear(&answer);
         return true;
     }
@@ -630,7 +632,7 @@ bool actor_take_outside(struct actor *self, struct actor_socket *socket, const s
     if (socket->link == ACTOR_LINK_MANAGER && message->type == WIRE_MESSAGE_STATUS)
         learn_from_manager(message); /* the role reads it, too */
     if (socket->link != ACTOR_LINK_PEER || message->type != WIRE_MESSAGE_STATUS)
-        return false;
+        return is_held;
     say_wrong_peer(self, link_of(self, socket), socket->replica, &message->sender);
     return true;
 }
@@ -691,8 +693,7 @@ void actor_watch_soon(struct actor *self)
         self->lines_due = due;
 }
 
-/* A peer's DEALER takes messages only while it is connected. */
-static bool is_connected(struct actor_socket *socket)
+bool actor_socket_is_connected(struct actor_socket *socket)
 {
     int events = 0;
     size_t size = sizeof events;
@@ -715,7 +716,7 @@ bool actor_watch_lines(struct actor *self, wire_time now)
         if (route->link == NULL)
             continue;
         struct line *line = &route->link->line;
-        if (line_look(line, now, is_connected(&self->sockets[route->socket]), &route->link->dial)) {
+        if (line_look(line, now, actor_socket_is_connected(&self->sockets[route->socket]), &route->link->dial)) {
             self->role.ops->line(self->role.self, now, peer, !line->refused, &self->out);
             news = true;
         }

@@ -9,6 +9,7 @@
 #include "smr/events.h"
 #include "wire/base/histogram.h"
 #include "wire/cli/say.h"
+#include "smr/clones.h"
 
 struct actor_socket {
     void *handle;         /* the ZeroMQ socket, the channel's state, or of GROUPS the outlet; owned */
@@ -39,6 +40,11 @@ struct actor_route {
     uint64_t sent;         /* messages taken by the transport */
     uint64_t sent_bytes;   /* of those taken by a transport out of this process */
     uint64_t refused;      /* messages it would not take; lost */
+};
+
+struct actor_clone {
+    struct smr_clone_check check;  /* whether a second process of the peer speaks */
+    struct wire_client connection; /* of that process, at the port for peers */
 };
 
 struct actor {
@@ -100,6 +106,7 @@ struct actor {
     struct wire_histogram round_us;          /* how long rounds took, from the first message on */
     struct smr_events events;                /* what happened lately to the log */
     struct wire_say_gate gate;               /* for lines that outsiders cause */
+    struct actor_clone clones[WIRE_REPLICA_COUNT_MAX]; /* by peer */
 };
 
 /* Whether it is one of ZeroMQ's. */
@@ -120,6 +127,12 @@ void actor_add_channel(struct actor *self, void *handle, const struct channel_op
 /* Puts a message on the way; a refusal is counted as a loss. */
 void actor_send(struct actor *self, enum wire_role to, wire_replica to_replica,
                 const struct wire_message *message);
+
+/* Sends out of this process. to: the connection, where the socket is a ROUTER; else NULL. False: it was not taken. */
+bool actor_put_on(struct actor *self, struct actor_socket *socket, const struct wire_client *to,
+                  const struct wire_message *message);
+/* Of a peer's DEALER, which takes messages only while it is connected. */
+bool actor_socket_is_connected(struct actor_socket *socket);
 
 /* To a sibling, soon: SEND_LAZY of smr/out.h. */
 void actor_send_lazy(struct actor *self, enum wire_role to, const struct wire_message *message);
@@ -155,6 +168,13 @@ void actor_watch_soon(struct actor *self);
 bool actor_watch_lines(struct actor *self, wire_time now);
 /* Whether a message is not for the role, but about who and where replicas are: a question, an answer or a notice. */
 bool actor_take_outside(struct actor *self, struct actor_socket *socket, const struct wire_message *message);
+
+/* Returns true if a message at the port for peers may be a clone's, so that the role must not get it. */
+bool actor_holds_back(struct actor *self, const struct wire_message *message);
+/* Takes a message from a peer's DEALER. Ends the process if the peer has found it to be a clone. */
+void actor_hear_peer(struct actor *self, const struct wire_message *message);
+/* Call it when a peer's DEALER has no more messages: its connection may have broken. */
+void actor_check_connection(struct actor *self, struct actor_socket *socket);
 
 /* The answer to a STATUS_ASK in the name of the role; the caller clears it. */
 struct wire_message actor_status(struct actor *self, const struct wire_message *ask);
