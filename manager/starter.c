@@ -4,10 +4,11 @@
 
 #include <inttypes.h>
 #include <stdarg.h>
-#include <stdio.h>
+#include <string.h>
 
 #include "smr/config.h"
 #include "wire/cli/say.h"
+#include "wire/cluster/topology.h"
 
 enum {
     PEERS_MS = 500,    /* timeout for all peers together */
@@ -90,20 +91,20 @@ static enum start_task check_founders(struct starter *self)
     return then(self, START_OPEN, ask_servers);
 }
 
-/* The flags do not say where the peers connect to this manager, but the peers do. */
+/* The flags may name no host, but each peer knows where clients find this manager. */
 static enum start_task find_original(struct starter *self)
 {
-    char name[WIRE_FIGURE_NAME_MAX];
-    snprintf(name, sizeof name, "peer_%u.address", self->flags.replica);
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-        struct wire_figure place;
         self->addresses[i] = NULL;
-        if (!is_manager(&self->answers[i], i) ||
-            !wire_figure_find(wire_writer_span(&self->answers[i].figures), name, &place))
+        if (!is_manager(&self->answers[i], i))
             continue;
-        snprintf(self->places[i], sizeof self->places[i], "%.*s", (int)place.text.size,
-                 (const char *)place.text.data);
-        self->addresses[i] = self->places[i];
+        struct wire_seats named =
+            wire_topology_managers(wire_writer_span(&self->answers[i].figures));
+        const struct wire_seat *own =
+            wire_seats_find(&named, WIRE_GROUP_MANAGERS, self->flags.replica);
+        if (own != NULL)
+            self->addresses[i] = memcpy(self->places[i], own->api, sizeof own->api);
+        wire_seats_free(&named);
     }
     return ask(self, WIRE_REPLICA_COUNT_MAX, PEERS_MS, check_original);
 }

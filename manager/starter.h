@@ -4,8 +4,8 @@
  *
  *     ask the peers                a new directory keeps its first flags, so it refuses those that
  *                                  a majority contradicts
- *     ask where they find this     a clone ends before its peers hear of it (smr/clones.h)
- *     manager
+ *     ask at the address that      a clone ends before its peers hear of it (smr/clones.h)
+ *     they have for this manager
  *     open the directory           up to here nothing in it has changed
  *     ask the servers              whether they belong to other managers
  *     take a birth                 durable before any other node hears of it
@@ -64,7 +64,7 @@ struct starter {
     /* The starter's own. */
     enum start_task (*next)(struct starter *self); /* takes the result of the last task */
     struct wire_random random;                     /* for the birth */
-    char places[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX]; /* where peers find this manager */
+    char places[WIRE_REPLICA_COUNT_MAX][WIRE_ADDRESS_TEXT_MAX]; /* this manager's, by each peer */
 };
 
 void starter_init(struct starter *self, const struct start_flags *flags, uint64_t seed);

@@ -44,6 +44,7 @@ void actor_destroy(struct actor **actor)
     if (self == NULL)
         return;
     actor_drop_packed(self);
+    actor_free_clones(self);
     for (size_t i = 0; i < self->socket_count; i++) {
         frames_inbox_free(&self->sockets[i].inbox);
         if (actor_socket_is_zmq(&self->sockets[i]))

@@ -1,14 +1,26 @@
 /* Carries out smr/clones.h in the acceptor's actor, which has both the port for peers and a link to
  * each peer. It tells a clone to end by a STATUS that has only the figure ORIGINAL, and the clone's
- * start as its tag. Releases up to 744dade ignore that, and run on without being heard.
- *
- * A suspect's STATUS_ASK and HERE pass, since a peer that has moved does not repeat its HERE. */
+ * start as its tag. Releases up to 744dade ignore that, and run on without being heard. */
 #include "actors/runtime/actor_private.h"
 
 #include "actors/os/clock.h"
 #include "wire/base/figures.h"
 
 #define ORIGINAL "peers.original" /* the address at which the original answers */
+
+/* A peer sends its HERE once, so a suspect's one waits until that process is heard. */
+static void keep_place(struct actor *self, const struct wire_message *message, bool is_held)
+{
+    struct wire_message *here = &self->clones[message->sender.replica].here;
+    if (is_held && message->type == WIRE_MESSAGE_HERE) {
+        wire_message_clear(here);
+        *here = *message;
+        buf_ref(here->payload);
+    } else if (!is_held && here->payload != NULL && here->sender.start == message->sender.start) {
+        self->senseless_places += !actor_hear_place(self, here);
+        wire_message_clear(here);
+    }
+}
 
 bool actor_holds_back(struct actor *self, const struct wire_message *message)
 {
@@ -24,7 +36,14 @@ bool actor_holds_back(struct actor *self, const struct wire_message *message)
         clone->connection = message->client;
         actor_send(self, WIRE_ROLE_ACCEPTOR, sender->replica, &question);
     }
+    keep_place(self, message, verdict != SMR_CLONE_PASS);
     return verdict != SMR_CLONE_PASS;
+}
+
+void actor_free_clones(struct actor *self)
+{
+    for (int i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        wire_message_clear(&self->clones[i].here);
 }
 
 static void tell_clone(struct actor *self, wire_replica peer, uint64_t start)
@@ -39,6 +58,7 @@ static void tell_clone(struct actor *self, wire_replica peer, uint64_t start)
     notice.payload = wire_writer_take(&figures);
     actor_put_on(self, port, &self->clones[peer].connection, &notice);
     wire_message_clear(&notice);
+    wire_message_clear(&self->clones[peer].here);
     wire_writer_free(&figures);
     wire_say_gated(&self->gate, clock_now(),
                    "ignoring a second process of %s: the first one still answers at %s",

@@ -575,8 +575,7 @@ static void tell_place(struct actor *self, wire_replica peer)
     wire_message_clear(&message);
 }
 
-/* A peer's HERE. False: it makes no sense. */
-static bool hear_place(const struct actor *self, const struct wire_message *message)
+bool actor_hear_place(const struct actor *self, const struct wire_message *message)
 {
     if (!is_of_group(self, &message->sender))
         return false;
@@ -625,8 +624,8 @@ bool actor_take_outside(struct actor *self, struct actor_socket *socket, const s
         wire_message_clear(&answer);
         return true;
     }
-    if (message->type == WIRE_MESSAGE_HERE) {
-        self->senseless_places += socket->link != ACTOR_LINK_PEERS || !hear_place(self, message);
+    if (message->type == WIRE_MESSAGE_HERE && !is_held) {
+        self->senseless_places += socket->link != ACTOR_LINK_PEERS || !actor_hear_place(self, message);
         return true;
     }
     if (socket->link == ACTOR_LINK_MANAGER && message->type == WIRE_MESSAGE_STATUS)

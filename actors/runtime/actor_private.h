@@ -45,6 +45,7 @@ struct actor_route {
 struct actor_clone {
     struct smr_clone_check check;  /* whether a second process of the peer speaks */
     struct wire_client connection; /* of that process, at the port for peers */
+    struct wire_message here;      /* its HERE, held back; no payload: none */
 };
 
 struct actor {
@@ -169,12 +170,16 @@ bool actor_watch_lines(struct actor *self, wire_time now);
 /* Whether a message is not for the role, but about who and where replicas are: a question, an answer or a notice. */
 bool actor_take_outside(struct actor *self, struct actor_socket *socket, const struct wire_message *message);
 
+/* Takes a peer's HERE. False: it makes no sense. */
+bool actor_hear_place(const struct actor *self, const struct wire_message *message);
+
 /* Returns true if a message at the port for peers may be a clone's, so that the role must not get it. */
 bool actor_holds_back(struct actor *self, const struct wire_message *message);
 /* Takes a message from a peer's DEALER. Ends the process if the peer has found it to be a clone. */
 void actor_hear_peer(struct actor *self, const struct wire_message *message);
 /* Call it when a peer's DEALER has no more messages: its connection may have broken. */
 void actor_check_connection(struct actor *self, struct actor_socket *socket);
+void actor_free_clones(struct actor *self);
 
 /* The answer to a STATUS_ASK in the name of the role; the caller clears it. */
 struct wire_message actor_status(struct actor *self, const struct wire_message *ask);

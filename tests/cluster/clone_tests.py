@@ -38,7 +38,7 @@ def test_clone_of_a_manager_ends_at_its_start(place):
     with place.cluster(rf=1) as cluster:
         peers = copy_running(place, cluster, "m.1")
         run_node(cluster, "m.1", place.path("clone"), man_listen=nobody(), p2p_listen=nobody()).refused(
-            EXIT_IDENTITY, "is running already", cluster.topology.p2p_address("m.1"), place.path("clone"))
+            EXIT_IDENTITY, "is running already", cluster.topology.address("m.1"), place.path("clone"))
         require_unharmed(cluster, "m.1", peers)
 
 

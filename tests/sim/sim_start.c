@@ -5,6 +5,7 @@
  *   - A clone of a manager ends before it opens its directory, if a peer and the original answer. */
 #include "manager/starter.h"
 #include "tests/sim/sim_cluster.h"
+#include "wire/cluster/topology.h"
 
 enum { SILENT = 100 }; /* of a thousand questions amid faults */
 
@@ -21,10 +22,11 @@ static struct client_status status_of_manager(const struct sim *sim, const struc
     struct client_status status = {.sender = sim_node_sender(node)};
     for (wire_replica i = 0; i < sim->groups[0].plan.seats; i++) {
         const char *address = sim_listed_address(sim, WIRE_GROUP_MANAGERS, i);
-        char name[WIRE_FIGURE_NAME_MAX];
-        snprintf(name, sizeof name, "peer_%u.address", i);
-        if (i != node->replica && address != NULL)
-            wire_figure_text(&status.figures, name, address);
+        struct wire_seat seat = {.group = WIRE_GROUP_MANAGERS, .replica = i};
+        if (address == NULL)
+            continue;
+        sim_seat_place(&seat, sim_host_of(address));
+        wire_topology_figure(&seat, &status.figures);
     }
     return status;
 }

@@ -14,7 +14,7 @@ static struct starter starter;
 /* The nodes that answer; cluster 0: none does. */
 static struct {
     uint64_t peers;              /* the hash of managers 1 and 2, at "1:2" and "2:2" */
-    struct wire_sender original; /* at "0:2", where they find manager 0 */
+    struct wire_sender original; /* at "m:1", where they find manager 0 */
     uint64_t servers;            /* the cluster at "s:1" ... */
     uint64_t rebuilds;           /* ... and how often its managers were rebuilt */
 } world;
@@ -38,13 +38,13 @@ static void answer(const char *address, struct client_status *status)
     if (address[0] == 's') {
         status->sender = (struct wire_sender){.cluster = world.servers, .role = WIRE_ROLE_API};
         wire_figure_number(&status->figures, "topology.rebuilds", world.rebuilds);
-    } else if (address[0] == '0') {
+    } else if (address[0] == 'm') {
         status->sender = world.original;
     } else if (address[0] == '1' || address[0] == '2') {
         status->sender = (struct wire_sender){.cluster = world.peers,
                                               .group = WIRE_GROUP_MANAGERS,
                                               .replica = (wire_replica)(address[0] - '0')};
-        wire_figure_text(&status->figures, "peer_0.address", "0:2");
+        wire_figure_text(&status->figures, "manager_0.address", "m:1");
     }
     status->error = status->sender.cluster == 0 ? WIRE_FAILED : WIRE_OK;
 }
