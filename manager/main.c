@@ -13,7 +13,7 @@
 #include "manager/map_machine.h"
 #include "manager/oracle.h"
 #include "manager/rebuild.h"
-#include "manager/start.h"
+#include "manager/starter/start.h"
 #include "manager/stored.h"
 #include "wire/cluster/map.h"
 #include "wire/cli/say.h"

@@ -1,17 +1,19 @@
 """Mutants of the defence against clones, and of a manager's start: see mutants.py."""
 
-CLONES, STARTER = "smr/clones.c", "manager/starter.c"
+CLONES, STARTER = "smr/clones.c", "manager/starter/starter.c"
 SMR, MANAGER = "unit-smr", "unit-manager"
 
 CLONE_MUTANTS = [
     ("clone: is heard while the question is open", CLONES, "return SMR_CLONE_HOLD;", "return SMR_CLONE_PASS;", SMR),
-    ("clone: a moved peer is never heard", CLONES, "now - self->asked_at < SMR_CLONE_WAIT", "now >= self->asked_at", SMR),
+    ("clone: a moved peer is never heard", CLONES, "now - self->asked_at < SMR_CLONE_WAIT", "now >= self->asked_at",
+     SMR),
     ("clone: a new disk is taken for one", CLONES, "!birth_equal(sender->birth, self->birth)", "false", SMR),
     ("clone: a late answer is proof", CLONES, " || message->status.tag != self->tag", "", SMR),
     ("clone: a proof counts twice", CLONES, "    self->suspect = 0;\n", "", SMR),
     ("clone: a restarted peer testifies against itself", CLONES, "if (message->sender.start != self->start)",
      "if (false)", SMR),
-    ("starter: a clone starts", STARTER, "birth_equal(there->birth, self->identity.birth)", "there == NULL"),
+    ("starter: a clone starts", STARTER, "birth_equal(there->birth, self->identity.birth)",
+     "there == NULL"),
     ("starter: an earlier disk keeps its replacement out", STARTER, "birth_equal(there->birth, self->identity.birth)",
      "there != NULL", MANAGER),
     ("starter: bootstraps over running servers", STARTER, "self->has_predecessor = cluster != 0;",

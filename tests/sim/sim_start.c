@@ -1,9 +1,9 @@
-/* The simulator's shell of the managers' starter (manager/starter.h), as manager/start.c is the
+/* The simulator's shell of the managers' starter (manager/starter/starter.h), as manager/starter/start.c is the
  * real one. A start takes no time: other nodes answer at once, or amid faults not at all.
  *
  *   - A manager bootstraps no cluster over servers that answer.
  *   - A clone of a manager ends before it opens its directory, if a peer and the original answer. */
-#include "manager/starter.h"
+#include "manager/starter/starter.h"
 #include "tests/sim/sim_cluster.h"
 #include "wire/cluster/topology.h"
 

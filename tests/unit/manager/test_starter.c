@@ -1,5 +1,5 @@
 /* What manager 0 does with its directory, by what its peers and the servers answer. */
-#include "manager/starter.h"
+#include "manager/starter/starter.h"
 
 #include "tests/unit/support/test.h"
 

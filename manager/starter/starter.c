@@ -1,6 +1,6 @@
 /* The steps stand in the order in which they run. Each one ends with `then`, which names a task and
  * the step that takes its result. */
-#include "manager/starter.h"
+#include "manager/starter/starter.h"
 
 #include <inttypes.h>
 #include <stdarg.h>

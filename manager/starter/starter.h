@@ -1,6 +1,6 @@
 /* The *starter* decides what a manager's process does with its directory: bootstrap a cluster, join
  * its peers, or end. Pure, like a server's joiner: it names one task at a time, and its shell
- * (manager/start.c, or the simulator) carries that out.
+ * (manager/starter/start.c, or the simulator) carries that out.
  *
  *     ask the peers                a new directory keeps its first flags, so it refuses those that
  *                                  a majority contradicts

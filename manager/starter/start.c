@@ -1,11 +1,11 @@
-#include "manager/start.h"
+#include "manager/starter/start.h"
 
 #include <errno.h>
 #include <unistd.h>
 
 #include "actors/os/random.h"
 #include "actors/runtime/actor.h"
-#include "manager/starter.h"
+#include "manager/starter/starter.h"
 #include "wire/cli/say.h"
 #include "wire/net/dial.h"
 
