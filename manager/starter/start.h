@@ -1,4 +1,4 @@
-/* Carries out the tasks of the starter (manager/starter/starter.h) on a manager's directory and network. A
+/* Carries out the tasks of the starter (starter.h) on a manager's directory and network. A
  * refusal ends the process.
  *
  * One for the process. Thread: `main`, before anything is served. */

@@ -1,5 +1,5 @@
-/* The simulator's shell of the managers' starter (manager/starter/starter.h), as manager/starter/start.c is the
- * real one. A start takes no time: other nodes answer at once, or amid faults not at all.
+/* The simulator's shell of the managers' starter (manager/starter/), as start.c there is the real
+ * one. A start takes no time: other nodes answer at once, or amid faults not at all.
  *
  *   - A manager bootstraps no cluster over servers that answer.
  *   - A clone of a manager ends before it opens its directory, if a peer and the original answer. */
