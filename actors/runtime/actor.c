@@ -44,6 +44,7 @@ void actor_destroy(struct actor **actor)
     if (self == NULL)
         return;
     actor_drop_packed(self);
+    actor_free_clones(self);
     for (size_t i = 0; i < self->socket_count; i++) {
         frames_inbox_free(&self->sockets[i].inbox);
         if (actor_socket_is_zmq(&self->sockets[i]))
@@ -435,6 +436,8 @@ static bool drain(struct actor *self, struct actor_socket *socket)
         struct wire_message message;
         enum frames_outcome outcome = actor_receive(self, socket, &message);
         socket->ready = outcome != FRAMES_NOTHING;
+        if (outcome == FRAMES_NOTHING && socket->link == ACTOR_LINK_PEER)
+            actor_check_connection(self, socket);
         if (outcome == FRAMES_NOTHING)
             return i > 0;
         if (outcome != FRAMES_MESSAGE)

@@ -390,6 +390,7 @@ static void finish(struct sim *sim)
         finish_orders(sim);
     }
     sim_converge(sim);
+    sim_start_clone(sim, &sim->nodes[sim->seed % 3 % (uint64_t)sim->node_count]);
     spoil_replicas(sim);
     sim_serve_new_client(sim);
     sim_converge(sim);
