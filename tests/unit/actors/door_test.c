@@ -9,6 +9,7 @@
 #include "actors/os/clock.h"
 #include "actors/net/door_client.h"
 #include "tests/unit/actors/door_stand.h"
+#include "tests/unit/actors/toy.h"
 #include "tests/unit/support/test.h"
 
 enum {
@@ -175,15 +176,6 @@ TEST(test_door_gives_each_client_its_turn)
     wire_writer_free(&one);
 }
 
-/* The linker's --wrap leads all calls of clock_now here. */
-__typeof__(clock_now) __real_clock_now, __wrap_clock_now;
-static wire_time stopped_at; /* 0: the clock runs */
-
-wire_time __wrap_clock_now(void)
-{
-    return stopped_at != 0 ? stopped_at : __real_clock_now();
-}
-
 /* The door waits for half a second. Its clock stands still, so the client may read as late as it likes. */
 TEST(test_door_writes_answers_before_it_closes)
 {
@@ -196,9 +188,9 @@ TEST(test_door_writes_answers_before_it_closes)
     for (int i = 0; i < ANSWERS; i++)
         ck_assert(stand_answer(&stand, &request, LARGE));
     wire_message_clear(&request);
-    stopped_at = clock_now();
+    toy_stop_clock(clock_now());
     door_close(&stand.door);
-    stopped_at = 0;
+    toy_stop_clock(0);
     zmq_pollitem_t item = {.socket = dealer, .events = ZMQ_POLLIN};
     for (; got < ANSWERS && zmq_poll(&item, 1, 10000) == 1; got++) {
         struct wire_message reply;

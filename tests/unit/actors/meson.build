@@ -41,7 +41,7 @@ actors_test_exe = executable(
   'toy.c',
   include_directories: root_inc,
   dependencies: [actors_dep, support_dep, check_dep],
-  # runtime_test.c watches a thread fall asleep, door_test.c stops the clock, and state_model.c measures commits.
+  # runtime_test.c watches a thread fall asleep, toy.c stops the clock, and state_model.c measures commits.
   link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now,--wrap=mdb_txn_commit',
 )
 # They take longest, so two halves run at a time. Some tests end their process, so each gets its own.

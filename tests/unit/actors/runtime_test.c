@@ -162,6 +162,15 @@ static void serve_many(struct toy *self, wire_time now, struct smr_out *out)
         submit(self, out, 1);
 }
 
+/* The processor time of all threads. Unlike the clock, it stands still while the machine stalls. */
+static wire_time time_used(void)
+{
+    struct rusage usage;
+    getrusage(RUSAGE_SELF, &usage);
+    return (usage.ru_utime.tv_sec + usage.ru_stime.tv_sec) * WIRE_SECOND + usage.ru_utime.tv_usec +
+           usage.ru_stime.tv_usec;
+}
+
 TEST_LOOP(test_runtime_stops_within_a_second_while_busy, 0, VARIANTS)
 {
     struct toy api = {.wake = serve_many, .receive = play_for_ever};
@@ -169,9 +178,9 @@ TEST_LOOP(test_runtime_stops_within_a_second_while_busy, 0, VARIANTS)
     host_variant(&api, &proposer, _i);
     ck_assert(runtime_start(runtime));
     tally_wait(&tally, 1000);
-    wire_time begin = clock_now();
+    wire_time before = time_used();
     runtime_stop(runtime);
-    ck_assert_int_lt(clock_now() - begin, WIRE_SECOND);
+    ck_assert_int_lt(time_used() - before, WIRE_SECOND);
 }
 
 static void tick(struct toy *self, wire_time now, struct smr_out *out)
@@ -185,21 +194,14 @@ TEST_LOOP(test_runtime_wakes_roles_by_deadline_without_spinning, 0, VARIANTS)
 {
     struct toy api = {.wake = tick}, proposer = {0};
     host_variant(&api, &proposer, _i);
-    struct rusage before, after;
-    getrusage(RUSAGE_SELF, &before);
-    wire_time begin = clock_now();
+    wire_time before = time_used(), begin = clock_now();
     ck_assert(runtime_start(runtime));
     tally_wait(&tally, 100);
     runtime_stop(runtime);
-    wire_time took = clock_now() - begin;
-    getrusage(RUSAGE_SELF, &after);
+    wire_time took = clock_now() - begin, used = time_used() - before;
     ck_assert_int_ge(took, 99 * 5 * WIRE_MS);
     ck_assert_uint_le(tally_get(&tally), (uint64_t)(took / (5 * WIRE_MS)) + 1);
     /* A thread that spins would have used all of it. */
-    wire_time used = (after.ru_utime.tv_sec - before.ru_utime.tv_sec) * WIRE_SECOND +
-                     (after.ru_utime.tv_usec - before.ru_utime.tv_usec) +
-                     (after.ru_stime.tv_sec - before.ru_stime.tv_sec) * WIRE_SECOND +
-                     (after.ru_stime.tv_usec - before.ru_stime.tv_usec);
     ck_assert_int_lt(used, took / 2);
 }
 

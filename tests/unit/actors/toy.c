@@ -4,8 +4,26 @@
 #include <errno.h>
 #include <time.h>
 
+#include "actors/os/clock.h"
 #include "wire/log/batch.h"
 #include "wire/base/figures.h"
+
+/* --- the clock -------------------------------------------------------------------------------- */
+
+/* The linker's --wrap leads all calls of clock_now here. */
+__typeof__(clock_now) __real_clock_now, __wrap_clock_now;
+static _Atomic wire_time stopped_at; /* 0: the clock runs */
+
+wire_time __wrap_clock_now(void)
+{
+    wire_time at = stopped_at;
+    return at != 0 ? at : __real_clock_now();
+}
+
+void toy_stop_clock(wire_time at)
+{
+    stopped_at = at;
+}
 
 /* --- tallies ---------------------------------------------------------------------------------- */
 

@@ -62,6 +62,9 @@ struct toy_log {
 };
 struct smr_log toy_log_of(struct toy_log *self);
 
+/* From now on clock_now returns `at` in all threads. 0: it returns the real time again. */
+void toy_stop_clock(wire_time at);
+
 /* A batch of one command with `size` bytes. */
 struct buf *toy_batch(size_t size);
 
