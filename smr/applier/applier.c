@@ -39,7 +39,8 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
     } else if (message->type == WIRE_MESSAGE_TAKEN) {
         applier_make_room(self, message->taken.given, out);
     } else if (message->type == WIRE_MESSAGE_PING) {
-        smr_steps_answer(&self->steps, &self->self, message, out);
+        smr_steps_answer(&self->steps, &self->self, message, out)->pong.commit =
+            applier_holds_writes_back(self) ? (uint64_t)applier_checkpoint_time(self, now) : 0;
     } else {
         assert(message->type == WIRE_MESSAGE_READ_AT);
         applier_receive_read(self, message, out);
@@ -65,6 +66,7 @@ static void report(struct applier *self, wire_time now, struct smr_out *out)
     m->applied.spare = self->spare;
     m->applied.features = self->features;
     m->applied.cluster = smr_summarize(&self->machine).cluster;
+    m->applied.checkpoint_time = (uint64_t)applier_checkpoint_time(self, now);
     self->reported = self->applied;
     self->reported_saved = self->saved;
     self->unreported_bytes = 0;

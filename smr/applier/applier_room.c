@@ -161,3 +161,14 @@ void applier_press(struct applier *self, wire_time now, struct smr_out *out)
     m->pressure.full = starved;
     m->pressure.gap = (uint64_t)gap;
 }
+
+/* A full disk has its own remedy (smr/proposer/disk.c). */
+bool applier_holds_writes_back(const struct applier *self)
+{
+    return !self->starved && (self->pressed || self->gap > 0);
+}
+
+wire_time applier_checkpoint_time(const struct applier *self, wire_time now)
+{
+    return wire_time_max(self->checkpoint_took, self->image != NULL ? now - self->frozen_at : 0);
+}

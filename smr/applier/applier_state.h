@@ -191,6 +191,10 @@ void applier_note_saved_live(struct applier *self, uint64_t live_bytes);
 uint64_t applier_reusable_bytes(const struct applier *self);
 bool applier_must_wait(struct applier *self);
 void applier_press(struct applier *self, wire_time now, struct smr_out *out);
+/* Returns true if the API was told to slow or refuse writes until a checkpoint is done. */
+bool applier_holds_writes_back(const struct applier *self);
+/* Returns how long the last checkpoint took, or the present one so far if that is longer. */
+wire_time applier_checkpoint_time(const struct applier *self, wire_time now);
 
 /* --- applier_restore.c ------------------------------------------------------------------------ */
 

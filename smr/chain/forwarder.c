@@ -330,6 +330,7 @@ static void forwarder_wake(void *role, wire_time now, struct smr_out *out)
         self->tick = now + self->timing.resend;
         return;
     }
+    self->lag.leads = self->state == FORWARDER_ACTIVE && forwarder_is_head(self);
     if (now >= self->lag.tick_at)
         smr_lag_wake(&self->lag, now, self->replica_count, self->owed_bytes, out);
     if (now >= self->pulse_deadline) {

@@ -129,6 +129,7 @@ struct history {
 /* What pings.c keeps. */
 struct pings {
     struct smr_steps steps;    /* of this thread */
+    uint64_t checkpoint_time;  /* as the applier said last */
     size_t put_bytes;          /* of the slots that the next commit holds */
     struct smr_mean commits;   /* how long they took since the own proposer's last PING */
     wire_time last_commit;     /* how long the last one took */

@@ -38,6 +38,7 @@ static void answer_peer(struct keeper *self, const struct wire_message *m, struc
     wire_time silence = self->now - (wire_time)own->at;
     struct wire_message *n = keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_PONG, m);
     n->pong = (struct wire_pong_body){.at = m->ping.at,
+                                      .commit = self->pings.checkpoint_time,
                                       .threads = silence >= SMR_WAITS_SLICE ? (uint64_t)silence
                                                                             : own->threads,
                                       .disk = own->disk,

@@ -22,7 +22,7 @@ enum {
     LINK_BYTES_PER_US = 10, /* a healthy link carries at least so many */
 };
 
-static const char *const part_names[SMR_LAG_PARTS] = {"threads", "disk", "network"};
+static const char *const part_names[SMR_LAG_PARTS] = {"threads", "disk", "network", "checkpoints"};
 static const enum wire_role siblings[] = {WIRE_ROLE_API, WIRE_ROLE_APPLIER, WIRE_ROLE_ACCEPTOR};
 
 void smr_lag_init(struct smr_lag *lag, const struct smr_config *config,
@@ -31,6 +31,7 @@ void smr_lag_init(struct smr_lag *lag, const struct smr_config *config,
     *lag = (struct smr_lag){.self = self,
                             .timing = config->timing,
                             .reacts = !config->keeps_slow,
+                            .bears_distance = config->protocol == WIRE_PROTOCOL_CHAIN,
                             .all_know_ping = config->protocol == WIRE_PROTOCOL_QUEPAXA,
                             .random.state = config->seed,
                             .tick_at = config->timing.ping == 0 ? WIRE_NEVER : 0};
@@ -69,6 +70,8 @@ wire_replica smr_lag_fastest(const struct smr_lag *self, wire_time now, unsigned
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
         const wire_time *peaks = self->peers[i].peaks;
         wire_time sum = peaks[SMR_LAG_THREADS] + peaks[SMR_LAG_DISK] + peaks[SMR_LAG_NETWORK];
+        if (self->part == SMR_LAG_CHECKPOINTS)
+            sum += peaks[SMR_LAG_CHECKPOINTS];
         if ((bits >> i & 1) != 0 && sum < least) {
             least = sum;
             found = i;
@@ -88,6 +91,8 @@ static void receive_from_sibling(struct smr_lag *self, wire_time now, const stru
 {
     self->owed_since[m->sender.role] = 0;
     smr_waits_add(&self->threads, now, wait_of(m->pong.waited));
+    if (m->sender.role == WIRE_ROLE_APPLIER && self->leads)
+        smr_waits_add(&self->checkpoints, now, wait_of(m->pong.commit));
     if (m->sender.role != WIRE_ROLE_ACCEPTOR)
         return;
     self->pingable = (unsigned)m->pong.pingable;
@@ -106,6 +111,7 @@ static void receive_from_peer(struct smr_lag *self, wire_time now, const struct 
     peer->peaks[SMR_LAG_THREADS] = wait_of(m->pong.threads);
     peer->peaks[SMR_LAG_DISK] = wait_of(m->pong.disk);
     peer->peaks[SMR_LAG_NETWORK] = wait_of(m->pong.network);
+    peer->peaks[SMR_LAG_CHECKPOINTS] = wait_of(m->pong.commit);
     peer->is_slow = m->pong.is_slow;
     if (!m->pong.has_paused || peer->paused_since == 0)
         peer->paused_since = m->pong.has_paused ? peer->pinged_at : 0;
@@ -166,6 +172,7 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
     self->lags[SMR_LAG_THREADS] = smr_waits_reached(&self->threads, now, LAG_SLICES);
     self->lags[SMR_LAG_DISK] = smr_waits_reached(&self->disk, now, LAG_SLICES);
     self->lags[SMR_LAG_NETWORK] = trip_to_majority(self, now, voters, LAG_SLICES, 0);
+    self->lags[SMR_LAG_CHECKPOINTS] = smr_waits_reached(&self->checkpoints, now, LAG_SLICES);
     self->peaks[SMR_LAG_THREADS] = smr_waits_reached(&self->threads, now, PEAK_SLICES);
     self->peaks[SMR_LAG_DISK] = wire_time_max(smr_waits_reached(&self->disk, now, PEAK_SLICES),
                                               smr_waits_newest(&self->disk));
@@ -174,6 +181,13 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */
+
+/* Checkpoints run beside the calls, so a long one is no wait. */
+static wire_time longest_wait(const struct smr_lag_peer *peer)
+{
+    return wire_time_max(wire_time_max(peer->peaks[SMR_LAG_THREADS], peer->peaks[SMR_LAG_DISK]),
+                         peer->peaks[SMR_LAG_NETWORK]);
+}
 
 /* A peer that waits as long in another part would serve no better. And threads also wait for an
  * overloaded disk, so that may be the same trouble. A round trip includes the threads' pauses at
@@ -191,7 +205,7 @@ static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *pee
         return false;
     wire_time pauses = (part != SMR_LAG_THREADS ? peer->peaks[SMR_LAG_THREADS] : 0) +
                        (part == SMR_LAG_NETWORK ? self->peaks[SMR_LAG_THREADS] : 0);
-    return peak <= lag / FACTOR && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses;
+    return peak <= lag / FACTOR && longest_wait(peer) < lag - pauses;
 }
 
 static bool lags_behind(const struct smr_lag *self, wire_time now, uint8_t voters,
@@ -215,11 +229,19 @@ static void become_slow(struct smr_lag *self, wire_time now, struct smr_out *out
         self->lag / WIRE_MS, part_names[self->part]);
 }
 
+static bool is_to_blame(const struct smr_lag *self, wire_time now, uint8_t voters,
+                        enum smr_lag_part part)
+{
+    bool is_borne = part == SMR_LAG_NETWORK && self->bears_distance;
+    return !is_borne && lags_behind(self, now, voters, part);
+}
+
 static void judge(struct smr_lag *self, wire_time now, uint8_t voters, struct smr_out *out)
 {
     enum smr_lag_part part = SMR_LAG_THREADS;
-    while (part < SMR_LAG_PARTS && !lags_behind(self, now, voters, part))
+    while (part < SMR_LAG_PARTS && !is_to_blame(self, now, voters, part))
         part++;
+    self->is_far = self->bears_distance && lags_behind(self, now, voters, SMR_LAG_NETWORK);
     if (part < SMR_LAG_PARTS) {
         self->part = part;
         self->lag = self->lags[part];
@@ -329,8 +351,9 @@ void smr_lag_figures(const struct smr_lag *self, struct wire_writer *out)
     for (enum smr_lag_part part = SMR_LAG_THREADS; part < SMR_LAG_PARTS; part++)
         wire_figure_number_of(out, "wait_us", part_names[part], (uint64_t)self->lags[part]);
     wire_figure_number(out, "slow.count", self->count);
-    if (!self->is_slow)
+    if (!self->is_slow && !self->is_far)
         return;
-    wire_figure_text(out, "slow.part", part_names[self->part]);
-    wire_figure_number(out, "slow.wait_us", (uint64_t)self->lag);
+    wire_figure_text(out, "slow.part", part_names[self->is_slow ? self->part : SMR_LAG_NETWORK]);
+    wire_figure_number(out, "slow.wait_us",
+                       (uint64_t)(self->is_slow ? self->lag : self->lags[SMR_LAG_NETWORK]));
 }

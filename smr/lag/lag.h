@@ -1,10 +1,11 @@
 /* Finds out whether this replica is slow. Each proposer and each forwarder has one.
  *
- * It measures the waits of three parts of its replica (smr/lag/waits.h):
+ * It measures the waits of four parts of its replica (smr/lag/waits.h):
  *
- *   threads  how long the proposer, the API, the applier or the acceptor stood still (steps.h)
- *   disk     how long commits take, and how long the acceptor has not answered
- *   network  the round trip to the nearest majority, beyond timing.far
+ *   threads      how long the proposer, the API, the applier or the acceptor stood still (steps.h)
+ *   disk         how long commits take, and how long the acceptor has not answered
+ *   network      the round trip to the nearest majority, beyond timing.far
+ *   checkpoints  how long one takes, while this replica leads and writes have to wait for it
  *
  * For that it sends PING to its siblings and to its peers' acceptors. A peer's PONG carries that
  * peer's own waits (smr/keeper/pings.c).
@@ -12,6 +13,9 @@
  * The replica is *slow* if a part has waited long in several of the last seconds, and far longer
  * than the same part of a majority of the group. So if all replicas are slow, none is. Each replica
  * judges only itself.
+ *
+ * The network never makes a member of a chain slow; its figures only name it. A steady delay cannot
+ * be told from distance, and a far member may be the only one that survives the loss of a site.
  *
  * It stays slow for a hold time after the evidence has ended. That time grows with each relapse. A
  * peer that is held to be slow counts as faster only than a replica that is stuck. So the hold times
@@ -28,7 +32,13 @@
 #include "wire/base/random.h"
 
 /* In the order of blame: threads that stand still also make commits and round trips look long. */
-enum smr_lag_part { SMR_LAG_THREADS, SMR_LAG_DISK, SMR_LAG_NETWORK, SMR_LAG_PARTS };
+enum smr_lag_part {
+    SMR_LAG_THREADS,
+    SMR_LAG_DISK,
+    SMR_LAG_NETWORK,
+    SMR_LAG_CHECKPOINTS,
+    SMR_LAG_PARTS
+};
 
 /* What a replica knows of one peer. */
 struct smr_lag_peer {
@@ -43,6 +53,8 @@ struct smr_lag {
     const struct wire_sender *self; /* the owner's signature */
     struct smr_timing timing;       /* the replica's timeouts (smr/config.h) */
     bool reacts;                    /* the group is to route around slow replicas */
+    bool bears_distance;            /* the group keeps a replica however far away it is */
+    bool leads;                     /* this replica takes the writes; the owner sets it */
     struct wire_random random;      /* varies the ticks, so that no rhythm hides between them */
 
     struct smr_steps steps;                /* the steps of the owner's thread; it notes them */
@@ -53,12 +65,13 @@ struct smr_lag {
     bool all_know_ping;                    /* no older program speaks the group's protocol */
     wire_time allowance;                   /* part of a round trip that is not the link's fault */
 
-    struct smr_waits threads, disk;                    /* the waits of this replica */
+    struct smr_waits threads, disk, checkpoints;       /* the waits of this replica */
     struct smr_lag_peer peers[WIRE_REPLICA_COUNT_MAX]; /* indexed by replica */
     wire_time lags[SMR_LAG_PARTS];                     /* own waits that are evidence against it */
     wire_time peaks[SMR_LAG_PARTS]; /* own waits that peers compare theirs with */
     bool has_paused;                /* a thread stood still lately */
 
+    bool is_far;            /* its network lags, and the group bears that */
     bool is_slow;           /* this replica is judged to be slow */
     enum smr_lag_part part; /* while slow: what is to blame ... */
     wire_time lag;          /* ... and how long that waited at the newest evidence */

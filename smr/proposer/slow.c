@@ -22,6 +22,7 @@ static void give_way(struct proposer *self, wire_time now, struct smr_out *out)
 void slow_wake(struct proposer *self, wire_time now, struct smr_out *out)
 {
     bool leads = self->state == PROPOSER_LEADING;
+    self->lag.leads = leads;
     bool has_changed =
         smr_lag_wake(&self->lag, now, self->known.voters, leads ? self->flight_bytes : 0, out);
     self->avoided = smr_lag_avoided_bits(&self->lag, now);

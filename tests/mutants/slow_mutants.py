@@ -6,7 +6,7 @@ SLOW, HAND, UNIT = "smr/proposer/slow.c", "smr/proposer/handover.c", "unit-smr"
 SLOW_MUTANTS = [
     ("slow: peers are not compared with", LAG, " && is_faster(self, &self->peers[i], part)", "", "slow machines"),
     ("slow: a peer's other parts do not matter", LAG,
-     " && smr_time_of_rank(peer->peaks, SMR_LAG_PARTS, 1) < lag - pauses", " + 0 * pauses", UNIT),
+     " && longest_wait(peer) < lag - pauses", " + 0 * pauses", UNIT),
     ("slow: pauses are blamed on the network", LAG, "< lag - pauses", "< lag - 0 * pauses", UNIT),
     ("slow: one faster peer is enough", LAG, "(self->is_slow ? 1 : smr_quorum(voters))", "1", UNIT),
     ("slow: any wait is evidence", LAG, "self->lags[part] >= LAG_MIN && ", "", UNIT),

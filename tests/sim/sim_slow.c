@@ -100,6 +100,12 @@ static bool is_in_the_way(const struct sim *sim, const struct sim_node *node)
     return sim_node_leads(node) || wire_chain_place(chain, node->replica) >= 0;
 }
 
+/* A chain bears a member's distance. */
+static bool has_to_stay(const struct sim *sim, const struct sim_node *node)
+{
+    return sim_node_is_chain(sim, node) && node->slow_part.kind == SIM_SLOW_LINK;
+}
+
 /* Managers commit too seldom for a slow disk to show. */
 static void begin_scene(struct sim *sim)
 {
@@ -126,7 +132,7 @@ static void begin_scene(struct sim *sim)
         victim = sim_node_leads(&nodes[i]) ? &nodes[i] : victim;
     make_slow(sim, victim, slowness);
     scene->victim = victim->index;
-    scene->allowed += is_in_the_way(sim, victim);
+    scene->allowed += is_in_the_way(sim, victim) && !has_to_stay(sim, victim);
     sim->happenings->slow_ones_in_the_way += is_in_the_way(sim, victim);
 }
 
@@ -157,7 +163,7 @@ static void judge_victim(const struct sim *sim, const struct sim_node *node)
     const char *part = blamed_parts[node->slow_part.kind];
     if (!calls_itself_slow(sim, node, part))
         sim_fail(sim, "node %d does not find its %s slow", node->index, part);
-    if (is_in_the_way(sim, node))
+    if (is_in_the_way(sim, node) && !has_to_stay(sim, node))
         sim_fail(sim, "node %d is slow, and its group still waits for it", node->index);
 }
 

@@ -2,8 +2,9 @@
  * a disk, or a network card.
  *
  * In some lives nothing else goes wrong. There a replica that alone is slow has to name the right
- * part and give way within five seconds. No other replica may call itself slow, and no other change
- * of leaders or members may happen, also if all replicas of the group are slow alike. */
+ * part and give way within five seconds; but a chain keeps a member with a slow network. No other
+ * replica may call itself slow, and no other change of leaders or members may happen, also if all
+ * replicas of the group are slow alike. */
 #ifndef MADKV_TESTS_SIM_SIM_SLOW_H
 #define MADKV_TESTS_SIM_SIM_SLOW_H
 

@@ -326,7 +326,9 @@ static bool replica_is_damaged(const struct subject *of, char text[PICTURE_REASO
 
 static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    bool is_slow = picture_figure(of->replica, "slow.wait_us").known;
+    struct span part; /* a chain keeps a member that is only far away */
+    bool is_slow =
+        picture_text(of->replica, "slow.part", &part) && !span_equal(part, span_text("network"));
     return of->replica->in_chain && !of->replica->whole && of->replica->votes &&
            say(text, "%s is %s its chain", of->name,
                is_slow ? "too slow to be in" : "catching up to rejoin");

@@ -180,9 +180,10 @@ struct wire_generations {
 /* All slots up to `slot` are applied, so the acceptor may feed on; those up to `saved` are in a durable
  * checkpoint, so the log need not keep them for this replica. The next checkpoint will need so many bytes of the
  * disk; spare: so many are free in the state's own file beyond what it needs. features: in use at `slot`. cluster: as in
- * the machine's summary. */
+ * the machine's summary. checkpoint_time: how long a checkpoint takes here, in microseconds. */
 #define WIRE_APPLIED_FIELDS(F)                                                                     \
-    F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)
+    F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)       \
+    F(u64, checkpoint_time)
 /* Make the frozen state durable together with the image. attempt: counts up. Payload: the image (smr/applier/image.h). */
 #define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot) F(u64, attempt)
 /* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. attempt: of the question. */
@@ -434,8 +435,9 @@ struct wire_generations {
  * acceptor is told the rest. */
 #define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
 /* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
- * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From a peer:
- * what its proposer said last. */
+ * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From the own
+ * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From a peer: what its proposer said
+ * last; and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
 
 /*  (NAME, name, has payload) */

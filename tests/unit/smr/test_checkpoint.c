@@ -426,6 +426,14 @@ static void pass_a_second(void)
     stand_settle(stand);
 }
 
+/* What the applier says of its checkpoints when its proposer asks (smr/lag/lag.h). */
+static wire_time lag_said(void)
+{
+    stand_forget(stand);
+    stand_feed(stand, FROM(PROPOSER, 0, PING, .ping = {.at = (uint64_t)stand->now}));
+    return (wire_time)stand_find(stand, WIRE_MESSAGE_PONG)->pong.commit;
+}
+
 /* What frees room does so with a checkpoint: with more changes than fit into one nothing would ever be freed. Log time
  * goes on. */
 TEST(test_no_more_is_changed_than_a_checkpoint_has_room_for)
@@ -460,15 +468,20 @@ TEST(test_writes_slow_down_as_unsaved_changes_near_their_limit)
     feed_slots(1, 11);
     feed_slots(12, MOST / 2);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_PRESSURE), 0);
+    pass_a_second();
+    ck_assert_uint_ge(stand_find(stand, WIRE_MESSAGE_APPLIED)->applied.checkpoint_time, WIRE_SECOND);
+    ck_assert_int_eq(lag_said(), 0); /* no write waits yet */
     uint64_t gap = 0;
     for (wire_slot slot = MOST / 2; slot < MOST; slot += 10) {
         feed_slots(slot + 1, slot + 10);
         const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_PRESSURE);
         ck_assert(m->pressure.gap > gap && !m->pressure.on);
         gap = m->pressure.gap;
+        ck_assert_int_ge(lag_said(), WIRE_SECOND);
     }
     feed_slots(MOST + 1, MOST + 1);
     ck_assert(stand_find(stand, WIRE_MESSAGE_PRESSURE)->pressure.on);
+    ck_assert_int_ge(lag_said(), WIRE_SECOND);
 }
 
 TEST(test_checkpoint_begins_when_the_machine_wants_one)

@@ -16,9 +16,10 @@ enum { REPLICAS = 3, ANSWERS_MAX = 64 };
 
 /* What the role's siblings, peers and managers answer. */
 static struct {
-    wire_time commit;                      /* how long a commit of this replica takes */
-    bool is_stuck;                         /* the own acceptor answers nothing */
-    wire_time trip;                        /* the round trip to each peer */
+    wire_time commit;     /* how long a commit of this replica takes */
+    wire_time checkpoint; /* how long one takes while writes wait for it; 0: none wait */
+    bool is_stuck;        /* the own acceptor answers nothing */
+    wire_time trip;       /* the round trip to each peer */
     struct wire_pong_body peers[REPLICAS]; /* what each says of itself */
     unsigned silent;                       /* bit per peer that answers nothing */
     struct wire_chain chain;               /* the managers' view */
@@ -39,7 +40,8 @@ static struct wire_message pong_to(const struct smr_effect *ping)
                              .sender = stand_sender(ping->to, ping->to_replica),
                              .pong = world.peers[ping->to_replica]};
     m.pong.at = ping->message.ping.at - (ping->to_replica == 0 ? 0 : (uint64_t)world.trip);
-    m.pong.commit = (uint64_t)world.commit;
+    if (ping->to_replica == 0)
+        m.pong.commit = (uint64_t)(ping->to == WIRE_ROLE_APPLIER ? world.checkpoint : world.commit);
     m.pong.pingable = (1U << REPLICAS) - 2;
     return m;
 }
@@ -144,7 +146,7 @@ static struct smr_config config_of(enum smr_reads reads)
     config.timing.ping = smr_timing_default().ping;
     world.commit = QUICK;
     world.is_stuck = false;
-    world.trip = world.silent = 0;
+    world.checkpoint = world.trip = world.silent = 0;
     for (size_t i = 0; i < REPLICAS; i++)
         world.peers[i] = (struct wire_pong_body){.disk = QUICK};
     memset(&sent, 0, sizeof sent);
@@ -216,6 +218,16 @@ TEST(test_quepaxa_replica_whose_disk_is_stuck_from_its_start_finds_itself_slow)
     stand_free(stand);
     follow(&config);
     ck_assert_int_lt(live_until_slow_is(true), 3 * WIRE_SECOND);
+}
+
+TEST(test_long_checkpoints_neither_make_a_follower_slow_nor_excuse_its_disk)
+{
+    world.checkpoint = 9 * WIRE_SECOND;
+    live(2 * EVIDENCE);
+    ck_assert(!is_slow());
+    world.peers[1].commit = world.peers[2].commit = WIRE_SECOND;
+    world.commit = SLOW;
+    live_until_slow_is(true);
 }
 
 TEST(test_short_waits_are_no_evidence_however_fast_the_peers_are)
@@ -428,6 +440,13 @@ TEST(test_peers_hear_what_the_proposer_has_measured_or_that_it_is_stuck)
     ck_assert_uint_eq(pinged_by(1)->threads, WIRE_SECOND);
 }
 
+TEST(test_peers_hear_how_long_a_checkpoint_takes)
+{
+    pinged_by(0);
+    stand_feed(stand, FROM(APPLIER, 0, APPLIED, .applied = {.checkpoint_time = SLOW}));
+    ck_assert_uint_eq(pinged_by(1)->commit, SLOW);
+}
+
 /* --- a leader --------------------------------------------------------------------------------- */
 
 static void lead(const struct smr_config *config)
@@ -447,6 +466,22 @@ TEST_LOOP(test_slow_leader_hands_over_to_the_fastest_follower, 1, REPLICAS)
     world.peers[REPLICAS - _i].threads = 5 * WIRE_MS;
     world.commit = SLOW;
     live(3 * WIRE_SECOND);
+    ck_assert_uint_eq(sent.successor, _i);
+    ck_assert_int_eq(sent.api.why, WIRE_LOSS_SLOW);
+}
+
+TEST_LOOP(test_leader_whose_checkpoints_hold_writes_back_hands_over_if_those_of_its_peers_are_quick,
+          1, REPLICAS)
+{
+    const struct smr_config config = config_of(SMR_READS_LEASE);
+    lead(&config);
+    world.checkpoint = 4 * WIRE_SECOND;
+    world.peers[1].commit = world.peers[2].commit = 2 * WIRE_SECOND;
+    live(2 * EVIDENCE);
+    ck_assert(!is_slow() && smr_proposer_leads(stand->role));
+    world.peers[_i].commit = WIRE_SECOND / 4;
+    world.peers[REPLICAS - _i].commit = WIRE_SECOND / 2;
+    live(2 * WIRE_SECOND);
     ck_assert_uint_eq(sent.successor, _i);
     ck_assert_int_eq(sent.api.why, WIRE_LOSS_SLOW);
 }
@@ -542,7 +577,8 @@ static void set_members(unsigned bits)
 
 static void setup_tail(void)
 {
-    const struct smr_config config = config_of(SMR_READS_LEASE);
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.protocol = WIRE_PROTOCOL_CHAIN;
     stand = stand_new(&config, members_forwarder(&config), (struct smr_log){0});
     world.chain.epoch = 0;
     set_members(0x7);
@@ -569,6 +605,36 @@ TEST(test_slow_member_asks_for_no_lease_and_returns_when_it_keeps_up)
     live_until_slow_is(false);
     live(WIRE_SECOND);
     ck_assert_uint_eq(sent.pulse.flags, WIRE_PULSE_READY);
+}
+
+/* It may be the only member that survives the loss of a site. */
+TEST(test_far_member_is_named_but_stays_unless_its_own_machine_is_slow)
+{
+    world.commit = QUICK;
+    world.trip = 2 * SLOW;
+    live(2 * EVIDENCE);
+    ck_assert(is_slow() && !asks_to_be_removed() && sent.api.reads);
+    ck_assert_uint_eq(stand_figure(stand, "slow.count"), 0);
+    world.commit = SLOW;
+    live(EVIDENCE);
+    ck_assert(asks_to_be_removed());
+    set_members(0x6);
+    world.commit = QUICK;
+    live(2 * EVIDENCE);
+    ck_assert_uint_eq(sent.pulse.flags, WIRE_PULSE_READY);
+}
+
+TEST(test_member_whose_checkpoints_lag_leaves_only_if_it_is_the_head)
+{
+    world.commit = QUICK;
+    world.checkpoint = 9 * WIRE_SECOND;
+    live(EVIDENCE);
+    ck_assert(!is_slow() && !asks_to_be_removed());
+    world.chain.members[0].replica = 0;
+    world.chain.members[2].replica = 2;
+    world.chain.epoch++;
+    live_until_slow_is(true);
+    ck_assert(asks_to_be_removed());
 }
 
 TEST(test_slow_member_stays_while_its_chain_changes_its_length)
