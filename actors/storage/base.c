@@ -65,18 +65,29 @@ static void base_lose(void *base, const char *what)
     base_damaged(base, what);
 }
 
-/* Each removal is whole or not done at all, so a crash leaves the old state or none. */
-static void base_discard(void *base)
+/* Returns true if there was a state.damaged, and it is gone. */
+static bool discard_damaged(struct base *self)
+{
+    if (!self->has_aside || aside_remove(self->directory) != 0)
+        return false;
+    self->has_aside = false;
+    wire_warn("'%s/state.damaged' is removed: " RETIRED_FOR_ROOM, self->directory);
+    return true;
+}
+
+/* Each removal is whole or not done at all, so a crash leaves the old state or none. A diverged state goes last, since
+ * no peer has its like. */
+static void base_discard(void *base, bool keeps_state)
 {
     struct base *self = base;
     struct buf *image = base_image(self);
     bool has_state = image != NULL;
     buf_unref(&image);
-    if (start_again_after_damage == NULL)
+    if (start_again_after_damage == NULL || retired_remove_outdated(self->directory, RETIRED_FOR_ROOM) ||
+        discard_damaged(self))
         return;
-    retired_remove_outdated(self->directory);
-    if (!has_state) {
-        self->has_aside = self->has_aside && aside_remove(self->directory) != 0;
+    if (!has_state || keeps_state) {
+        retired_remove_diverged_state(self->directory);
         return;
     }
     while (atomic_exchange(&losing, true))
@@ -96,7 +107,7 @@ void base_drop_aside(struct base *self)
 {
     if (atomic_load(&losing))
         return; /* what was just written went with the state that is being set aside */
-    retired_remove_outdated(self->directory);
+    retired_remove_outdated(self->directory, "this replica needs it no more");
     int code = self->has_aside ? aside_remove(self->directory) : 0;
     if (code != 0)
         wire_warn("backer_path '%s': the damaged state in state.damaged cannot be removed: %s",

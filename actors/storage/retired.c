@@ -1,5 +1,6 @@
 #include "actors/storage/retired.h"
 
+#include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
 #include <limits.h>
@@ -91,12 +92,43 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
     return remove(path);
 }
 
-void retired_remove_outdated(const char *directory)
+/* Returns true if the folder was there, and is gone. */
+static bool remove_folder(const char *folder, const char *why)
+{
+    if (nftw(folder, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
+        return false;
+    wire_say("'%s' is removed: %s", folder, why);
+    return true;
+}
+
+bool retired_remove_outdated(const char *directory, const char *why)
 {
     char folder[PATH_MAX];
-    if (nftw(join(folder, directory, OUTDATED), remove_entry, OPEN_FOLDERS_MAX,
-             FTW_DEPTH | FTW_PHYS | FTW_MOUNT) == 0)
-        wire_say("'%s' is removed: this replica needs it no more", folder);
+    return remove_folder(join(folder, directory, OUTDATED), why);
+}
+
+static bool remove_state(const char *folder, const char *number)
+{
+    static const char why[] = RETIRED_FOR_ROOM "; the log beside it stays";
+    char files[PATH_MAX], state[PATH_MAX];
+    join(files, folder, number);
+    return remove_folder(join(state, files, "state.damaged"), why) ||
+           remove_folder(join(state, files, "state"), why);
+}
+
+void retired_remove_diverged_state(const char *directory)
+{
+    char folder[PATH_MAX];
+    DIR *list = opendir(join(folder, directory, DIVERGED));
+    if (list == NULL)
+        return;
+    for (const struct dirent *entry = readdir(list); entry != NULL; entry = readdir(list)) {
+        if (entry->d_type == DT_LNK || entry->d_name[0] == '.')
+            continue;
+        if (remove_state(folder, entry->d_name))
+            break;
+    }
+    closedir(list);
 }
 
 void retired_figures(int directory, struct wire_writer *out)

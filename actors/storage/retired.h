@@ -3,7 +3,9 @@
  *
  *     outdated/N   the disk went back in time (smr/keeper/history.c); removed once the replica has
  *                  saved a whole state again, or needs the space for a snapshot
- *     diverged/N   its data differed from the majority's (smr/keeper/compare.c); a person removes it
+ *     diverged/N   its data differed from the majority's (smr/keeper/compare.c); a person removes it.
+ *                  Its state may have to make room for a snapshot. Its log never does: after a
+ *                  rollback that no peer saw, it may have the last copy of the newest writes
  *
  * The process that finds out only leaves an order, and the next start moves the files. So any step
  * may be interrupted. Functions that return an int return 0 or an errno. */
@@ -13,12 +15,16 @@
 #include "wire/base/error.h"
 #include "wire/base/pack.h"
 
+#define RETIRED_FOR_ROOM "a snapshot needs the room, and a majority can refill this replica"
+
 /* Leaves the order, durably. why: WIRE_OUTDATED or WIRE_DIVERGED. */
 int retired_order(const char *directory, enum wire_error why);
 /* Carries the order out, if there is one. The directory must be locked, and its files closed. */
 int retired_finish(const char *directory);
-/* Removes the folder `outdated`, if there is one, and says so. */
-void retired_remove_outdated(const char *directory);
+/* Removes the folder `outdated`, and logs that with the reason. Returns false if there is none. */
+bool retired_remove_outdated(const char *directory, const char *why);
+/* Removes one state from the folder `diverged`, if there is one, and logs that. */
+void retired_remove_diverged_state(const char *directory);
 /* Appends disk.has_diverged while there is a folder `diverged`. directory: a descriptor. */
 void retired_figures(int directory, struct wire_writer *out);
 

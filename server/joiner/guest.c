@@ -17,6 +17,7 @@ struct guest {
     struct smr_out effects;       /* of the fetch, which takes itself for part of a replica */
     struct smr_counters counters; /* of the fetch; they are never reported */
     wire_slot from;               /* it needs a snapshot of this slot or a later one */
+    struct wire_electorate known; /* the joiner has made sure that these voters miss no write */
     wire_time want_at;            /* when to tell the fetch so again; 0: it has not begun */
     uint64_t bytes;               /* received so far */
     wire_time helped_at;          /* when `bytes` last grew */
@@ -61,6 +62,7 @@ struct guest *guest_new(const struct joiner *joiner, const struct smr_base *base
                                     .role = WIRE_ROLE_CLIENT};
     self->self = own.self;
     self->from = highest_cut(joiner);
+    self->known = joiner->plan.electorate;
     self->machine = kv_machine_new_on(base, partition, wire_map_partition_count(&shape->map));
     smr_fetch_init(&self->fetch, &own, self->machine, &self->counters);
     return self;
@@ -126,9 +128,11 @@ static void settle(struct guest *self, wire_time now, struct smr_out *out)
 
 void guest_wake(struct guest *self, wire_time now, struct smr_out *out)
 {
-    const struct wire_message want = {
-        .type = WIRE_MESSAGE_FETCH,
-        .fetch = {.from = self->from, .leader = WIRE_NO_REPLICA, .heard = self->from}};
+    const struct wire_message want = {.type = WIRE_MESSAGE_FETCH,
+                                      .fetch = {.from = self->from,
+                                                .leader = WIRE_NO_REPLICA,
+                                                .heard = self->from,
+                                                .known = self->known}};
     assert(!self->is_done);
     if (self->want_at == 0) {
         smr_out_say(out, false,

@@ -4,7 +4,8 @@
  * port, as a backup does (smr/api/api.h), and is not registered yet. So the lost disk stays valid
  * until the new one is nearly ready: if the old machine returns before then, its vote counts
  * again. It goes on where an earlier process stopped. If no peer sends a valid snapshot, it gives
- * up: the replica then registers its disk first and catches up later.
+ * up: the replica then registers its disk first and catches up later. On a full disk it makes
+ * room as every fetch does (smr/snapshot/fetch.h).
  *
  * Pure. Its sends go to the client port of replica `to_replica`. */
 #ifndef MADKV_SERVER_GUEST_H

@@ -13,12 +13,11 @@ wire_slot learner_wanted(const struct keeper *self)
 
 /* --- wanting one ------------------------------------------------------------------------------------- */
 
-/* While the voters change, no majority is sure to stay. A log that was never cut would only make the same state again. */
-static uint8_t voters_to_rely_on(const struct keeper *self)
+/* A new disk relies on no peer until a majority has answered it as voters. Until then the files that it has set aside may
+ * hold the last copy of a write. */
+static struct wire_electorate voters_to_rely_on(const struct keeper *self)
 {
-    if (self->electorate.before != 0 || self->hard.cut == 0)
-        return 0;
-    return self->electorate.voters != 0 ? self->electorate.voters : self->replica_count;
+    return self->votes || self->adopted ? self->electorate : (struct wire_electorate){0};
 }
 
 static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
@@ -29,7 +28,8 @@ static void send_fetch(struct keeper *self, wire_slot from, struct smr_out *out)
     m->fetch.heard = self->bar_heard;
     m->fetch.held = self->held_there;
     m->fetch.seats = self->replica_count;
-    m->fetch.voters = voters_to_rely_on(self);
+    m->fetch.known = voters_to_rely_on(self);
+    m->fetch.keeps_state = self->hard.cut == 0; /* its log would only make the same state again */
     self->fetching = from != 0;
 }
 

@@ -26,6 +26,8 @@ struct memory_base {
     bool open;           /* there is one */
     bool afresh;         /* it is a stage, and begins with nothing */
     bool full;           /* commits find no room */
+    bool is_crowded;     /* stages find no room until files that were set aside are removed */
+    bool has_made_room;  /* `discard` has removed them */
     unsigned fillings;   /* how often that began; in a view: until it was opened */
     const struct memory_base *of; /* of a view: what it shows */
     bool image_damaged;  /* its checksum does not fit */
@@ -158,7 +160,7 @@ static enum wire_error end(struct memory_base *base, struct pairs *pairs, struct
 {
     assert(base->open);
     base->open = false;
-    if (base->full) {
+    if (base->full || (base->is_crowded && pairs == &base->staged)) {
         empty(&base->begun);
         return WIRE_FULL;
     }
@@ -177,7 +179,7 @@ static enum wire_error memory_commit(void *self, struct span image)
     struct memory_base *base = self;
     enum wire_error error = end(base, &base->pairs, &base->image, image);
     if (error == WIRE_OK)
-        base->image_damaged = false;
+        base->image_damaged = base->is_crowded = false;
     return error;
 }
 
@@ -230,10 +232,12 @@ static void memory_lose(void *self, const char *what)
     *((struct memory_base *)self)->lost = true;
 }
 
-static void memory_discard(void *self)
+static void memory_discard(void *self, bool keeps_state)
 {
     struct memory_base *base = self;
-    base->is_discarded = base->image != NULL;
+    base->is_discarded |= base->image != NULL && !keeps_state && !base->is_crowded;
+    base->has_made_room |= base->is_crowded;
+    base->is_crowded = false;
     *base->lost |= base->is_discarded;
 }
 
@@ -406,4 +410,19 @@ void smr_memory_base_free(struct smr_base *base)
 {
     release(base->self);
     *base = (struct smr_base){0};
+}
+
+void smr_memory_base_set_crowded(struct smr_base base, bool is_crowded)
+{
+    assert(base.ops == &memory_ops);
+    ((struct memory_base *)base.self)->is_crowded = is_crowded;
+}
+
+bool smr_memory_base_take_made_room(struct smr_base base)
+{
+    assert(base.ops == &memory_ops);
+    struct memory_base *self = base.self;
+    bool has_made_room = self->has_made_room;
+    self->has_made_room = false;
+    return has_made_room;
 }

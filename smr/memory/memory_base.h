@@ -25,5 +25,9 @@ bool smr_memory_base_hide(struct smr_base base, unsigned place);
 
 /* The next checkpoints find no room (WIRE_FULL) for as long as it is set. */
 void smr_memory_base_set_full(struct smr_base base, bool full);
+/* Files that were set aside leave no room for a snapshot, until `discard` or a checkpoint removes them. */
+void smr_memory_base_set_crowded(struct smr_base base, bool is_crowded);
+/* Returns true, once, after `discard` has removed them. */
+bool smr_memory_base_take_made_room(struct smr_base base);
 
 #endif

@@ -1,6 +1,7 @@
 #include "smr/snapshot/fetch.h"
 
 #include <inttypes.h>
+#include "smr/refill.h"
 #include "smr/snapshot/receiver.h"
 #include "wire/base/figures.h"
 
@@ -283,7 +284,8 @@ void smr_fetch_want(struct smr_fetch *self, wire_time now, const struct wire_mes
     }
     self->from = m->fetch.from;
     self->leader = m->fetch.leader;
-    self->voters = m->fetch.voters;
+    self->electorate = m->fetch.known;
+    self->keeps_state = m->fetch.keeps_state;
     self->wanted_until = now + WANTED_FOR;
     smr_pace_note(&self->pace, now, m->fetch.heard, m->fetch.held);
     if (self->state == SMR_FETCH_IDLE)
@@ -414,9 +416,9 @@ static void note_no_room(struct smr_fetch *self, struct smr_out *out)
 {
     if (!self->full_said)
         smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; this replica "
-                     "discards its old state once a majority without it has a newer one");
+                     "discards its old data once a majority without it has newer ones");
     self->full_said = true;
-    self->needs_room = self->voters != 0;
+    self->needs_room = self->electorate.voters != 0;
     self->offers = 1u << self->peer;
     if (self->needs_room)
         probe_others(self, out);
@@ -520,9 +522,8 @@ static void repeat(struct smr_fetch *self, wire_time now, struct smr_out *out)
 
 static void make_room(struct smr_fetch *self)
 {
-    int newer = __builtin_popcount(self->offers & ((1u << self->voters) - 1));
-    if (self->needs_room && 2 * newer > self->voters)
-        base_of(self)->ops->discard(base_of(self)->self);
+    if (self->needs_room && smr_can_refill(&self->electorate, self->self.replica, self->offers))
+        base_of(self)->ops->discard(base_of(self)->self, self->keeps_state);
     self->needs_room = false;
 }
 

@@ -13,8 +13,8 @@
  * lost that way they are given twice as long, and where all of them (or this replica itself) are slow, one gets
  * to its end.
  *
- * If the disk has no room for the snapshot, the replica discards its old state, but only once a majority without it has a
- * newer one. Otherwise its state and log might be needed if a peer loses its disk.
+ * If the disk has no room for the snapshot, the replica discards old data, but only once the peers that offer a new enough
+ * snapshot can refill them (smr/refill.h). Every fetch makes room in this way: a guest's too, and after any repair.
  *
  * It stops when nobody has said for a while that it is wanted. */
 #ifndef MADKV_SMR_FETCH_H
@@ -45,7 +45,8 @@ struct smr_fetch {
     enum smr_fetch_state state; /* see there */
     wire_slot from;             /* the slot that is wanted */
     wire_replica leader;        /* to be spared */
-    uint8_t voters;             /* as in FETCH */
+    struct wire_electorate electorate; /* as `known` in FETCH */
+    bool keeps_state;           /* as in FETCH */
     wire_time wanted_until;     /* then it is not, unless it is said again */
     wire_replica peer;          /* asked, or asked last */
     wire_time shunned[WIRE_REPLICA_COUNT_MAX]; /* peers not to be asked before */

@@ -77,7 +77,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("expiry: index waits for commands", "smr/applier/applier.c",
      "    first = wire_time_min(first, applier_index_deadline(self));\n", "", "unit-smr"),
     ("discard: one peer suffices", FETCH,
-     "2 * newer > self->voters", "newer > 0", "unit-smr"),
+     "smr_can_refill(&self->electorate, self->self.replica, self->offers)", "self->offers != 0", "unit-smr"),
     ("discard: an older state counts", FETCH,
      "denied->snapshot == PROBE && denied->newest >= self->from", "denied->snapshot == PROBE", "unit-smr"),
     ("discard: never", FETCH,

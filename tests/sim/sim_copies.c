@@ -161,5 +161,6 @@ bool sim_copy_is_found(struct sim *sim, struct sim_node *node, enum wire_error w
     node->is_outdated = node->diverges = false;
     sim_fault_crash(sim, node, "ends, and sets its disk aside");
     sim_wipe(sim, node, false);
+    sim_room_crowd(sim, node);
     return true;
 }

@@ -694,6 +694,7 @@ static void heal_node(struct sim *sim, struct sim_node *node)
     node->crash_countdown = 0;
     node->sync_fails = false;
     sim_node_set_full(sim, node, false, false);
+    smr_memory_base_set_crowded(node->dir.base, false);
     if (node->paused_until > sim->now)
         node->paused_until = sim->now;
     if (sim_node_runs(node) && (node->ending_until != 0 || node->is_back))

@@ -62,6 +62,7 @@ struct sim_happenings {
     X(hidden_pairs)                                                                                \
     X(bases_lost)                                                                                  \
     X(bases_discarded)                                                                             \
+    X(old_files_removed)                                                                           \
     X(bases_lost_by_leaders)                                                                       \
     X(bases_repaired)                                                                              \
     X(wiped_leaders)                                                                               \

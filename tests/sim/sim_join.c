@@ -403,6 +403,13 @@ void sim_join_event(struct sim *sim, struct sim_node *node, const struct sim_eve
     else if (self->ends_at <= clock_of(self) && !step(self))
         return;
     settle(self, &out);
+    if (!sim_room_look_at_guest(sim, node))
+        return;
+    end_process(self, "discards its state to make room for a snapshot");
+    smr_memory_base_free(&node->dir.base);
+    node->dir.base = smr_memory_base_new();
+    smr_memory_base_set_full(node->dir.base, node->disk_full);
+    node->dir.saved = 0;
 }
 
 /* An empty directory gets the flags of the founding if they name its seat, else those of today. */

@@ -285,8 +285,11 @@ struct wire_generations {
 /* Slot `from` is wanted and peers have cut it: fetch a snapshot that holds it. Said again and again while
  * that is so. from 0: no longer. leader: to be spared where another peer will do. heard: what the group has
  * chosen; held: as the peer that sends one says it in LEARNED. seats: the first so many may be asked; 0: as configured.
- * voters: the own state may make room for the snapshot if a majority of the first so many has a newer one; 0: it may not. */
-#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats) F(u8, voters)
+ * known: old data may make room for the snapshot if these voters can refill them (smr/refill.h); without voters none may.
+ * keeps_state: only data that were set aside may. */
+#define WIRE_FETCH_FIELDS(F)                                                                       \
+    F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats) F(electorate, known) \
+    F(flag, keeps_state)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
  * the piece will say it. peer: who is asked. */

@@ -13,6 +13,7 @@
 #include "actors/storage/database.h"
 #include "actors/storage/lock.h"
 #include "actors/storage/renew.h"
+#include "actors/storage/retired.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/support/capture.h"
 #include "tests/unit/support/test.h"
@@ -236,6 +237,71 @@ TEST(test_base_keeps_the_older_of_two_damaged_states)
     ck_assert_int_gt(status.st_size, 12288); /* the full one */
     ck_assert_int_eq(aside_wipe(base_directory), 0);
     assert_there("state.damaged", false);
+}
+
+/* --- room for a snapshot -------------------------------------------------------------------------- */
+
+static void make_state(void)
+{
+    struct base *lmdb = base_open_good();
+    const struct smr_base *base = base_interface(lmdb);
+    base->ops->begin(base->self);
+    ck_assert_int_eq(base->ops->commit(base->self, span_text("an image")), WIRE_OK);
+    base_close(&lmdb);
+}
+
+static void retire(enum wire_error why)
+{
+    char path[128];
+    snprintf(path, sizeof path, "%s/journal", base_directory);
+    close(creat(path, 0600));
+    ck_assert_int_eq(retired_order(base_directory, why), 0);
+    ck_assert_int_eq(retired_finish(base_directory), 0);
+}
+
+static void discard(void *keeps_state)
+{
+    base_on_damage(start_again);
+    struct base *lmdb = base_open_good();
+    const struct smr_base *base = base_interface(lmdb);
+    base->ops->discard(base->self, *(const bool *)keeps_state);
+    base_close(&lmdb);
+}
+
+static void assert_discards(const char *name, bool keeps_state)
+{
+    char line[160];
+    assert_there(name, true);
+    struct capture capture = capture_run(discard, &keeps_state);
+    snprintf(line, sizeof line, "'%s/%s' is removed: a snapshot needs the room", base_directory, name);
+    ck_assert_msg(capture.status == 0 && strstr(capture.err, line) != NULL, "%s", capture.err);
+    assert_there(name, false);
+}
+
+TEST(test_base_makes_room_step_by_step_names_each_folder_and_keeps_a_diverged_log)
+{
+    make_state();
+    retire(WIRE_DIVERGED);
+    make_state();
+    retire(WIRE_OUTDATED);
+    struct base *lmdb = base_open_good();
+    base_close(&lmdb);
+    ck_assert_int_eq(aside_put(base_directory), 0);
+    assert_discards("outdated", false);
+    assert_discards("state.damaged", false);
+    assert_discards("diverged/1/state", false);
+    ck_assert_str_eq(capture_run(discard, &(bool){false}).err, "");
+    assert_there("diverged/1/journal", true);
+}
+
+TEST_LOOP(test_base_gives_up_its_own_state_before_a_diverged_one_unless_it_is_to_keep_it, 0, 2)
+{
+    make_state();
+    retire(WIRE_DIVERGED);
+    make_state();
+    ck_assert_int_eq(capture_run(discard, &(bool){_i == 1}).status, _i == 1 ? 0 : STARTED_AGAIN);
+    assert_there("state/data.mdb", _i == 1);
+    assert_there("diverged/1/state", _i == 0);
 }
 
 /* --- a file that LMDB may die of ------------------------------------------------------------------ */

@@ -185,3 +185,30 @@ TEST(test_guest_that_gives_up_leaves_no_transaction_open)
     smr_out_free(&out);
     smr_memory_base_free(&base);
 }
+
+/* After a rollback its old files fill the disk. One peer sends a piece; the other offers its state, or is silent. */
+TEST_LOOP(test_guest_makes_room_once_a_majority_offers_its_state, 0, 2)
+{
+    struct smr_base base = smr_memory_base_new();
+    struct guest *guest = begin_guest(&base);
+    struct smr_out out = {0};
+    smr_memory_base_set_crowded(base, true);
+    guest_wake(guest, 1, &out);
+    smr_out_clear(&out);
+    send_bad_snapshot(guest, 2, 1, &out);
+    for (size_t i = 0, count = out.count; i < count && _i == 1; i++) {
+        if (out.effects[i].kind != SMR_SEND)
+            continue;
+        const struct wire_message offer = {
+            .type = WIRE_MESSAGE_SNAPSHOT_DENIED,
+            .snapshot_denied = {.peer = out.effects[i].to_replica,
+                                .snapshot = out.effects[i].message.snapshot_ask.snapshot,
+                                .newest = 9}};
+        guest_receive(guest, 3, &offer, &out);
+    }
+    guest_wake(guest, 2 * WIRE_SECOND, &out);
+    ck_assert(smr_memory_base_take_made_room(base) == (_i == 1));
+    guest_free(guest);
+    smr_out_free(&out);
+    smr_memory_base_free(&base);
+}

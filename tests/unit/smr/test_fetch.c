@@ -1,5 +1,6 @@
-/* Two decisions of a fetch that need a rare past. test_snapshot.c runs whole fetches. */
+/* Decisions of a fetch that need a rare past. test_snapshot.c runs whole fetches. */
 #include "smr/memory/memory_base.h"
+#include "smr/refill.h"
 #include "smr/snapshot/fetch.h"
 #include "tests/unit/smr/fixture.h"
 #include "tests/unit/smr/snapshot_states.h"
@@ -12,10 +13,10 @@ static struct smr_out out;
 
 static void want(wire_time now)
 {
-    smr_fetch_want(
-        &fetch, now,
-        &FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = SLOT, .leader = WIRE_NO_REPLICA, .voters = 3}),
-        &out);
+    smr_fetch_want(&fetch, now,
+                   &FROM(ACCEPTOR, 0, FETCH,
+                         .fetch = {.from = SLOT, .leader = WIRE_NO_REPLICA, .known.voters = 3}),
+                   &out);
 }
 
 static void setup(void)
@@ -60,4 +61,44 @@ TEST_LOOP(test_state_that_has_become_as_new_as_the_snapshot_is_not_discarded, 0,
     smr_fetch_wake(&fetch, fetch.deadline, &out);
     ck_assert(smr_memory_base_is_discarded(base) == (_i == 0));
     ck_assert((fetch.state == SMR_FETCH_IDLE) == (_i == 1));
+}
+
+TEST(test_files_that_were_set_aside_make_room_but_a_state_that_is_to_stay_does_not)
+{
+    snapshot_fill(&base,
+                  &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});
+    smr_memory_base_set_crowded(base, true);
+    for (int i = 0; i < 2; i++) {
+        smr_fetch_want(&fetch, fetch.deadline,
+                       &FROM(ACCEPTOR, 0, FETCH,
+                             .fetch = {.from = SLOT, .known.voters = 3, .keeps_state = true}),
+                       &out);
+        fetch.needs_room = true;
+        fetch.offers = 1U << 1 | 1U << 2;
+        smr_fetch_wake(&fetch, fetch.deadline, &out);
+        ck_assert(smr_memory_base_take_made_room(base) == (i == 0));
+        ck_assert(!smr_memory_base_is_discarded(base));
+    }
+}
+
+static bool can_refill(uint8_t voters, uint8_t before, wire_replica own, unsigned sound)
+{
+    return smr_can_refill(&(struct wire_electorate){.voters = voters, .before = before}, own,
+                          sound);
+}
+
+TEST(test_only_a_majority_of_the_other_voters_can_refill_a_replica)
+{
+    ck_assert(can_refill(3, 0, 0, 0x6) && can_refill(5, 0, 1, 0x15));
+    ck_assert(!can_refill(3, 0, 0, 0x3));  /* it is no witness for itself */
+    ck_assert(!can_refill(3, 0, 0, 0x1a)); /* seats 3 and 4 do not vote */
+    ck_assert(!can_refill(4, 0, 0, 0x6) && !can_refill(2, 0, 0, 0x3) && !can_refill(0, 0, 0, 0x6));
+    ck_assert(can_refill(3, 0, 4, 0x3)); /* it does not vote itself */
+}
+
+TEST(test_old_and_new_voters_must_both_be_able_to_refill_a_replica)
+{
+    ck_assert(can_refill(5, 3, 0, 0xe) && can_refill(3, 5, 0, 0xe));
+    ck_assert(!can_refill(5, 3, 0, 0x1c) && !can_refill(3, 5, 0, 0x1c));
+    ck_assert(!can_refill(5, 3, 0, 0x6) && !can_refill(3, 5, 0, 0x6));
 }

@@ -328,7 +328,7 @@ TEST(test_snapshot_waits_for_room)
 /* Else its state and log might be needed once the sender loses its disk. Of the cases only the first is safe. */
 TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_one, 0, 5)
 {
-    const uint8_t voters[] = {3, 3, 3, 5, 0}; /* 0: they are changing */
+    const uint8_t voters[] = {3, 3, 3, 5, 0}; /* 0: it relies on none yet */
     const struct snapshot_state old = {.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1};
     snapshot_fill(&own, &old);
     if (_i == 1)
@@ -338,7 +338,7 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
     smr_memory_base_set_full(own, true);
     for (int second = 0; second < 20; second++) {
         stand_feed(fetcher, FROM(ACCEPTOR, 0, FETCH,
-                                 .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .voters = voters[_i]}));
+                                 .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .known.voters = voters[_i]}));
         carry_on(CARRIED_MAX);
         stand_pass(fetcher, WIRE_SECOND);
     }
@@ -349,7 +349,7 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
 TEST(test_old_state_makes_room_for_an_image_that_does_not_fit)
 {
     snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});
-    stand_feed(fetcher, FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .voters = 3}));
+    stand_feed(fetcher, FROM(ACCEPTOR, 0, FETCH, .fetch = {.from = wanted, .leader = WIRE_NO_REPLICA, .known.voters = 3}));
     assert_staged(SLOT);
     smr_memory_base_set_full(own, true);
     install(SLOT, true);

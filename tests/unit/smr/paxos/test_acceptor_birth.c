@@ -336,6 +336,19 @@ static struct wire_message learned(wire_slot from, wire_slot to)
 
 TEST_CASE("acceptor_birth", "reborn", .setup = setup_reborn, .teardown = teardown_stand);
 
+/* The files that it has set aside may have the last copy of a write until a majority remembers. */
+TEST_LOOP(test_reborn_makes_room_for_a_snapshot_only_once_enough_voters_have_answered, 2, 4)
+{
+    for (wire_replica peer = 1; peer <= _i; peer++)
+        feed(remembers(peer, BALLOT(7, 1), 100));
+    stand_commit(stand);
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {0}));
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(7, 1), .chosen = 100, .round = 1}));
+    feed(FROM(ACCEPTOR, 1, LEARNED, .learned = {.from = 1, .chosen = 100, .cut = 50}, .payload = no_bytes()));
+    stand_until(stand, WIRE_MESSAGE_FETCH);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_FETCH)->fetch.known.voters, _i == 3 ? 5 : 0);
+}
+
 TEST(test_reborn_promises_the_highest_ballot_anybody_remembers)
 {
     stand_forget(stand);

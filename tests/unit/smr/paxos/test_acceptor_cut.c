@@ -124,6 +124,7 @@ TEST(test_acceptor_wants_a_snapshot_if_the_state_is_older_than_its_cut_log)
     ck_assert(!stand_find(stand, WIRE_MESSAGE_HEARD)->heard.fit);
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_FETCH);
     ck_assert_uint_eq(m->fetch.from, 40); /* what the log goes on from */
+    ck_assert(!m->fetch.keeps_state);
     stand_until(stand, WIRE_MESSAGE_FETCH); /* again and again */
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHOSEN), 0);
     stand_forget(stand);

@@ -123,6 +123,7 @@ TEST(test_learner_wants_a_snapshot_once_all_peers_were_asked_for_the_slot)
     const struct wire_message *m = stand_find(stand, WIRE_MESSAGE_FETCH);
     ck_assert_uint_eq(m->fetch.from, 50); /* an older one would lead to another one */
     ck_assert_uint_eq(m->fetch.leader, 1);
+    ck_assert(m->fetch.known.voters == 3 && m->fetch.keeps_state); /* its log was never cut */
     stand_until(stand, WIRE_MESSAGE_FETCH); /* and says so again and again */
     stand_forget(stand);
     stand_feed(stand, FROM(ACCEPTOR, 2, LEARNED, .learned = {.from = 4, .chosen = 100},
