@@ -8,6 +8,7 @@
 #define PAUSE_MIN (15 * WIRE_MS) /* after such a pause the whole group looks more closely */
 #define FRESH (1500 * WIRE_MS)   /* a peer's answer to an older PING says nothing about it now */
 #define SLOW_PEER_WAITS (250 * WIRE_MS) /* a peer held to be slow counts with this wait at least */
+#define CHECKPOINT_QUICK WIRE_SECOND    /* a longer checkpoint counts against a successor */
 #define HOLD_MIN (2 * WIRE_SECOND)
 #define FORGIVEN_AFTER (600 * WIRE_SECOND) /* a relapse after so long counts as a first time */
 
@@ -70,8 +71,7 @@ wire_replica smr_lag_fastest(const struct smr_lag *self, wire_time now, unsigned
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
         const wire_time *peaks = self->peers[i].peaks;
         wire_time sum = peaks[SMR_LAG_THREADS] + peaks[SMR_LAG_DISK] + peaks[SMR_LAG_NETWORK];
-        if (self->part == SMR_LAG_CHECKPOINTS)
-            sum += peaks[SMR_LAG_CHECKPOINTS];
+        sum += wire_time_max(peaks[SMR_LAG_CHECKPOINTS] - CHECKPOINT_QUICK, 0);
         if ((bits >> i & 1) != 0 && sum < least) {
             least = sum;
             found = i;

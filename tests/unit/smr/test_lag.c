@@ -475,12 +475,12 @@ TEST_LOOP(test_leader_whose_checkpoints_hold_writes_back_hands_over_if_those_of_
 {
     const struct smr_config config = config_of(SMR_READS_LEASE);
     lead(&config);
-    world.checkpoint = 4 * WIRE_SECOND;
-    world.peers[1].commit = world.peers[2].commit = 2 * WIRE_SECOND;
+    world.checkpoint = 9 * WIRE_SECOND;
+    world.peers[1].commit = world.peers[2].commit = 3 * WIRE_SECOND;
     live(2 * EVIDENCE);
     ck_assert(!is_slow() && smr_proposer_leads(stand->role));
     world.peers[_i].commit = WIRE_SECOND / 4;
-    world.peers[REPLICAS - _i].commit = WIRE_SECOND / 2;
+    world.peers[REPLICAS - _i].commit = 2 * WIRE_SECOND;
     live(2 * WIRE_SECOND);
     ck_assert_uint_eq(sent.successor, _i);
     ck_assert_int_eq(sent.api.why, WIRE_LOSS_SLOW);
