@@ -180,9 +180,10 @@ struct wire_generations {
 /* All slots up to `slot` are applied, so the acceptor may feed on; those up to `saved` are in a durable
  * checkpoint, so the log need not keep them for this replica. The next checkpoint will need so many bytes of the
  * disk; spare: so many are free in the state's own file beyond what it needs. features: in use at `slot`. cluster: as in
- * the machine's summary. */
+ * the machine's summary. checkpoint_time: how long a checkpoint takes here, in microseconds. */
 #define WIRE_APPLIED_FIELDS(F)                                                                     \
-    F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)
+    F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)       \
+    F(u64, checkpoint_time)
 /* Make the frozen state durable together with the image. attempt: counts up. Payload: the image (smr/applier/image.h). */
 #define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot) F(u64, attempt)
 /* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. attempt: of the question. */
@@ -284,8 +285,11 @@ struct wire_generations {
 /* Slot `from` is wanted and peers have cut it: fetch a snapshot that holds it. Said again and again while
  * that is so. from 0: no longer. leader: to be spared where another peer will do. heard: what the group has
  * chosen; held: as the peer that sends one says it in LEARNED. seats: the first so many may be asked; 0: as configured.
- * voters: the own state may make room for the snapshot if a majority of the first so many has a newer one; 0: it may not. */
-#define WIRE_FETCH_FIELDS(F) F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats) F(u8, voters)
+ * known: old data may make room for the snapshot if these voters can refill them (smr/refill.h); without voters none may.
+ * keeps_state: only data that were set aside may. */
+#define WIRE_FETCH_FIELDS(F)                                                                       \
+    F(slot, from) F(replica, leader) F(slot, heard) F(u64, held) F(u8, seats) F(electorate, known) \
+    F(flag, keeps_state)
 /* A piece of a snapshot that holds slot `from`, of that of slot `snapshot` (0: whichever there is): the
  * pairs behind the key in the payload, or the image from byte `place` on. place: else the key's hash, as
  * the piece will say it. peer: who is asked. */
@@ -439,8 +443,9 @@ struct wire_generations {
  * acceptor is told the rest. */
 #define WIRE_PING_FIELDS(F) F(u64, at) WIRE_LAG_FIELDS(F)
 /* at: of the PING. From a sibling, waited: how long its thread stood still since. From the own acceptor also commit: how
- * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From a peer:
- * what its proposer said last. */
+ * long its commits took since its last PONG, 0 without one; and pingable: a bit for each peer that knows PING. From the own
+ * applier, commit: how long a checkpoint takes, if writes have to wait for one; else 0. From a peer: what its proposer said
+ * last; and commit: how long its checkpoints take, 0 from programs up to commit 744dade. */
 #define WIRE_PONG_FIELDS(F) F(u64, at) F(u64, waited) F(u64, commit) F(u64, pingable) WIRE_LAG_FIELDS(F)
 
 /*  (NAME, name, has payload) */
