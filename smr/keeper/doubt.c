@@ -108,6 +108,15 @@ static wire_slot own_highest(const struct keeper *self)
     return self->marks.doubt == WIRE_DOUBT_NONE ? self->highest : self->history.loaded.chosen;
 }
 
+/* A keeper speaks as a learner through its own connections, and as an acceptor through its peers'. */
+static struct wire_message *reply(struct keeper *self, enum wire_type type,
+                                  const struct wire_message *to, struct smr_out *out)
+{
+    const struct wire_sender *as =
+        to->sender.role == WIRE_ROLE_ACCEPTOR ? &self->learner : &self->self;
+    return smr_out_send(out, SMR_SEND, as, type, to->sender.role, to->sender.replica);
+}
+
 static void describe(const struct keeper *self, bool asks, uint64_t at, struct wire_message *m)
 {
     m->soundness = (struct wire_soundness_body){.asks = asks,
@@ -144,8 +153,7 @@ static void ask_all(struct keeper *self, wire_time now, struct smr_out *out)
 void doubt_ask_back(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     if (self->marks.doubt != WIRE_DOUBT_NONE && understands(self, m->sender.replica))
-        describe(self, true, (uint64_t)self->now,
-                 keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_SOUNDNESS, m));
+        describe(self, true, (uint64_t)self->now, reply(self, WIRE_MESSAGE_SOUNDNESS, m, out));
 }
 
 /* The peer whose slots this disk learns may go back in time next. No later leader may then use a
@@ -216,11 +224,9 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
     if (said->soundness != WIRE_SOUNDNESS_DIVERGED)
         doubt_note_ballot(self, said->promised, out);
     if (said->asks && m->sender.stamp < self->self.stamp)
-        keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_ELECTORATE, m)->electorate.known =
-            self->electorate;
+        reply(self, WIRE_MESSAGE_ELECTORATE, m, out)->electorate.known = self->electorate;
     if (said->asks)
-        describe(self, false, said->at,
-                 keeper_answer(self, out, SMR_SEND, WIRE_MESSAGE_SOUNDNESS, m));
+        describe(self, false, said->at, reply(self, WIRE_MESSAGE_SOUNDNESS, m, out));
     else if (m->sender.stamp <= self->self.stamp) /* else this replica counts the wrong seats */
         note_report(self, m->sender.replica,
                     (struct peer_report){.asked_at = (wire_time)said->at,

@@ -162,7 +162,7 @@ def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
         wait_for_problem(cluster, "diverged", *SERVERS)
         wait_until("shown by status", lambda: '"lost4": ' in admin(cluster, "status").stdout or
                    '"kept0": ' in admin(cluster, "status").stdout)
-        shown = admin(cluster, "diff", "S0.0", "s0.1").succeeded().stdout
+        shown = admin(cluster, "diff", "S0.0", "s0.1").succeeded()
         require('"lost4": s0.0 has "v", s0.1 has none' in shown and "keys differ" in shown, shown)
         require(not any(is_set_aside(cluster, name, "diverged") for name in SERVERS), "a copy has judged")
         admin(cluster, "keep", "s0.0").succeeded()

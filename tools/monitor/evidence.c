@@ -102,7 +102,9 @@ wire_slot evidence_difference(const struct picture_group *group,
         if (other == replica || other->state != PICTURE_UP)
             continue;
         wire_slot slot = slot_between(replica, other, "different_slot");
-        agreeing += slot == 0 && slot_between(replica, other, "same_slot") != 0;
+        bool has_copy = picture_figure(replica, "acceptor.is_copy").known ||
+                        picture_figure(other, "acceptor.is_copy").known;
+        agreeing += slot == 0 && !has_copy && slot_between(replica, other, "same_slot") != 0;
         if (slot != 0) {
             found = slot;
             *peer = r;

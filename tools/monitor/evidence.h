@@ -14,7 +14,7 @@ void evidence_judge(struct picture_group *group);
 bool evidence_is_on_its_way(const struct picture *picture);
 /* Returns true if both are up, and one of them has found that their data differ. */
 bool evidence_differs(const struct picture_replica *one, const struct picture_replica *other);
-/* Returns a slot at which the replica has other data than *peer, unless a majority agrees with it.
+/* Returns a slot at which the replica has other data than *peer, unless a majority without copies agrees with it.
  * Else returns 0. */
 wire_slot evidence_difference(const struct picture_group *group,
                               const struct picture_replica *replica, wire_replica *peer);
