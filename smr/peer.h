@@ -55,6 +55,7 @@ struct peer_report {
     wire_time asked_at;    /* when the question was sent; 0: there was no answer */
     wire_time sound_since; /* likewise of the first of a row of sound answers; 0: it is not */
     uint8_t soundness;     /* enum wire_soundness */
+    bool is_young;         /* its disk has lately replaced another */
     wire_slot chosen;      /* it holds all slots up to this one */
     wire_slot highest;     /* up to which it voted */
 };

@@ -295,23 +295,26 @@ static void say_waiting(struct joiner *self)
 /* A registration puts the earlier disk out of date for good, so it waits until the group does not
  * miss that disk. If all replicas were started on wrong directories, the right ones stay good.
  *
- * But if the others went back in time and none of them votes, they resume only once this seat has
- * answered them (smr/keeper/doubt.c). So it registers at once, and catches up afterwards. */
+ * But if each of the others went back in time or has a young disk, they resume only once this seat
+ * has answered them (smr/keeper/doubt.c). So it registers at once, and catches up afterwards. */
 static enum join_task count_peers(struct joiner *self)
 {
     unsigned count = 0;
     unsigned outdated = 0;
+    unsigned young = 0;
     self->up = 0;
     for (wire_replica i = 0; i < self->seats; i++) {
         self->up |= (unsigned)is_up(self, i) << i;
         count += remembers(self, i);
+        young += remembers(self, i) && joiner_peer_figure(self, i, "acceptor.is_young") != 0;
         outdated += joiner_peer_figure(self, i, "acceptor.doubt") == WIRE_DOUBT_OUTDATED;
     }
     if ((self->up >> self->flags.replica & 1) != 0) {
         join_refuse(self, WIRE_EXIT_IDENTITY, JOIN_RUNS_ALREADY, self->listed, join_path(self));
         return JOIN_REFUSE;
     }
-    bool is_awaited = count == 0 && outdated >= smr_quorum(self->seats);
+    bool is_awaited =
+        count < peers_needed(self) && count == young && outdated + young >= smr_quorum(self->seats);
     self->has_caught_up |= is_awaited;
     self->are_peers_ready = count >= peers_needed(self) || is_awaited;
     if (!self->are_peers_ready && !self->said_waiting)

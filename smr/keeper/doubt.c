@@ -8,10 +8,10 @@
  *   give up   A majority of the group has been sound for a second, and can refill it
  *             (smr/refill.h). It sets its files aside, and starts again as a new disk. That second
  *             lets other old disks hear of their own age first.
- *   resume    A majority went back in time, so no majority is left to refill anybody. If all
- *             replicas have answered and none of them votes, no better disk is waiting to be
- *             noticed, and they go on with what they have. If some vote or are silent, newer
- *             disks may exist somewhere, so only an operator's order lets them go on.
+ *   resume    No majority is left to refill anybody. If all replicas have answered, and each went
+ *             back in time or has a young disk, as after it gave up, they go on with what they
+ *             have. Otherwise this may be a mistake that newer disks can undo, so only an
+ *             operator's order lets them go on.
  *
  * Disks that resume may be from different moments. So each takes over the highest promise, and
  * learns all slots that any replica knows to be chosen. The one with the longest log may also hold
@@ -28,6 +28,7 @@
 
 #define SOUND_FOR (1 * WIRE_SECOND)   /* before a peer counts as sound */
 #define REPORT_LIFE (3 * WIRE_SECOND) /* an older answer says nothing */
+#define YOUNG_FOR (600 * WIRE_SECOND) /* after a disk has replaced another */
 #define WARN_AFTER (5 * WIRE_SECOND)  /* a doubt that lasts so long needs a person */
 
 /* Peers drop the messages of a start below one that they know. Each of them may know a few more
@@ -80,6 +81,8 @@ void doubt_data(struct keeper *self, wire_slot slot, struct smr_out *out)
 void doubt_load(struct keeper *self, wire_time now)
 {
     self->marks = self->log.ops->marks(self->log.self);
+    if (self->highest == 0)
+        self->doubt.young_until = now + YOUNG_FOR;
     if (self->marks.doubt == WIRE_DOUBT_NONE)
         return;
     self->votes = false;
@@ -102,6 +105,11 @@ static enum wire_soundness own_soundness(const struct keeper *self)
     return keeper_is_fit(self) ? WIRE_SOUNDNESS_SOUND : WIRE_SOUNDNESS_DAMAGED;
 }
 
+static bool is_young(const struct keeper *self, wire_time now)
+{
+    return self->self.birth.generation > 1 && now < self->doubt.young_until;
+}
+
 /* In doubt it is the one of this start, so that all replicas rank the logs alike. */
 static wire_slot own_highest(const struct keeper *self)
 {
@@ -122,6 +130,7 @@ static void describe(const struct keeper *self, bool asks, uint64_t at, struct w
     m->soundness = (struct wire_soundness_body){.asks = asks,
                                                 .at = at,
                                                 .soundness = (uint8_t)own_soundness(self),
+                                                .is_young = is_young(self, self->now),
                                                 .promised = self->hard.promised,
                                                 .chosen = self->hard.chosen,
                                                 .highest = own_highest(self),
@@ -231,6 +240,7 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
         note_report(self, m->sender.replica,
                     (struct peer_report){.asked_at = (wire_time)said->at,
                                          .soundness = said->soundness,
+                                         .is_young = said->is_young,
                                          .chosen = said->chosen,
                                          .highest = said->highest});
 }
@@ -241,6 +251,7 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
 struct census {
     unsigned with[WIRE_SOUNDNESSES]; /* by what they said */
     unsigned sound;                  /* they have been sound for long enough */
+    unsigned young;                  /* their disks have lately replaced others */
     unsigned silent;                 /* they have not answered lately */
 };
 
@@ -256,6 +267,7 @@ static struct census take_census(const struct keeper *self, wire_time now)
             continue;
         }
         census.with[report->soundness] |= 1U << peer;
+        census.young |= (unsigned)report->is_young << peer;
         if (report->sound_since != 0 && report->asked_at - report->sound_since >= SOUND_FOR)
             census.sound |= 1U << peer;
     }
@@ -281,7 +293,9 @@ static bool may_resume(const struct keeper *self, wire_time now, const struct ce
         old_disks < smr_quorum(self->replica_count))
         return false;
     bool is_ordered = now < self->keep.until && (census->silent >> self->keep.replica & 1U) == 0;
-    bool is_unanimous = census->silent == 0 && voters_in(census) == 0 && !keeper_is_alone(self);
+    bool is_unanimous = census->silent == 0 && (voters_in(census) & ~census->young) == 0 &&
+                        !keeper_is_alone(self) &&
+                        !smr_can_refill(&self->electorate, self->self.replica, voters_in(census));
     return is_ordered || is_unanimous || census->with[WIRE_SOUNDNESS_RESUMING] != 0;
 }
 
@@ -356,8 +370,10 @@ void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out)
                       "says what to do");
 }
 
-void doubt_figures(const struct keeper *self, struct wire_writer *out)
+void doubt_figures(const struct keeper *self, wire_time now, struct wire_writer *out)
 {
+    if (is_young(self, now))
+        wire_figure_number(out, "acceptor.is_young", 1);
     if (self->marks.doubt != WIRE_DOUBT_NONE)
         wire_figure_number(out, "acceptor.doubt", self->marks.doubt);
     if (self->marks.is_copy)

@@ -81,8 +81,9 @@ struct history {
     uint64_t answers;        /* COMPARED that this process has sent */
 };
 
-/* The timers of a replica in doubt (doubt.c). */
+/* The timers of doubt.c. */
 struct doubt {
+    wire_time young_until; /* of a process that began on an empty disk; else 0 */
     wire_time ask_at;  /* the peers are asked then; WIRE_NEVER: there is no doubt */
     wire_time warn_at; /* the log says then that the doubt lasts; WIRE_NEVER: it has */
 };
@@ -367,7 +368,7 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
 /* A peer has promised that ballot, or sends an entry of it. */
 void doubt_note_ballot(struct keeper *self, struct wire_ballot ballot, struct smr_out *out);
 void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out);
-void doubt_figures(const struct keeper *self, struct wire_writer *out);
+void doubt_figures(const struct keeper *self, wire_time now, struct wire_writer *out);
 
 /* --- keep.c --- */
 

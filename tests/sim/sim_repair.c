@@ -3,6 +3,7 @@
 #include "tests/sim/sim_repair.h"
 
 #include "smr/applier/applier.h"
+#include "smr/keeper/keeper.h"
 #include "tests/sim/sim_cluster.h"
 #include "wire/base/figures.h"
 
@@ -98,22 +99,22 @@ static void take_copies(struct sim *sim, const struct target *target, struct sim
     }
 }
 
-/* Returns true if no other replica votes, and a majority is in doubt and has learned all that the
- * last replica knows. So its disk is not the last copy of anything, and the checks still hold
- * without it. */
+/* Returns true if a majority without the last replica's disk has all that this one knows. So the
+ * checks still hold once it has gone back, too. */
 static bool others_hold_all(const struct target *target)
 {
     const struct sim_agreement *agreement = &target->group->agreement;
-    int in_doubt = 1;
+    int old_disks = 1;
     bool do_hold = agreement->voted[agreement->applied + 1] == 0 &&
                    agreement->chosen[agreement->applied + 1] == 0;
     for (int i = 0; i < target->count - 1; i++) {
         const struct sim_node *node = target->nodes[i];
-        in_doubt += node->is_outdated;
-        do_hold &= node->is_outdated ? node->dir.durable_chosen >= agreement->applied
-                                     : !sim_node_is_admitted(node);
+        bool counts = node->is_outdated || sim_node_is_admitted(node);
+        old_disks += counts;
+        do_hold &= !counts ||
+                   (node->alive && smr_keeper_chosen(node->roles.acceptor) >= agreement->applied);
     }
-    return do_hold && in_doubt > target->count / 2;
+    return do_hold && old_disks > target->count / 2;
 }
 
 void sim_repair_put_back_many(struct sim *sim)
@@ -134,7 +135,7 @@ void sim_repair_put_back_many(struct sim *sim)
     }
     sim_pass(sim, SETTLED_WITHIN);
     struct sim_node *last = target.nodes[target.count - 1];
-    if (sim_chance(sim, 600) && others_hold_all(&target)) {
+    if (count == target.count - 1 && sim_chance(sim, 700) && others_hold_all(&target)) {
         sim->happenings->groups_put_back++;
         sim_copy_start_on(sim, last, &copies[target.count - 1]);
     } else {

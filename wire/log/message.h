@@ -430,10 +430,11 @@ struct wire_generations {
 #define WIRE_COMPARED_FIELDS(F)                                                                    \
     WIRE_DIGEST_FIELDS(F) F(flag, votes) F(u64, serial) F(ballot, promised) F(slot, chosen)
 /* How the sender is (smr/keeper/doubt.c). asks: it is in doubt, and wants the same of the receiver. at: the asker's clock.
- * soundness: enum wire_soundness. The accuser is that of its marks (wire/log/marks.h). */
+ * soundness: enum wire_soundness. is_young: its disk has lately replaced another. The accuser is that of its marks
+ * (wire/log/marks.h). */
 #define WIRE_SOUNDNESS_FIELDS(F)                                                                   \
     F(flag, asks) F(u64, at) F(u8, soundness) F(ballot, promised) F(slot, chosen) F(slot, highest) \
-    F(u64, accuser_nonce) F(u64, accuser_start)
+    F(flag, is_young) F(u64, accuser_nonce) F(u64, accuser_start)
 
 /* --- slow replicas (smr/lag/lag.h) ---------------------------------------------------------------- */
 /* What a replica says of itself: how many microseconds each of its parts waits, whether it is slow, and whether a thread

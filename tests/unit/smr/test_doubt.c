@@ -211,7 +211,17 @@ TEST_LOOP(test_beside_a_voter_or_a_silent_seat_only_an_operator_lets_old_disks_r
     ck_assert_int_eq(own_soundness(), cases[_i].own);
 }
 
-TEST(test_empty_disk_in_a_chain_is_no_voter)
+/* Their hosts went back a little earlier, and they were refilled. */
+TEST_LOOP(test_young_voters_stop_no_resumption_unless_they_can_refill, 0, 2)
+{
+    struct wire_soundness_body young = peer_that_is(SOUND);
+    young.is_young = true;
+    begin(WIRE_DOUBT_OUTDATED);
+    hear_for(4 * WIRE_SECOND, young, _i == 0 ? peer_that_is(NEW) : young);
+    ck_assert_int_eq(stand->out.fatal, _i == 0 ? WIRE_AGAIN : WIRE_OUTDATED);
+}
+
+TEST(test_empty_disk_in_a_chain_is_no_voter_and_is_young_for_a_while)
 {
     struct smr_config config = stand_config(3);
     struct smr_log log = smr_memory_log_new();
@@ -219,6 +229,9 @@ TEST(test_empty_disk_in_a_chain_is_no_voter)
     config.self.birth.generation = 2;
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
     ck_assert_int_eq(own_soundness(), NEW);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.is_young"), 1);
+    stand->now += 3600 * WIRE_SECOND;
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.is_young"), 0);
 }
 
 /* Another old disk seems sound until it hears of its own age. */
