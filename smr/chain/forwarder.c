@@ -14,7 +14,11 @@ void forwarder_enter(struct forwarder *self, enum forwarder_state state)
         [FORWARDER_OUTSIDE] = {[FORWARDER_OUTSIDE] = true, [FORWARDER_ADOPTING] = true},
         [FORWARDER_ADOPTING] = {[FORWARDER_OUTSIDE] = true,
                                 [FORWARDER_ADOPTING] = true,
+                                [FORWARDER_COMPARING] = true,
                                 [FORWARDER_ACTIVE] = true},
+        [FORWARDER_COMPARING] = {[FORWARDER_OUTSIDE] = true,
+                                 [FORWARDER_ADOPTING] = true,
+                                 [FORWARDER_ACTIVE] = true},
         [FORWARDER_ACTIVE] = {[FORWARDER_OUTSIDE] = true, [FORWARDER_ADOPTING] = true},
     };
     assert(allowed[self->state][state]);
@@ -25,6 +29,14 @@ struct wire_message *forwarder_send(struct forwarder *self, struct smr_out *out,
                                     enum wire_type type, enum wire_role to, wire_replica replica)
 {
     return smr_out_send(out, SMR_SEND, &self->self, type, to, replica);
+}
+
+void forwarder_fetch(struct forwarder *self, wire_slot upto, wire_replica peer, struct smr_out *out)
+{
+    struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_CATCH_UP, WIRE_ROLE_ACCEPTOR,
+                                            self->self.replica);
+    m->catch_up.upto = upto;
+    m->catch_up.peer = peer;
 }
 
 void forwarder_tell_api(struct forwarder *self, wire_time now, struct smr_out *out)
@@ -85,13 +97,16 @@ static void receive_heard(struct forwarder *self, wire_time now, const struct wi
 {
     if (!self->attached) {
         self->attached = true;
+        self->started_in = m->heard.promised.round;
         chain_epoch_pulse(self, now, out);
     }
     self->fit = m->heard.fit;
     self->stored_stamp = m->sender.stamp;
     self->full = m->heard.full;
     chain_epoch_note_chosen(self, now, m->heard.chosen, out);
-    if (self->state == FORWARDER_ACTIVE) {
+    if (self->state == FORWARDER_COMPARING && self->own_chosen > self->recovered)
+        self->recovered = self->own_chosen;
+    if (self->state >= FORWARDER_COMPARING) {
         chain_slots_acknowledge(self, self->own_chosen);
         chain_slots_advance(self);
     }
@@ -131,7 +146,7 @@ static void receive_talk(struct forwarder *self, wire_time now, const struct wir
         return;
     }
     if (m->type == WIRE_MESSAGE_LINK)
-        chain_slots_receive_link(self, m, out);
+        chain_slots_receive_link(self, now, m, out);
     else if (m->type == WIRE_MESSAGE_LINKED)
         chain_slots_receive_linked(self, now, m);
     else if (m->type == WIRE_MESSAGE_TAIL_ASK)
@@ -151,6 +166,7 @@ static void receive_from_keeper(struct forwarder *self, wire_time now,
                                 const struct wire_message *m, struct smr_out *out)
 {
     bool own = m->sender.replica == self->self.replica;
+    self->heard_from |= (uint64_t)1 << m->sender.replica;
     if (own && waits_for_disk(m->type))
         self->keeper_heard = now;
     switch (m->type) {
@@ -159,6 +175,11 @@ static void receive_from_keeper(struct forwarder *self, wire_time now,
         return;
     case WIRE_MESSAGE_NACK:
         receive_nack(self, now, m, out);
+        if (self->state == FORWARDER_COMPARING)
+            chain_compare_receive_nack(self, now, m, out);
+        return;
+    case WIRE_MESSAGE_PROMISE:
+        chain_epoch_receive_promise(self, now, m, out);
         return;
     case WIRE_MESSAGE_GREETED:
         if (ballot_equal(m->greeted.ballot, self->ballot))
@@ -174,9 +195,6 @@ static void receive_from_keeper(struct forwarder *self, wire_time now,
     switch (m->type) {
     case WIRE_MESSAGE_HEARD:
         receive_heard(self, now, m, out);
-        break;
-    case WIRE_MESSAGE_PROMISE:
-        chain_epoch_receive_promise(self, now, m, out);
         break;
     case WIRE_MESSAGE_STORED:
         chain_slots_receive_stored(self, m);
@@ -210,6 +228,8 @@ static void check(const struct forwarder *self)
 {
     assert(self->place < self->view.count);
     assert(self->state < FORWARDER_ADOPTING || self->place >= 0);
+    assert(self->state != FORWARDER_COMPARING || forwarder_is_head(self));
+    assert(self->old_disk.since == 0 || (self->place >= 0 && !self->has_compared));
     assert(self->touched_all <= self->touched_any);
 }
 
@@ -257,6 +277,7 @@ static void forwarder_settle(void *role, wire_time now, struct smr_out *out)
 {
     struct forwarder *self = role;
     check(self);
+    chain_epoch_settle(self, now, out);
     chain_slots_settle(self, now, out);
     chain_reads_settle(self, now, out);
     if (self->told_reads != chain_reads_are_taken(self, now))
@@ -278,6 +299,8 @@ static void look_again(struct forwarder *self, wire_time now, struct smr_out *ou
                       (self->state == FORWARDER_OUTSIDE && !self->fenced);
     if (unanswered && self->view.epoch > 0)
         chain_epoch_prepare(self, out);
+    if (self->state == FORWARDER_COMPARING)
+        chain_compare_ask(self, out);
     chain_slots_resend(self, now, out);
     if (self->state == FORWARDER_OUTSIDE && self->fenced && self->view.count > 0)
         chain_reads_ask_tail(self, now, out);
@@ -372,7 +395,7 @@ static const char *role_text(const struct forwarder *self)
 
 static void forwarder_figures(const void *role, wire_time now, struct wire_writer *out)
 {
-    static const char *const states[] = {"lost", "outside", "adopting", "active"};
+    static const char *const states[] = {"lost", "outside", "adopting", "comparing", "active"};
     const struct forwarder *self = role;
     bool head = self->state == FORWARDER_ACTIVE && forwarder_is_head(self);
     wire_figure_text(out, "proposer.state", head ? "leading" : "following");
@@ -397,8 +420,10 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
         wire_figure_number(out, "chain.position", (uint64_t)self->place);
         wire_figure_number(out, "chain.since_epoch", self->view.members[self->place].since);
     }
-    wire_figure_number(out, "chain.whole", self->whole && self->place >= 0);
-    wire_figure_number(out, "chain.lost", self->lost_since != 0);
+    wire_figure_number(out, "chain.whole", self->whole && self->place >= 0 && self->old_disk.since == 0);
+    wire_figure_number(out, "chain.lost", self->loss.since != 0);
+    wire_figure_number(out, "chain.ahead", self->old_chain.since != 0);
+    wire_figure_number(out, "chain.old_managers", self->old_managers.said_at != 0);
     wire_figure_number(out, "chain.serves_reads", chain_reads_are_served(self, now));
     wire_figure_number(out, "chain.last_slot", self->last);
     wire_figure_number(out, "chain.unpassed_slots",

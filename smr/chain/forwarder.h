@@ -3,13 +3,14 @@
  * 2009). It runs where MultiPaxos has its proposer, over the same acceptor (smr/chain/member.h), API and
  * applier.
  *
- *     lost -> outside <-> adopting -> active
- *                            ^----------'      (every new epoch)
+ *     lost -> outside <-> adopting -> (comparing) -> active
+ *                            ^-------------------------'      (every new epoch)
  *
  *   lost      nothing was heard from the managers in this life
  *   outside   no member: it adopts epochs so that older ones are refused, learns what the tail has
  *             acknowledged, and asks to join once it is nearly there
  *   adopting  a member: the epoch is being made durable, and the own keeper asked what it holds
+ *   comparing the head of a new process asks all replicas what their logs have (forwarder_compare.c)
  *   active    a member at work; settled once all it held is stored again under the epoch
  *
  * The way of a write: the head gives it a slot; every member makes it durable (its keeper), and only then
@@ -19,8 +20,8 @@
  *
  * What was stored and not known acknowledged is stored again under each new epoch, and passed to the
  * successor from what that one says it holds (LINK, LINKED). Records above the chosen bar that are from
- * before this replica joined are no part of the history and are left out; so is what an old head never
- * passed on.
+ * before this replica joined are left out, and so is what an old head never passed on. Only a head that compares
+ * logs takes them up, where no log has a newer value: a disk that went back in time may have answered them.
  *
  * A member is a replica on a disk: on another disk it is outside, whatever the chain says of its replica.
  *
@@ -35,11 +36,11 @@
  *
  * Takes SUBMIT and READ from the API; PROMISE, ACCEPTED, STORED, HEARD, NACK and what other forwarders say
  * from acceptors; VIEW from the courier. Sends PREPARE, ACCEPT, CHOOSE, CATCH_UP to its own acceptor;
- * ACCEPT, CHOOSE, LINK, LINKED, TAIL_ASK, TAIL_TELL to those of others; LEADERSHIP ("is head") and REFUSED
+ * PREPARE, ACCEPT, CHOOSE, LINK, LINKED, TAIL_ASK, TAIL_TELL to those of others; LEADERSHIP ("is head") and REFUSED
  * to the API, READ_AT to the applier, PULSE to the courier.
  *
  * Files: forwarder.c the role and what comes in; forwarder_epoch.c views, leases and epochs;
- * forwarder_slots.c the way of a slot; forwarder_reads.c. */
+ * forwarder_compare.c old disks; forwarder_slots.c the way of a slot; forwarder_reads.c. */
 #ifndef MADKV_SMR_CHAIN_FORWARDER_H
 #define MADKV_SMR_CHAIN_FORWARDER_H
 

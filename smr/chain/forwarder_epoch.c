@@ -3,8 +3,27 @@
 
 #include "wire/log/entry.h"
 
-#define LOSS_SURE_AFTER (3 * WIRE_SECOND)  /* of a chain whose last whole member lost its disk */
-#define LOSS_SAID_EVERY (30 * WIRE_SECOND)
+#define TROUBLE_SURE_AFTER (3 * WIRE_SECOND) /* a shorter one may come from a late message, or mend itself */
+#define TROUBLE_SAID_EVERY (30 * WIRE_SECOND)
+
+/* --- troubles ----------------------------------------------------------------------------------- */
+
+static void note_trouble(struct forwarder_trouble *trouble, wire_time now, bool exists)
+{
+    if (!exists)
+        *trouble = (struct forwarder_trouble){0};
+    else if (trouble->since == 0)
+        trouble->since = now;
+}
+
+static void say_trouble(struct forwarder_trouble *trouble, wire_time now, const char *text, struct smr_out *out)
+{
+    if (trouble->since == 0 || now - trouble->since < TROUBLE_SURE_AFTER ||
+        (trouble->said_at != 0 && now - trouble->said_at < TROUBLE_SAID_EVERY))
+        return;
+    trouble->said_at = now;
+    smr_out_warn(out, "%s", text);
+}
 
 /* --- pulses ------------------------------------------------------------------------------------- */
 
@@ -21,7 +40,7 @@ static uint64_t pulse_flags(const struct forwarder *self, wire_time now, bool lo
         return WIRE_PULSE_LOST;
     if (self->leaving_since != 0)
         return WIRE_PULSE_LEAVING;
-    if (self->state == FORWARDER_ACTIVE && self->whole && chain_epoch_holds_lease(self, now))
+    if (self->state >= FORWARDER_COMPARING && self->whole && chain_epoch_holds_lease(self, now))
         return WIRE_PULSE_WHOLE;
     bool near = self->state == FORWARDER_OUTSIDE && self->fenced && self->fit && !chain_plan_is_surplus(self) &&
                 self->tail_heard && self->own_chosen + WIRE_WINDOW_SLOTS >= self->tail_acked;
@@ -35,6 +54,8 @@ static bool is_lost(struct forwarder *self, wire_time now)
     bool member = self->state >= FORWARDER_ADOPTING;
     bool stuck = member && now - self->keeper_heard >= SMR_CHAIN_LEASE_MAX;
     self->counters.stuck_silences += stuck;
+    if (self->old_disk.since != 0)
+        return true; /* see forwarder_compare.c */
     return stuck || (member && (self->broken || !self->fit || chain_plan_lets_go(self) || self->gives_way));
 }
 
@@ -53,15 +74,20 @@ bool chain_epoch_is_lost(const struct forwarder *self)
  * member holds everything the managers may hear a little later than it does. */
 static void note_loss(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    bool lost = chain_epoch_is_lost(self);
-    if (!lost || self->lost_since == 0)
-        self->lost_since = lost ? now : 0;
-    if (!lost || now - self->lost_since < LOSS_SURE_AFTER ||
-        (self->lost_said != 0 && now - self->lost_said < LOSS_SAID_EVERY))
-        return;
-    self->lost_said = now;
-    smr_out_warn(out, "no replica left in this chain has all acknowledged writes: each that had them was started on "
-                 "another disk since. Its calls wait for ever: save what is left with madkv-admin salvage");
+    note_trouble(&self->loss, now, chain_epoch_is_lost(self));
+    say_trouble(&self->loss, now,
+                "no replica left in this chain has all acknowledged writes: each that had them was started on "
+                "another disk since. Its calls wait for ever: save what is left with madkv-admin salvage", out);
+}
+
+static void say_old_disks(struct forwarder *self, wire_time now, struct smr_out *out)
+{
+    say_trouble(&self->old_disk, now,
+                "this replica's disk is older than its chain, and it waits for the other disks: start all "
+                "replicas of the partition; start one that has lost its disk on an empty directory", out);
+    say_trouble(&self->old_chain, now,
+                "this replica has acknowledged writes that its chain lacks, and stays outside. Stop it and move its "
+                "directory away: madkv-admin salvage reads them there. Then start it on an empty one", out);
 }
 
 static uint64_t reached(const struct forwarder *self, wire_time now)
@@ -115,6 +141,7 @@ static void ask(struct forwarder *self, wire_time now, uint64_t flags, uint64_t 
 static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     note_loss(self, now, out);
+    say_old_disks(self, now, out);
     forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
     ask(self, now, pulse_flags(self, now, is_lost(self, now)), reached(self, now), out);
 }
@@ -175,7 +202,7 @@ bool chain_epoch_is_vacant(const struct forwarder *self, wire_time now)
     if (self->place < 0 || self->leaving_since != 0)
         return false;
     if (forwarder_is_head(self))
-        return self->state == FORWARDER_ADOPTING;
+        return self->state != FORWARDER_ACTIVE;
     return (ended(self, now) >> self->view.members[0].replica & 1) != 0;
 }
 
@@ -205,6 +232,8 @@ bool chain_epoch_holds_lease(const struct forwarder *self, wire_time now)
 
 void chain_epoch_prepare(struct forwarder *self, struct smr_out *out)
 {
+    if (!self->fenced && !chain_compare_may_adopt(self, out))
+        return;
     struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_PREPARE, WIRE_ROLE_ACCEPTOR,
                                             self->self.replica);
     m->prepare.ballot = self->ballot;
@@ -238,6 +267,8 @@ static void begin_epoch(struct forwarder *self, wire_time now, const struct wire
         .round = view->epoch, .replica = view->count == 0 ? 0 : view->members[0].replica};
     if (self->place < 0) {
         self->counters.epochs_outside++;
+        self->chosen_before = self->own_chosen;
+        self->old_disk.since = 0;
         forwarder_enter(self, FORWARDER_OUTSIDE);
     } else {
         const struct wire_chain_member *own = &view->members[self->place];
@@ -247,6 +278,8 @@ static void begin_epoch(struct forwarder *self, wire_time now, const struct wire
         self->counters.reborn_joins += joins && own->birth.generation > 1;
         self->since = own->since;
         self->whole = own->whole;
+        if (self->state == FORWARDER_LOST)
+            chain_compare_note_membership(self, now);
         self->acked = self->last = self->recovered = self->taken = self->own_chosen;
         self->prepare_next = self->own_chosen + 1;
         self->keeper_heard = now;
@@ -259,6 +292,15 @@ static void begin_epoch(struct forwarder *self, wire_time now, const struct wire
     forwarder_tell_api(self, now, out);
     if (view->epoch > 0)
         chain_epoch_prepare(self, out);
+}
+
+/* Managers whose disks went back in time know an earlier chain, whose members may lack answered writes. */
+static void note_old_managers(struct forwarder *self, wire_time now, uint64_t epoch, struct smr_out *out)
+{
+    note_trouble(&self->old_managers, now, epoch < self->view.epoch || epoch < self->newer.round);
+    say_trouble(&self->old_managers, now,
+                "the managers know an older chain than its replicas, so their disks went back in time. Nothing is "
+                "deleted: start them on their newest directories, or save the data with madkv-admin salvage", out);
 }
 
 void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struct wire_message *m,
@@ -279,6 +321,7 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
         return;
     }
     self->counters.views++;
+    note_old_managers(self, now, answer.chain.epoch, out);
     if (answer.chain.epoch < self->view.epoch) {
         self->counters.old_views++;
         return;
@@ -286,8 +329,8 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
     if (self->state == FORWARDER_LOST || answer.chain.epoch > self->view.epoch)
         begin_epoch(self, now, &answer.chain, out);
     self->view = answer.chain;
-    if (!is_member_of(self, &answer.chain, &place))
-        return;
+    if (!is_member_of(self, &answer.chain, &place) || !ballot_is_none(self->newer))
+        return; /* an epoch that has ended gets no lease, whatever the managers say */
     /* No newer epoch had begun when that was asked, so what was acknowledged by then is of this one's history. */
     wire_slot chosen = self->pulse_chosen[number & (FORWARDER_PULSES - 1)];
     if (chosen > self->vouched)
@@ -305,7 +348,8 @@ void chain_epoch_receive_view(struct forwarder *self, wire_time now, const struc
 /* --- what the own keeper holds -------------------------------------------------------------------- */
 
 /* An entry beyond the chosen bar is part of the history if it was stored while this replica was a
- * member, without interruption, or learned, and everything before it is there. */
+ * member, without interruption, or learned, and everything before it is there. Any other entry stays on the disk
+ * until the head has ordered its slot, and a head that compares logs sees it. */
 static void recover_entry(struct forwarder *self, const struct wire_entry *entry)
 {
     assert(self->state == FORWARDER_ADOPTING && !self->recovery_ended);
@@ -347,6 +391,15 @@ static void become_active(struct forwarder *self, wire_time now, struct smr_out 
     forwarder_tell_api(self, now, out);
 }
 
+void chain_epoch_settle(struct forwarder *self, wire_time now, struct smr_out *out)
+{
+    if (self->state != FORWARDER_COMPARING || !chain_compare_is_done(self, now))
+        return;
+    chain_slots_take_offers(self);
+    chain_compare_end(self);
+    become_active(self, now, out);
+}
+
 /* In the middle of an epoch: what STORED should have said. */
 static void refresh(struct forwarder *self, const struct wire_message *m)
 {
@@ -377,16 +430,18 @@ static void adopt_chunk(struct forwarder *self, wire_time now, const struct wire
     if (m->promise.damaged && !self->recovery_ended)
         note_damage(self);
     self->prepare_next = m->promise.through + 1;
-    if (m->promise.last || self->recovery_ended)
-        become_active(self, now, out);
-    else
+    if (!m->promise.last && !self->recovery_ended)
         chain_epoch_prepare(self, out);
+    else if (forwarder_is_head(self) && !self->has_compared && !self->broken)
+        chain_compare_begin(self, now, out);
+    else
+        become_active(self, now, out);
 }
 
 void chain_epoch_receive_promise(struct forwarder *self, wire_time now,
                                  const struct wire_message *m, struct smr_out *out)
 {
-    bool ours = m->sender.replica == self->self.replica &&
+    bool ours = (m->sender.replica == self->self.replica || self->state == FORWARDER_COMPARING) &&
                 ballot_equal(m->promise.ballot, self->ballot);
     if (!ours || wire_entries_check(buf_span(m->payload), m->promise.from) != WIRE_OK) {
         self->counters.stale_votes++;
@@ -395,6 +450,8 @@ void chain_epoch_receive_promise(struct forwarder *self, wire_time now,
     self->fenced = true;
     if (self->state == FORWARDER_ADOPTING && m->promise.from == self->prepare_next)
         adopt_chunk(self, now, m, out);
+    else if (self->state == FORWARDER_COMPARING)
+        chain_compare_receive_promise(self, now, m, out);
     else if (self->state == FORWARDER_ACTIVE && !forwarder_is_head(self))
         refresh(self, m); /* a head asks only while it adopts, perhaps twice; what its log has behind a gap it orders anew */
 }

@@ -52,7 +52,7 @@ static bool is_touched(const struct forwarder *self, struct span query)
 static bool is_current(const struct forwarder *self)
 {
     /* A tail has not acknowledged all that it could until it can vouch for it. */
-    return forwarder_is_settled(self) && self->whole && self->leaving_since == 0 &&
+    return forwarder_is_settled(self) && forwarder_is_complete(self) && self->leaving_since == 0 &&
            (!forwarder_is_tail(self) || forwarder_vouches(self));
 }
 
@@ -130,7 +130,8 @@ void chain_reads_receive_ask(struct forwarder *self, wire_time now, const struct
                              struct smr_out *out)
 {
     /* One that is not whole yet may lack what an earlier tail acknowledged. */
-    if (!forwarder_is_tail(self) || !forwarder_is_settled(self) || !self->whole || !forwarder_vouches(self))
+    if (!forwarder_is_tail(self) || !forwarder_is_settled(self) || !forwarder_is_complete(self) ||
+        !forwarder_vouches(self))
         return; /* it asks again */
     struct wire_message *n = forwarder_send(self, out, WIRE_MESSAGE_TAIL_TELL, WIRE_ROLE_ACCEPTOR,
                                             m->tail_ask.from);
@@ -142,14 +143,6 @@ void chain_reads_receive_ask(struct forwarder *self, wire_time now, const struct
     n->tail_tell.chosen = self->acked;
 }
 
-static void fetch(struct forwarder *self, wire_slot upto, wire_replica peer, struct smr_out *out)
-{
-    struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_CATCH_UP, WIRE_ROLE_ACCEPTOR,
-                                            self->self.replica);
-    m->catch_up.upto = upto;
-    m->catch_up.peer = peer;
-}
-
 void chain_reads_receive_tell(struct forwarder *self, wire_time now, const struct wire_message *m,
                               struct smr_out *out)
 {
@@ -157,16 +150,16 @@ void chain_reads_receive_tell(struct forwarder *self, wire_time now, const struc
     if (self->view.count == 0 || m->tail_tell.from != forwarder_tail(self))
         return;
     if (self->state == FORWARDER_OUTSIDE) {
-        self->tail_heard = true;
+        self->tail_heard = chain_compare_may_follow(self, now, &m->tail_tell);
         self->tail_acked = chosen;
-        if (chosen > self->own_chosen)
-            fetch(self, chosen, m->tail_tell.from, out);
+        if (self->tail_heard && chosen > self->own_chosen)
+            forwarder_fetch(self, chosen, m->tail_tell.from, out);
         return;
     }
     if (!forwarder_is_settled(self))
         return;
     if (chosen > self->last)
-        fetch(self, chosen, m->tail_tell.from, out); /* a member that is not whole yet */
+        forwarder_fetch(self, chosen, m->tail_tell.from, out); /* a member that is not whole yet */
     chain_slots_learn_acked(self, chosen < self->last ? chosen : self->last, out);
     if (m->tail_tell.round != self->ask_round)
         return;

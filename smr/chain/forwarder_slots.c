@@ -53,6 +53,33 @@ void chain_slots_empty(struct forwarder *self)
     assert(self->ring_bytes == 0 && self->owed_bytes == 0 && self->touched_any == 0);
 }
 
+/* A head that started again may have given a slot a second value in one epoch. It passed on only the later one, so
+ * among equal epochs the value of another replica wins. */
+void chain_slots_offer(struct forwarder *self, const struct wire_entry *entry, bool is_own)
+{
+    assert(self->state == FORWARDER_COMPARING && entry->slot > self->recovered);
+    uint64_t epoch = entry->chosen ? UINT64_MAX : entry->ballot.round;
+    struct forwarder_slot *place = find(self, entry->slot);
+    if (place != NULL && (place->offered_in > epoch || (place->offered_in == epoch && is_own)))
+        return;
+    if (place != NULL)
+        empty_place(self, place);
+    struct buf *batch = buf_copy(entry->batch);
+    if (chain_slots_keep(self, entry->slot, batch, false))
+        find(self, entry->slot)->offered_in = epoch;
+    buf_unref(&batch);
+}
+
+void chain_slots_take_offers(struct forwarder *self)
+{
+    while (find(self, self->recovered + 1) != NULL)
+        self->recovered++;
+    for (size_t i = 0; i < FORWARDER_RING; i++) {
+        if (self->ring[i].slot > self->recovered)
+            empty_place(self, &self->ring[i]);
+    }
+}
+
 void chain_slots_advance(struct forwarder *self)
 {
     if (self->state != FORWARDER_ACTIVE)
@@ -63,8 +90,12 @@ void chain_slots_advance(struct forwarder *self)
             break;
         self->last++;
     }
-    if (self->goal_told && self->last >= self->goal)
+    if (self->goal_told && self->last >= self->goal) {
         self->whole = true;
+        chain_compare_end(self);
+    }
+    if (!self->has_compared)
+        return; /* the members before a tail may be on old disks, and lack what it holds */
     if (forwarder_is_tail(self) && forwarder_vouches(self)) {
         chain_slots_acknowledge(self, self->last);
         self->vouched = self->acked;
@@ -243,7 +274,7 @@ void chain_slots_link(struct forwarder *self, struct smr_out *out)
     m->link.taken = self->taken;
 }
 
-void chain_slots_receive_link(struct forwarder *self, const struct wire_message *m,
+void chain_slots_receive_link(struct forwarder *self, wire_time now, const struct wire_message *m,
                               struct smr_out *out)
 {
     if (self->state != FORWARDER_ACTIVE || forwarder_is_head(self) ||
@@ -255,12 +286,9 @@ void chain_slots_receive_link(struct forwarder *self, const struct wire_message 
         self->goal_told = true;
         self->goal = m->link.last;
     }
-    if (m->link.chosen > self->last) {
-        struct wire_message *c = forwarder_send(self, out, WIRE_MESSAGE_CATCH_UP,
-                                                WIRE_ROLE_ACCEPTOR, self->self.replica);
-        c->catch_up.upto = m->link.chosen;
-        c->catch_up.peer = m->link.from;
-    }
+    chain_compare_note_acked(self, now, m->link.chosen);
+    if (m->link.chosen > self->last)
+        forwarder_fetch(self, m->link.chosen, m->link.from, out);
     if (!forwarder_is_settled(self))
         return; /* it asks again */
     chain_slots_advance(self);
@@ -327,7 +355,7 @@ void chain_slots_settle(struct forwarder *self, wire_time now, struct smr_out *o
 {
     if (!forwarder_is_settled(self))
         return;
-    if (!self->link_ready) {
+    if (!self->link_ready && self->has_compared) {
         self->link_ready = true;
         chain_slots_link(self, out);
     }

@@ -7,11 +7,13 @@
 #include "smr/lag/lag.h"
 #include "smr/peers.h"
 #include "wire/cluster/chain.h"
+#include "wire/log/entry.h"
 
 enum forwarder_state {
     FORWARDER_LOST,
     FORWARDER_OUTSIDE,
     FORWARDER_ADOPTING,
+    FORWARDER_COMPARING,
     FORWARDER_ACTIVE,
     FORWARDER_STATES
 };
@@ -41,6 +43,20 @@ struct forwarder_slot {
     wire_time stored_at;  /* given to the own keeper last; 0: not yet, or it came from there */
     bool taken;           /* durable at the successor under this epoch */
     wire_time passed_at;  /* passed to it last; 0: not yet */
+    uint64_t offered_in;  /* comparing: the epoch in which a replica stored that value */
+};
+
+/* What a head has heard of the replicas' logs (forwarder_compare.c). */
+struct forwarder_comparison {
+    uint64_t answered;                        /* replicas that have listed their whole log, a bit each */
+    wire_slot listed[WIRE_REPLICA_COUNT_MAX]; /* by replica: it has listed its log up to that slot */
+    wire_time waits_until;                    /* for replicas that are no members */
+};
+
+/* A trouble that the log reports if it lasts. */
+struct forwarder_trouble {
+    wire_time since;   /* when it began; 0: there is none */
+    wire_time said_at; /* when the log reported it last; 0: not yet */
 };
 
 struct forwarder {
@@ -63,6 +79,10 @@ struct forwarder {
     struct smr_lag lag;                /* whether this replica is slow */
     bool gives_way;                    /* it is, and the chain can do without it */
     wire_slot own_chosen;              /* acknowledged and durable at the own keeper */
+    uint64_t started_in;               /* the epoch that the own disk had when this process started */
+    uint64_t heard_from;               /* replicas whose keepers have spoken to this process, a bit each */
+    bool has_compared;                 /* this process has compared its log with those of its chain */
+    struct forwarder_comparison comparison; /* comparing: the answers so far */
 
     struct wire_chain view;            /* newest known */
     struct wire_ballot ballot;         /* its epoch and head */
@@ -71,7 +91,7 @@ struct forwarder {
     uint64_t since;                    /* member: epoch it joined in */
     bool fenced;                       /* the own keeper has the epoch durably */
     wire_slot prepare_next;            /* adopting: next chunk asked of the own keeper */
-    wire_slot recovered;               /* adopting: the history reaches at least to here */
+    wire_slot recovered;               /* adopting, comparing: the history reaches at least to here */
     bool broken;                       /* it lost what it held, and nobody before it has it */
     bool recovery_ended;               /* adopting: what comes is no part of it */
     wire_slot held;                    /* active: what it held when it adopted the epoch */
@@ -79,7 +99,7 @@ struct forwarder {
     bool goal_told;                    /* not whole: the predecessor said when it will be ... */
     wire_slot goal;                    /* ... namely once it holds this */
     bool linked;                       /* the successor said what it holds */
-    bool link_ready;                   /* settled, so that the successor may be told what is held here */
+    bool link_ready;                   /* settled and compared, so that the successor may be told what is held here */
 
     struct forwarder_slot ring[FORWARDER_RING]; /* by slot modulo size */
     wire_slot acked;                   /* acknowledged by the tail, as far as known */
@@ -93,7 +113,8 @@ struct forwarder {
     wire_slot told_acked;              /* tail: as it told the members last */
     wire_slot vouched;                 /* what is acknowledged up to it was so in this epoch or an earlier one */
     wire_slot tail_acked;              /* outside: as the tail said last */
-    bool tail_heard;                   /* outside: it did, in this epoch */
+    wire_slot chosen_before;           /* outside: own_chosen when it heard of the epoch */
+    bool tail_heard;                   /* outside: it did in this epoch, and lacks nothing that is here */
     uint32_t touched[FORWARDER_SUBJECTS]; /* commands of unacknowledged slots by subject */
     uint32_t touched_all;              /* of them, those that may touch anything */
     uint32_t touched_any;              /* all of them */
@@ -106,8 +127,10 @@ struct forwarder {
     uint64_t ask_round;                /* that question; counts up */
     wire_time ask_deadline;            /* ask again then; WIRE_NEVER: nothing asked */
 
-    wire_time lost_since;              /* nobody seems to hold everything since then; 0: somebody does */
-    wire_time lost_said;               /* people were told so last; 0: not yet */
+    struct forwarder_trouble loss;     /* no member seems to hold everything */
+    struct forwarder_trouble old_disk; /* member: the own disk holds less than the managers say */
+    struct forwarder_trouble old_chain; /* outside: the own disk has acknowledged slots that the chain lacks */
+    struct forwarder_trouble old_managers; /* they answer with an older epoch than a replica has adopted */
 
     uint64_t pulse_number;             /* last question to the managers */
     wire_time pulse_sent[FORWARDER_PULSES]; /* when each was asked, by number modulo size */
@@ -165,6 +188,12 @@ static inline bool forwarder_is_settled(const struct forwarder *self)
     return self->state == FORWARDER_ACTIVE && self->last >= self->held && !self->broken;
 }
 
+/* It holds all that was acknowledged before the epoch, and the disks of its chain have confirmed that. */
+static inline bool forwarder_is_complete(const struct forwarder *self)
+{
+    return self->whole && self->has_compared;
+}
+
 static inline wire_replica forwarder_neighbour(const struct forwarder *self, int step)
 {
     return self->view.members[self->place + step].replica;
@@ -181,6 +210,8 @@ static inline wire_replica forwarder_tail(const struct forwarder *self)
 void forwarder_enter(struct forwarder *self, enum forwarder_state state);
 struct wire_message *forwarder_send(struct forwarder *self, struct smr_out *out,
                                     enum wire_type type, enum wire_role to, wire_replica replica);
+/* Makes the own keeper learn the acknowledged slots up to `upto`, which `peer` has. */
+void forwarder_fetch(struct forwarder *self, wire_slot upto, wire_replica peer, struct smr_out *out);
 void forwarder_tell_api(struct forwarder *self, wire_time now, struct smr_out *out);
 void forwarder_refuse(struct forwarder *self, uint64_t tag, enum wire_status status, struct smr_out *out);
 void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, enum wire_status status, struct smr_out *out);
@@ -197,6 +228,8 @@ void chain_epoch_receive_promise(struct forwarder *self, wire_time now, const st
                            struct smr_out *out);
 /* Asks the own keeper again: while adopting, or because it seems to hold more than it said. */
 void chain_epoch_prepare(struct forwarder *self, struct smr_out *out);
+/* A head that has compared enough logs begins to work. */
+void chain_epoch_settle(struct forwarder *self, wire_time now, struct smr_out *out);
 /* The own keeper has said how far its bar is. */
 void chain_epoch_note_chosen(struct forwarder *self, wire_time now, wire_slot chosen, struct smr_out *out);
 /* Greets all other members; whether they answer is for the managers to know. */
@@ -208,16 +241,43 @@ bool chain_epoch_is_vacant(const struct forwarder *self, wire_time now);
 /* As far as is known here, nobody is left who holds all that was acknowledged. */
 bool chain_epoch_is_lost(const struct forwarder *self);
 
+/* --- forwarder_compare.c ---------------------------------------------------------------------------- */
+
+/* Both look for proof that the own disk is old: in the first view, and in what a peer calls acknowledged. */
+void chain_compare_note_membership(struct forwarder *self, wire_time now);
+void chain_compare_note_acked(struct forwarder *self, wire_time now, wire_slot acked);
+/* Returns false if the own disk is old, and a replica has not spoken yet; then greets that one. */
+bool chain_compare_may_adopt(struct forwarder *self, struct smr_out *out);
+/* Outside: returns true if this replica may learn from the tail that said so, and join its chain. */
+bool chain_compare_may_follow(struct forwarder *self, wire_time now, const struct wire_tail_tell_body *told);
+/* The head has read its own log, and asks all replicas for theirs. */
+void chain_compare_begin(struct forwarder *self, wire_time now, struct smr_out *out);
+/* Asks the replicas that have not answered. */
+void chain_compare_ask(struct forwarder *self, struct smr_out *out);
+void chain_compare_receive_promise(struct forwarder *self, wire_time now, const struct wire_message *m,
+                                   struct smr_out *out);
+void chain_compare_receive_nack(struct forwarder *self, wire_time now, const struct wire_message *m,
+                                struct smr_out *out);
+/* Returns true if the head has all the answers that it needs. */
+bool chain_compare_is_done(const struct forwarder *self, wire_time now);
+/* This member now holds every answered write that the compared logs have. */
+void chain_compare_end(struct forwarder *self);
+
 /* --- forwarder_slots.c ------------------------------------------------------------------------------ */
 
 /* Keeps a slot that is not known acknowledged; takes a reference to the batch. False: no place. */
 bool chain_slots_keep(struct forwarder *self, wire_slot slot, struct buf *batch, bool stored);
 void chain_slots_empty(struct forwarder *self);
+/* Comparing: keeps a replica's value, unless the ring has one of a higher epoch. */
+void chain_slots_offer(struct forwarder *self, const struct wire_entry *entry, bool is_own);
+/* Adds the offered slots to the recovered ones, up to the first gap, and forgets the others. */
+void chain_slots_take_offers(struct forwarder *self);
 /* Stores again, under this epoch, what was recovered. */
 void chain_slots_store_held(struct forwarder *self, wire_time now, struct smr_out *out);
 void chain_slots_receive_accepted(struct forwarder *self, const struct wire_message *m);
 void chain_slots_receive_stored(struct forwarder *self, const struct wire_message *m);
-void chain_slots_receive_link(struct forwarder *self, const struct wire_message *m, struct smr_out *out);
+void chain_slots_receive_link(struct forwarder *self, wire_time now, const struct wire_message *m,
+                              struct smr_out *out);
 void chain_slots_receive_linked(struct forwarder *self, wire_time now,
                                 const struct wire_message *m);
 /* The tail has acknowledged slots up to `acked`. */

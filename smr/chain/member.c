@@ -38,13 +38,16 @@ static bool is_current(struct keeper *self, const struct wire_message *m,
 }
 
 /* The own forwarder adopts an epoch, or asks again what is stored in it. Nothing is done in the epoch
- * before it is durable, since the answer is what the forwarder waits for. */
+ * before it is durable, since the answer is what the forwarder waits for. A head that compares logs asks too, and gets
+ * its answer only once no older epoch can add to this log. */
 static void receive_prepare(struct keeper *self, const struct wire_message *m,
                             struct smr_out *out)
 {
     struct wire_ballot ballot = m->prepare.ballot;
     bool damaged = false;
-    if (!is_own(self, m) || ballot_less(ballot, self->hard.promised)) {
+    if (!is_own(self, m) && !is_current(self, m, ballot, out))
+        return;
+    if (ballot_less(ballot, self->hard.promised)) {
         self->counters.refused_epochs++;
         keeper_nack(self, m, ballot, 0, out);
         return;
@@ -57,7 +60,7 @@ static void receive_prepare(struct keeper *self, const struct wire_message *m,
         keeper_put_state(self, out);
     }
     struct wire_message *n =
-        tell(self, out, SMR_SEND_DURABLE, WIRE_MESSAGE_PROMISE, self->self.replica);
+        tell(self, out, SMR_SEND_DURABLE, WIRE_MESSAGE_PROMISE, m->sender.replica);
     n->promise.ballot = ballot;
     n->promise.from = from;
     n->promise.through = through;

@@ -6,6 +6,7 @@
  *
  *   - The promised ballot is the epoch. It rises only when the own forwarder adopts one (PREPARE), which
  *     also tells what is stored beyond the chosen bar; a message of any other epoch is refused and counted.
+ *     The head's PREPARE gets the same answer, but raises nothing.
  *   - Slots come from the own forwarder (the head's, and what it stores again in a new epoch) or from the
  *     predecessor's. Once a slot is durable whoever sent it is told, and of a predecessor's slot the own
  *     forwarder, with the batch, so that it can be passed on.

@@ -43,6 +43,7 @@ PROFILES = {
     "old versions": focus("old_versions,transactions,crash,late_start", "multipaxos"),
     "backups": focus("back_up,transactions,crash_leader"),
     "cut chains": focus(f"{CUTS},cut_from_managers,end_anybody,pause_replica,crash_leader", "chain"),
+    "old disks of chains": focus("copy_disk", "chain"),
     "long leases of chains": focus("isolate,cut_from_managers,crash_leader,other_lease,false_lines,drift", "chain"),
     "bare majority": focus("transactions,partitions,late_start,bare_majority", "multipaxos"),
     "watches": focus("watches,transactions,crash_leader,cut_client,isolate"),

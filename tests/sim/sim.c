@@ -1,6 +1,7 @@
 /* One life: a cluster drawn from the seed, faults, healing, verdict. */
 #include "tests/sim/sim.h"
 #include "tests/sim/sim_features.h"
+#include "tests/sim/sim_chain_disks.h"
 #include "tests/sim/sim_cluster.h"
 #include "tests/sim/sim_guarded.h"
 #include "tests/sim/sim_mirror.h"
@@ -390,6 +391,7 @@ static void finish(struct sim *sim)
         finish_orders(sim);
     }
     sim_converge(sim);
+    sim_chain_disks_put_back(sim);
     sim_start_clone(sim, &sim->nodes[sim->seed % 3 % (uint64_t)sim->node_count]);
     spoil_replicas(sim);
     sim_serve_new_client(sim);

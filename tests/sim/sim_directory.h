@@ -29,6 +29,7 @@ struct sim_directory {
     struct sim_disk disk; /* as its puts have it */
     bool damaged;         /* a record of the log is, so it may be unable to vote */
     bool base_damaged;    /* a record of the base is, or that was found and is not repaired yet */
+    bool is_put_back;     /* a chain's replica cannot know yet that this disk is old */
     bool base_lost;       /* found: the base was thrown away, and there is no state */
     struct wire_ballot durable_promise;    /* must never fall */
     wire_slot durable_chosen, durable_cut; /* nor these */

@@ -146,7 +146,7 @@ static const struct feature features[] = {
           "in the end replicas copy a wrong state"),
 
     /* faults that strike */
-    KIND("copy_disk", 150, "a disk is copied, and in the end the copy is put back"),
+    KIND("copy_disk", 150, "disks are copied, and in the end the copies are put back"),
     KIND("monitor", 300, "an operator asks for proof of health, and verifies replicas"),
     KIND("crash", 600, "replicas crash"),
     KIND("crash_leader", 500, "leaders crash"),

@@ -180,6 +180,10 @@ struct sim_happenings {
     X(chain_records_damaged)                                                                       \
     X(chain_bases_lost)                                                                            \
     X(chains_lost)                                                                                 \
+    X(old_heads)                                                                                   \
+    X(old_middles)                                                                                 \
+    X(old_tails)                                                                                   \
+    X(old_outsiders)                                                                               \
     /* other numbers of partitions */                                                              \
     X(moves)                                                                                       \
     X(partitions_retired)                                                                          \

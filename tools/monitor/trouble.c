@@ -120,6 +120,12 @@ static bool group_lost_chain(const struct subject *of, char text[PICTURE_REASON_
            say(text, "%s: no replica that is up has all acknowledged writes", of->name);
 }
 
+static bool group_has_old_managers(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return any_says(of->group, "chain.old_managers") &&
+           say(text, "%s: the managers know an older chain than its replicas", of->name);
+}
+
 /* Its leader says so, or it would have a majority if those with full disks could store. */
 static bool group_refuses_writes(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
@@ -342,6 +348,12 @@ static bool replica_is_damaged(const struct subject *of, char text[PICTURE_REASO
     struct picture_number slot = picture_figure(of->replica, "acceptor.damaged_slot");
     return slot.value != 0 &&
            say(text, "%s: slot %" PRIu64 " of its log is damaged", of->name, slot.value);
+}
+
+static bool replica_is_ahead_of_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "chain.ahead").value != 0 &&
+           say(text, "%s has acknowledged writes that its chain lacks", of->name);
 }
 
 static bool replica_is_outside_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])

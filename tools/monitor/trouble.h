@@ -29,6 +29,8 @@
     X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \
       "start the others of its group: they refill it; else salvage its directory")                 \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
+    X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
+      "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
       "free space on these disks, and it continues")                                               \
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
@@ -67,6 +69,8 @@
       "start the others of its group: it fetches their state")                                     \
     X(DAMAGED, "damaged", true, replica_is_damaged,                                                \
       "start the others of its group; then check its disk")                                        \
+    X(AHEAD, "ahead", true, replica_is_ahead_of_chain,                                             \
+      "stop it, keep its directory for salvage, and start it on an empty one")                     \
     X(CATCHES_UP, "catches_up", true, replica_is_outside_chain,                                    \
       "wait: it rejoins by itself, unless it is slow")                                             \
     X(UNHEARD, "unheard", true, replica_hears_nothing,                                             \

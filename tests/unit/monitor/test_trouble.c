@@ -54,6 +54,16 @@ static void lose_chain(void)
     say(S01, "chain.lost", 1);
 }
 
+static void put_managers_back(void)
+{
+    say(S01, "chain.old_managers", 1);
+}
+
+static void be_ahead_of_chain(void)
+{
+    say(S01, "chain.ahead", 1);
+}
+
 static void refuse_writes(void)
 {
     say(S01, "proposer.full", 1);
@@ -259,6 +269,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_DIVERGED] = diverge,
     [TROUBLE_ORDER_STALLS] = stall_move,
     [TROUBLE_CHAIN_LOST] = lose_chain,
+    [TROUBLE_OLD_MANAGERS] = put_managers_back,
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
     [TROUBLE_STOPPED] = silence_majority,
     [TROUBLE_NO_LEADER] = depose_leader,
@@ -275,6 +286,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_NO_VOTE] = take_vote,
     [TROUBLE_STATE_LOST] = lose_state,
     [TROUBLE_DAMAGED] = damage,
+    [TROUBLE_AHEAD] = be_ahead_of_chain,
     [TROUBLE_CATCHES_UP] = leave_chain,
     [TROUBLE_UNHEARD] = cut_link,
     [TROUBLE_KEYS_WAIT] = keep_key,

@@ -88,6 +88,8 @@ static struct wire_message answer_to(const struct smr_effect *effect)
         return FROM(ACCEPTOR, 0, PROMISE,
                     .promise = {m->prepare.ballot, m->prepare.from, .last = true},
                     .payload = no_bytes());
+    case WIRE_MESSAGE_GREET:
+        return FROM(ACCEPTOR, 0, LINK, .link = {m->greet.ballot, .from = to});
     case WIRE_MESSAGE_TAIL_ASK:
         return FROM(ACCEPTOR, 0, TAIL_TELL, .tail_tell = {m->tail_ask.ballot, .from = to});
     case WIRE_MESSAGE_PULSE:

@@ -46,7 +46,7 @@ struct stand *members_joined(bool whole)
     const struct wire_chain chain = members_two(config.self.birth, whole);
     struct stand *stand = stand_new(&config, members_forwarder(&config), (struct smr_log){0});
     stand_sent(stand, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, 0);
-    stand_feed(stand, FROM(ACCEPTOR, 0, HEARD, .heard = {.fit = true}));
+    stand_feed(stand, FROM(ACCEPTOR, 0, HEARD, .heard = {.fit = true, .promised = BALLOT(2, 1)}));
     members_view(stand, &chain);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_PREPARE)->prepare.ballot.round, 2);
     return stand;
@@ -58,6 +58,8 @@ struct stand *members_tail(bool whole)
     stand_feed(stand, FROM(ACCEPTOR, 0, PROMISE,
                            .promise = {.ballot = BALLOT(2, 1), .from = 1, .last = true},
                            .payload = no_bytes()));
+    if (whole)
+        stand_feed(stand, FROM(ACCEPTOR, 0, LINK, .link = {BALLOT(2, 1), .from = 1}));
     stand_settle(stand);
     stand_forget(stand);
     return stand;
@@ -84,12 +86,14 @@ struct stand *members_head(uint64_t start, int count)
 
 void members_hold(struct stand *stand, wire_slot through, struct buf *entries)
 {
-    struct wire_message promise =
-        FROM(ACCEPTOR, 0, PROMISE,
-             .promise = {.ballot = BALLOT(2, 0), .from = 1, .through = through, .last = true},
-             .payload = entries);
-    promise.sender.start = stand->config.self.start;
-    stand_feed(stand, promise);
+    for (wire_replica i = 0; i <= 3; i++) {
+        struct wire_message promise =
+            FROM(ACCEPTOR, i % 3, PROMISE,
+                 .promise = {.ballot = BALLOT(2, 0), .from = 1, .through = through, .last = true},
+                 .payload = i == 0 ? entries : no_bytes());
+        promise.sender.start = stand->config.self.start;
+        stand_feed(stand, promise);
+    }
     stand_settle(stand);
 }
 

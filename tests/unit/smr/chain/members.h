@@ -17,12 +17,12 @@ void members_answer(struct stand *stand, const struct wire_chain *chain, uint64_
 struct wire_chain members_two(struct wire_birth own, bool whole);
 /* Replica 0 of three, the tail of that chain; its keeper was not heard yet on what it holds ... */
 struct stand *members_joined(bool whole);
-/* ... and it holds nothing. */
+/* ... and it holds nothing; if it is whole, the head has said that it holds nothing either. */
 struct stand *members_tail(bool whole);
 
 /* Replica 0 heads epoch 2 alone, or with replica 1 behind it; its keeper has spoken. */
 struct stand *members_head(uint64_t start, int count);
-/* The keeper of that head: this is what I hold. Takes over the entries. */
+/* The keeper of that head: this is what I hold; no log has more. Takes over the entries. */
 void members_hold(struct stand *stand, wire_slot through, struct buf *entries);
 /* The head has a command to order; its keeper has stored a slot. */
 void members_order(struct stand *stand, uint64_t tag);

@@ -62,6 +62,17 @@ TEST(test_keeper_adopts_no_epoch_for_another_replica)
     assert_ballot(smr_keeper_promised(stand->role), 3, 0);
 }
 
+TEST(test_keeper_lists_its_log_for_the_head_of_its_epoch)
+{
+    begin_head();
+    stand_feed(stand, FROM(PROPOSER, 2, ACCEPT, .accept = {BALLOT(3, 0), .slot = 1},
+                           .payload = batch_of("x")));
+    stand_forget(stand);
+    stand_feed(stand, FROM(PROPOSER, 2, PREPARE, .prepare = {BALLOT(3, 0), .from = 1}));
+    const struct wire_message *m = stand_sent_durable(stand, WIRE_MESSAGE_PROMISE, WIRE_ROLE_PROPOSER, 2);
+    ck_assert(m->promise.last && m->promise.through == 1 && m->payload->size > 0);
+}
+
 TEST(test_keeper_tells_both_forwarders_once_a_slot_is_durable)
 {
     begin_head();

@@ -1,0 +1,48 @@
+"""Mutants of how a chain deals with disks that went back in time: see mutants.py."""
+
+COMPARE, EPOCH = "smr/chain/forwarder_compare.c", "smr/chain/forwarder_epoch.c"
+SLOTS, READS = "smr/chain/forwarder_slots.c", "smr/chain/forwarder_reads.c"
+UNIT, SIM = "unit-smr", "old disks of chains"
+
+OLD_CHAIN_MUTANTS = [(f"old chain: {name}", *rest) for name, *rest in [
+    ("head compares nothing", COMPARE, "    if (!ballot_is_none(self->newer))\n        return false;\n",
+     "    if (ballot_is_none(self->newer))\n        return true;\n", SIM),
+    ("head takes no unacknowledged slot", COMPARE, "if (entry.slot >= wanted)", "if (false)", SIM),
+    ("head orders before it has learned", COMPARE, "    if (acked <= self->recovered)\n", "    if (true)\n", SIM),
+    ("head compares in every epoch", EPOCH, "    chain_compare_end(self);\n", "    self->old_disk.since = 0;\n", UNIT),
+    ("head waits for no member", COMPARE, " && (unanswered & member_bits(self)) == 0", "", UNIT),
+    ("head waits for no outsider", COMPARE, "(has_waited && (unanswered", "(true && (unanswered", UNIT),
+    ("head ignores a newer epoch", COMPARE, "    if (!ballot_is_none(self->newer))\n        return false;\n", "", UNIT),
+    ("head takes the lowest epoch", SLOTS, "place->offered_in > epoch", "place->offered_in < epoch", UNIT),
+    ("head prefers its own value", SLOTS, "== epoch && is_own)", "== epoch && !is_own)", UNIT),
+    ("head keeps offers behind a gap", SLOTS, "if (self->ring[i].slot > self->recovered)", "if (false)", UNIT),
+    ("head skips a part of a log", COMPARE, "m->promise.from > wanted || ", "", UNIT),
+    ("head waits for ever for a released program", COMPARE, "if (is_answer && ", "if (false && is_answer && ", UNIT),
+    ("head takes any refusal for an answer", COMPARE, "ballot_equal(m->nack.promised, self->ballot) && ", "", UNIT),
+    ("head that compares keeps a dead member", EPOCH, "self->state >= FORWARDER_COMPARING && self->whole",
+     "self->state == FORWARDER_ACTIVE && self->whole", UNIT),
+    ("head raises the epoch of a peer", "smr/chain/member.c",
+     "    if (!is_own(self, m) && !is_current(self, m, ballot, out))\n        return;\n", "", UNIT),
+    ("member serves before it has compared", READS, "&& forwarder_is_complete(self) &&", "&& self->whole &&", UNIT),
+    ("tail tells before it has compared", READS, "!forwarder_is_complete(self) ||", "!self->whole ||", UNIT),
+    ("tail acknowledges before it has compared", SLOTS, "    if (!self->has_compared)\n", "    if (false)\n", UNIT),
+    ("member links before it has compared", SLOTS,
+     "!self->link_ready && self->has_compared", "!self->link_ready", UNIT),
+    ("disk from before its joining is trusted", COMPARE, "self->started_in < self->since", "false", UNIT),
+    ("disk that lacks an acknowledged slot is trusted", SLOTS,
+     "chain_compare_note_acked(self, now, m->link.chosen);", "(void)now;", UNIT),
+    ("sound disk is taken for old", COMPARE,
+     "acked > self->recovered && acked > self->last", "acked > self->last", UNIT),
+    ("old disk says that it holds everything", EPOCH, "    if (self->old_disk.since != 0)\n        return true;",
+     "    if (false)\n        return true;", UNIT),
+    ("old disk goes on without a replica", COMPARE,
+     "return unanswered == 0 && has_waited;", "return has_waited;", UNIT),
+    ("old disk overwrites its epoch at once", COMPARE, "    return unheard == 0;", "    return true;", UNIT),
+    ("replica follows a chain that has less", COMPARE, "return !is_behind && ", "return ", UNIT),
+    ("replica follows a chain that had less", COMPARE,
+     "!is_behind && self->old_chain.since == 0;", "!is_behind;", UNIT),
+    ("tail without a lease proves a loss", COMPARE, " && told->round == self->ask_round", "", UNIT),
+    ("old managers give leases", EPOCH,
+     " || !ballot_is_none(self->newer))\n        return;", ")\n        return;", UNIT),
+    ("managers that go back are not reported", EPOCH, "epoch < self->view.epoch || ", "", UNIT),
+]]
