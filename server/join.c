@@ -203,9 +203,11 @@ void server_join(struct node *node)
     assert(node->manager_count >= 1);
     if (joiner.next == NULL) /* there was no directory to check */
         server_check(node, &(struct wire_identity){0});
+    const struct smr_log log = store_log(node->store);
     do {
         joiner.identity = *node_identity(node);
         joiner.state = node_state(node);
+        joiner.marks = log.ops->marks(log.self);
     } while (step(node) != JOIN_SERVE);
     if (joiner.shape.map.cluster != 0)
         stored_take_shape(&joiner.shape);

@@ -11,13 +11,16 @@ enum smr_clone_verdict smr_clone_judge(struct smr_clone_check *self, wire_time n
     if (self->start == 0 || sender->start == self->start ||
         !birth_equal(sender->birth, self->birth))
         return SMR_CLONE_PASS;
-    if (self->suspect == 0) {
+    bool is_overdue = now - self->asked_at >= SMR_CLONE_WAIT;
+    bool is_stale = now - self->asked_at >= 2 * SMR_CLONE_WAIT; /* this thread may have stalled */
+    if (self->suspect == 0 || (is_overdue && (self->was_heard || is_stale))) {
+        self->was_heard = false;
         self->suspect = sender->start;
         self->asked_at = now;
         self->tag++;
         return SMR_CLONE_ASK;
     }
-    if (now - self->asked_at < SMR_CLONE_WAIT)
+    if (!is_overdue)
         return SMR_CLONE_HOLD;
     smr_clone_forget(self);
     return SMR_CLONE_PASS;
@@ -33,6 +36,7 @@ uint64_t smr_clone_hear(struct smr_clone_check *self, const struct wire_message 
     if (message->type != WIRE_MESSAGE_STATUS) {
         self->birth = message->sender.birth;
         self->start = message->sender.start;
+        self->was_heard = true;
         return 0;
     }
     if (self->start == 0 || message->status.tag != self->tag)

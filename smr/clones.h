@@ -27,6 +27,7 @@ struct smr_clone_check {
     uint64_t tag;            /* of the last question */
     uint64_t suspect;        /* the start that caused the open question; 0: none is open */
     wire_time asked_at;      /* when that question left */
+    bool was_heard; /* the known process has sent something else since, so it is asked again */
 };
 
 enum smr_clone_verdict {

@@ -47,7 +47,7 @@ struct smr_group smr_group_new(const struct smr_config *config, struct smr_machi
 {
     struct smr_config acceptors = *config;
     struct smr_config streamers = *config;
-    streamers.withholds_state = log.ops->marks(log.self).doubt == WIRE_DOUBT_DIVERGED;
+    streamers.doubt = log.ops->marks(log.self).doubt;
     acceptors.checkpointing.keeps_all = machine.base == NULL;
     acceptors.features = machine.ops->features;
     return (struct smr_group){

@@ -55,7 +55,7 @@ struct peer_report {
     wire_time asked_at;    /* when the question was sent; 0: there was no answer */
     wire_time sound_since; /* likewise of the first of a row of sound answers; 0: it is not */
     uint8_t soundness;     /* enum wire_soundness */
-    bool is_young;         /* its disk has lately replaced another */
+    bool has_gone_back;    /* as in its marks */
     wire_slot chosen;      /* it holds all slots up to this one */
     wire_slot highest;     /* up to which it voted */
 };
@@ -79,17 +79,6 @@ struct smr_peer {
 };
 
 /* From now on the peer speaks from that disk and start. Drops what was known of others. */
-static inline void smr_peer_become(struct smr_peer *self, struct wire_birth birth, uint64_t start)
-{
-    bool is_same_disk = birth_equal(birth, self->birth);
-    if (!is_same_disk)
-        self->disk = (struct smr_peer_disk){0};
-    if (!is_same_disk || start != self->start)
-        self->process = (struct smr_peer_process){0};
-    if (start != 0 && (self->least_start == 0 || start < self->least_start))
-        self->least_start = start;
-    self->birth = birth;
-    self->start = start;
-}
+void smr_peer_become(struct smr_peer *self, struct wire_birth birth, uint64_t start);
 
 #endif

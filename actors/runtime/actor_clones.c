@@ -8,6 +8,9 @@
 
 #define ORIGINAL "peers.original" /* the address at which the original answers */
 
+/* An older process is the original for some peer, whatever another one has found at its name. */
+#define OBEYS_FOR (60 * WIRE_SECOND)
+
 /* A peer sends its HERE once, so a suspect's one waits until that process is heard. */
 static void keep_place(struct actor *self, const struct wire_message *message, bool is_held)
 {
@@ -28,7 +31,11 @@ bool actor_holds_back(struct actor *self, const struct wire_message *message)
     if (sender->role == WIRE_ROLE_CLIENT || !wire_sender_same_group(sender, &self->self))
         return false;
     struct actor_clone *clone = &self->clones[sender->replica];
-    enum smr_clone_verdict verdict = smr_clone_judge(&clone->check, clock_now(), sender);
+    struct wire_sender judged = *sender;
+    if (sender->group == WIRE_GROUP_MANAGERS &&
+        (message->type == WIRE_MESSAGE_HERE || message->type == WIRE_MESSAGE_STATUS_ASK))
+        judged.birth = clone->check.birth; /* a reborn manager signs these with its first birth */
+    enum smr_clone_verdict verdict = smr_clone_judge(&clone->check, clock_now(), &judged);
     if (verdict == SMR_CLONE_ASK) {
         const struct wire_message question = {.type = WIRE_MESSAGE_STATUS_ASK,
                                               .sender.role = WIRE_ROLE_CLIENT,
@@ -69,6 +76,7 @@ static void end_if_clone(const struct actor *self, const struct wire_message *me
 {
     struct wire_figure original;
     if (message->type == WIRE_MESSAGE_STATUS && message->status.tag == self->self.start &&
+        clock_now() - self->started < OBEYS_FOR &&
         wire_figure_find(buf_span(message->payload), ORIGINAL, &original))
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "this replica is running already, at %.*s, with another copy of this "

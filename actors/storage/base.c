@@ -75,7 +75,7 @@ static bool discard_damaged(struct base *self)
     return true;
 }
 
-/* Each removal is whole or not done at all, so a crash leaves the old state or none. A diverged state goes last, since
+/* Each removal is whole or not done at all, so a crash leaves the old state or none. A diverged state stays, since
  * no peer has its like. */
 static void base_discard(void *base, bool keeps_state)
 {
@@ -86,10 +86,8 @@ static void base_discard(void *base, bool keeps_state)
     if (start_again_after_damage == NULL || retired_remove_outdated(self->directory, RETIRED_FOR_ROOM) ||
         discard_damaged(self))
         return;
-    if (!has_state || keeps_state) {
-        retired_remove_diverged_state(self->directory);
+    if (!has_state || keeps_state)
         return;
-    }
     while (atomic_exchange(&losing, true))
         pause();
     wire_warn("backer_path '%s': its old state is discarded to make room for a snapshot; this replica keeps its votes, "

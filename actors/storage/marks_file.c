@@ -35,7 +35,8 @@ static int remove_file(const char *directory)
 
 int marks_file_write(const char *directory, const struct wire_marks *marks)
 {
-    if (marks->doubt == WIRE_DOUBT_NONE && !marks->is_copy && marks->opponents == 0)
+    if (marks->doubt == WIRE_DOUBT_NONE && !marks->is_copy && !marks->has_gone_back &&
+        marks->opponents == 0)
         return remove_file(directory);
     struct wire_writer content = {0};
     wire_marks_encode(marks, &content);

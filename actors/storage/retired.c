@@ -1,10 +1,10 @@
 #include "actors/storage/retired.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -77,6 +77,8 @@ static int finish(const char *directory, const char *order_name, const char *fol
     if (access(join(order, directory, order_name), F_OK) != 0)
         return errno == ENOENT ? 0 : errno;
     int code = move_files(directory, order, keeps_log);
+    if (code == 0 && strcmp(folder_name, OUTDATED) == 0)
+        code = marks_file_write(directory, &(struct wire_marks){.has_gone_back = true});
     if (code == 0)
         code = file_away(order, join(folder, directory, folder_name), target);
     if (code != 0)
@@ -102,43 +104,14 @@ static int remove_entry(const char *path, const struct stat *status, int kind, s
     return remove(path);
 }
 
-/* Returns true if the folder was there, and is gone. */
-static bool remove_folder(const char *folder, const char *why)
-{
-    if (nftw(folder, remove_entry, OPEN_FOLDERS_MAX, FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
-        return false;
-    wire_say("'%s' is removed: %s", folder, why);
-    return true;
-}
-
 bool retired_remove_outdated(const char *directory, const char *why)
 {
     char folder[PATH_MAX];
-    return remove_folder(join(folder, directory, OUTDATED), why);
-}
-
-static bool remove_state(const char *folder, const char *number)
-{
-    static const char why[] = RETIRED_FOR_ROOM "; the log beside it stays";
-    char files[PATH_MAX], state[PATH_MAX];
-    join(files, folder, number);
-    return remove_folder(join(state, files, "state.damaged"), why) ||
-           remove_folder(join(state, files, "state"), why);
-}
-
-void retired_remove_diverged_state(const char *directory)
-{
-    char folder[PATH_MAX];
-    DIR *list = opendir(join(folder, directory, DIVERGED));
-    if (list == NULL)
-        return;
-    for (const struct dirent *entry = readdir(list); entry != NULL; entry = readdir(list)) {
-        if (entry->d_type == DT_LNK || entry->d_name[0] == '.')
-            continue;
-        if (remove_state(folder, entry->d_name))
-            break;
-    }
-    closedir(list);
+    if (nftw(join(folder, directory, OUTDATED), remove_entry, OPEN_FOLDERS_MAX,
+             FTW_DEPTH | FTW_PHYS | FTW_MOUNT) != 0)
+        return false;
+    wire_say("'%s' is removed: %s", folder, why);
+    return true;
 }
 
 void retired_figures(int directory, struct wire_writer *out)

@@ -4,8 +4,7 @@
  *     outdated/N   the disk went back in time (smr/keeper/history.c); removed once the replica has
  *                  saved a whole state again, or needs the space for a snapshot
  *     diverged/N   its data differed from the majority's (smr/keeper/compare.c); a person removes it.
- *                  Its state may have to make room for a snapshot. Its log never does: after a
- *                  rollback that no peer saw, it may have the last copy of the newest writes
+ *                  After a rollback that no peer saw, it may have the last copy of answered writes
  *
  * The process that finds out only leaves an order, and the next start moves the files. So any step
  * may be interrupted. Functions that return an int return 0 or an errno. */
@@ -23,8 +22,6 @@ int retired_order(const char *directory, enum wire_error why);
 int retired_finish(const char *directory);
 /* Removes the folder `outdated`, and logs that with the reason. Returns false if there is none. */
 bool retired_remove_outdated(const char *directory, const char *why);
-/* Removes one state from the folder `diverged`, if there is one, and logs that. */
-void retired_remove_diverged_state(const char *directory);
 /* Appends disk.has_diverged while there is a folder `diverged`. directory: a descriptor. */
 void retired_figures(int directory, struct wire_writer *out);
 

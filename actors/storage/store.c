@@ -469,9 +469,11 @@ static struct wire_marks store_marks(void *store)
 static bool store_put_marks(void *store, const struct wire_marks *marks)
 {
     struct store *self = store;
-    if (marks_file_write(self->path, marks) != 0)
+    struct wire_marks stored = *marks;
+    stored.disk = self->identity.birth.nonce;
+    if (marks_file_write(self->path, &stored) != 0)
         return false;
-    self->marks = *marks;
+    self->marks = stored;
     return true;
 }
 

@@ -531,6 +531,8 @@ static enum wire_error count_start(struct opening *self)
 {
     struct store *store = self->store;
     store->marks = marks_file_read(store->path);
+    if (store->marks.disk != 0 && store->marks.disk != store->identity.birth.nonce) /* an earlier release has left them */
+        store->marks = (struct wire_marks){.is_copy = store->marks.is_copy};
     if (store->identity.start < store->marks.least_start)
         store->identity.start = store->marks.least_start; /* the journal counts from there, too */
     struct wire_identity next = store->identity;

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "actors/storage/marks_file.h"
 #include "actors/os/random.h"
 #include "actors/runtime/actor.h"
 #include "manager/starter/starter.h"
@@ -72,6 +73,8 @@ static void check(struct node *node, const struct wire_identity *found)
 {
     node_check_ports(node);
     starter.identity = *found;
+    starter.is_in_doubt =
+        node->backer_path != NULL && marks_file_read(node->backer_path).doubt != WIRE_DOUBT_NONE;
     while (step(node) != START_OPEN)
         continue;
 }

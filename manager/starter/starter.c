@@ -91,9 +91,12 @@ static enum start_task check_founders(struct starter *self)
     return then(self, START_OPEN, ask_servers);
 }
 
-/* The flags may name no host, but each peer knows where clients find this manager. */
+/* The flags may name no host, but each peer knows where clients find this manager. A manager in
+ * doubt may be the original, and its peers may name a clone that ran while it was silent. */
 static enum start_task find_original(struct starter *self)
 {
+    if (self->is_in_doubt)
+        return then(self, START_OPEN, ask_servers);
     for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
         self->addresses[i] = NULL;
         if (!is_manager(&self->answers[i], i))

@@ -49,6 +49,7 @@ struct starter {
     /* The shell sets these two from the directory before each step; `state` only after OPEN. */
     struct wire_identity identity;
     struct wire_hard_state state;
+    bool is_in_doubt;                              /* by its marks (wire/log/marks.h) */
     bool is_rebuilt;                               /* it has the command of `madkv-admin rebuild` */
     struct client_status answers[START_ASKED_MAX]; /* of ASK, by address; owned */
 

@@ -8,7 +8,6 @@
 #include "server/store/kv_founding.h"
 #include "smr/applier/image.h"
 #include "smr/config.h"
-#include "wire/log/marks.h"
 
 enum { NO_TIMEOUT = -1 };
 
@@ -295,27 +294,27 @@ static void say_waiting(struct joiner *self)
 /* A registration puts the earlier disk out of date for good, so it waits until the group does not
  * miss that disk. If all replicas were started on wrong directories, the right ones stay good.
  *
- * But if each of the others went back in time or has a young disk, they resume only once this seat
- * has answered them (smr/keeper/doubt.c). So it registers at once, and catches up afterwards. */
+ * But if this seat went back in time, and so did all the others, they resume only once it has
+ * answered them (smr/keeper/doubt.c). So it registers at once. */
 static enum join_task count_peers(struct joiner *self)
 {
     unsigned count = 0;
     unsigned outdated = 0;
-    unsigned young = 0;
+    unsigned refilled = 0;
     self->up = 0;
     for (wire_replica i = 0; i < self->seats; i++) {
         self->up |= (unsigned)is_up(self, i) << i;
         count += remembers(self, i);
-        young += remembers(self, i) && joiner_peer_figure(self, i, "acceptor.is_young") != 0;
+        refilled +=
+            remembers(self, i) && joiner_peer_figure(self, i, "acceptor.has_gone_back") != 0;
         outdated += joiner_peer_figure(self, i, "acceptor.doubt") == WIRE_DOUBT_OUTDATED;
     }
     if ((self->up >> self->flags.replica & 1) != 0) {
         join_refuse(self, WIRE_EXIT_IDENTITY, JOIN_RUNS_ALREADY, self->listed, join_path(self));
         return JOIN_REFUSE;
     }
-    bool is_awaited =
-        count < peers_needed(self) && count == young && outdated + young >= smr_quorum(self->seats);
-    self->has_caught_up |= is_awaited;
+    bool is_awaited = self->marks.has_gone_back && count < peers_needed(self) &&
+                      count == refilled && outdated + refilled >= smr_quorum(self->seats);
     self->are_peers_ready = count >= peers_needed(self) || is_awaited;
     if (!self->are_peers_ready && !self->said_waiting)
         say_waiting(self);
@@ -359,9 +358,12 @@ static enum join_task hear_shape_again(struct joiner *self)
     return join_refuses_memory(self) ? JOIN_REFUSE : look_for_remains(self);
 }
 
+/* A disk that went back catches up later: as a guest it could not answer peers that go back next. */
 static enum join_task catch_up(struct joiner *self)
 {
-    return self->has_caught_up ? take_birth(self) : then(self, JOIN_CATCH_UP, end_catching_up);
+    return self->has_caught_up || self->marks.has_gone_back
+               ? take_birth(self)
+               : then(self, JOIN_CATCH_UP, end_catching_up);
 }
 
 /* A fetch takes a while, and the group may have changed. */

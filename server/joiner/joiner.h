@@ -25,6 +25,7 @@
 #include "client/net/ask.h"
 #include "smr/out.h"
 #include "wire/base/random.h"
+#include "wire/log/marks.h"
 #include "wire/log/record.h"
 
 enum {
@@ -79,9 +80,10 @@ struct join_result {
 
 struct joiner {
     struct join_flags flags; /* see there */
-    /* The shell sets these two from the directory before each step; `state` only after OPEN. */
+    /* The shell sets these from the directory before each step; the last two only after OPEN. */
     struct wire_identity identity;
     struct wire_hard_state state;
+    struct wire_marks marks;
     struct join_result result; /* of the last task */
 
     /* The tasks' arguments. */

@@ -42,6 +42,9 @@ void api_pass_snapshot(struct api *self, const struct wire_message *m, struct sm
     n->client = self->reader.client;
     if (m->type == WIRE_MESSAGE_SNAPSHOT_DENIED) {
         n->snapshot_denied = m->snapshot_denied;
+        if (m->snapshot_denied.snapshot == WIRE_SNAPSHOT_PROBE)
+            self->reader.until =
+                0; /* it reads nothing now, and another new disk may ask the same */
         return;
     }
     n->snapshot = m->snapshot;

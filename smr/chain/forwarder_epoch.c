@@ -138,11 +138,21 @@ static void ask(struct forwarder *self, wire_time now, uint64_t flags, uint64_t 
     wire_writer_free(&body);
 }
 
+static void attach(struct forwarder *self, struct smr_out *out)
+{
+    int whole = 0;
+    for (int i = 0; i < self->view.count; i++)
+        whole += self->view.members[i].whole;
+    struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
+    m->attach.is_whole = self->place >= 0 && self->view.members[self->place].whole;
+    m->attach.is_last = m->attach.is_whole && whole == 1;
+}
+
 static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     note_loss(self, now, out);
     say_old_disks(self, now, out);
-    forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
+    attach(self, out);
     ask(self, now, pulse_flags(self, now, is_lost(self, now)), reached(self, now), out);
 }
 

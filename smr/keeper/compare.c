@@ -4,7 +4,8 @@
  * The applier hands over a digest about once a second (smr/applier/applier_digest.c). The keeper
  * then asks each peer for its digest of that slot, or its newest before. If witnesses that are a
  * majority of the group agree on another digest, this replica is in doubt (smr/keeper/doubt.c). Any
- * other difference only raises an alarm, and an operator decides (smr/keeper/keep.c).
+ * other difference only raises an alarm, and an operator decides (smr/keeper/keep.c). A chain's
+ * only whole member goes on until it has another, since the chain would end with it.
  *
  * A copy is no witness: it has the state of the replica that it was copied from, right or wrong. So
  * a replica marks itself before it takes a peer's state. It drops the mark once all other voters
@@ -21,6 +22,8 @@
 
 #include "wire/base/figures.h"
 #include "wire/log/batch.h"
+
+#define NEWEST (UINT64_MAX / 2) /* the highest slot that a message can hold */
 
 /* --- asking and answering --------------------------------------------------------------------- */
 
@@ -57,7 +60,8 @@ static void store_marks(const struct keeper *self)
 {
     const struct wire_marks stored = self->log.ops->marks(self->log.self);
     if (stored.doubt == self->marks.doubt &&
-        (stored.is_copy != self->marks.is_copy || stored.opponents != self->marks.opponents))
+        (stored.is_copy != self->marks.is_copy || stored.opponents != self->marks.opponents ||
+         stored.has_gone_back != self->marks.has_gone_back))
         self->log.ops->put_marks(self->log.self, &self->marks);
 }
 
@@ -83,7 +87,7 @@ bool compare_trusts(const struct keeper *self, wire_replica peer)
 
 bool compare_is_stranded(const struct keeper *self)
 {
-    bool is = self->fetching;
+    bool is = self->fetching && self->marks.opponents != 0 && self->replica_count > 1;
     for (wire_replica peer = 0; peer < self->replica_count; peer++)
         is &= peer == self->self.replica || !compare_trusts(self, peer);
     return is;
@@ -100,16 +104,34 @@ static bool is_confirmed(const struct keeper *self)
     return by_all;
 }
 
+/* Returns the opponents that witness no longer, if a majority of witnesses has the own state. */
+static unsigned settled_disputes(const struct keeper *self)
+{
+    unsigned agreeing = !self->marks.is_copy;
+    unsigned gone = 0;
+    for (wire_replica peer = 0; peer < self->electorate.voters; peer++) {
+        const struct peer_verdict *verdict = &self->peers.known[peer].process.verdict;
+        agreeing += verdict->is_witness && verdict->different == 0 &&
+                    verdict->same >= self->comparison.disputed &&
+                    verdict->same >= self->history.loaded.chosen;
+        gone |= (unsigned)!verdict->is_witness << peer;
+    }
+    return agreeing >= smr_quorum(self->electorate.voters) ? gone : 0;
+}
+
 void compare_receive_digest(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
     keep_digest(&self->comparison, &m->digest);
     self->marks.is_copy &= !is_confirmed(self);
+    self->marks.has_gone_back &= self->now < self->doubt.gone_back_until;
+    self->marks.opponents &= ~settled_disputes(self);
     store_marks(self);
     if (self->self.replica >= self->replica_count || self->replays_to != 0)
         return;
+    wire_slot slot = self->marks.doubt == WIRE_DOUBT_DIVERGED ? NEWEST : m->digest.slot;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
         if (programs_can_compare(self, peer))
-            compare_ask(self, peer, m->digest.slot, out);
+            compare_ask(self, peer, slot, out);
         else if (peer != self->self.replica)
             programs_ask_if_unknown(self, peer, out);
     }
@@ -206,6 +228,8 @@ static void note_different(struct keeper *self, wire_replica peer, wire_slot slo
     }
     if (slot > verdict->different)
         verdict->different = slot;
+    if (slot > self->comparison.disputed)
+        self->comparison.disputed = slot;
     if (!self->keep.is_due)
         self->marks.opponents |= 1U << peer;
     store_marks(self);
@@ -231,7 +255,7 @@ void compare_receive_answer(struct keeper *self, const struct wire_message *m, s
         return;
     }
     note_different(self, peer, theirs->slot, out);
-    if (is_outvoted(self, own, difference))
+    if (is_outvoted(self, own, difference) && !self->is_last_member)
         doubt_data(self, theirs->slot, out);
     else
         keep_note_difference(self, m, out);

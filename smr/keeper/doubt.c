@@ -9,7 +9,7 @@
  *             (smr/refill.h). It sets its files aside, and starts again as a new disk. That second
  *             lets other old disks hear of their own age first.
  *   resume    No majority is left to refill anybody. If all replicas have answered, and each went
- *             back in time or has a young disk, as after it gave up, they go on with what they
+ *             back in time or has lately given up for that reason, they go on with what they
  *             have. Otherwise this may be a mistake that newer disks can undo, so only an
  *             operator's order lets them go on.
  *
@@ -26,10 +26,10 @@
 #include "wire/base/figures.h"
 #include "wire/log/feature.h"
 
-#define SOUND_FOR (1 * WIRE_SECOND)   /* before a peer counts as sound */
-#define REPORT_LIFE (3 * WIRE_SECOND) /* an older answer says nothing */
-#define YOUNG_FOR (600 * WIRE_SECOND) /* after a disk has replaced another */
-#define WARN_AFTER (5 * WIRE_SECOND)  /* a doubt that lasts so long needs a person */
+#define SOUND_FOR (1 * WIRE_SECOND)       /* before a peer counts as sound */
+#define REPORT_LIFE (3 * WIRE_SECOND)     /* an older answer says nothing */
+#define GONE_BACK_FOR (600 * WIRE_SECOND) /* a new disk says that it replaced an outdated one */
+#define WARN_AFTER (5 * WIRE_SECOND)      /* a doubt that lasts so long needs a person */
 
 /* Peers drop the messages of a start below one that they know. Each of them may know a few more
  * starts than the accuser. */
@@ -81,8 +81,7 @@ void doubt_data(struct keeper *self, wire_slot slot, struct smr_out *out)
 void doubt_load(struct keeper *self, wire_time now)
 {
     self->marks = self->log.ops->marks(self->log.self);
-    if (self->highest == 0)
-        self->doubt.young_until = now + YOUNG_FOR;
+    self->doubt.gone_back_until = now + GONE_BACK_FOR;
     if (self->marks.doubt == WIRE_DOUBT_NONE)
         return;
     self->votes = false;
@@ -102,12 +101,8 @@ static enum wire_soundness own_soundness(const struct keeper *self)
         return WIRE_SOUNDNESS_NEW;
     if (self->marks.doubt == WIRE_DOUBT_OUTDATED)
         return self->adopted ? WIRE_SOUNDNESS_RESUMING : WIRE_SOUNDNESS_OUTDATED;
-    return keeper_is_fit(self) ? WIRE_SOUNDNESS_SOUND : WIRE_SOUNDNESS_DAMAGED;
-}
-
-static bool is_young(const struct keeper *self, wire_time now)
-{
-    return self->self.birth.generation > 1 && now < self->doubt.young_until;
+    bool holds_all = self->protocol->disks_vote || self->is_whole_member;
+    return keeper_is_fit(self) && holds_all ? WIRE_SOUNDNESS_SOUND : WIRE_SOUNDNESS_DAMAGED;
 }
 
 /* In doubt it is the one of this start, so that all replicas rank the logs alike. */
@@ -130,7 +125,7 @@ static void describe(const struct keeper *self, bool asks, uint64_t at, struct w
     m->soundness = (struct wire_soundness_body){.asks = asks,
                                                 .at = at,
                                                 .soundness = (uint8_t)own_soundness(self),
-                                                .is_young = is_young(self, self->now),
+                                                .has_gone_back = self->marks.has_gone_back,
                                                 .promised = self->hard.promised,
                                                 .chosen = self->hard.chosen,
                                                 .highest = own_highest(self),
@@ -183,7 +178,8 @@ static void note_report(struct keeper *self, wire_replica peer, struct peer_repo
     *last = report;
 }
 
-/* Release 744dade knows no SOUNDNESS. */
+/* Release 744dade knows no SOUNDNESS. A diverged replica asks it for its newest digest, since it
+ * keeps none as old as the own one. */
 void doubt_note_compared(struct keeper *self, const struct wire_message *m)
 {
     const struct wire_compared_body *said = &m->compared;
@@ -204,7 +200,8 @@ void doubt_note_refused(struct keeper *self, const struct wire_message *m)
         m->soundness.soundness == WIRE_SOUNDNESS_NEW && m->sender.birth.generation <= 1)
         note_report(self, m->sender.replica,
                     (struct peer_report){.asked_at = (wire_time)m->soundness.at,
-                                         .soundness = WIRE_SOUNDNESS_NEW});
+                                         .soundness = WIRE_SOUNDNESS_NEW,
+                                         .has_gone_back = m->soundness.has_gone_back});
 }
 
 /* The accuser may have gone back in time as well, while the accused was starting again and could
@@ -240,7 +237,7 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
         note_report(self, m->sender.replica,
                     (struct peer_report){.asked_at = (wire_time)said->at,
                                          .soundness = said->soundness,
-                                         .is_young = said->is_young,
+                                         .has_gone_back = said->has_gone_back,
                                          .chosen = said->chosen,
                                          .highest = said->highest});
 }
@@ -251,7 +248,7 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
 struct census {
     unsigned with[WIRE_SOUNDNESSES]; /* by what they said */
     unsigned sound;                  /* they have been sound for long enough */
-    unsigned young;                  /* their disks have lately replaced others */
+    unsigned gone_back;              /* their disks have lately replaced outdated ones */
     unsigned silent;                 /* they have not answered lately */
 };
 
@@ -267,7 +264,7 @@ static struct census take_census(const struct keeper *self, wire_time now)
             continue;
         }
         census.with[report->soundness] |= 1U << peer;
-        census.young |= (unsigned)report->is_young << peer;
+        census.gone_back |= (unsigned)report->has_gone_back << peer;
         if (report->sound_since != 0 && report->asked_at - report->sound_since >= SOUND_FOR)
             census.sound |= 1U << peer;
     }
@@ -284,6 +281,13 @@ static unsigned outdated_in(const struct census *census)
     return census->with[WIRE_SOUNDNESS_OUTDATED] | census->with[WIRE_SOUNDNESS_RESUMING];
 }
 
+bool doubt_could_fetch_from(const struct keeper *self, wire_replica peer)
+{
+    const struct census census = take_census(self, self->now);
+    return (voters_in(&census) >> peer & 1U) != 0 &&
+           self->peers.known[peer].process.report.chosen >= self->marks.slot;
+}
+
 /* A replica that takes itself for the whole group was accused by a seat that it has yet to hear
  * of. */
 static bool may_resume(const struct keeper *self, wire_time now, const struct census *census)
@@ -292,8 +296,10 @@ static bool may_resume(const struct keeper *self, wire_time now, const struct ce
     if (own_soundness(self) != WIRE_SOUNDNESS_OUTDATED ||
         old_disks < smr_quorum(self->replica_count))
         return false;
+    unsigned others = voters_in(census) | census->with[WIRE_SOUNDNESS_NEW] |
+                      census->with[WIRE_SOUNDNESS_DIVERGED];
     bool is_ordered = now < self->keep.until && (census->silent >> self->keep.replica & 1U) == 0;
-    bool is_unanimous = census->silent == 0 && (voters_in(census) & ~census->young) == 0 &&
+    bool is_unanimous = census->silent == 0 && (others & ~census->gone_back) == 0 &&
                         !keeper_is_alone(self) &&
                         !smr_can_refill(&self->electorate, self->self.replica, voters_in(census));
     return is_ordered || is_unanimous || census->with[WIRE_SOUNDNESS_RESUMING] != 0;
@@ -370,10 +376,10 @@ void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out)
                       "says what to do");
 }
 
-void doubt_figures(const struct keeper *self, wire_time now, struct wire_writer *out)
+void doubt_figures(const struct keeper *self, struct wire_writer *out)
 {
-    if (is_young(self, now))
-        wire_figure_number(out, "acceptor.is_young", 1);
+    if (self->marks.has_gone_back)
+        wire_figure_number(out, "acceptor.has_gone_back", 1);
     if (self->marks.doubt != WIRE_DOUBT_NONE)
         wire_figure_number(out, "acceptor.doubt", self->marks.doubt);
     if (self->marks.is_copy)

@@ -15,6 +15,10 @@ static void give_up_state(struct keeper *self, wire_slot cut, struct smr_out *ou
 {
     self->keep.is_due = true;
     compare_forget_disputes(self);
+    if (cut > self->hard.chosen)
+        cut = self->hard.chosen;
+    if (self->protocol->compares_logs && cut == self->highest && cut > 0)
+        cut--;
     if (cut > self->hard.cut) {
         self->hard.cut = cut;
         smr_out_cut(out, cut);
@@ -36,7 +40,11 @@ void keep_receive_order(struct keeper *self, const struct wire_message *m, struc
         return;
     self->keep.replica = kept;
     self->keep.until = self->now + ORDER_LIFE;
-    if (kept != self->self.replica && !self->keep.is_due && compare_is_stranded(self))
+    if (kept == self->self.replica || self->keep.is_due)
+        return;
+    if (self->marks.doubt == WIRE_DOUBT_DIVERGED && doubt_could_fetch_from(self, kept))
+        give_up_state(self, self->marks.slot, out); /* its votes are valid, and may be needed */
+    else if (compare_is_stranded(self))
         give_up_state(self, 0, out); /* it is too far behind to be compared, or to be kept */
     else if (keep_is_overruled(self))
         compare_ask(self, kept, self->applied, out);
@@ -57,14 +65,17 @@ void keep_note_difference(struct keeper *self, const struct wire_message *m, str
         return;
     if (slot < self->hard.cut && m->compared.chosen < self->hard.cut)
         return;
-    bool is_last = self->protocol->compares_logs && slot == self->highest;
-    give_up_state(self, is_last ? slot - 1 : slot, out);
+    give_up_state(self, slot, out);
 }
 
 void keep_durable(const struct keeper *self, struct smr_out *out)
 {
-    if (self->keep.is_due)
-        smr_out_die(out, WIRE_OVERRULED,
-                    "an operator keeps the data of another replica, so this one sets its state "
-                    "aside");
+    if (!self->keep.is_due)
+        return;
+    if (self->marks.doubt ==
+        WIRE_DOUBT_DIVERGED) /* if that fails, the operator's next order does it */
+        self->log.ops->put_marks(self->log.self, &(struct wire_marks){0});
+    smr_out_die(out, WIRE_OVERRULED,
+                "an operator keeps the data of another replica, so this one sets its state "
+                "aside");
 }

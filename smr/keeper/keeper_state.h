@@ -70,6 +70,7 @@ struct comparison {
     struct own_digest digests[KEEPER_DIGESTS]; /* a ring */
     size_t newest;                             /* index */
     struct own_digest from_log;                /* of a slot of which only a peer took a digest */
+    wire_slot disputed; /* the newest slot after which a peer had other data */
     wire_slot copied; /* of a copy: digests after this slot are of the copied state */
 };
 
@@ -83,7 +84,7 @@ struct history {
 
 /* The timers of doubt.c. */
 struct doubt {
-    wire_time young_until; /* of a process that began on an empty disk; else 0 */
+    wire_time gone_back_until; /* the mark has_gone_back goes then */
     wire_time ask_at;  /* the peers are asked then; WIRE_NEVER: there is no doubt */
     wire_time warn_at; /* the log says then that the doubt lasts; WIRE_NEVER: it has */
 };
@@ -114,6 +115,7 @@ struct keeper {
     const struct keeper_protocol *protocol; /* what it leaves to the protocol */
     void *own;                    /* what the protocol keeps of its own; NULL: nothing */
     wire_slot told_chosen;        /* of a chain: the bar the own proposer was told last */
+    bool is_whole_member, is_last_member; /* likewise: as in the last ATTACH */
     struct smr_timing timing;     /* see smr/config.h */
     struct smr_peers peers;       /* all that it knows of its peers, but for hard.births */
     struct smr_log log;           /* read only; the caller's */
@@ -205,7 +207,7 @@ struct keeper {
     struct comparison comparison; /* with the peers' data */
     struct pings pings;           /* how slow this replica is */
     struct history history;       /* of the own disk and the peers' */
-    struct wire_marks marks;      /* as this process found them, but for is_copy and opponents */
+    struct wire_marks marks;      /* as this process found them, or as it is about to store them */
     struct doubt doubt;           /* see there */
     struct keep_order keep;       /* see there */
     bool has_predecessor;         /* as in smr_config, until a voter has answered */
@@ -367,8 +369,10 @@ void doubt_note_refused(struct keeper *self, const struct wire_message *m);
 void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* A peer has promised that ballot, or sends an entry of it. */
 void doubt_note_ballot(struct keeper *self, struct wire_ballot ballot, struct smr_out *out);
+/* Returns true if the peer has lately said that it votes, and holds the slot that the doubt is about. */
+bool doubt_could_fetch_from(const struct keeper *self, wire_replica peer);
 void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out);
-void doubt_figures(const struct keeper *self, wire_time now, struct wire_writer *out);
+void doubt_figures(const struct keeper *self, struct wire_writer *out);
 
 /* --- keep.c --- */
 

@@ -198,6 +198,8 @@ static bool is_faster(const struct smr_lag *self, const struct smr_lag_peer *pee
 {
     wire_time lag = self->lags[part];
     wire_time peak = wire_time_max(peer->peaks[part], peer->is_slow ? SLOW_PEER_WAITS : 0);
+    if (part == SMR_LAG_CHECKPOINTS && peer->peaks[part] == 0)
+        return false; /* it has made none, or is of a release that does not say */
     if (self->is_slow)
         return peak <= lag / STAY_FACTOR;
     if (peer->paused_since != 0 &&

@@ -10,8 +10,6 @@
 #define SHOW_EVERY (WIRE_SECOND / 2)  /* progress */
 #define LOST_MAX 4                    /* times that patience is doubled */
 #define ALONE_EVERY (30 * WIRE_SECOND) /* said if no peer has what is wanted */
-/* The highest slot that a message can hold. No peer has that snapshot, so each living one denies it and names its own. */
-#define PROBE (UINT64_MAX / 2)
 
 static const struct smr_base *base_of(const struct smr_fetch *self)
 {
@@ -165,15 +163,19 @@ static void send_ask(struct smr_fetch *self, wire_time now, struct smr_out *out)
     self->deadline = now + patience(self);
 }
 
+static void probe(const struct smr_fetch *self, wire_replica peer, struct smr_out *out)
+{
+    struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_ACCEPTOR);
+    m->snapshot_ask = (struct wire_snapshot_ask_body){.peer = peer, .from = self->from, .snapshot = WIRE_SNAPSHOT_PROBE};
+    m->payload = buf_copy(span_text(""));
+}
+
 /* Asks all other peers at once whether they live and have a snapshot, so that several dead ones cost one timeout. */
 static void probe_others(const struct smr_fetch *self, struct smr_out *out)
 {
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
-        if (peer == self->self.replica || peer == self->peer)
-            continue;
-        struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_ACCEPTOR);
-        m->snapshot_ask = (struct wire_snapshot_ask_body){.peer = peer, .from = self->from, .snapshot = PROBE};
-        m->payload = buf_copy(span_text(""));
+        if (peer != self->self.replica && peer != self->peer)
+            probe(self, peer, out);
     }
 }
 
@@ -311,7 +313,7 @@ void smr_fetch_denied(struct smr_fetch *self, wire_time now, const struct wire_m
                       struct smr_out *out)
 {
     const struct wire_snapshot_denied_body *denied = &m->snapshot_denied;
-    if (denied->snapshot == PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
+    if (denied->snapshot == WIRE_SNAPSHOT_PROBE && denied->newest >= self->from && denied->peer < self->replica_count) {
         self->offers |= 1u << denied->peer;
         self->alternative = denied->peer;
     }
@@ -411,15 +413,18 @@ static void rest_or_ask(struct smr_fetch *self, wire_time now, struct smr_out *o
     self->deadline = now;
 }
 
-/* Asks the other peers whether they have a newer state, too. */
+/* Asks the peers whether they have a newer state. That also lets the serving one turn to other readers, which this replica may
+ * need for its majority. */
 static void note_no_room(struct smr_fetch *self, struct smr_out *out)
 {
     if (!self->full_said)
         smr_out_warn(out, "no room on the disk for a snapshot: free some space, and it continues; this replica "
-                     "discards its old data once a majority without it has newer ones");
+                     "discards its old data once a majority without it has newer ones, but no folder 'diverged'");
     self->full_said = true;
     self->needs_room = self->electorate.voters != 0;
-    self->offers = 1u << self->peer;
+    self->offers = 0;
+    if (self->peer != self->self.replica)
+        probe(self, self->peer, out);
     if (self->needs_room)
         probe_others(self, out);
 }

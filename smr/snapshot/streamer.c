@@ -16,7 +16,7 @@
 
 struct streamer {
     struct wire_sender self;     /* how it signs */
-    bool withholds_state;            /* as in smr_config */
+    enum wire_doubt doubt;           /* as in smr_config */
     struct smr_peers peers;      /* whom it lets in */
     const struct smr_base *base; /* what it reads; NULL: nothing */
     const struct smr_machine_ops *machine; /* whose state that is */
@@ -117,7 +117,8 @@ static void deny(struct streamer *self, const struct wire_message *m, bool busy,
                                           m->sender.role, m->sender.replica);
     n->snapshot_denied.peer = self->self.replica;
     n->snapshot_denied.snapshot = m->snapshot_ask.snapshot;
-    n->snapshot_denied.newest = self->snapshot;
+    bool is_offer = m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE; /* for which the asker may drop its own data */
+    n->snapshot_denied.newest = is_offer && self->doubt != WIRE_DOUBT_NONE ? 0 : self->snapshot;
     n->snapshot_denied.busy = busy;
 }
 
@@ -282,8 +283,11 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
     smr_scrub_give_up(&self->scrub, now);
     if (now >= self->look_at)
         look_for_room(self, now);
-    if (self->withholds_state || spares_room(self, now) || is_busy(self, now, reader_of(m))) {
-        deny(self, m, !self->withholds_state, out);
+    bool withholds = self->doubt == WIRE_DOUBT_DIVERGED;
+    if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m))
+        self->busy_until = now; /* its reader has no room */
+    if (withholds || spares_room(self, now) || is_busy(self, now, reader_of(m))) {
+        deny(self, m, !withholds, out);
         return;
     }
     const struct wire_snapshot_ask_body *ask = &m->snapshot_ask;
@@ -403,7 +407,7 @@ struct smr_role smr_streamer_new(const struct smr_config *config, struct smr_mac
     self->self = config->self;
     self->self.role = WIRE_ROLE_STREAMER;
     self->base = machine.base;
-    self->withholds_state = config->withholds_state;
+    self->doubt = config->doubt;
     self->machine = machine.ops;
     self->piece_bytes = config->checkpointing.piece_bytes;
     if (self->piece_bytes == 0 || self->piece_bytes > WIRE_PIECE_BYTES)

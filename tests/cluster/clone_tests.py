@@ -18,8 +18,9 @@ def copy_running(place, cluster, name):
     cluster.pause(name)
     shutil.copytree(cluster.data_path(name), place.path("clone"))
     cluster.resume(name)
+    slot = figure(cluster, name, "acceptor.chosen_slot")
     cluster.wait_for("compared", lambda status: all(
-        local.nodes_in(status)[peer]["figures"].get(f"peer_{replica}.same_slot") for peer in peers))
+        local.nodes_in(status)[peer]["figures"].get(f"peer_{replica}.same_slot", 0) > slot for peer in peers))
     return peers
 
 
@@ -34,11 +35,11 @@ def require_unharmed(cluster, name, peers):
     require(figure(cluster, name, "acceptor.generation") == 1, "the original has become a new disk")
 
 
-def test_clone_of_a_manager_ends_at_its_start(place):
+def test_clone_of_a_manager_ends(place):
     with place.cluster(rf=1) as cluster:
         peers = copy_running(place, cluster, "m.1")
-        run_node(cluster, "m.1", place.path("clone"), man_listen=nobody(), p2p_listen=nobody()).refused(
-            EXIT_IDENTITY, "is running already", cluster.topology.address("m.1"), place.path("clone"))
+        done = run_node(cluster, "m.1", place.path("clone"), man_listen=nobody(), p2p_listen=nobody())
+        require(done.status == EXIT_IDENTITY and "is running already" in done.stderr, done)  # or its peers end it
         require_unharmed(cluster, "m.1", peers)
 
 

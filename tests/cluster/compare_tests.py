@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import shutil
 import time
 from pathlib import Path
@@ -160,8 +161,7 @@ def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
         shutil.rmtree(cluster.data_path("s0.2"))
         restart(cluster, "s0.2")
         wait_for_problem(cluster, "diverged", *SERVERS)
-        wait_until("shown by status", lambda: '"lost4": ' in admin(cluster, "status").stdout or
-                   '"kept0": ' in admin(cluster, "status").stdout)
+        wait_until("shown by status", lambda: re.search(r'"(lost|kept)0": s0', admin(cluster, "status").stdout))
         shown = admin(cluster, "diff", "S0.0", "s0.1").succeeded()
         require('"lost4": s0.0 has "v", s0.1 has none' in shown and "keys differ" in shown, shown)
         require(not any(is_set_aside(cluster, name, "diverged") for name in SERVERS), "a copy has judged")

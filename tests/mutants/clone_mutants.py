@@ -5,7 +5,7 @@ SMR, MANAGER = "unit-smr", "unit-manager"
 
 CLONE_MUTANTS = [
     ("clone: is heard while the question is open", CLONES, "return SMR_CLONE_HOLD;", "return SMR_CLONE_PASS;", SMR),
-    ("clone: a moved peer is never heard", CLONES, "now - self->asked_at < SMR_CLONE_WAIT", "now >= self->asked_at",
+    ("clone: a moved peer is never heard", CLONES, "if (!is_overdue)", "if (true)",
      SMR),
     ("clone: a new disk is taken for one", CLONES, "!birth_equal(sender->birth, self->birth)", "false", SMR),
     ("clone: a late answer is proof", CLONES, " || message->status.tag != self->tag", "", SMR),

@@ -1,7 +1,7 @@
 """Mutants of what a replica does when its data may be wrong: see mutants.py."""
 
 DOUBT, KEEP, COMPARE = "smr/keeper/doubt.c", "smr/keeper/keep.c", "smr/keeper/compare.c"
-KEEPER, UNIT = "smr/keeper/keeper.c", "unit-smr"
+KEEPER, STREAMER, UNIT = "smr/keeper/keeper.c", "smr/snapshot/streamer.c", "unit-smr"
 
 DOUBT_MUTANTS = [
     ("doubt: replica votes on", DOUBT, "    self->votes = false;\n", "", UNIT),
@@ -11,8 +11,6 @@ DOUBT_MUTANTS = [
     ("doubt: proposer is told that it may begin", KEEPER,
      "WIRE_NEVER || self->marks.doubt != WIRE_DOUBT_NONE)", "WIRE_NEVER)", UNIT),
     ("doubt: diverged replica teaches", KEEPER, "if (self->marks.doubt != WIRE_DOUBT_DIVERGED)", "if (true)", UNIT),
-    ("doubt: diverged replica sends snapshots", "smr/snapshot/streamer.c", "if (self->withholds_state || ", "if (",
-     UNIT),
     ("doubt: one sound peer refills", DOUBT, "smr_can_refill(&self->electorate, self->self.replica, census.sound)",
      "census.sound != 0", UNIT),
     ("doubt: peer is sound at once", DOUBT, "report->sound_since >= SOUND_FOR", "report->sound_since >= 0", UNIT),
@@ -27,11 +25,8 @@ DOUBT_MUTANTS = [
      " || (is_empty_member && false))", UNIT),
     ("doubt: new disk waits for peers that wait for it", "server/joiner/joiner.c", " || is_awaited;", ";",
      "unit-joiner"),
-    ("doubt: disks resume beside a voter", DOUBT, "(voters_in(census) & ~census->young) == 0", "true", UNIT),
-    ("doubt: young voter stops the others", DOUBT, " & ~census->young", "", UNIT),
-    ("doubt: disk resumes where young voters can refill it", DOUBT,
+    ("doubt: disk resumes where refilled voters can refill it", DOUBT,
      "!smr_can_refill(&self->electorate, self->self.replica, voters_in(census))", "true", UNIT),
-    ("doubt: disk stays young", DOUBT, "now < self->doubt.young_until", "now > 0", UNIT),
     ("doubt: a minority resumes", DOUBT, "old_disks < smr_quorum(self->replica_count)", "old_disks < 1", UNIT),
     ("doubt: disk resumes unseen", DOUBT, " || census->with[WIRE_SOUNDNESS_OUTDATED] != 0)", " || census == NULL)",
      UNIT),
@@ -49,6 +44,30 @@ DOUBT_MUTANTS = [
     ("doubt: empty manager counts as silent", KEEPER, "        doubt_note_refused(self, m);\n", "", UNIT),
     ("doubt: start stays below the known one", "actors/storage/store_open.c",
      "if (store->identity.start < store->marks.least_start)", "if (false)", "unit-actors"),
+    ("doubt: disks resume beside a voter", DOUBT, "(others & ~census->gone_back) == 0", "others < 8", UNIT),
+    ("doubt: disks resume beside an empty directory", DOUBT, " | census->with[WIRE_SOUNDNESS_NEW]", "", UNIT),
+    ("doubt: refilled voter stops the others", DOUBT, " & ~census->gone_back", "", UNIT),
+    ("doubt: disk has gone back for ever", COMPARE, "self->now < self->doubt.gone_back_until", "true", UNIT),
+    ("doubt: any empty directory registers at once", "server/joiner/joiner.c", "self->marks.has_gone_back && count", "count",
+     "unit-joiner"),
+    ("doubt: diverged replica sends snapshots", STREAMER, "if (withholds || ", "if (", UNIT),
+    ("doubt: state in doubt is offered", STREAMER, "is_offer && self->doubt", "is_offer && false && self->doubt", UNIT),
+    ("doubt: reader without room blocks the streamer", STREAMER, "self->busy_until = now; ", "(void)0; ", UNIT),
+    ("doubt: replica outside its chain is sound", DOUBT, " || self->is_whole_member", " || true", UNIT),
+    ("doubt: chain ends with its outvoted member", COMPARE, " && !self->is_last_member", "", UNIT),
+    ("doubt: manager ends in favour of its clone", "manager/starter/starter.c", "if (self->is_in_doubt)", "if (false)",
+     "unit-manager"),
+    ("doubt: silent checkpoints count as quick", "smr/lag/lag.c", "peer->peaks[part] == 0", "false", UNIT),
+    ("doubt: clone passes when a question is lost", "smr/clones.c", "self->was_heard || ", "", UNIT),
+    ("copy: one replica settles a dispute", COMPARE, "agreeing >= smr_quorum(self->electorate.voters)", "agreeing > 0",
+     UNIT),
+    ("copy: dispute with a living witness is settled", COMPARE, "(unsigned)!verdict->is_witness << peer", "1U << peer",
+     UNIT),
+    ("keep: outvoted replica yields to a silent one", KEEP, " && doubt_could_fetch_from(self, kept)", "", UNIT),
+    ("doubt: two new disks block each other's probes", "smr/api/api_backup.c",
+     "m->snapshot_denied.snapshot == WIRE_SNAPSHOT_PROBE", "false", UNIT),
+    ("doubt: disk that went back is a guest first", "server/joiner/joiner.c", " || self->marks.has_gone_back", "",
+     "unit-joiner"),
     ("copy: is a witness", COMPARE, "self->votes && !self->marks.is_copy", "self->votes", UNIT),
     ("copy: is a witness among real roles", COMPARE, "self->votes && !self->marks.is_copy", "self->votes",
      "wrong copies"),
@@ -66,5 +85,5 @@ DOUBT_MUTANTS = [
     ("keep: log is not cut", KEEP, "if (cut > self->hard.cut)", "if (cut > self->highest)", UNIT),
     ("keep: order never expires", KEEP, "self->now < self->keep.until", "self->keep.until != 0", UNIT),
     ("keep: state goes that the kept replica cannot reach", KEEP, "m->compared.chosen < self->hard.cut", "false", UNIT),
-    ("peer: facts outlive their process", "smr/peer.h", " || start != self->start", "", UNIT),
+    ("peer: facts outlive their process", "smr/peer.c", " || start != self->start", "", UNIT),
 ]

@@ -24,8 +24,6 @@ HARM_MUTANTS = [
     ("harmless: new disk never makes room", KEEPER, "self->votes || self->adopted ?", "self->votes ?", UNIT),
     ("harmless: state of an uncut log makes room", KEEPER, "= self->hard.cut == 0;", "= false;", UNIT),
     ("harmless: guest never makes room", GUEST, "    self->known = joiner->plan.electorate;\n", "", "unit-server"),
-    ("harmless: diverged state never makes room", BASE, "        retired_remove_diverged_state(self->directory);\n",
-     "", "unit-actors"),
     ("harmless: base discards a state that is to stay", BASE, "!has_state || keeps_state",
      "!has_state || (keeps_state && false)", "unit-actors"),
 ]

@@ -344,7 +344,7 @@ MUTANTS = [
     ("reborn believes those who forgot", "smr/keeper/birth.c",
      " && (answer_of(self, i)->votes || !of_voters);", ";",
      "unit-smr or simulator"),
-    ("reborn counts an answer of a disk that is gone", "smr/peer.h",
+    ("reborn counts an answer of a disk that is gone", "smr/peer.c",
      "    if (!is_same_disk)\n", "    if (false)\n", "unit-smr or simulator"),
     ("reborn forgets the births it is told", "smr/keeper/birth.c",
      "if (!self->hard.admitted || self->marks.doubt ==", "if (self->marks.doubt ==",

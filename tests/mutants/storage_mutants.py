@@ -79,7 +79,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("discard: one peer suffices", FETCH,
      "smr_can_refill(&self->electorate, self->self.replica, self->offers)", "self->offers != 0", "unit-smr"),
     ("discard: an older state counts", FETCH,
-     "denied->snapshot == PROBE && denied->newest >= self->from", "denied->snapshot == PROBE", "unit-smr"),
+     "_PROBE && denied->newest >= self->from", "_PROBE", "unit-smr"),
     ("discard: never", FETCH,
      "        make_room(self);\n", "        (void)self;\n", "unit-smr"),
     ("runs: damaged key before a miss is ignored", "actors/storage/runs/runs.c",

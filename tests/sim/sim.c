@@ -357,6 +357,17 @@ static void await_repair(struct sim *sim, const char *fault)
     sim_converge(sim);
 }
 
+/* A copy is no witness, but all its peers confirm it soon. */
+static bool has_only_witnesses(struct sim *sim)
+{
+    for (int i = 0; i < sim->node_count; i++) {
+        const struct sim_node *node = &sim->nodes[i];
+        if (sim_node_is_in_use(sim, node) && node->dir.log.ops->marks(node->dir.log.self).is_copy)
+            return false;
+    }
+    return true;
+}
+
 /* The peers have to see the disk go on before it goes back. */
 static void spoil_replicas(struct sim *sim)
 {
@@ -370,6 +381,8 @@ static void spoil_replicas(struct sim *sim)
         if (sim_copy_put_back(sim))
             await_repair(sim, "the disk that went back in time");
     }
+    if (sim->weather.diverges)
+        live(sim, sim->now + 2 * WITNESSED_WITHIN, has_only_witnesses);
     if (sim->weather.diverges && sim_diverge(sim))
         await_repair(sim, "the replica whose state went wrong");
     if (sim->weather.puts_back_many)

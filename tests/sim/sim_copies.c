@@ -219,6 +219,9 @@ bool sim_copy_is_found(struct sim *sim, struct sim_node *node, enum wire_error w
     node->is_outdated = node->diverges = false;
     sim_fault_crash(sim, node, "ends, and sets its disk aside");
     sim_wipe(sim, node, false);
-    sim_room_crowd(sim, node);
+    node->dir.log.ops->put_marks(node->dir.log.self,
+                                 &(struct wire_marks){.has_gone_back = why == WIRE_OUTDATED});
+    if (why == WIRE_OUTDATED)
+        sim_room_crowd(sim, node);
     return true;
 }

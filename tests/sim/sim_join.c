@@ -320,6 +320,7 @@ static bool step(struct sim_join *self)
         return false;
     }
     self->joiner.identity = node->dir.identity;
+    self->joiner.marks = node->dir.log.ops->marks(node->dir.log.self);
     node->dir.log.ops->load(node->dir.log.self, &self->joiner.state, &highest);
     self->task = joiner_step(&self->joiner);
     carry_out_effects(self, &self->joiner.lines);

@@ -48,6 +48,7 @@ static bool draw_target(struct sim *sim, struct target *target)
 static void be_witnessed(struct sim *sim)
 {
     sim_converge(sim);
+    sim_pass(sim, 2 * WIRE_SECOND); /* else the next proof of health takes no new slot */
     sim_health_ask(sim);
     sim_pass(sim, WITNESSED_WITHIN);
 }
@@ -117,18 +118,28 @@ static bool others_hold_all(const struct target *target)
     return do_hold && old_disks > target->count / 2;
 }
 
+static bool has_gone_back(const struct target *target)
+{
+    bool has = false;
+    for (int i = 0; i < target->count; i++)
+        has |= target->nodes[i]->dir.log.ops->marks(target->nodes[i]->dir.log.self).has_gone_back;
+    return has;
+}
+
 void sim_repair_put_back_many(struct sim *sim)
 {
     struct target target;
     struct sim_directory copies[SIM_REPLICAS_MAX];
     if (!draw_target(sim, &target))
         return;
+    be_witnessed(sim);
     take_copies(sim, &target, copies);
     sim_serve_new_client(sim);
     be_witnessed(sim);
     int count = sim_chance(sim, 500) ? target.count - 1 : 2;
     bool is_at_once = sim_chance(sim, 600);
-    target.group->keeps_its_data = is_at_once && count > target.count / 2;
+    target.group->keeps_its_data =
+        is_at_once && count > target.count / 2 && !has_gone_back(&target);
     for (int i = 0; i < count; i++) {
         sim_copy_start_on(sim, target.nodes[i], &copies[i]);
         sim_pass(sim, is_at_once ? 0 : (wire_time)sim_below(sim, GAP_MAX));

@@ -84,6 +84,7 @@ static enum start_task step(struct sim *sim, struct start *self, const struct si
                                                    ? &starter->state.electorate
                                                    : &starter->flags.shape->managers.electorate;
     starter->identity = node->dir.identity;
+    starter->is_in_doubt = node->dir.log.ops->marks(node->dir.log.self).doubt != WIRE_DOUBT_NONE;
     starter->identity.topology = node->dir.identity.cluster;
     starter->identity.keepers = wire_electorate_keepers(electorate);
     enum start_task task = starter_step(starter);

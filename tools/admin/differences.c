@@ -244,7 +244,12 @@ bool differences_describe(const struct picture_replica *one, const struct pictur
     wire_slot applied =
         one->applied.value < other->applied.value ? one->applied.value : other->applied.value;
     bool is_read = run_pass(&passes[0], sides, later(applied, 1));
-    bool needs_two = is_read && passes[0].count > 0 && sides[0].at.snapshot != sides[1].at.snapshot;
+    bool is_frozen = picture_figure(one, "acceptor.is_stranded").known ||
+                     picture_figure(other, "acceptor.is_stranded").known;
+    if (is_read && is_frozen) /* each key of the one pass then counts */
+        wire_write_text(out, "  One of them has fallen behind, so later writes differ, too.\n");
+    bool needs_two = is_read && !is_frozen && passes[0].count > 0 &&
+                     sides[0].at.snapshot != sides[1].at.snapshot;
     if (needs_two)
         is_read = run_pass(&passes[1], sides, later(sides[0].at.snapshot, sides[1].at.snapshot));
     if (is_read)

@@ -47,6 +47,19 @@ static const struct picture_replica *take_node(const struct admin *admin,
     return NULL;
 }
 
+static uint64_t doubt_of(const struct picture_replica *replica)
+{
+    return picture_figure(replica, "acceptor.doubt").value;
+}
+
+/* Returns NULL, or why the replica sends no state. */
+static const char *find_withheld(const struct picture_replica *replica)
+{
+    if (doubt_of(replica) == WIRE_DOUBT_DIVERGED)
+        return "is outvoted, and sends its state to nobody";
+    return picture_figure(replica, "checkpoint.under_way").known ? NULL : "has no state on a disk";
+}
+
 /* --- showing ---------------------------------------------------------------------------------- */
 
 static void describe_group(const struct picture_group *group, wire_time deadline,
@@ -56,7 +69,9 @@ static void describe_group(const struct picture_group *group, wire_time deadline
     char other[WIRE_NODE_TEXT_MAX];
     for (wire_replica r = 0; r < group->replica_count; r++) {
         wire_replica peer;
-        if (evidence_difference(group, &group->replicas[r], &peer) == 0)
+        if (evidence_difference(group, &group->replicas[r], &peer) == 0 ||
+            find_withheld(&group->replicas[r]) != NULL ||
+            find_withheld(&group->replicas[peer]) != NULL)
             continue;
         name_of(&group->replicas[r], one);
         name_of(&group->replicas[peer], other);
@@ -89,6 +104,11 @@ static int diff(const struct admin *admin, const struct picture *picture, char *
         return WIRE_EXIT_FAILED;
     if (one->group != other->group || one == other || one->group == WIRE_GROUP_MANAGERS)
         wire_flags_fail(admin->program, NULL, arguments[1], "another replica of one partition");
+    const struct picture_replica *unread = find_withheld(one) != NULL ? one : other;
+    if (find_withheld(unread) != NULL) {
+        wire_say("%s %s", arguments[unread == other], find_withheld(unread));
+        return WIRE_EXIT_FAILED;
+    }
     bool is_read = differences_describe(one, other, SIZE_MAX, WIRE_NEVER, &out);
     if (!is_read)
         wire_say("a replica has stopped sending its state: check its log, and that this is an "
@@ -125,11 +145,6 @@ const struct admin_command admin_diff = {
 
 /* --- keeping ---------------------------------------------------------------------------------- */
 
-static uint64_t doubt_of(const struct picture_replica *replica)
-{
-    return picture_figure(replica, "acceptor.doubt").value;
-}
-
 static bool lacks_state(const struct picture_replica *replica)
 {
     return picture_figure(replica, "acceptor.stateless").value != 0;
@@ -155,7 +170,9 @@ static const char *order(const struct picture_replica *replica, const struct pic
         return NULL; /* the next look shows what became of it */
     return admin_problem("%s answers: %s", name_of(replica, name),
                          outcome == WIRE_ADMIN_MALFORMED ? "it is of an older version; upgrade it"
-                                                         : wire_admin_outcome_text(outcome));
+                         : outcome == WIRE_ADMIN_FAILED
+                             ? "it keeps its data in memory only; restart it instead"
+                             : wire_admin_outcome_text(outcome));
 }
 
 static bool ignores_down;
@@ -205,7 +222,7 @@ static const char *advance(struct keeping *self, const struct picture_group *gro
     for (wire_replica r = 0; r < group->needed && r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
         bool needs_order =
-            doubt_of(replica) == WIRE_DOUBT_OUTDATED ||
+            doubt_of(replica) != WIRE_DOUBT_NONE ||
             (replica != kept && (is_stranded(replica) || evidence_differs(replica, kept)));
         const char *problem = needs_order ? order(replica, kept) : NULL;
         if (problem != NULL)

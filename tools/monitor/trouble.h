@@ -24,10 +24,9 @@
     X(OTHER_CLUSTER, "other_cluster", true, manager_is_of_other_cluster,                           \
       "correct --manager_addrs or DNS; or restart with the other one as --cluster")                \
     X(OUTDATED, "outdated", true, replica_is_outdated,                                             \
-      "start its group; if most went back, put their newer disks back, or order 'madkv-admin "     \
-      "keep'")                                                                                     \
+      "start its group; if this stays, put back any newer disks, then order 'madkv-admin keep'")   \
     X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \
-      "start the others of its group: they refill it; else salvage its directory")                 \
+      "start the others of its group: they refill it; if they cannot, 'madkv-admin keep' one")     \
     X(CHAIN_LOST, "chain_lost", false, group_lost_chain, "start all its replicas on their disks")  \
     X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
       "start the managers on their newest directories; else salvage")                              \

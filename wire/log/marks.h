@@ -1,6 +1,6 @@
 /* A replica's marks: what it has learned about its own data, and must not forget in a restart.
  *
- *     [doubt, is_copy, opponents, least start, slot, accuser's nonce, accuser's start]
+ *     [disk, doubt, is_copy, has_gone_back, opponents, least start, slot, accuser's nonce, accuser's start]
  *
  * They lie in a file beside the log, which earlier releases ignore. A replica without marks has no
  * such file. */
@@ -18,8 +18,10 @@ enum wire_doubt {
 };
 
 struct wire_marks {
+    uint64_t disk; /* the nonce of the identity that they were stored under; 0: the next one */
     enum wire_doubt doubt;
     bool is_copy;       /* its state came from a peer, and not all peers have confirmed it */
+    bool has_gone_back; /* this disk has lately replaced an outdated one */
     uint32_t opponents; /* a bit for each seat that has shown other data, and not the same since */
     uint64_t least_start;   /* of a doubt: each later process has a higher start */
     wire_slot slot;         /* of a doubt: a peer that is to refill it must hold this slot */

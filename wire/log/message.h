@@ -80,6 +80,9 @@ struct wire_generations {
     uint32_t of[WIRE_REPLICA_COUNT_MAX]; /* by replica; 0: none known */
 };
 
+/* The highest slot that a message can hold. No peer has that snapshot, so each living one denies it and names its own. */
+#define WIRE_SNAPSHOT_PROBE (UINT64_MAX / 2)
+
 /* Field kinds: (kind) -> C type, reader, writer and printer in message.c. */
 #define WIRE_TYPE_u8 uint8_t
 #define WIRE_TYPE_u64 uint64_t
@@ -155,8 +158,9 @@ struct wire_generations {
  * reads may be answered by it; 0: not at all. */
 #define WIRE_INDEX_TELL_FIELDS(F) F(ballot, ballot) F(u64, round) F(slot, chosen) F(u64, lent)
 /* --- own proposer <-> own acceptor --------------------------------------------------------------- */
-/* The proposer is up and wants to know where things stand. */
-#define WIRE_ATTACH_FIELDS(F)
+/* The proposer is up and wants to know where things stand. Of a chain, as the managers said last: is_whole, this replica is a
+ * member that holds everything; is_last, no other one does. */
+#define WIRE_ATTACH_FIELDS(F) F(flag, is_whole) F(flag, is_last)
 /* promised and chosen of this acceptor; leader: the last one it heard (none: no leader) and heard_ago how
  * many microseconds before it said so; leased: for so many more it gives nobody else its vote; fit: it
  * votes and can read all that is chosen, so that its proposer may lead; standing: enum wire_standing, and
@@ -430,11 +434,10 @@ struct wire_generations {
 #define WIRE_COMPARED_FIELDS(F)                                                                    \
     WIRE_DIGEST_FIELDS(F) F(flag, votes) F(u64, serial) F(ballot, promised) F(slot, chosen)
 /* How the sender is (smr/keeper/doubt.c). asks: it is in doubt, and wants the same of the receiver. at: the asker's clock.
- * soundness: enum wire_soundness. is_young: its disk has lately replaced another. The accuser is that of its marks
- * (wire/log/marks.h). */
+ * soundness: enum wire_soundness. The last three are of its marks (wire/log/marks.h). */
 #define WIRE_SOUNDNESS_FIELDS(F)                                                                   \
     F(flag, asks) F(u64, at) F(u8, soundness) F(ballot, promised) F(slot, chosen) F(slot, highest) \
-    F(flag, is_young) F(u64, accuser_nonce) F(u64, accuser_start)
+    F(flag, has_gone_back) F(u64, accuser_nonce) F(u64, accuser_start)
 
 /* --- slow replicas (smr/lag/lag.h) ---------------------------------------------------------------- */
 /* What a replica says of itself: how many microseconds each of its parts waits, whether it is slow, and whether a thread
@@ -610,7 +613,7 @@ enum wire_standing {
 /* How a replica's data are (SOUNDNESS). */
 enum wire_soundness {
     WIRE_SOUNDNESS_SOUND,    /* it votes, and has its log and its state */
-    WIRE_SOUNDNESS_DAMAGED,  /* it votes, but lacks its state or a record of its log */
+    WIRE_SOUNDNESS_DAMAGED,  /* it votes, but lacks its state or a record of its log, or is no whole member of its chain */
     WIRE_SOUNDNESS_NEW,      /* its disk does not vote yet */
     WIRE_SOUNDNESS_OUTDATED, /* its disk went back in time */
     WIRE_SOUNDNESS_RESUMING, /* likewise, and it catches up to vote again */

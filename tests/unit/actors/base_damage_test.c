@@ -278,7 +278,7 @@ static void assert_discards(const char *name, bool keeps_state)
     assert_there(name, false);
 }
 
-TEST(test_base_makes_room_step_by_step_names_each_folder_and_keeps_a_diverged_log)
+TEST(test_base_makes_room_step_by_step_names_each_folder_and_keeps_diverged_files)
 {
     make_state();
     retire(WIRE_DIVERGED);
@@ -289,19 +289,19 @@ TEST(test_base_makes_room_step_by_step_names_each_folder_and_keeps_a_diverged_lo
     ck_assert_int_eq(aside_put(base_directory), 0);
     assert_discards("outdated", false);
     assert_discards("state.damaged", false);
-    assert_discards("diverged/1/state", false);
     ck_assert_str_eq(capture_run(discard, &(bool){false}).err, "");
     assert_there("diverged/1/journal", true);
+    assert_there("diverged/1/state", true);
 }
 
-TEST_LOOP(test_base_gives_up_its_own_state_before_a_diverged_one_unless_it_is_to_keep_it, 0, 2)
+TEST_LOOP(test_base_gives_up_its_own_state_unless_it_is_to_keep_it, 0, 2)
 {
     make_state();
     retire(WIRE_DIVERGED);
     make_state();
     ck_assert_int_eq(capture_run(discard, &(bool){_i == 1}).status, _i == 1 ? 0 : STARTED_AGAIN);
     assert_there("state/data.mdb", _i == 1);
-    assert_there("diverged/1/state", _i == 0);
+    assert_there("diverged/1/state", true);
 }
 
 /* --- a file that LMDB may die of ------------------------------------------------------------------ */

@@ -60,6 +60,19 @@ TEST(test_damaged_marks_put_the_replica_in_doubt)
     ck_assert_int_eq(marks_of_next_start().doubt, WIRE_DOUBT_OUTDATED);
 }
 
+TEST(test_disk_that_replaces_an_outdated_one_knows_it)
+{
+    stand.log.ops->retire(stand.log.self, WIRE_OUTDATED);
+    ck_assert(marks_of_next_start().has_gone_back);
+}
+
+TEST(test_doubt_about_another_disk_does_not_count)
+{
+    const struct wire_marks left = {.disk = 12345, .doubt = WIRE_DOUBT_OUTDATED};
+    ck_assert_int_eq(marks_file_write(stand.path, &left), 0);
+    ck_assert_int_eq(marks_of_next_start().doubt, WIRE_DOUBT_NONE);
+}
+
 TEST(test_marks_go_with_the_files_that_they_are_about)
 {
     put((struct wire_marks){.doubt = WIRE_DOUBT_DIVERGED});

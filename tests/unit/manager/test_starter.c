@@ -174,6 +174,9 @@ TEST(starter_refuses_a_clone)
     let_original_run(disk);
     begin_as_voter();
     ck_assert_int_eq(run(), WIRE_EXIT_IDENTITY);
+    begin_as_voter();
+    starter.is_in_doubt = true;
+    ck_assert_int_eq(run(), WIRE_EXIT_OK);
 }
 
 TEST(starter_replaces_another_disk_that_still_runs)

@@ -39,6 +39,7 @@ static enum join_task run(void)
     struct join_result *result = &joiner.result;
     for (int i = 0; i < STEPS_MAX; i++) {
         enum join_task task = joiner_step(&joiner);
+        ck_assert(task != JOIN_CATCH_UP || !joiner.marks.has_gone_back);
         if (task >= JOIN_SERVE || task == JOIN_PAUSE)
             return task;
         result->error = task == JOIN_READ_PLAN ? plan_error : WIRE_OK;
@@ -106,9 +107,11 @@ TEST(test_disk_that_waits_for_its_peers_joins_their_next_incarnation)
     ck_assert(joiner.identity.incarnation == 1 && joiner.call.incarnation == 1);
 }
 
-TEST(test_disk_does_not_wait_for_outdated_peers_that_wait_for_it)
+/* Any other empty directory may be a volume that was not mounted. */
+TEST_LOOP(test_disk_that_went_back_does_not_wait_for_outdated_peers_that_wait_for_it, 0, 2)
 {
     begin(3, "d");
+    joiner.marks.has_gone_back = _i == 0;
     servers[3].birth = (struct wire_birth){1, 9};
     for (wire_replica i = 1; i < 3; i++) {
         struct client_status *peer = &joiner.result.peers[i];
@@ -116,7 +119,7 @@ TEST(test_disk_does_not_wait_for_outdated_peers_that_wait_for_it)
         peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = i};
         wire_figure_number(&peer->figures, "acceptor.doubt", WIRE_DOUBT_OUTDATED);
     }
-    ck_assert_int_eq(run(), JOIN_SERVE);
+    ck_assert_int_eq(run(), _i == 0 ? JOIN_SERVE : JOIN_PAUSE);
     ck_assert(!joiner.state.admitted);
 }
 

@@ -56,6 +56,16 @@ TEST(test_api_hands_a_backups_questions_and_its_pieces_on)
     stand_nothing(api);
 }
 
+TEST(test_new_disk_that_only_asks_for_an_offer_keeps_no_other_one_waiting)
+{
+    ask("a", 7);
+    stand_feed(api, FROM(STREAMER, 0, SNAPSHOT_DENIED,
+                         .snapshot_denied = {.snapshot = WIRE_SNAPSHOT_PROBE}));
+    stand_forget(api);
+    ask("b", 7);
+    stand_sent(api, WIRE_MESSAGE_SNAPSHOT_ASK, WIRE_ROLE_STREAMER, 0);
+}
+
 TEST(test_api_serves_one_backup_until_it_has_all_or_is_silent)
 {
     ask("a", 7);

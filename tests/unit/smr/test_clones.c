@@ -72,6 +72,15 @@ TEST(moved_peer_is_heard_once_its_old_address_is_silent)
     ck_assert_int_eq(speaks(&check, SMR_CLONE_WAIT, 5), SMR_CLONE_PASS);
 }
 
+TEST(lost_or_stale_question_is_asked_again)
+{
+    struct smr_clone_check check = in_doubt();
+    sends(&check, 4);
+    ck_assert_int_eq(speaks(&check, SMR_CLONE_WAIT, 5), SMR_CLONE_ASK);
+    ck_assert_int_eq(speaks(&check, 9 * SMR_CLONE_WAIT, 5), SMR_CLONE_ASK);
+    ck_assert_int_eq(speaks(&check, 10 * SMR_CLONE_WAIT, 5), SMR_CLONE_PASS);
+}
+
 TEST(restarted_peer_is_heard_at_once)
 {
     struct smr_clone_check check = in_doubt();

@@ -19,6 +19,8 @@ static struct stand *stand;
 
 static void feed(struct wire_message message)
 {
+    if (message.sender.replica == 0)
+        message.sender.start = stand->config.self.start;
     stand_forget(stand);
     stand_feed(stand, message);
 }
@@ -120,12 +122,19 @@ TEST_LOOP(test_replica_in_doubt_votes_in_no_protocol, 0, 2 * WIRE_PROTOCOLS)
 {
     begin_with((enum wire_protocol)(_i / 2),
                (struct wire_marks){.doubt = _i % 2 ? WIRE_DOUBT_OUTDATED : WIRE_DOUBT_DIVERGED});
+    stand_settle(stand);
     stand_commit(stand);
-    feed(FROM(PROPOSER, 0, ATTACH, .attach = {0}));
-    stand_feed(stand, FROM(PROPOSER, 0, PREPARE, .prepare = {BALLOT(4, 0), .from = 1}));
-    stand_feed(stand, FROM(PROPOSER, 1, REQUEST_VOTE, .request_vote = {BALLOT(5, 1)}));
-    stand_feed(stand, FROM(PROPOSER, 1, BARRIER, .barrier = {0}));
-    stand_nothing(stand);
+    stand_outwait_leases(stand);
+    const struct wire_message asks[] = {
+        FROM(PROPOSER, 0, ATTACH, .attach = {0}),
+        FROM(PROPOSER, 0, PREPARE, .prepare = {BALLOT(4, 0), .from = 1}),
+        FROM(PROPOSER, 1, REQUEST_VOTE, .request_vote = {BALLOT(5, 1)}),
+        FROM(PROPOSER, 1, BARRIER, .barrier = {0}),
+    };
+    for (size_t i = 0; i < sizeof asks / sizeof asks[0]; i++) {
+        feed(asks[i]);
+        stand_nothing(stand);
+    }
 }
 
 TEST_LOOP(test_only_a_diverged_replica_keeps_its_log_to_itself, 0, 2)
@@ -191,18 +200,15 @@ static int own_soundness(void)
     return stand_find(stand, WIRE_MESSAGE_SOUNDNESS)->soundness.soundness;
 }
 
-TEST_LOOP(test_beside_a_voter_or_a_silent_seat_only_an_operator_lets_old_disks_resume, 0, 7)
+TEST_LOOP(test_beside_a_voter_or_a_silent_seat_only_an_operator_lets_old_disks_resume, 0, 8)
 {
     static const struct {
         int first, second, kept, own;
     } cases[] = {
-        {OUTDATED, NEW, SILENT, RESUMING},
-        {OUTDATED, SOUND, SILENT, OUTDATED},
-        {OUTDATED, SILENT, SILENT, OUTDATED},
-        {OUTDATED, SOUND, 2, RESUMING},
-        {SILENT, SOUND, 2, RESUMING},
-        {OUTDATED, SILENT, 2, OUTDATED},
-        {NEW, NEW, 0, OUTDATED},
+        {OUTDATED, OUTDATED, SILENT, RESUMING}, {OUTDATED, NEW, SILENT, OUTDATED},
+        {OUTDATED, SOUND, SILENT, OUTDATED},    {OUTDATED, SILENT, SILENT, OUTDATED},
+        {OUTDATED, SOUND, 2, RESUMING},         {SILENT, SOUND, 2, RESUMING},
+        {OUTDATED, SILENT, 2, OUTDATED},        {NEW, NEW, 0, OUTDATED},
     };
     begin(WIRE_DOUBT_OUTDATED);
     if (cases[_i].kept != SILENT)
@@ -212,16 +218,26 @@ TEST_LOOP(test_beside_a_voter_or_a_silent_seat_only_an_operator_lets_old_disks_r
 }
 
 /* Their hosts went back a little earlier, and they were refilled. */
-TEST_LOOP(test_young_voters_stop_no_resumption_unless_they_can_refill, 0, 2)
+TEST_LOOP(test_disks_that_replaced_outdated_ones_stop_no_resumption_unless_they_can_refill, 0, 2)
 {
-    struct wire_soundness_body young = peer_that_is(SOUND);
-    young.is_young = true;
+    struct wire_soundness_body first = peer_that_is(SOUND);
+    struct wire_soundness_body second = peer_that_is(_i == 0 ? NEW : SOUND);
+    first.has_gone_back = second.has_gone_back = true;
     begin(WIRE_DOUBT_OUTDATED);
-    hear_for(4 * WIRE_SECOND, young, _i == 0 ? peer_that_is(NEW) : young);
+    hear_for(4 * WIRE_SECOND, first, second);
     ck_assert_int_eq(stand->out.fatal, _i == 0 ? WIRE_AGAIN : WIRE_OUTDATED);
 }
 
-TEST(test_empty_disk_in_a_chain_is_no_voter_and_is_young_for_a_while)
+TEST(test_disk_forgets_after_a_while_that_it_replaced_an_outdated_one)
+{
+    begin_with(WIRE_PROTOCOL_MULTIPAXOS, (struct wire_marks){.has_gone_back = true});
+    ck_assert(marks().has_gone_back);
+    stand->now += 3600 * WIRE_SECOND;
+    take_digest(CHOSEN);
+    ck_assert(!marks().has_gone_back);
+}
+
+TEST(test_empty_disk_in_a_chain_is_no_voter)
 {
     struct smr_config config = stand_config(3);
     struct smr_log log = smr_memory_log_new();
@@ -229,9 +245,14 @@ TEST(test_empty_disk_in_a_chain_is_no_voter_and_is_young_for_a_while)
     config.self.birth.generation = 2;
     stand = stand_new(&config, smr_group_keeper(&config, log), log);
     ck_assert_int_eq(own_soundness(), NEW);
-    ck_assert_uint_eq(stand_figure(stand, "acceptor.is_young"), 1);
-    stand->now += 3600 * WIRE_SECOND;
-    ck_assert_uint_eq(stand_figure(stand, "acceptor.is_young"), 0);
+}
+
+TEST(test_only_a_whole_member_of_a_chain_is_sound)
+{
+    begin_with(WIRE_PROTOCOL_CHAIN, (struct wire_marks){0});
+    ck_assert_int_eq(own_soundness(), DAMAGED);
+    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true}));
+    ck_assert_int_eq(own_soundness(), SOUND);
 }
 
 /* Another old disk seems sound until it hears of its own age. */
@@ -285,7 +306,9 @@ TEST(test_empty_manager_that_the_door_refuses_has_answered)
     reborn.sender.birth.generation = 2;
     begin(WIRE_DOUBT_OUTDATED);
     feed(reborn);
-    hear(OUTDATED, NEW);
+    struct wire_soundness_body empty = peer_that_is(NEW);
+    empty.has_gone_back = true;
+    hear_for(WIRE_SECOND, peer_that_is(OUTDATED), empty);
     ck_assert_int_eq(own_soundness(), RESUMING);
 }
 
@@ -422,6 +445,36 @@ TEST(test_dispute_ends_when_the_peer_shows_the_same_state)
     ck_assert_uint_eq(marks().opponents, 0);
 }
 
+TEST_LOOP(test_majority_settles_a_dispute_once_the_opponent_witnesses_no_longer, 0, 2)
+{
+    begin(WIRE_DOUBT_NONE);
+    take_digest(HIGHEST);
+    show(1, HIGHEST, OTHER, _i == 0);
+    take_digest(HIGHEST);
+    ck_assert_uint_ne(marks().opponents, 0);
+    show(2, HIGHEST, OWN, true);
+    take_digest(HIGHEST);
+    ck_assert_int_eq(marks().opponents != 0, _i == 0);
+}
+
+TEST(test_last_whole_member_of_a_chain_is_outvoted_only_once_there_is_another)
+{
+    begin_with(WIRE_PROTOCOL_CHAIN, (struct wire_marks){0});
+    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true, .is_last = true}));
+    show(1, CHOSEN, OTHER, true);
+    show(2, CHOSEN, OTHER, true);
+    ck_assert_int_eq(stand->out.fatal, WIRE_OK);
+    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true}));
+    show(2, CHOSEN, OTHER, true);
+    ck_assert_int_eq(stand->out.fatal, WIRE_AGAIN);
+}
+
+TEST(test_diverged_replica_asks_for_the_newest_digests)
+{
+    begin(WIRE_DOUBT_DIVERGED);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_COMPARE)->compare.slot, UINT64_MAX / 2);
+}
+
 /* --- the operator's order --------------------------------------------------------------------- */
 
 TEST(test_overruled_replica_hides_its_state_and_gives_it_up_once_the_kept_one_shows_its_own)
@@ -440,6 +493,16 @@ TEST(test_overruled_replica_hides_its_state_and_gives_it_up_once_the_kept_one_sh
     stand_commit(stand);
     ck_assert_int_eq(stand->out.fatal, WIRE_OVERRULED);
     ck_assert_uint_eq(marks().opponents, 0);
+}
+
+TEST_LOOP(test_outvoted_replica_keeps_its_votes_if_an_operator_keeps_a_living_peer, 1, 3)
+{
+    begin(WIRE_DOUBT_DIVERGED);
+    hear(SOUND, SILENT);
+    order_keep((wire_replica)_i);
+    stand_commit(stand);
+    ck_assert_int_eq(stand->out.fatal, _i == 1 ? WIRE_OVERRULED : WIRE_OK);
+    ck_assert_int_eq(marks().doubt, _i == 1 ? WIRE_DOUBT_NONE : WIRE_DOUBT_DIVERGED);
 }
 
 TEST(test_order_to_keep_expires)

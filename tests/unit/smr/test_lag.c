@@ -478,6 +478,8 @@ TEST_LOOP(test_leader_whose_checkpoints_hold_writes_back_hands_over_if_those_of_
     const struct smr_config config = config_of(SMR_READS_LEASE);
     lead(&config);
     world.checkpoint = 9 * WIRE_SECOND;
+    live(2 * EVIDENCE); /* peers that name no time may be as slow */
+    ck_assert(!is_slow());
     world.peers[1].commit = world.peers[2].commit = 3 * WIRE_SECOND;
     live(2 * EVIDENCE);
     ck_assert(!is_slow() && smr_proposer_leads(stand->role));
@@ -630,6 +632,7 @@ TEST(test_member_whose_checkpoints_lag_leaves_only_if_it_is_the_head)
 {
     world.commit = QUICK;
     world.checkpoint = 9 * WIRE_SECOND;
+    world.peers[1].commit = world.peers[2].commit = QUICK;
     live(EVIDENCE);
     ck_assert(!is_slow() && !asks_to_be_removed());
     world.chain.members[0].replica = 0;

@@ -314,6 +314,7 @@ TEST(test_snapshot_waits_for_room)
     assert_staged(SLOT);
     smr_memory_base_set_full(own, true);
     install(SLOT, true);
+    ck_assert_uint_eq(snapshot_next_message(fetcher)->snapshot_ask.snapshot, WIRE_SNAPSHOT_PROBE);
     assert_installed(SLOT, WIRE_FULL);
     assert_untouched();
     smr_memory_base_set_full(own, false);

@@ -48,16 +48,22 @@ static bool is_idle(void)
 
 TEST_CASE("streamer", "streamer", .setup = setup, .teardown = teardown);
 
-TEST(test_streamer_gives_nobody_a_state_that_a_majority_has_outvoted)
+TEST_LOOP(test_streamer_offers_no_state_in_doubt_and_sends_no_diverged_one, WIRE_DOUBT_OUTDATED, WIRE_DOUBT_DIVERGED + 1)
 {
     struct smr_config config = streamer->config;
-    config.withholds_state = true;
+    config.doubt = (enum wire_doubt)_i;
     stand_free(streamer);
     streamer = stand_new(&config, smr_streamer_new(&config, (struct smr_machine){.ops = &snapshot_machine_ops, .base = &base}),
                          (struct smr_log){0});
-    const struct wire_message *answer = answer_to(ask_of(0, SLOT, 0));
-    ck_assert_int_eq(answer->type, WIRE_MESSAGE_SNAPSHOT_DENIED);
-    ck_assert_uint_eq(answer->snapshot_denied.newest, 0);
+    ck_assert_uint_eq(answer_to(ask_of(0, SLOT, WIRE_SNAPSHOT_PROBE))->snapshot_denied.newest, 0);
+    ck_assert_int_eq(answer_to(ask_of(0, SLOT, 0))->type == WIRE_MESSAGE_SNAPSHOT, _i == WIRE_DOUBT_OUTDATED);
+}
+
+TEST(test_streamer_turns_to_another_peer_when_its_reader_has_no_room)
+{
+    ck_assert_int_eq(answer_to(ask_of(0, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+    ck_assert_uint_eq(answer_to(ask_of(0, SLOT, WIRE_SNAPSHOT_PROBE))->snapshot_denied.newest, SLOT);
+    ck_assert_int_eq(answer_to(ask_of(2, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
 }
 
 TEST(test_streamer_serves_one_peer_at_a_time)
