@@ -160,14 +160,6 @@ void doubt_ask_back(struct keeper *self, const struct wire_message *m, struct sm
         describe(self, true, (uint64_t)self->now, reply(self, WIRE_MESSAGE_SOUNDNESS, m, out));
 }
 
-/* The peer whose slots this disk learns may go back in time next. No later leader may then use a
- * ballot of those slots again. */
-void doubt_note_ballot(struct keeper *self, struct wire_ballot ballot, struct smr_out *out)
-{
-    if (self->marks.doubt == WIRE_DOUBT_OUTDATED)
-        birth_promise(self, ballot, out);
-}
-
 static void note_report(struct keeper *self, wire_replica peer, struct peer_report report)
 {
     struct peer_report *last = &self->peers.known[peer].process.report;
@@ -227,8 +219,9 @@ void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr
     /* The peer knows of its lost past, and must not be accused of it again once it resumes. */
     if (said->soundness == WIRE_SOUNDNESS_RESUMING)
         self->peers.known[m->sender.replica].disk.history = (struct peer_history){0};
-    if (said->soundness != WIRE_SOUNDNESS_DIVERGED)
-        doubt_note_ballot(self, said->promised, out);
+    /* The peer may go back in time next, and no later leader may then use its ballots again. */
+    if (self->marks.doubt == WIRE_DOUBT_OUTDATED && said->soundness != WIRE_SOUNDNESS_DIVERGED)
+        birth_promise(self, said->promised, out);
     if (said->asks && m->sender.stamp < self->self.stamp)
         reply(self, WIRE_MESSAGE_ELECTORATE, m, out)->electorate.known = self->electorate;
     if (said->asks)

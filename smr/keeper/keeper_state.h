@@ -367,8 +367,6 @@ void doubt_note_compared(struct keeper *self, const struct wire_message *m);
 void doubt_note_refused(struct keeper *self, const struct wire_message *m);
 /* SOUNDNESS of a peer. */
 void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
-/* A peer has promised that ballot, or sends an entry of it. */
-void doubt_note_ballot(struct keeper *self, struct wire_ballot ballot, struct smr_out *out);
 /* Returns true if the peer has lately said that it votes, and holds the slot that the doubt is about. */
 bool doubt_could_fetch_from(const struct keeper *self, wire_replica peer);
 void doubt_wake(struct keeper *self, wire_time now, struct smr_out *out);

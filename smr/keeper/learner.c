@@ -169,8 +169,6 @@ static void learn_slot(struct keeper *self, wire_time now, const struct wire_ent
         return;
     if (entry->slot == 1 && (self->self.birth.generation > 1 || self->electorate.number > 0))
         compare_note_copy(self, 0); /* this disk had no part in the log's beginning */
-    if (self->protocol->compares_logs)
-        doubt_note_ballot(self, entry->ballot, out);
     if (entry->slot == self->hard.chosen + 1 && self->protocol->make_way != NULL)
         self->protocol->make_way(self, entry, out);
     struct smr_log_entry learned = {.slot = entry->slot,

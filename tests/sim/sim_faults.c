@@ -31,6 +31,8 @@
  *     disk put back from a copy,     copy_disk; sim_copies               cluster health
  *       cloned disk
  *     replica with a wrong state     weather.diverges; sim_copies        cluster health
+ *     many disks put back, a wrong   weather.puts_back_many and          cluster compare
+ *       state that is copied           spreads_wrong_state; sim_repair
  *     status and verify              monitor; sim_health                 cluster health
  *     hand-over of leadership,       order; strike_amid                  cluster hand-over
  *       the old leader cut off or

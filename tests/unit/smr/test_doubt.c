@@ -334,14 +334,6 @@ TEST_LOOP(test_disk_resumes_with_the_highest_promise_and_what_it_has_to_learn, 0
     ck_assert_uint_eq(stand_figure(stand, "acceptor.promised_round"), 9);
 }
 
-TEST(test_outdated_raft_replica_takes_over_the_term_of_each_entry_that_it_learns)
-{
-    begin_with(WIRE_PROTOCOL_RAFT, (struct wire_marks){.doubt = WIRE_DOUBT_OUTDATED});
-    feed(FROM(ACCEPTOR, 1, LEARNED, .learned = {.from = CHOSEN + 1, .chosen = CHOSEN + 1},
-              .payload = ENTRIES({CHOSEN + 1, {8, 1}, true, "y"})));
-    ck_assert_uint_eq(stand_figure(stand, "acceptor.promised_round"), 8);
-}
-
 TEST(test_witness_does_not_accuse_a_disk_again_that_resumes)
 {
     begin(WIRE_DOUBT_NONE);
