@@ -83,6 +83,8 @@ static bool wants_slots(const struct keeper *self)
 
 void learner_ask_if_wanting(struct keeper *self, wire_time now, struct smr_out *out)
 {
+    if (self->fetching && !wants_slots(self))
+        learner_note_helped(self, out); /* the leader has brought the slots */
     if (wants_slots(self) && self->learn_deadline == WIRE_NEVER && self->replays_to == 0)
         ask(self, now, out);
 }

@@ -67,6 +67,8 @@ DOUBT_MUTANTS = [
      "m->snapshot_denied.snapshot == WIRE_SNAPSHOT_PROBE", "false", UNIT),
     ("doubt: disk that went back is a guest first", "server/joiner/joiner.c", " || self->marks.has_gone_back", "",
      "unit-joiner"),
+    ("copy: replica wants a snapshot for ever", "smr/keeper/learner.c", "self->fetching && !wants_slots(self)", "false",
+     UNIT),
     ("copy: is a witness", COMPARE, "self->votes && !self->marks.is_copy", "self->votes", UNIT),
     ("copy: is a witness among real roles", COMPARE, "self->votes && !self->marks.is_copy", "self->votes",
      "wrong copies"),

@@ -385,6 +385,18 @@ TEST(test_copy_is_no_witness_until_all_peers_have_shown_its_state)
     ck_assert(!marks().is_copy && own_answer()->votes);
 }
 
+TEST(test_replica_that_its_leader_has_brought_up_wants_no_snapshot_any_more)
+{
+    begin(WIRE_DOUBT_NONE);
+    want_snapshot();
+    for (wire_slot slot = CHOSEN + 1; slot <= 60; slot++)
+        feed(FROM(PROPOSER, 1, ACCEPT, .accept = {BALLOT(3, 1), .slot = slot, .chosen = slot},
+                  .payload = batch_of("x")));
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {BALLOT(3, 1), .chosen = 60}));
+    stand_pass(stand, WIRE_SECOND);
+    ck_assert_uint_eq(stand_figure(stand, "acceptor.fetching_snapshot"), 0);
+}
+
 TEST(test_state_that_a_guest_has_fetched_is_a_copy)
 {
     begin(WIRE_DOUBT_NONE);
