@@ -12,7 +12,8 @@
 #define SETTLED_WITHIN                                                                             \
     (6 * WIRE_SECOND) /* the replicas have done all that they may by themselves */
 
-enum { ORDERS_MAX = 30 }; /* of the operator, a second apart */
+enum { SLOTS_MISSED = 4 }; /* by the right replicas: a short log is cut meanwhile */
+enum { ORDERS_MAX = 30 };  /* of the operator, a second apart */
 
 /* The voters of a group, from a random one on. */
 struct target {
@@ -218,6 +219,10 @@ void sim_repair_spread_wrong_state(struct sim *sim)
         sim_node_start(sim, target.nodes[i]);
     }
     sim_pass(sim, SETTLED_WITHIN);
+    for (int i = 0; i < SLOTS_MISSED && are_down; i++) {
+        sim_health_ask(sim);
+        sim_pass(sim, 2 * WIRE_SECOND);
+    }
     for (int i = 0; i < right && are_down; i++)
         sim_node_start(sim, target.nodes[i]);
     sim_health_ask(sim);
