@@ -270,7 +270,9 @@ uint64_t joiner_peer_figure(const struct joiner *self, wire_replica replica, con
 static bool remembers(const struct joiner *self, wire_replica replica)
 {
     const char *name = is_in_chain(self) ? "chain.serves_reads" : "acceptor.admitted";
-    return joiner_peer_figure(self, replica, name) != 0;
+    bool waits_for_all = joiner_peer_figure(self, replica, "chain.old_disk") != 0;
+    return joiner_peer_figure(self, replica, name) != 0 ||
+           (waits_for_all && self->flags.accept_data_loss);
 }
 
 static void say_waiting(struct joiner *self)

@@ -423,6 +423,7 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
     wire_figure_number(out, "chain.whole", self->whole && self->place >= 0 && self->old_disk.since == 0);
     wire_figure_number(out, "chain.lost", self->loss.since != 0);
     wire_figure_number(out, "chain.ahead", self->old_chain.since != 0);
+    wire_figure_number(out, "chain.old_disk", self->old_disk.said_at != 0);
     wire_figure_number(out, "chain.old_managers", self->old_managers.said_at != 0);
     wire_figure_number(out, "chain.serves_reads", chain_reads_are_served(self, now));
     wire_figure_number(out, "chain.last_slot", self->last);

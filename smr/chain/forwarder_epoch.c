@@ -84,10 +84,8 @@ static void say_old_disks(struct forwarder *self, wire_time now, struct smr_out 
 {
     say_trouble(&self->old_disk, now,
                 "this replica's disk is older than its chain, and it waits for the other disks: start all "
-                "replicas of the partition; start one that has lost its disk on an empty directory", out);
-    say_trouble(&self->old_chain, now,
-                "this replica has acknowledged writes that its chain lacks, and stays outside. Stop it and move its "
-                "directory away: madkv-admin salvage reads them there. Then start it on an empty one", out);
+                "replicas of the partition; start one that has lost its disk on an empty directory, with "
+                "--accept_data_loss", out);
 }
 
 static uint64_t reached(const struct forwarder *self, wire_time now)
@@ -138,21 +136,22 @@ static void ask(struct forwarder *self, wire_time now, uint64_t flags, uint64_t 
     wire_writer_free(&body);
 }
 
-static void attach(struct forwarder *self, struct smr_out *out)
+static void attach(struct forwarder *self, wire_time now, struct smr_out *out)
 {
-    int whole = 0;
-    for (int i = 0; i < self->view.count; i++)
-        whole += self->view.members[i].whole;
     struct wire_message *m = forwarder_send(self, out, WIRE_MESSAGE_ATTACH, WIRE_ROLE_ACCEPTOR, self->self.replica);
-    m->attach.is_whole = self->place >= 0 && self->view.members[self->place].whole;
-    m->attach.is_last = m->attach.is_whole && whole == 1;
+    for (int i = 0; i < self->view.count; i++) {
+        const struct wire_chain_member *member = &self->view.members[i];
+        m->attach.is_whole |= member->whole && i == self->place;
+        m->attach.is_spare |= member->whole && i != self->place && !forwarder_is_replaced(self, member);
+    }
+    m->attach.is_ahead = self->old_chain.since != 0 && now - self->old_chain.since >= TROUBLE_SURE_AFTER;
 }
 
 static void ask_managers(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     note_loss(self, now, out);
     say_old_disks(self, now, out);
-    attach(self, out);
+    attach(self, now, out);
     ask(self, now, pulse_flags(self, now, is_lost(self, now)), reached(self, now), out);
 }
 

@@ -255,7 +255,8 @@ void compare_receive_answer(struct keeper *self, const struct wire_message *m, s
         return;
     }
     note_different(self, peer, theirs->slot, out);
-    if (is_outvoted(self, own, difference) && !self->is_last_member)
+    bool can_be_spared = self->protocol->disks_vote || self->is_spare_member;
+    if (is_outvoted(self, own, difference) && can_be_spared)
         doubt_data(self, theirs->slot, out);
     else
         keep_note_difference(self, m, out);

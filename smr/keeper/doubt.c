@@ -78,6 +78,18 @@ void doubt_data(struct keeper *self, wire_slot slot, struct smr_out *out)
             "the data of this replica differ from those of a majority of its group", out);
 }
 
+/* No head may take those slots for the continuation of its own log, and only a person may give them
+ * up. */
+void doubt_chain(struct keeper *self, struct smr_out *out)
+{
+    store_and_start_again(
+        self, &(struct wire_marks){.doubt = WIRE_DOUBT_DIVERGED, .slot = WIRE_MARKS_NO_REFILL},
+        "this replica has acknowledged writes that its chain lacks, and stays outside. Stop it and "
+        "move its "
+        "directory away: madkv-admin salvage reads them there. Then start it on an empty one",
+        out);
+}
+
 void doubt_load(struct keeper *self, wire_time now)
 {
     self->marks = self->log.ops->marks(self->log.self);
@@ -375,6 +387,8 @@ void doubt_figures(const struct keeper *self, struct wire_writer *out)
         wire_figure_number(out, "acceptor.has_gone_back", 1);
     if (self->marks.doubt != WIRE_DOUBT_NONE)
         wire_figure_number(out, "acceptor.doubt", self->marks.doubt);
+    if (self->marks.slot == WIRE_MARKS_NO_REFILL)
+        wire_figure_number(out, "acceptor.is_ahead", 1);
     if (self->marks.is_copy)
         wire_figure_number(out, "acceptor.is_copy", 1);
 }

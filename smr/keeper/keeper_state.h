@@ -115,7 +115,7 @@ struct keeper {
     const struct keeper_protocol *protocol; /* what it leaves to the protocol */
     void *own;                    /* what the protocol keeps of its own; NULL: nothing */
     wire_slot told_chosen;        /* of a chain: the bar the own proposer was told last */
-    bool is_whole_member, is_last_member; /* likewise: as in the last ATTACH */
+    bool is_whole_member, is_spare_member; /* likewise: as in the last ATTACH */
     struct smr_timing timing;     /* see smr/config.h */
     struct smr_peers peers;       /* all that it knows of its peers, but for hard.births */
     struct smr_log log;           /* read only; the caller's */
@@ -358,6 +358,8 @@ void compare_figures(const struct keeper *self, struct wire_writer *out);
 void doubt_disk(struct keeper *self, uint64_t known_start, const struct wire_sender *accuser, struct smr_out *out);
 /* A majority has other data after that slot. Likewise. */
 void doubt_data(struct keeper *self, wire_slot slot, struct smr_out *out);
+/* The own chain has gone on without slots that this disk knows to be acknowledged. Likewise. */
+void doubt_chain(struct keeper *self, struct smr_out *out);
 /* The hard state was read, and birth_load has seen it. */
 void doubt_load(struct keeper *self, wire_time now);
 /* COMPARE and COMPARED of a peer. */

@@ -23,6 +23,14 @@ def admin(cluster, *words):
     return run("madkv-admin", ["--manager_addrs", cluster.manager_addrs, *words])
 
 
+def insist(cluster, *words):
+    """The output of a command that takes a slow node for down."""
+    def try_once():
+        done = admin(cluster, *words)
+        return "does not answer" not in done.stderr and done.succeeded()
+    return wait_until(f"done: {words[0]}", try_once)
+
+
 def require_unverified(cluster, words):
     done = admin(cluster, "verify")
     require(done.status == EXIT_UNHEALTHY and words in done.stderr, done)
@@ -162,10 +170,10 @@ def test_copy_outvotes_nobody_and_the_operator_keeps_the_right_replica(place):
         restart(cluster, "s0.2")
         wait_for_problem(cluster, "diverged", *SERVERS)
         wait_until("shown by status", lambda: re.search(r'"(lost|kept)0": s0', admin(cluster, "status").stdout))
-        shown = admin(cluster, "diff", "S0.0", "s0.1").succeeded()
+        shown = insist(cluster, "diff", "S0.0", "s0.1")
         require('"lost4": s0.0 has "v", s0.1 has none' in shown and "keys differ" in shown, shown)
         require(not any(is_set_aside(cluster, name, "diverged") for name in SERVERS), "a copy has judged")
-        admin(cluster, "keep", "s0.0").succeeded()
+        insist(cluster, "keep", "s0.0")
         require_health_is_true(cluster)
         require(Path(cluster.data_path("s0.1"), "diverged", "1", "state", "data.mdb").exists(), "its state is gone")
         kill(cluster, "s0.0")
@@ -198,7 +206,7 @@ def test_majority_goes_back(place, protocol, is_last_put_back):
             put_back(place, cluster, "s0.2")
             restart(cluster, "s0.2")
         else:
-            admin(cluster, "keep", "s0.2").succeeded()
+            insist(cluster, "keep", "s0.2")
         require_health_is_true(cluster)
         require(not any(is_set_aside(cluster, name, "outdated") for name in SERVERS), "a replica gave up its data")
         require(count_of(cluster, "a") == 10 and (is_last_put_back or count_of(cluster, "b") == 10), "keys are missing")

@@ -25,6 +25,17 @@ static const char *name_of(const struct picture_replica *replica, char text[WIRE
     return wire_node_text(replica->group, replica->id, text);
 }
 
+/* A busy node may miss one question. */
+static struct picture *look(struct gather *gather)
+{
+    struct picture *picture = gather_picture(gather);
+    for (int i = 1; i < SURVEY_ROUNDS && picture->up_count < picture->replica_count; i++) {
+        picture_free(&picture);
+        picture = gather_picture(gather);
+    }
+    return picture;
+}
+
 /* Returns the node, which is up. Else it says why not, and returns NULL or ends the program. */
 static const struct picture_replica *take_node(const struct admin *admin,
                                                const struct picture *picture, const char *given)
@@ -125,7 +136,7 @@ static int run_diff(const struct admin *admin, int count, char **arguments)
         wire_flags_fail(admin->program, NULL, "--json", "no such flag: diff prints text only");
     const struct gather_targets targets = admin_home_targets(admin);
     struct gather *gather = gather_new(&targets);
-    struct picture *picture = gather_picture(gather);
+    struct picture *picture = look(gather);
     int status = diff(admin, picture, arguments);
     picture_free(&picture);
     gather_free(&gather);
@@ -221,6 +232,8 @@ static const char *advance(struct keeping *self, const struct picture_group *gro
     self->is_fetching = false;
     for (wire_replica r = 0; r < group->needed && r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
+        if (picture_figure(replica, "acceptor.is_ahead").known)
+            return "a replica is ahead of its chain: 'madkv-admin status' says what to do";
         bool needs_order =
             doubt_of(replica) != WIRE_DOUBT_NONE ||
             (replica != kept && (is_stranded(replica) || evidence_differs(replica, kept)));
@@ -242,7 +255,7 @@ static const char *keep(struct gather *gather, uint32_t group, wire_replica id,
     struct retry retry = {.pause_ms = LOOK_AGAIN_MS, .deadline = client_clock() + KEEP_PATIENCE};
     const char *problem = NULL;
     do {
-        struct picture *picture = gather_picture(gather);
+        struct picture *picture = look(gather);
         const struct picture_replica *kept = picture_replica(picture, group, id);
         if (kept != NULL)
             problem = advance(keeping, picture_group(picture, group), kept);
@@ -260,7 +273,7 @@ static int run_keep(const struct admin *admin, int count, char **arguments)
 {
     const struct gather_targets targets = admin_home_targets(admin);
     struct gather *gather = gather_new(&targets);
-    struct picture *picture = gather_picture(gather);
+    struct picture *picture = look(gather);
     const struct picture_replica *kept = take_node(admin, picture, arguments[0]);
     struct keeping keeping = {0};
     char name[WIRE_NODE_TEXT_MAX];

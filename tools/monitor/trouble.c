@@ -313,6 +313,7 @@ static bool replica_is_outdated(const struct subject *of, char text[PICTURE_REAS
 static bool replica_is_outvoted(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return picture_figure(of->replica, "acceptor.doubt").value == WIRE_DOUBT_DIVERGED &&
+           !picture_figure(of->replica, "acceptor.is_ahead").known &&
            say(text, "%s has other data than a majority; it keeps them and has stopped", of->name);
 }
 
@@ -352,7 +353,8 @@ static bool replica_is_damaged(const struct subject *of, char text[PICTURE_REASO
 
 static bool replica_is_ahead_of_chain(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
-    return picture_figure(of->replica, "chain.ahead").value != 0 &&
+    return (picture_figure(of->replica, "chain.ahead").value != 0 ||
+            picture_figure(of->replica, "acceptor.is_ahead").known) &&
            say(text, "%s has acknowledged writes that its chain lacks", of->name);
 }
 

@@ -17,6 +17,8 @@ enum wire_doubt {
     WIRE_DOUBT_DIVERGED, /* its data differ from those of a majority */
 };
 
+#define WIRE_MARKS_NO_REFILL UINT64_MAX /* a slot that no peer ever holds */
+
 struct wire_marks {
     uint64_t disk; /* the nonce of the identity that they were stored under; 0: the next one */
     enum wire_doubt doubt;

@@ -159,8 +159,8 @@ struct wire_generations {
 #define WIRE_INDEX_TELL_FIELDS(F) F(ballot, ballot) F(u64, round) F(slot, chosen) F(u64, lent)
 /* --- own proposer <-> own acceptor --------------------------------------------------------------- */
 /* The proposer is up and wants to know where things stand. Of a chain, as the managers said last: is_whole, this replica is a
- * member that holds everything; is_last, no other one does. */
-#define WIRE_ATTACH_FIELDS(F) F(flag, is_whole) F(flag, is_last)
+ * member that holds everything; is_spare, another one does. is_ahead: it has acknowledged slots that its chain lacks. */
+#define WIRE_ATTACH_FIELDS(F) F(flag, is_whole) F(flag, is_spare) F(flag, is_ahead)
 /* promised and chosen of this acceptor; leader: the last one it heard (none: no leader) and heard_ago how
  * many microseconds before it said so; leased: for so many more it gives nobody else its vote; fit: it
  * votes and can read all that is chosen, so that its proposer may lead; standing: enum wire_standing, and

@@ -123,6 +123,19 @@ TEST_LOOP(test_disk_that_went_back_does_not_wait_for_outdated_peers_that_wait_fo
     ck_assert(!joiner.state.admitted);
 }
 
+TEST_LOOP(test_disk_joins_a_chain_of_old_disks_only_if_the_loss_is_accepted, 0, 2)
+{
+    struct client_status *peer = &joiner.result.peers[1];
+    begin(3, "d");
+    shape.map.protocol = joiner.flags.protocol = WIRE_PROTOCOL_CHAIN;
+    joiner.flags.accept_data_loss = _i == 0;
+    servers[3].birth = (struct wire_birth){1, 9};
+    ck_assert_int_eq(run(), JOIN_PAUSE);
+    peer->sender = (struct wire_sender){.cluster = CLUSTER, .group = OWN, .replica = 1};
+    wire_figure_number(&peer->figures, "chain.old_disk", 1);
+    ck_assert_int_eq(run(), _i == 0 ? JOIN_SERVE : JOIN_PAUSE);
+}
+
 /* Its peers have cut their logs at slot 9. */
 static struct guest *begin_guest(const struct smr_base *base)
 {

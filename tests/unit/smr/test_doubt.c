@@ -50,6 +50,7 @@ static void begin_with(enum wire_protocol protocol, struct wire_marks marks)
     feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = CHOSEN}));
     for (wire_replica peer = 1; peer < 3; peer++)
         feed(FROM(ACCEPTOR, peer, FEATURES, .features = {.known = WIRE_FEATURES_KNOWN}));
+    stand_settle(stand);
     take_digest(CHOSEN);
 }
 
@@ -464,13 +465,28 @@ TEST_LOOP(test_majority_settles_a_dispute_once_the_opponent_witnesses_no_longer,
 TEST(test_last_whole_member_of_a_chain_is_outvoted_only_once_there_is_another)
 {
     begin_with(WIRE_PROTOCOL_CHAIN, (struct wire_marks){0});
-    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true, .is_last = true}));
     show(1, CHOSEN, OTHER, true);
     show(2, CHOSEN, OTHER, true);
     ck_assert_int_eq(stand->out.fatal, WIRE_OK);
-    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true}));
+    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_whole = true, .is_spare = true}));
     show(2, CHOSEN, OTHER, true);
     ck_assert_int_eq(stand->out.fatal, WIRE_AGAIN);
+}
+
+TEST(test_replica_that_is_ahead_of_its_chain_keeps_its_log_to_itself_for_good)
+{
+    begin_with(WIRE_PROTOCOL_CHAIN, (struct wire_marks){0});
+    feed(FROM(PROPOSER, 0, ATTACH, .attach = {.is_spare = true, .is_ahead = true}));
+    ck_assert_int_eq(stand->out.fatal, WIRE_AGAIN);
+    const struct wire_marks left = marks();
+    end();
+    begin_with(WIRE_PROTOCOL_CHAIN, left);
+    feed(FROM(PROPOSER, 1, PREPARE, .prepare = {BALLOT(3, 1), .from = 1}));
+    stand_nothing(stand);
+    hear(SOUND, SOUND);
+    order_keep(1);
+    stand_commit(stand);
+    ck_assert_int_eq(stand->out.fatal, WIRE_OK);
 }
 
 TEST(test_diverged_replica_asks_for_the_newest_digests)

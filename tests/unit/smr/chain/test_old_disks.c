@@ -321,6 +321,10 @@ TEST_LOOP(test_replica_with_more_than_its_chain_neither_learns_nor_joins, 0, 2)
     tell(8, true);
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CATCH_UP), !has_lease);
     ck_assert_uint_eq(live(WIRE_SECOND), has_lease ? 0 : WIRE_PULSE_READY);
+    live(2 * WIRE_SECOND);
+    stand_forget(stand);
+    stand_until(stand, WIRE_MESSAGE_ATTACH);
+    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_ATTACH)->attach.is_ahead, has_lease);
 }
 
 /* --- the managers ----------------------------------------------------------------------------- */
