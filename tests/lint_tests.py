@@ -2,7 +2,8 @@
 
 New are the C, Python and .js files that tests/lint-exempt does not name; with MADKV_LINT_SINCE, only those that differ
 from that revision of git. clang-tidy reads in the release build how each file is compiled. Its analyzer, which takes
-most of the time, reads the C files of tests/ only with MADKV_LINT_SINCE or MADKV_NIGHTLY=1.
+most of the time, reads the C files of tests/ only with MADKV_LINT_SINCE or MADKV_NIGHTLY=1. Without the latter,
+clang-tidy also leaves out the files that are as in the last release, where they passed.
 A linter of another release would find other things, so a check is skipped unless its linter is Debian 12's.
 """
 import concurrent.futures
@@ -19,6 +20,7 @@ import pytest
 TOP = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
 BUILD = ".build/rel"
 EXEMPT = "tests/lint-exempt"
+LAST_RELEASE = "744dade"
 FOLDERS = ("actors", "client", "manager", "server", "smr", "tests", "tools", "wire")
 RELEASES = {"clang-format": "14.", "clang-tidy": "14.", "pylint": "2.16.", "mypy": "1.0.",
             "eslint": "6.4."}  # Debian 12's
@@ -71,11 +73,17 @@ def files() -> Iterator[str]:
 
 
 @functools.cache
-def unchanged() -> set[str]:
-    """Returns the files that MADKV_LINT_SINCE leaves out. Without a git repository there are none."""
-    since = os.environ.get("MADKV_LINT_SINCE")
+def unchanged_since(revision: str) -> set[str]:
+    """Without a git repository, or without that revision, there are none."""
     status, tracked = run("git", "ls-files")
-    return set() if since is None or status else set(tracked) - set(run("git", "diff", "--name-only", since, "--")[1])
+    unknown, changed = run("git", "diff", "--name-only", revision, "--")
+    return set() if status or unknown else set(tracked) - set(changed)
+
+
+def unchanged() -> set[str]:
+    """Returns the files that MADKV_LINT_SINCE leaves out."""
+    since = os.environ.get("MADKV_LINT_SINCE")
+    return set() if since is None else unchanged_since(since)
 
 
 def new_files(is_wanted: Callable[[str], bool]) -> list[str]:
@@ -123,8 +131,9 @@ def tidy(path: str) -> list[str]:
 def check_c() -> Iterator[str]:
     """clang-tidy finds nothing in new C files"""
     need("clang-tidy")
+    passed = set() if os.environ.get("MADKV_NIGHTLY") == "1" else unchanged_since(LAST_RELEASE)
     with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-        for found in pool.map(tidy, new_c_files()):
+        for found in pool.map(tidy, (path for path in new_c_files() if path not in passed)):
             yield from found
 
 
