@@ -8,7 +8,7 @@
 #define PAUSE_MIN (15 * WIRE_MS) /* after such a pause the whole group looks more closely */
 #define FRESH (1500 * WIRE_MS)   /* a peer's answer to an older PING says nothing about it now */
 #define SLOW_PEER_WAITS (250 * WIRE_MS) /* a peer held to be slow counts with this wait at least */
-#define CHECKPOINT_QUICK WIRE_SECOND    /* a longer checkpoint counts against a successor */
+#define CHECKPOINT_QUICK WIRE_SECOND    /* only a longer checkpoint counts against a replica */
 #define HOLD_MIN (2 * WIRE_SECOND)
 #define FORGIVEN_AFTER (600 * WIRE_SECOND) /* a relapse after so long counts as a first time */
 
@@ -91,8 +91,9 @@ static void receive_from_sibling(struct smr_lag *self, wire_time now, const stru
 {
     self->owed_since[m->sender.role] = 0;
     smr_waits_add(&self->threads, now, wait_of(m->pong.waited));
+    bool is_long = wait_of(m->pong.commit) >= CHECKPOINT_QUICK;
     if (m->sender.role == WIRE_ROLE_APPLIER && self->leads)
-        smr_waits_add(&self->checkpoints, now, wait_of(m->pong.commit));
+        smr_waits_add(&self->checkpoints, now, is_long ? wait_of(m->pong.commit) : 0);
     if (m->sender.role != WIRE_ROLE_ACCEPTOR)
         return;
     self->pingable = (unsigned)m->pong.pingable;

@@ -73,6 +73,7 @@ DOUBT_MUTANTS = [
     ("doubt: replica that is ahead of its chain gives up", DOUBT, ".slot = WIRE_MARKS_NO_REFILL", ".slot = 0", UNIT),
     ("doubt: empty directory joins a chain of old disks unasked", "server/joiner/joiner.c",
      "waits_for_all && self->flags.accept_data_loss", "waits_for_all", "unit-joiner"),
+    ("doubt: a short checkpoint makes a leader slow", "smr/lag/lag.c", ">= CHECKPOINT_QUICK", ">= 0", UNIT),
     ("copy: is a witness", COMPARE, "self->votes && !self->marks.is_copy", "self->votes", UNIT),
     ("copy: is a witness among real roles", COMPARE, "self->votes && !self->marks.is_copy", "self->votes",
      "wrong copies"),

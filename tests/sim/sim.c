@@ -343,8 +343,10 @@ void sim_serve_new_client(struct sim *sim)
 static bool has_found_all(struct sim *sim)
 {
     bool all = true;
-    for (int i = 0; i < sim->node_count; i++)
-        all = all && !sim->nodes[i].is_outdated && !sim->nodes[i].diverges;
+    for (int i = 0; i < sim->node_count; i++) {
+        const struct sim_node *node = &sim->nodes[i];
+        all = all && (!(node->is_outdated || node->diverges) || node->dir.log.ops->marks(node->dir.log.self).doubt != WIRE_DOUBT_NONE);
+    }
     sim_health_ask(sim);
     return all;
 }

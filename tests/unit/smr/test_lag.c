@@ -477,6 +477,11 @@ TEST_LOOP(test_leader_whose_checkpoints_hold_writes_back_hands_over_if_those_of_
 {
     const struct smr_config config = config_of(SMR_READS_LEASE);
     lead(&config);
+    world.checkpoint = WIRE_SECOND / 2;
+    world.peers[1].commit = world.peers[2].commit = QUICK;
+    live(2 * EVIDENCE);
+    ck_assert(!is_slow());
+    world.peers[1].commit = world.peers[2].commit = 0;
     world.checkpoint = 9 * WIRE_SECOND;
     live(2 * EVIDENCE); /* peers that name no time may be as slow */
     ck_assert(!is_slow());
