@@ -41,11 +41,12 @@ void smr_calls_move(struct smr_calls *queue, struct smr_calls *to)
     }
 }
 
-void smr_calls_part(struct smr_calls *queue, struct smr_calls *others)
+void smr_calls_part(struct smr_calls *queue, uint64_t value_bytes_max, struct smr_calls *others)
 {
-    for (size_t left = queue->count; left > 0; left--) {
+    for (size_t left = value_bytes_max == UINT64_MAX ? 0 : queue->count; left > 0; left--) {
         struct smr_call call = smr_calls_pop(queue);
-        smr_calls_push(call.frees ? queue : others, &call);
+        bool fits = value_bytes_max > 0 && call.value_bytes <= value_bytes_max;
+        smr_calls_push(call.frees || fits ? queue : others, &call);
         buf_unref(&call.body);
     }
 }

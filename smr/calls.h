@@ -6,13 +6,42 @@
 #include "smr/counters.h"
 #include "wire/base/buf.h"
 #include "wire/base/histogram.h"
+#include "wire/log/message.h"
 
 struct smr_call {
     uint64_t tag;     /* the API's name */
     wire_time since;  /* it waits since then */
     struct buf *body; /* encoded entry or query; owned */
     bool frees;       /* of an entry: it is ordered also while disks are full */
+    uint64_t value_bytes; /* of the largest value that it stores */
 };
+
+/* Returns the call that a SUBMIT or a READ brings; it borrows the body. */
+static inline struct smr_call smr_call_of(const struct wire_message *m, wire_time now)
+{
+    if (m->type == WIRE_MESSAGE_READ)
+        return (struct smr_call){.tag = m->read.tag, .since = now, .body = m->payload};
+    return (struct smr_call){m->submit.tag, now, m->payload, m->submit.frees, m->submit.value_bytes};
+}
+
+/* What a replica said last in ROOM. Zero-initialised: nothing. */
+struct smr_value_limit {
+    uint64_t bytes;  /* of the largest value that it has room for; 0: any */
+    wire_time until; /* then this is out of date */
+};
+
+static inline struct smr_value_limit smr_value_limit_of(const struct wire_room_body *room, wire_time now)
+{
+    return (struct smr_value_limit){room->value_bytes_max, now + WIRE_PRESSURE_MS * WIRE_MS};
+}
+
+/* Returns the size of the largest value that the replica has room for. 0: it is full. UINT64_MAX: any. */
+static inline uint64_t smr_value_bytes_max(const struct smr_value_limit *limit, bool is_full, wire_time now)
+{
+    if (is_full)
+        return 0;
+    return limit->bytes != 0 && now < limit->until ? limit->bytes : UINT64_MAX;
+}
 
 /* First in, first out. Zero-initialised is empty. */
 struct smr_calls {
@@ -29,8 +58,9 @@ void smr_calls_push(struct smr_calls *queue, const struct smr_call *call);
 struct smr_call smr_calls_pop(struct smr_calls *queue);
 /* Moves all calls of `queue` behind those of `to`. */
 void smr_calls_move(struct smr_calls *queue, struct smr_calls *to);
-/* Moves the calls that must wait for room on the disks to `others`; the rest keep their order. */
-void smr_calls_part(struct smr_calls *queue, struct smr_calls *others);
+/* Moves the calls that must wait for room on the disks to `others`; the rest keep their order. value_bytes_max: as
+ * smr_value_bytes_max returns it. */
+void smr_calls_part(struct smr_calls *queue, uint64_t value_bytes_max, struct smr_calls *others);
 void smr_calls_free(struct smr_calls *queue);
 /* As many as make a full batch wait. */
 bool smr_calls_fill_batch(const struct smr_calls *queue);

@@ -92,6 +92,7 @@
     X(learn_asks)         /* requests to a peer for slots */                                       \
     X(learned_slots)      /* slots stored from its answers */                                      \
     X(taught_slots)       /* slots sent to peers that asked */                                     \
+    X(refused_backlog)    /* messages with slots, dropped while the applier was far behind */       \
     X(refed_slots)        /* slots fed to the applier a second time */                             \
     X(damaged_slots)      /* records found damaged */                                              \
     X(births_recorded)    /* disks of peers written down */                                        \

@@ -12,6 +12,7 @@
 
 enum {
     DEPTH_MAX = 3,    /* a backer_path, its state, and the copy that a compaction makes there */
+    TRIAL_BYTES = 1 << 20,
     BLOCK_BYTES = 512 /* the unit of st_blocks, whatever the file system's own is */
 };
 
@@ -47,6 +48,24 @@ uint64_t disk_free_bytes(const char *path)
 {
     struct statvfs system;
     return statvfs(path, &system) == 0 ? (uint64_t)system.f_bavail * system.f_frsize : UINT64_MAX;
+}
+
+bool disk_allocate(int file, uint64_t offset, uint64_t bytes)
+{
+    return fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)offset, (off_t)bytes) == 0 ||
+           (errno != ENOSPC && errno != EDQUOT);
+}
+
+bool disk_has_room(const char *directory, uint64_t bytes)
+{
+    if (disk_free_bytes(directory) < bytes)
+        return false;
+    int file = open(directory, O_TMPFILE | O_WRONLY | O_CLOEXEC, 0600);
+    if (file < 0)
+        return errno != ENOSPC && errno != EDQUOT;
+    bool has_room = disk_allocate(file, 0, bytes < TRIAL_BYTES ? bytes : TRIAL_BYTES);
+    close(file);
+    return has_room;
 }
 
 int disk_sync_directory(const char *path)

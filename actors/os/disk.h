@@ -12,6 +12,14 @@ void disk_figures(int directory, struct wire_writer *out);
 /* Bytes that are free on the file system of that path; UINT64_MAX: the system does not say. */
 uint64_t disk_free_bytes(const char *path);
 
+/* Allocates so many bytes of a file from `offset` on, and leaves its size as it is. Returns false if the disk or a quota
+ * has no room for them; true also if the file system cannot allocate. */
+bool disk_allocate(int file, uint64_t offset, uint64_t bytes);
+
+/* Returns true if that many bytes are free on the file system of the directory. It also tries to allocate the first
+ * megabyte, since the free bytes do not show a user's quota. */
+bool disk_has_room(const char *directory, uint64_t bytes);
+
 /* Makes the entries of the directory durable: names that were made, changed or removed. 0 or errno. */
 int disk_sync_directory(const char *path);
 

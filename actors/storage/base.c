@@ -312,9 +312,9 @@ static int open_environment(struct base *self, const char *parent)
     if (mkdir(self->path, 0700) != 0 && errno != EEXIST)
         return errno;
     int code = mdb_env_create(&self->env);
-    self->room = (struct base_room){.path = self->path};
+    self->room = (struct base_room){.path = self->path, .bytes_max = BASE_MAP_BYTES};
     if (code == 0)
-        code = mdb_env_set_mapsize(self->env, BASE_MAP_BYTES);
+        code = mdb_env_set_mapsize(self->env, database_fit_map(BASE_MAP_BYTES));
     if (code == 0)
         code = mdb_env_set_maxdbs(self->env, BASE_TABLES);
     if (code == 0)

@@ -1,5 +1,5 @@
-/* The state's file on its disk: how it reserves space, when it is too large, and how its compacted
- * copy replaces it while others read. The steps of a merge are timed here, too. */
+/* The state's file on its disk: when it is too large, and how its compacted copy replaces it while
+ * others read. The steps of a merge are timed here, too. */
 #include "actors/storage/base_private.h"
 #include "wire/base/figures.h"
 
@@ -9,7 +9,6 @@ enum {
     LIVE_FACTOR = 4,       /* pages may be half empty, and a checkpoint writes changed pages anew */
     SLACK_BYTES = 8 << 20, /* a file may be larger by so much, whatever it holds */
     STEP_BYTES = 4 << 20,  /* of a compaction; a checkpoint may have to wait for one step */
-    RESERVE_STEP_BYTES = 2 << 20, /* the file reserves a multiple of it, to save system calls */
 };
 
 static uint64_t smaller(uint64_t one, uint64_t other)
@@ -40,6 +39,7 @@ void base_measure(struct base *self)
     atomic_store(&self->pairs, database_table_bytes(txn, pairs) + run_bytes);
     atomic_store(&self->beside, staged + database_table_bytes(txn, self->tables[META]));
     mdb_txn_abort(txn);
+    base_note_allocated(self);
 }
 
 static void set_live(void *base, uint64_t live_bytes)
@@ -77,6 +77,8 @@ static void reopen(struct base *self, const struct compaction_file *file)
     self->room.id = self->room.unused = self->room.usable = 0;
     self->room.page_bytes = database_page_bytes(self->env);
     atomic_store(&self->unused, 0);
+    atomic_store(&self->gap_bytes, 0);
+    self->gaps_id = 0;
     base_measure(self);
 }
 
@@ -97,6 +99,8 @@ static wire_time step(void *base, wire_time now)
     if (self->writer != NULL || self->has_staged)
         return now + WIRE_SECOND;
     bool merges = base_merge_is_due(self) && base_merge_step(self);
+    if (!merges)
+        base_measure_gaps(self);
     struct smr_base_size size = size_for(self, atomic_load(&self->live));
     struct compaction_file file = {.directory = self->path,
                                    .env = &self->env,
@@ -115,20 +119,6 @@ static wire_time step(void *base, wire_time now)
     return merges ? now + MERGE_EVERY : self->compaction.next_at;
 }
 
-/* The logs on the disk keep the space that they need to take writes. */
-static uint64_t reserve(void *base, uint64_t bytes)
-{
-    struct base *self = base;
-    const struct base_room_file file = base_sizes(self);
-    uint64_t steps = base_room_to_reserve(bytes, &file) / RESERVE_STEP_BYTES + 1;
-    atomic_store(&self->kept_bytes, 2 * bytes);
-    pthread_mutex_lock(&self->read_lock);
-    uint64_t reserved =
-        database_reserve(self->env, steps * RESERVE_STEP_BYTES, 2 * STORE_LOW_BYTES);
-    pthread_mutex_unlock(&self->read_lock);
-    return reserved;
-}
-
 static void figures(const void *base, struct wire_writer *out)
 {
     const struct base *self = base;
@@ -143,6 +133,7 @@ const struct smr_compaction_ops base_compaction_ops = {
     .set_live = set_live,
     .size = size_for,
     .step = step,
-    .reserve = reserve,
+    .space = base_space,
+    .reserve = base_reserve,
     .figures = figures,
 };

@@ -1,7 +1,7 @@
 /* What the files of the base, the checkpointed state (actors/storage/base.h), share: base.c opens
  * it and knows its records, base_read.c reads it, base_write.c makes checkpoints and takes
  * snapshots, base_runs.c writes a checkpoint as a run, base_merge.c merges runs, base_compact.c
- * reserves disk space and gives it back. */
+ * gives disk space back, base_space.c reserves and measures it. */
 #ifndef MADKV_ACTORS_BASE_PRIVATE_H
 #define MADKV_ACTORS_BASE_PRIVATE_H
 
@@ -65,6 +65,11 @@ struct base {
     _Atomic uint64_t beside;       /* ... and those of the image and of a staged snapshot */
     _Atomic uint64_t added;        /* bytes of new pages that the last checkpoint may have needed */
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
+    _Atomic uint64_t reserved;     /* bytes that the file has allocated behind its last page ... */
+    atomic_bool is_at_quota;       /* ... and the file system refused it more */
+    _Atomic uint64_t map_for_values; /* bytes of the map that new values may take */
+    _Atomic uint64_t gap_bytes, gap_value_bytes; /* as in struct smr_base_space */
+    size_t gaps_id;                /* the last transaction that they take into account */
     enum table current;            /* the table of pairs that is the base */
     struct runs runs;           /* that table and the runs above it, after the last transaction */
     atomic_uint run_count;      /* of `runs`, for other threads */
@@ -204,5 +209,18 @@ extern const struct smr_compaction_ops base_compaction_ops;
 
 /* Notes how large the file and its tables are now. Call it after each transaction that writes. */
 void base_measure(struct base *self);
+
+/* --- base_space.c ------------------------------------------------------------------------------ */
+
+/* These two are as in struct smr_compaction_ops. */
+uint64_t base_reserve(void *base, uint64_t bytes);
+struct smr_base_space base_space(void *base, uint64_t bytes);
+/* Notes how much of the disk the file has allocated, and may still take. */
+void base_note_allocated(struct base *self);
+/* Returns true if the file can grow so little that its free pages matter. */
+bool base_is_short(const struct base *self);
+/* Measures which values fit into the file's free pages, if the disk is short and they have changed.
+ * Call it between transactions. */
+void base_measure_gaps(struct base *self);
 
 #endif

@@ -154,7 +154,6 @@ struct view {
     MDB_txn *txn;      /* as of when */
     struct runs runs;  /* where the pairs were then */
     uint64_t extent;   /* how far the file was in use then */
-    uint64_t unused;   /* bytes of that which were free */
     unsigned fillings; /* base->fillings at that time */
 };
 
@@ -166,7 +165,6 @@ void *base_view_open(void *base)
     pthread_mutex_lock(&self->view_lock);
     atomic_store(&self->viewed, true);
     pthread_mutex_unlock(&self->view_lock);
-    view->unused = atomic_load(&self->unused);
     view->extent = database_extent(self->env);
     view->fillings = atomic_load(&self->fillings);
     int code = mdb_txn_begin(self->env, NULL, MDB_RDONLY, &view->txn);
@@ -211,17 +209,14 @@ void base_view_scan(void *self, struct span from, bool after, smr_base_visit *vi
          context);
 }
 
-/* Returns true if the pages that the view pins endanger the disk's free space. They cost nothing
- * until the file has to grow. */
+/* The pages that the view pins cost nothing until the file has to grow. The few small checkpoints
+ * of a replica whose disk is full already do not count either: a backup must go on there. */
 bool base_view_is_dear(void *self)
 {
     const struct view *view = self;
     uint64_t grown = database_extent(view->base->env) - view->extent;
-    if (atomic_load(&view->base->full))
-        return true;
-    if (grown == 0 && view->unused >= 2 * STORE_LOW_BYTES)
-        return false;
-    return base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES;
+    return atomic_load(&view->base->full) ||
+           (grown >= (uint64_t)WIRE_SPARED_BYTES && base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES);
 }
 
 bool base_view_starves(void *self)

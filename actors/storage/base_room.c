@@ -17,14 +17,14 @@ enum {
     LAST_BYTES = 512 * 1024,         /* a checkpoint that would leave less is refused as FULL */
 };
 
-uint64_t base_room_free(const struct base_room *self)
-{
-    return disk_free_bytes(self->path);
-}
-
 static uint64_t smaller(uint64_t one, uint64_t other)
 {
     return one < other ? one : other;
+}
+
+uint64_t base_room_free(const struct base_room *self)
+{
+    return smaller(disk_free_bytes(self->path), atomic_load(&self->bytes_max));
 }
 
 /* Each page that is there is written anew at most once, and a change touches a leaf and what is above it, which all
@@ -85,8 +85,6 @@ static uint64_t left_to_logs(const struct base_room *self)
 uint64_t base_room_left(const struct base_room *self, MDB_env *env)
 {
     uint64_t room = base_room_free(self);
-    if (room == UINT64_MAX)
-        return room;
     room += database_reserved(env);
     uint64_t reserve = self->ascending && self->added > 0 ? left_to_logs(self) : LAST_BYTES;
     if (room >= LAST_BYTES)
@@ -101,8 +99,7 @@ bool base_room_suffices(const struct base_room *self, MDB_env *env, size_t image
 
 bool base_room_has_any(const struct base_room *self, MDB_env *env)
 {
-    uint64_t room = base_room_free(self);
-    return room != UINT64_MAX && room + database_reserved(env) >= LAST_BYTES;
+    return base_room_free(self) + database_reserved(env) >= LAST_BYTES;
 }
 
 static uint64_t beyond_unused(uint64_t pages, const struct base_room_file *file)
@@ -113,13 +110,18 @@ static uint64_t beyond_unused(uint64_t pages, const struct base_room_file *file)
 
 /* A change touches a leaf and the pages above it, and may leave those it fills half empty. Keys leave the runs in steps,
  * each of which uses the pages that the last but one has freed (actors/storage/base_runs.c). */
-uint64_t base_room_need(uint64_t bytes, const struct base_room_file *file, uint64_t *spare)
+uint64_t base_room_pages(uint64_t bytes, const struct base_room_file *file)
 {
     uint64_t added = 2 * bytes + bytes / 8; /* with the slack of each record */
     uint64_t leaves = (bytes + CHANGE_BYTES_MIN - 1) / CHANGE_BYTES_MIN * file->page;
     uint64_t branches = smaller(file->tree / BRANCH_SHARE, BRANCH_PAGES * leaves);
     uint64_t in_runs = smaller(smaller(3 * file->runs, RUNS_PAGES * leaves), 4 * BASE_STEP_BYTES);
-    uint64_t pages = added + smaller(leaves + branches, file->tree) + in_runs;
+    return added + smaller(leaves + branches, file->tree) + in_runs;
+}
+
+uint64_t base_room_need(uint64_t bytes, const struct base_room_file *file, uint64_t *spare)
+{
+    uint64_t pages = base_room_pages(bytes, file);
     *spare = file->unused > 2 * pages ? file->unused - 2 * pages : 0;
     return beyond_unused(pages, file);
 }

@@ -4,7 +4,7 @@
  * How many pages a transaction will take LMDB tells only afterwards, so this is an estimate, and a
  * large one. A write that finds no room all the same fails, and changes nothing.
  *
- * Thread: that of the transaction; base_room_free, base_room_need and base_room_to_reserve: any. */
+ * Thread: that of the transaction; base_room_free and the functions that take a base_room_file: any. */
 #ifndef MADKV_ACTORS_BASE_ROOM_H
 #define MADKV_ACTORS_BASE_ROOM_H
 
@@ -22,6 +22,7 @@
 struct base_room {
     const char *path; /* of its directory */
     const _Atomic uint64_t *log_spare; /* what the log can use without the disk; NULL: unknown */
+    _Atomic uint64_t bytes_max; /* the file may take no more of the disk than this, by its map or a quota */
     size_t page_bytes; /* LMDB's */
     bool ascending;   /* keys come in order, as those of a snapshot do */
     uint64_t changes; /* since the transaction was begun */
@@ -33,7 +34,7 @@ struct base_room {
     uint64_t usable;  /* ... and of them, those that it can use */
 };
 
-/* Bytes on the file system; UINT64_MAX: it does not say. */
+/* Bytes on the file system that the file may take. */
 uint64_t base_room_free(const struct base_room *self);
 
 /* Transaction number `id` begins, in a file with so many unused bytes (database_unused), and will
@@ -61,6 +62,8 @@ struct base_room_file {
     uint64_t unused; /* that no table takes */
 };
 
+/* Returns the bytes of all pages that a checkpoint of so many bytes of changes may write. */
+uint64_t base_room_pages(uint64_t bytes, const struct base_room_file *file);
 /* What the next checkpoint may need of the disk, at the most, for changes of so many bytes
  * (smr/machine.h, unsaved_bytes). Where some unused bytes cannot be used yet it finds no room, and does when it is
  * tried again. *spare: what is left of the unused bytes. */

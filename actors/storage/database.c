@@ -514,14 +514,36 @@ static bool is_broken(MDB_env *env)
     return code != 0;
 }
 
+/* Ends the file there, and allocates so many bytes behind that. */
+static void shorten(int file, uint64_t size, uint64_t allocated_bytes)
+{
+    uint64_t end = database_fit_map(size + allocated_bytes);
+    if (ftruncate(file, (off_t)size) == 0 && end > size)
+        fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)size, (off_t)(end - size));
+}
+
+/* LMDB says EIO of a write that the end of the disk or of a quota has cut short. */
+static bool has_run_out(MDB_env *env)
+{
+    const char *directory;
+    return mdb_env_get_path(env, &directory) == 0 && !disk_has_room(directory, FULL_BYTES) && !is_broken(env);
+}
+
+/* Nothing of a transaction without room counts, so it can be tried again. No other transaction
+ * needs the pages that it has written behind the last one. */
 int database_commit(MDB_env *env, MDB_txn *txn)
 {
+    int file;
+    uint64_t reserved = database_reserved(env);
     int code = mdb_txn_commit(txn);
     if (code == 0)
         return mdb_env_sync(env, 1) != 0 ? EIO : 0;
-    /* LMDB says EIO of a write that the end of the disk cut short. Of such a transaction nothing
-     * counts, so it can be tried again. */
-    return code == EIO && free_bytes_of(env) < FULL_BYTES && !is_broken(env) ? ENOSPC : code;
+    if (code == EIO && has_run_out(env))
+        code = ENOSPC;
+    if ((code == ENOSPC || code == EDQUOT) && bytes_of(env) > database_extent(env) && !is_broken(env) &&
+        mdb_env_get_fd(env, &file) == 0)
+        shorten(file, database_extent(env), reserved);
+    return code;
 }
 
 uint64_t database_reserved(MDB_env *env)
@@ -535,17 +557,48 @@ uint64_t database_reserved(MDB_env *env)
     return allocated > extent ? allocated - extent : 0;
 }
 
-uint64_t database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes)
+bool database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes)
 {
     int file;
-    uint64_t reserved = database_reserved(env);
+    uint64_t extent = database_extent(env), reserved = database_reserved(env);
+    if (bytes > database_map_bytes(env) - extent)
+        bytes = database_map_bytes(env) - extent;
     uint64_t free_bytes = reserved < bytes ? free_bytes_of(env) : 0;
     if (free_bytes <= left_bytes || mdb_env_get_fd(env, &file) != 0)
-        return reserved;
+        return true;
     if (bytes - reserved > free_bytes - left_bytes)
         bytes = reserved + (free_bytes - left_bytes);
-    fallocate(file, FALLOC_FL_KEEP_SIZE, (off_t)database_extent(env), (off_t)bytes);
-    return database_reserved(env);
+    return disk_allocate(file, extent, bytes);
+}
+
+bool database_give_back(const char *directory, uint64_t bytes)
+{
+    char path[PATH_MAX];
+    struct stat status;
+    int file = path_of(directory, "data.mdb", path) ? open(path, O_WRONLY | O_CLOEXEC) : -1;
+    if (file < 0)
+        return false;
+    uint64_t allocated = fstat(file, &status) == 0 ? (uint64_t)status.st_blocks * BLOCK_BYTES : 0;
+    bool has_them = allocated >= bytes && allocated - bytes >= (uint64_t)status.st_size;
+    if (has_them)
+        shorten(file, (uint64_t)status.st_size, allocated - bytes - (uint64_t)status.st_size);
+    close(file);
+    return has_them;
+}
+
+size_t database_fit_map(uint64_t bytes)
+{
+    struct rlimit limit;
+    bool is_limited = getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes;
+    return is_limited ? limit.rlim_cur / FULL_BYTES * FULL_BYTES : bytes;
+}
+
+size_t database_map_bytes(MDB_env *env)
+{
+    MDB_envinfo info;
+    int code = mdb_env_info(env, &info);
+    assert(code == 0);
+    return info.me_mapsize;
 }
 
 size_t database_page_bytes(MDB_env *env)

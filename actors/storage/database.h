@@ -100,18 +100,27 @@ int database_begin(MDB_env *env, MDB_txn **txn);
 /* Makes what the transaction did durable, by two flushes. LMDB can flush its meta page by itself,
  * through a descriptor opened with O_DSYNC; but a write that fails there may have reached the disk,
  * and this process would not know. 0 or a code of LMDB. EIO: a flush failed after LMDB counted the
- * transaction as done; this cannot be tried again. */
+ * transaction as done; this cannot be tried again. A transaction that finds no room gives back the
+ * space that it has taken. */
 int database_commit(MDB_env *env, MDB_txn *txn);
 
 /* Allocates disk space for so many bytes behind the last page, so that the file can grow by that
  * much on a full disk. It allocates less if the disk would else have under `left_bytes` free, and
- * nothing on a file system that cannot. Returns database_reserved. */
-uint64_t database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes);
+ * nothing on a file system that cannot, or beyond the map. Returns false if the file system has
+ * refused space that it calls free, as it does at a quota. */
+bool database_reserve(MDB_env *env, uint64_t bytes, uint64_t left_bytes);
+/* Gives the disk so many of the bytes that <directory>/data.mdb has allocated behind its end, if it
+ * has that many. Nobody may have the file open. Returns true if it has. */
+bool database_give_back(const char *directory, uint64_t bytes);
 /* Returns how many bytes are allocated behind the last page. */
 uint64_t database_reserved(MDB_env *env);
 
 /* LMDB takes the system's page size when it makes a file. */
 size_t database_page_bytes(MDB_env *env);
+/* Returns that size for a map, or less if the process may not write so large a file (ulimit -f). */
+size_t database_fit_map(uint64_t bytes);
+/* Bytes that the file can grow to. */
+size_t database_map_bytes(MDB_env *env);
 /* Bytes up to the end of the last page that was ever in use. */
 uint64_t database_extent(MDB_env *env);
 /* Of them, those that none of these tables takes, which are all that the file has: free, or free

@@ -48,6 +48,8 @@ enum wire_error store_error(int code)
 uint64_t store_room(const struct store *self)
 {
     struct statvfs system;
+    if (self->is_at_quota)
+        return self->allocated;
     if (fstatvfs(self->directory, &system) != 0)
         return UINT64_MAX;
     return (uint64_t)system.f_bavail * system.f_frsize + self->allocated;
@@ -220,7 +222,7 @@ static uint64_t look_for_room(struct store *self)
     uint64_t disk = store_room(self), need = self->checkpoint_need;
     uint64_t shared = disk - self->allocated;
     /* Commands in flight may need as much again. */
-    self->fits_checkpoint = shared / 2 >= need && shared >= store_last_reserve(self);
+    self->fits_checkpoint = shared / 2 >= need;
     self->room = self->allocated + (shared > need ? shared - need : 0);
     uint64_t spare = store_unused_bytes(self) / 2;
     atomic_store(&self->spare, spare);
@@ -443,7 +445,7 @@ static uint64_t store_room_to_spare(void *store)
 
 /* After deletions there is room in the state's file, and then the log needs no more than goes on in it while disks are
  * full. Else the state takes of the disk, too. Half of what the log has allocated in advance does not count, so
- * that some of the disk stays free for a start. */
+ * that some of the disk stays free for a compaction. */
 static bool store_is_low(void *store)
 {
     struct store *self = store;

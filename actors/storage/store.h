@@ -39,6 +39,8 @@
  * nothing that can wait should be added (smr/log.h). Above the reserve there is room for the batches of all rounds, which
  * may be on their way already, and for what goes on all the same (WIRE_SPARED_BYTES). Half as much again ends it. */
 #define STORE_LOW_BYTES ((uint64_t)20 << 20)
+/* Free bytes that a start gets on a full disk, and that no allocation in advance takes. */
+#define STORE_START_BYTES ((uint64_t)2 << 20)
 /* Of the journal. An eighth of it is mostly written into the tables by one transaction: the flush of a larger one holds
  * the next commits up. The rest is for what comes meanwhile. */
 #define STORE_JOURNAL_BYTES ((size_t)4 << 20)

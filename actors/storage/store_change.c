@@ -79,14 +79,24 @@ uint64_t store_unused_bytes(struct store *self)
     return unused;
 }
 
-/* It leaves the disk what the next checkpoint needs, and what logs need to take writes. */
+/* It leaves the disk what the next checkpoint needs. It also leaves what logs need to take writes,
+ * unless deletes would then have no room once another program takes the rest. */
+static void allocate_for_deletes(struct store *self)
+{
+    MDB_env *env = self->tables.env;
+    uint64_t need = self->checkpoint_need;
+    self->is_at_quota =
+        !database_reserve(env, self->reserve_bytes + WIRE_SPARED_BYTES, STORE_START_BYTES + need) ||
+        !database_reserve(env, STORE_LOW_BYTES, 2 * STORE_LOW_BYTES + need);
+    self->allocated = database_reserved(env);
+}
+
 void store_allocate_ahead(struct store *self)
 {
     if (self->is_small)
         database_reserve(self->tables.env, AHEAD_BYTES, 0);
     else if (self->allocates)
-        self->allocated = database_reserve(self->tables.env, STORE_LOW_BYTES,
-                                           2 * STORE_LOW_BYTES + self->checkpoint_need);
+        allocate_for_deletes(self);
 }
 
 /* Updates the notes after the tables have committed the change. A slot that was cut meanwhile is

@@ -155,17 +155,23 @@ static enum wire_error lock_directory(struct opening *self)
                   self->config->path, owner);
 }
 
-/* A start on a full disk would promise nothing and store nothing; worse, LMDB maps its lock file,
- * and touching a page of a map that has no room behind it is a SIGBUS. So it is refused. */
+/* LMDB maps its lock file, and touching a page of a map that has no room behind it is a SIGBUS. So a start needs a
+ * little room. On a full disk it takes that from what the log or the state has allocated in advance. */
 static enum wire_error check_room(struct opening *self)
 {
-    uint64_t room = store_room(self->store);
-    if (room >= store_last_reserve(self->store))
+    char state[PATH_MAX];
+    const char *path = self->store->path;
+    uint64_t need = store_last_reserve(self->store);
+    if (disk_has_room(path, need))
+        return WIRE_OK;
+    if (!database_give_back(path, STORE_START_BYTES) && snprintf(state, sizeof state, "%s/state", path) < (int)sizeof state)
+        database_give_back(state, STORE_START_BYTES);
+    if (disk_has_room(path, need))
         return WIRE_OK;
     return refuse(self, WIRE_FULL,
-                  "backer_path '%s': no room left on the disk (%" PRIu64 " bytes, at least %" PRIu64
-                  " are needed); make room",
-                  self->config->path, room, store_last_reserve(self->store));
+                  "backer_path '%s': no room left on the disk or in its quota (at least %" PRIu64
+                  " bytes are needed); make room",
+                  self->config->path, need);
 }
 
 /* --- the tables ------------------------------------------------------------------------------- */
@@ -184,7 +190,7 @@ static enum wire_error open_environment(struct opening *self)
     struct store *store = self->store;
     struct tables *tables = &store->tables;
     char problem[DATABASE_PROBLEM_BYTES];
-    store->map_bytes = self->config->map_bytes == 0 ? STORE_MAP_BYTES : self->config->map_bytes;
+    store->map_bytes = database_fit_map(self->config->map_bytes == 0 ? STORE_MAP_BYTES : self->config->map_bytes);
     int code = mdb_env_create(&tables->env);
     if (code == 0)
         code = mdb_env_set_mapsize(tables->env, store->map_bytes);

@@ -61,6 +61,7 @@ struct store {
     bool is_small;            /* likewise */
     bool allocates;           /* likewise */
     uint64_t allocated;       /* bytes that the tables' file has allocated and not used, after the last transaction */
+    bool is_at_quota;         /* the file system refused it more, so its free bytes do not count */
     uint64_t state_spare;     /* bytes free in the state's file beyond what the next checkpoint needs */
     uint64_t checkpoint_need; /* bytes that it needs of the disk ... */
     bool fits_checkpoint;     /* ... and whether they were free when it was last looked at */

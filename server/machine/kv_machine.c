@@ -373,6 +373,18 @@ static uint64_t wanted_features(const struct wire_kv_call *call, const struct wi
     return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;
 }
 
+/* The `value` of a restore's FILL is its whole body, and so bounds its values. */
+static size_t largest_value(const struct wire_kv_call *call, const struct wire_check *check)
+{
+    size_t bytes = 0;
+    if (!wire_kv_has_check(call->op))
+        return call->value.size;
+    for (size_t i = 0; i < check->effect_count; i++)
+        if (check->effects[i].kind == WIRE_EFFECT_PUT && check->effects[i].value.size > bytes)
+            bytes = check->effects[i].value.size;
+    return bytes;
+}
+
 static struct smr_traits kv_describe(struct span body)
 {
     struct wire_kv_call call;
@@ -385,6 +397,7 @@ static struct smr_traits kv_describe(struct span body)
                                .needs = wire_kv_needs(body),
                                .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
+                               .value_bytes = largest_value(&call, &check),
                                .frees_room = kv_frees_room(&call, &check)};
 }
 

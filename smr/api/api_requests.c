@@ -82,7 +82,8 @@ static enum wire_status judge(const struct api *self, wire_time now,
         return WIRE_STATUS_NOT_LEADER;
     if (!has_room(self, m->payload->size, request->reach))
         return WIRE_STATUS_BUSY;
-    if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until)
+    bool passes = self->pressed_by_disk && request->traits.frees_room;
+    if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until && !passes)
         return self->pressed_by_disk ? WIRE_STATUS_FULL : WIRE_STATUS_BUSY;
     return WIRE_STATUS_OK;
 }
@@ -116,6 +117,7 @@ static struct wire_message *submit(struct api *self, wire_time now,
     s->submit.tag = command->tag;
     s->submit.at = (uint64_t)now;
     s->submit.frees = frees;
+    s->submit.value_bytes = command->body.size;
     s->payload = wire_writer_take(&self->scratch);
     return s;
 }
@@ -144,7 +146,9 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
         .body = buf_span(m->payload),
     };
     bool frees = command.kind != WIRE_CALL_WRITE || request->traits.frees_room;
-    submit(self, now, &command, frees, out)->submit.hedge = m->client.hedge;
+    struct wire_message *s = submit(self, now, &command, frees, out);
+    s->submit.hedge = m->client.hedge;
+    s->submit.value_bytes = request->traits.value_bytes;
 }
 
 /* now: the clock after the call was taken from the queue (see smr/proposer/reads.c). */

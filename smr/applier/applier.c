@@ -64,6 +64,9 @@ static void report(struct applier *self, wire_time now, struct smr_out *out)
     m->applied.saved = self->saved;
     m->applied.need = self->need > self->reserved ? self->need - self->reserved : 0;
     m->applied.spare = self->spare;
+    self->reported_limit = applier_limit_of(self);
+    m->applied.full = self->reported_limit.is_full;
+    m->applied.value_bytes_max = self->reported_limit.value_bytes_max;
     m->applied.features = self->features;
     m->applied.cluster = smr_summarize(&self->machine).cluster;
     m->applied.checkpoint_time = (uint64_t)applier_checkpoint_time(self, now);
@@ -104,7 +107,10 @@ static void applier_settle(void *role, wire_time now, struct smr_out *out)
     applier_do_chore(self, now, out);
     applier_tick(self, now, out);
     applier_wake_watches(self, now, out);
-    if (self->reported != self->applied || self->reported_saved != self->saved)
+    struct applier_limit limit = applier_limit_of(self);
+    if (limit.is_full != self->reported_limit.is_full || limit.value_bytes_max != self->reported_limit.value_bytes_max)
+        report(self, now, out);
+    else if (self->reported != self->applied || self->reported_saved != self->saved)
         report_progress(self, now, out);
     check(self);
 }

@@ -128,11 +128,22 @@ static void note_unsaved(struct applier *self, wire_time now)
         smr_events_add_number(&self->events, now, SMR_EVENT_UNSAVED, self->frozen);
 }
 
+static void say_outcome(const struct applier *self, struct smr_out *out)
+{
+    if (self->refused)
+        smr_out_say(out, false, "checkpoints succeed again");
+    else
+        smr_out_warn(out, "a checkpoint has failed: the disk, its quota or the state's file is full; this replica "
+                          "tries again each second; free some space, or delete the newest pairs");
+}
+
 void applier_receive_checkpointed(struct applier *self, wire_time now,
                                   const struct wire_message *message, struct smr_out *out)
 {
     if (self->image == NULL || message->checkpointed.slot != self->frozen)
         return; /* a stale or repeated answer */
+    if (self->refused != (message->checkpointed.outcome != WIRE_OK))
+        say_outcome(self, out);
     self->refused = message->checkpointed.outcome != WIRE_OK;
     self->is_idle = message->checkpointed.attempt == self->attempt;
     if (self->refused) {
@@ -181,7 +192,8 @@ void applier_receive_save(struct applier *self, wire_time now, const struct wire
                           struct smr_out *out)
 {
     bool idle = self->machine.base != NULL && !is_busy(self, now);
-    if (!idle || self->applied < message->save.slot || self->saved >= message->save.slot)
+    if (!idle || self->applied < message->save.slot || self->saved >= message->save.slot ||
+        (message->save.is_for_room && applier_spares_view(self)))
         return;
     self->counters.checkpoints_for_peers++;
     freeze(self, now, out);

@@ -7,12 +7,17 @@ static void checkpoint_figures(const struct applier *self, wire_time now, struct
 {
     const struct smr_base *base = self->machine.base;
     wire_figure_number(out, "checkpoint.under_way", self->image != NULL);
+    wire_figure_number(out, "checkpoint.failing", applier_is_failing(self));
     wire_figure_number(out, "checkpoint.unsaved_slots", self->applied - self->saved);
     wire_figure_number(out, "state.reusable_bytes", applier_reusable_bytes(self));
     wire_figure_number(out, "state.reserved_bytes", self->reserved);
     wire_figure_number(out, "applier.write_gap_us", (uint64_t)self->gap);
-    if (base->ops->compaction != NULL)
+    if (self->reported_limit.value_bytes_max != 0)
+        wire_figure_number(out, "state.value_bytes_max", self->reported_limit.value_bytes_max);
+    if (base->ops->compaction != NULL) {
+        wire_figure_number(out, "state.room_bytes", self->space.fresh_bytes + applier_reusable_bytes(self));
         base->ops->compaction->figures(base->self, out);
+    }
     if (self->saved_at != 0)
         wire_figure_number(out, "checkpoint.age_ms", (uint64_t)((now - self->saved_at) / WIRE_MS));
     wire_histogram_figures(&self->checkpoint_us, "checkpoint.took_us", out);

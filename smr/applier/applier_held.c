@@ -54,6 +54,7 @@ static void order_again(struct applier *self, const struct smr_call *call, struc
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
     m->submit.tag = call->tag;
     m->submit.frees = call->frees;
+    m->submit.value_bytes = call->body->size;
     m->payload = buf_ref(call->body);
 }
 

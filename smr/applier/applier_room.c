@@ -1,5 +1,6 @@
 /* Limits the unsaved changes, by memory and by disk space. From half of the limit on the API spaces
- * writes out, and at the limit it refuses them. A little above the limit the applier waits. */
+ * writes out, and at the limit it refuses them. A little above the limit the applier waits. The
+ * proposers refuse the writes that a checkpoint would have no room for (applier_limit_of). */
 #include "smr/applier/applier_state.h"
 
 #define PRESSURE_EVERY (WIRE_PRESSURE_MS * WIRE_MS / 3)
@@ -12,6 +13,10 @@
 /* Make a checkpoint for a compaction only if the live data have shrunk by this much. */
 #define SHRUNK_BYTES_MIN ((uint64_t)1024 * 1024)
 #define UNDER_WAY_BYTES (2 * (size_t)WIRE_WINDOW_BYTES)
+/* Room for the writes that are ordered before a proposer hears of a limit. */
+#define IN_FLIGHT_BYTES ((uint64_t)WIRE_WINDOW_BYTES)
+/* While a view is open on a full disk, a checkpoint waits for so much of the log. */
+#define VIEWED_LOG_BYTES ((size_t)1024 * 1024)
 #define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
 /* Bounds of the time that a checkpoint is expected to take. */
 #define EXPECTED_MIN (250 * WIRE_MS)
@@ -68,7 +73,14 @@ static bool has_shrunk(const struct applier *self, wire_time now)
            live + SHRUNK_BYTES_MIN <= self->saved_live;
 }
 
-/* Reserves space for two regular checkpoints at most, since the file keeps it. */
+/* The managers' commands are small, and may repair a full cluster: none is refused. */
+static bool admits_by_room(const struct applier *self)
+{
+    return self->self.group != WIRE_GROUP_MANAGERS;
+}
+
+/* Reserves space for two regular checkpoints at most, since the file keeps it, and for writes in
+ * flight. The base reserves twice the bytes that it is told. */
 static uint64_t reserve(const struct applier *self, size_t unsaved)
 {
     const struct smr_base *base = self->machine.base;
@@ -76,7 +88,56 @@ static uint64_t reserve(const struct applier *self, size_t unsaved)
     if (base->ops->compaction == NULL)
         return 0;
     size_t bytes = unsaved / 2 < regular ? unsaved : 2 * regular;
+    bytes += admits_by_room(self) ? IN_FLIGHT_BYTES / 2 : 0;
     return base->ops->compaction->reserve(base->self, (uint64_t)bytes + self->image_size);
+}
+
+/* Large values need adjacent pages, and so does the image. */
+static uint64_t room_for_large_values(const struct applier *self)
+{
+    return self->space.fresh_bytes + self->space.gap_bytes;
+}
+
+static uint64_t checkpoint_bytes(const struct applier *self)
+{
+    return self->space.checkpoint_bytes + self->image_size;
+}
+
+struct applier_limit applier_limit_of(const struct applier *self)
+{
+    const struct smr_base *base = self->machine.base;
+    const struct smr_base_space *space = &self->space;
+    if (base == NULL || !admits_by_room(self))
+        return (struct applier_limit){0};
+    if (applier_is_failing(self) || base->ops->compaction == NULL)
+        return (struct applier_limit){.is_full = applier_is_failing(self)};
+    uint64_t need = checkpoint_bytes(self) + IN_FLIGHT_BYTES;
+    if (space->fresh_bytes >= need)
+        return (struct applier_limit){0};
+    if (space->fresh_bytes + space->reusable_bytes < need - IN_FLIGHT_BYTES / 2)
+        return (struct applier_limit){.is_full = true};
+    uint64_t fitting = room_for_large_values(self) >= need ? space->gap_value_bytes : 0;
+    if (fitting == 0)
+        fitting = base->page_bytes - SMR_BASE_VALUE_HEAD_BYTES;
+    return (struct applier_limit){.value_bytes_max = fitting < WIRE_VALUE_BYTES_MAX ? fitting : 0};
+}
+
+/* A checkpoint writes some pages anew however little has changed, and the view keeps the old ones.
+ * One each second would use up a full disk's reserve during a long backup. */
+bool applier_spares_view(const struct applier *self)
+{
+    return self->space.is_viewed && applier_unsaved_bytes(self) < SAVED_BYTES_MIN &&
+           self->log_bytes < VIEWED_LOG_BYTES;
+}
+
+/* Returns true if a checkpoint should begin before writes have to be refused. */
+static bool must_hurry(const struct applier *self)
+{
+    uint64_t share = self->room / HURRY_SHARE;
+    bool may_be_large = self->looked_bytes >= SAVED_BYTES_MIN && self->space.checkpoint_bytes > 0;
+    return self->need > share || self->log_bytes > share ||
+           (may_be_large &&
+            2 * checkpoint_bytes(self) + IN_FLIGHT_BYTES > room_for_large_values(self));
 }
 
 /* Checks the disk when the unsaved changes have grown much or shrunk, and once a second. */
@@ -98,8 +159,9 @@ void applier_look_for_room(struct applier *self, wire_time now)
     self->room = room = room == UINT64_MAX ? room : room + self->reserved;
     self->need = base->ops->need(base->self, unsaved, &self->spare) + self->image_size;
     self->has_shrunk = has_shrunk(self, now);
-    self->in_a_hurry =
-        !less && (self->need > room / HURRY_SHARE || self->log_bytes > room / HURRY_SHARE);
+    if (base->ops->compaction != NULL)
+        self->space = base->ops->compaction->space(base->self, unsaved);
+    self->in_a_hurry = !less && must_hurry(self) && !applier_spares_view(self);
 }
 
 /* Returns true if the next checkpoint would barely fit the disk. Deletions free space only through

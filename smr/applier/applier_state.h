@@ -41,6 +41,12 @@ struct digests {
     wire_slot idle_slot;            /* `applied` when it was last sent again */
 };
 
+/* What the state has room for. Zero-initialised: everything. */
+struct applier_limit {
+    bool is_full;             /* it cannot grow */
+    uint64_t value_bytes_max; /* it has no room for larger values; 0: it has */
+};
+
 struct applier {
     struct wire_sender self;       /* how it signs */
     uint64_t life;                 /* see smr_life */
@@ -85,6 +91,8 @@ struct applier {
     uint64_t reserved;          /* ... the part of them that the base has allocated already */
     uint64_t need;              /* free bytes that the next checkpoint needs */
     uint64_t spare;             /* free bytes in the base's file beyond that need */
+    struct smr_base_space space; /* as of then; all 0 if the base has no file */
+    struct applier_limit reported_limit; /* as the last APPLIED said */
     uint64_t saved_live;        /* the machine's live_bytes in the last durable checkpoint ... */
     uint64_t frozen_live;       /* ... and in the one being written */
     bool has_shrunk;            /* the base could give disk space back after a checkpoint */
@@ -140,6 +148,12 @@ static inline size_t applier_unsaved_bytes(const struct applier *self)
     return self->frozen_bytes + smr_summarize(&self->machine).unsaved_bytes;
 }
 
+/* Returns true if the checkpoint under way has found no room. */
+static inline bool applier_is_failing(const struct applier *self)
+{
+    return self->image != NULL && self->refused;
+}
+
 /* --- applier_slots.c: chosen slots, put in order ---------------------------------------------- */
 
 void applier_receive_chosen(struct applier *self, const struct wire_message *message,
@@ -190,6 +204,9 @@ void applier_note_saved_live(struct applier *self, uint64_t live_bytes);
 /* Bytes in the base's file that new pairs can use. */
 uint64_t applier_reusable_bytes(const struct applier *self);
 bool applier_must_wait(struct applier *self);
+struct applier_limit applier_limit_of(const struct applier *self);
+/* Returns true if a checkpoint that is only to make room would take more than it frees. */
+bool applier_spares_view(const struct applier *self);
 void applier_press(struct applier *self, wire_time now, struct smr_out *out);
 /* Returns true if the API was told to slow or refuse writes until a checkpoint is done. */
 bool applier_holds_writes_back(const struct applier *self);

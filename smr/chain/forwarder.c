@@ -86,8 +86,9 @@ void forwarder_refuse_all(struct forwarder *self, struct smr_calls *queue, enum 
 static void receive_submit(struct forwarder *self, wire_time now, const struct wire_message *m,
                            struct smr_out *out)
 {
+    struct smr_call call = smr_call_of(m, now);
     if (forwarder_is_leading(self))
-        smr_calls_push(&self->submits, &(struct smr_call){m->submit.tag, now, m->payload, m->submit.frees});
+        smr_calls_push(&self->submits, &call);
     else
         forwarder_refuse(self, m->submit.tag, WIRE_STATUS_NOT_LEADER, out);
 }
@@ -196,6 +197,9 @@ static void receive_from_keeper(struct forwarder *self, wire_time now,
     case WIRE_MESSAGE_HEARD:
         receive_heard(self, now, m, out);
         break;
+    case WIRE_MESSAGE_ROOM:
+        self->limit = smr_value_limit_of(&m->room, now);
+        break;
     case WIRE_MESSAGE_STORED:
         chain_slots_receive_stored(self, m);
         break;
@@ -241,7 +245,7 @@ static void receive(struct forwarder *self, wire_time now, const struct wire_mes
         receive_submit(self, now, m, out);
         return;
     case WIRE_MESSAGE_READ:
-        smr_calls_push(&self->reads, &(struct smr_call){m->read.tag, now, m->payload, false});
+        smr_calls_push(&self->reads, &(struct smr_call){.tag = m->read.tag, .since = now, .body = m->payload});
         return;
     case WIRE_MESSAGE_ADMIN:
         refuse_order(self, m, out);

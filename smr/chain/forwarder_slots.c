@@ -210,10 +210,10 @@ static void order(struct forwarder *self, wire_time now, struct smr_out *out)
 
 /* What frees room goes on. The other members have the same state: one whose disk fills up before that of the head stores
  * nothing then, and the managers cut it out. */
-static void refuse_for_room(struct forwarder *self, struct smr_out *out)
+static void refuse_for_room(struct forwarder *self, wire_time now, struct smr_out *out)
 {
     struct smr_calls refused = {0};
-    smr_calls_part(&self->submits, &refused);
+    smr_calls_part(&self->submits, smr_value_bytes_max(&self->limit, self->full, now), &refused);
     forwarder_refuse_all(self, &refused, WIRE_STATUS_FULL, out);
     smr_calls_free(&refused);
 }
@@ -359,8 +359,7 @@ void chain_slots_settle(struct forwarder *self, wire_time now, struct smr_out *o
         self->link_ready = true;
         chain_slots_link(self, out);
     }
-    if (self->full)
-        refuse_for_room(self, out);
+    refuse_for_room(self, now, out);
     while (forwarder_is_head(self) && may_order(self))
         order(self, now, out);
     if (forwarder_is_tail(self) && forwarder_vouches(self) && self->acked > self->told_acked)

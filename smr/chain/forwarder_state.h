@@ -74,6 +74,7 @@ struct forwarder {
     bool attached;                     /* the own keeper has spoken */
     bool fit;                          /* it can read all that is acknowledged */
     bool full;                         /* the own disk has no room for more */
+    struct smr_value_limit limit;      /* of the own state */
     wire_time leaving_since;           /* this process ends: no read is answered any more; 0: it does not */
     bool gave_up;                      /* ... and nobody cuts this replica out */
     struct smr_lag lag;                /* whether this replica is slow */

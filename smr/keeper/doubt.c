@@ -146,7 +146,7 @@ static void describe(const struct keeper *self, bool asks, uint64_t at, struct w
 }
 
 /* A manager on an empty directory gets no answer through the door, so silence counts for yes. */
-static bool understands(const struct keeper *self, wire_replica peer)
+bool doubt_is_understood(const struct keeper *self, wire_replica peer)
 {
     const struct peer_program *program = &self->peers.known[peer].process.program;
     return peer != self->self.replica &&
@@ -158,7 +158,7 @@ static void ask_all(struct keeper *self, wire_time now, struct smr_out *out)
 {
     enum smr_effect_kind how = self->adopted ? SMR_SEND_DURABLE : SMR_SEND;
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
-        if (understands(self, peer))
+        if (doubt_is_understood(self, peer))
             describe(self, true, (uint64_t)now,
                      smr_out_send(out, how, &self->learner, WIRE_MESSAGE_SOUNDNESS,
                                   WIRE_ROLE_ACCEPTOR, peer));
@@ -168,7 +168,7 @@ static void ask_all(struct keeper *self, wire_time now, struct smr_out *out)
 /* A disk from before its group grew does not know that seat, and has no connection to it. */
 void doubt_ask_back(struct keeper *self, const struct wire_message *m, struct smr_out *out)
 {
-    if (self->marks.doubt != WIRE_DOUBT_NONE && understands(self, m->sender.replica))
+    if (self->marks.doubt != WIRE_DOUBT_NONE && doubt_is_understood(self, m->sender.replica))
         describe(self, true, (uint64_t)self->now, reply(self, WIRE_MESSAGE_SOUNDNESS, m, out));
 }
 
@@ -188,7 +188,7 @@ void doubt_note_compared(struct keeper *self, const struct wire_message *m)
 {
     const struct wire_compared_body *said = &m->compared;
     bool is_sound = said->votes && said->slot != 0;
-    if (!understands(self, m->sender.replica) && m->sender.stamp <= self->self.stamp)
+    if (!doubt_is_understood(self, m->sender.replica) && m->sender.stamp <= self->self.stamp)
         note_report(self, m->sender.replica,
                     (struct peer_report){.asked_at = self->now,
                                          .soundness = is_sound ? WIRE_SOUNDNESS_SOUND

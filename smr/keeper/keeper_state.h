@@ -130,8 +130,11 @@ struct keeper {
     wire_slot slots_this_round;   /* put since it last settled */
     uint64_t puts;                /* puts so far */
     uint64_t durable_puts;        /* of them known durable */
-    bool full;                    /* the disk has no room for more ... */
-    bool stuck;                   /* ... and none for what was put already */
+    enum smr_room log_room;       /* as the actor said last */
+    bool is_state_full;           /* as the applier said last ... */
+    uint64_t value_bytes_max;     /* ... likewise; 0: no limit */
+    wire_time limit_again;        /* when to tell the proposers of that limit again */
+    bool full;                    /* the log or the state has no room for more */
     wire_time full_since;         /* full: since when */
     wire_time save_again;         /* full: no checkpoint is asked for before */
     wire_slot highest;            /* highest slot ever accepted or learned */
@@ -367,6 +370,8 @@ void doubt_ask_back(struct keeper *self, const struct wire_message *m, struct sm
 void doubt_note_compared(struct keeper *self, const struct wire_message *m);
 /* Any message that the door has refused. */
 void doubt_note_refused(struct keeper *self, const struct wire_message *m);
+/* Returns true unless that peer is known to lack WIRE_FEATURE_DOUBT, or is this replica. */
+bool doubt_is_understood(const struct keeper *self, wire_replica peer);
 /* SOUNDNESS of a peer. */
 void doubt_receive(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 /* Returns true if the peer has lately said that it votes, and holds the slot that the doubt is about. */
@@ -489,8 +494,6 @@ wire_slot learner_wanted(const struct keeper *self);
 /* A question for slots is about to be asked: if all peers were asked and one has cut them, or if the own
  * state is lost, a snapshot is wanted. */
 void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out);
-/* The applier has said how far it is: while the disk is full, a checkpoint may free some of it. */
-void learner_ask_for_room(struct keeper *self, wire_time now, struct smr_out *out);
 /* A peer has no slots up to `cut` any more. */
 void learner_note_cut(struct keeper *self, wire_replica peer, wire_slot cut);
 /* Slots were learned. */
@@ -505,5 +508,15 @@ void learner_jump(struct keeper *self, wire_time now, wire_slot slot, struct smr
 void learner_relay_ask(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void learner_receive_streaming(struct keeper *self, wire_time now, const struct wire_message *m);
 void learner_relay_answer(struct keeper *self, const struct wire_message *m, struct smr_out *out);
+
+/* --- room.c ----------------------------------------------------------------------------------------- */
+
+/* As `room` of smr/role.h. */
+void room_note_log(void *role, wire_time now, enum smr_room room, struct smr_out *out);
+/* Call it after each APPLIED. */
+void room_note_state(struct keeper *self, wire_time now, const struct wire_applied_body *applied, struct smr_out *out);
+/* Returns true if the message brings slots while too many wait for the applier. The log would else grow until the disk
+ * is full, since it is cut only behind a checkpoint. The sender repeats the message, or goes on without this replica. */
+bool room_refuses(const struct keeper *self, const struct wire_message *m);
 
 #endif

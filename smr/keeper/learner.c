@@ -339,7 +339,6 @@ void learner_receive_applied(struct keeper *self, wire_time now, const struct wi
     }
     bool attaches = !self->applier_attached;
     self->applier_attached = true;
-    self->log.ops->leave(self->log.self, m->applied.need, m->applied.spare);
     self->saved = m->applied.saved;
     /* What is applied, and even in a checkpoint, may be ahead of the bar here, for the own proposer is quicker to
      * tell the applier. It will tell this log too, or a peer will, so that need not be cut. */
@@ -364,7 +363,6 @@ void learner_receive_applied(struct keeper *self, wire_time now, const struct wi
     if (self->fed < applied)
         self->fed = applied;
     self->feed_deadline = self->fed == applied ? WIRE_NEVER : now + FEED_PATIENCE;
-    learner_ask_for_room(self, now, out);
 }
 
 void learner_wake(struct keeper *self, wire_time now, struct smr_out *out)

@@ -64,16 +64,6 @@ static void send_save(struct keeper *self, wire_slot slot, struct smr_out *out)
     m->save.slot = slot;
 }
 
-/* Once writes are refused nothing may change enough to make a checkpoint due, though what was deleted before is still to
- * give its room back. */
-void learner_ask_for_room(struct keeper *self, wire_time now, struct smr_out *out)
-{
-    if (!self->full || self->saved >= self->applied || now < self->save_again)
-        return;
-    self->save_again = now + WIRE_SECOND;
-    send_save(self, self->applied, out);
-}
-
 /* Peers may keep tails of different lengths, so each is asked for the slot first; and an older snapshot
  * than that of the longest tail would lead to nothing but another one. */
 void learner_note_asked(struct keeper *self, wire_time now, struct smr_out *out)

@@ -160,7 +160,7 @@ static bool is_held(const struct keeper *self, wire_time now)
  * late. */
 static bool must_give_up_tail(const struct keeper *self, wire_time now)
 {
-    return self->stuck || (self->full && now - self->full_since >= TAIL_PATIENCE);
+    return self->log_room == SMR_ROOM_NONE || (self->full && now - self->full_since >= TAIL_PATIENCE);
 }
 
 /* Up to where only a replica that is far behind needs the log; it may fetch a snapshot. */

@@ -47,10 +47,7 @@ void hedging_receive_call(struct quepaxa *self, wire_time now, const struct wire
 {
     struct proposer *base = &self->base;
     bool reads = m->type == WIRE_MESSAGE_READ;
-    const struct smr_call call = {.tag = reads ? m->read.tag : m->submit.tag,
-                                  .since = now,
-                                  .body = m->payload,
-                                  .frees = !reads && m->submit.frees};
+    const struct smr_call call = smr_call_of(m, now);
     bool is_urgent =
         !reads && (m->submit.hedge & WIRE_CALL_URGENT) != 0 && now >= self->urgent_after;
     assert(!self->leads);

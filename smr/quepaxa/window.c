@@ -195,8 +195,7 @@ static void refuse_hopeless(struct quepaxa *self, wire_time now, struct smr_out 
         proposer_refuse_all(base, &base->submits, WIRE_STATUS_NOT_LEADER, out);
         self->losses = 0;
     }
-    if (base->submits.count > 0 && base->hand.step == HAND_OVER_NONE && disk_has_no_room(base, now))
-        disk_refuse(base, out);
+    disk_refuse(base, now, out);
 }
 
 /* Returns true if a batch for the next slot may carry calls.

@@ -165,7 +165,8 @@ static void take_figures(struct picture_replica *replica, struct span figures)
     wire_write_raw(&replica->figures, figures);
     replica->role = role_of(figures);
     replica->is_full = find_number(figures, "log.full").value != 0;
-    replica->is_low = find_number(figures, "log.low").value != 0;
+    replica->is_low = find_number(figures, "log.low").value != 0 ||
+                      find_number(figures, "acceptor.full").value != 0;
     replica->votes = (!admitted.known || admitted.value != 0) && !replica->is_full;
     replica->is_vote_unknown = !find_number(figures, "acceptor.chosen_slot").known;
     replica->in_chain = find_number(figures, "chain.epoch").known;

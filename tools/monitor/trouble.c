@@ -14,6 +14,8 @@
 #include "wire/log/marks.h"
 
 enum {
+    ROOM_BYTES_MIN = 64 << 20, /* a replica with less room gets a notice, and so does one ... */
+    ROOM_SHARE = 4,            /* ... that cannot grow by such a part of its data beyond that */
     STALL_US = 1000000, /* a leader that waits so long for its own disk is named */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
@@ -294,6 +296,27 @@ static bool replica_lacks_room(const struct subject *of, char text[PICTURE_REASO
         return say(text, "%s has no room left on its disk", of->name);
     return of->replica->is_low &&
            say(text, "%s has little room left on its disk, and refuses writes", of->name);
+}
+
+static bool replica_cannot_save(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return picture_figure(of->replica, "checkpoint.failing").value != 0 &&
+           say(text, "%s has no room for its checkpoint", of->name);
+}
+
+/* The room is compared with the replica's own data, so a large disk that others have nearly filled raises no alarm. */
+static bool replica_has_little_room(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    char bytes[WORDS_BYTES];
+    struct picture_number limit = picture_figure(of->replica, "state.value_bytes_max");
+    struct picture_number room = picture_figure(of->replica, "state.room_bytes");
+    uint64_t data_bytes = picture_figure(of->replica, "kv.bytes").value;
+    if (of->replica->is_full || of->replica->is_low)
+        return false;
+    if (limit.known)
+        return say(text, "%s has room only for values of up to %s", of->name, words_bytes(bytes, limit));
+    return room.known && room.value < ROOM_BYTES_MIN + data_bytes / ROOM_SHARE &&
+           say(text, "%s has room for only %s more", of->name, words_bytes(bytes, room));
 }
 
 static bool replica_waits_for_disk(const struct subject *of, char text[PICTURE_REASON_BYTES])

@@ -31,7 +31,7 @@
     X(OLD_MANAGERS, "old_managers", false, group_has_old_managers,                                 \
       "start the managers on their newest directories; else salvage")                              \
     X(REFUSES_WRITES, "refuses_writes", false, group_refuses_writes,                               \
-      "free space on these disks, and it continues")                                               \
+      "delete pairs, add a partition, or free space on these disks; it continues")                 \
     X(STOPPED, "stopped", false, group_stopped, "start its replicas")                              \
     X(NO_LEADER, "no_leader", false, group_lacks_leader,                                           \
       "wait for some seconds; if it goes on, read its replicas' logs")                             \
@@ -58,8 +58,10 @@
       "restart it with this version, and it joins its partition again")                            \
     X(TOO_OLD, "too_old", true, replica_is_too_old,                                                \
       "upgrade it to the version of the others, and restart it")                                   \
+    X(CHECKPOINT_FAILS, "checkpoint_fails", true, replica_cannot_save,                             \
+      "free space on its disk or raise its quota; else delete the newest pairs")                   \
     X(DISK_FULL, "disk_full", true, replica_lacks_room,                                            \
-      "free space on its disk, and it continues")                                                  \
+      "delete pairs, add a partition, or free space on its disk; it continues")                    \
     X(DISK_STALLS, "disk_stalls", true, replica_waits_for_disk,                                    \
       "look for what else uses its disk, or replace the disk")                                     \
     X(NO_VOTE, "no_vote", true, replica_has_no_vote,                                               \
@@ -95,6 +97,8 @@
 #define NOTICES(X)                                                                                 \
     X(WAS_DIVERGED, "was_diverged", true, replica_kept_diverged_files,                             \
       "check its memory and disk; then remove the folder `diverged` in its directory")             \
+    X(DISK_FILLS, "disk_fills", true, replica_has_little_room,                                     \
+      "delete pairs, add a partition, or give it a larger disk")                                   \
     X(SLOW, "slow", true, replica_is_slow,                                                         \
       "check its machine; if it is only far away, give all nodes --far_ms")                        \
     X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \

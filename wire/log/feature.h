@@ -33,7 +33,7 @@
       16) /* of managers: the lease for `apply`, and the last backup (wire/cluster/note.h) */      \
     X(MANAGERS, 17) /* of managers: their number changes (manager/own_group.h) */                  \
     X(ORIGIN, 18)   /* of managers: the source of a restore (wire/cluster/origin.h) */             \
-    X(DOUBT, 19)    /* the message SOUNDNESS, and the order KEEP; no command needs it */
+    X(DOUBT, 19)    /* the messages SOUNDNESS and ROOM, and the order KEEP; no command needs it */
 
 enum wire_feature {
 #define X(NAME, bit) WIRE_FEATURE_##NAME = 1 << (bit),

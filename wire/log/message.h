@@ -134,6 +134,9 @@ struct wire_generations {
 #define WIRE_HEARTBEAT_ACK_FIELDS(F)                                                               \
     F(ballot, ballot) F(u64, round) F(slot, chosen) F(slot, stored) F(flag, ready) F(flag, full)   \
     F(generations, births)
+/* To the own proposer and to the leader: this replica's state has no room for larger values; 0: it has for all. Holds for
+ * WIRE_PRESSURE_MS, and is said again before. */
+#define WIRE_ROOM_FIELDS(F) F(u64, value_bytes_max)
 /* A reborn replica to a leader it hears: "I may not vote before every slot up to `upto` is chosen; let
  * something be chosen there." */
 #define WIRE_FILL_FIELDS(F) F(slot, upto)
@@ -184,10 +187,11 @@ struct wire_generations {
 /* All slots up to `slot` are applied, so the acceptor may feed on; those up to `saved` are in a durable
  * checkpoint, so the log need not keep them for this replica. The next checkpoint will need so many bytes of the
  * disk; spare: so many are free in the state's own file beyond what it needs. features: in use at `slot`. cluster: as in
- * the machine's summary. checkpoint_time: how long a checkpoint takes here, in microseconds. */
+ * the machine's summary. checkpoint_time: how long a checkpoint takes here, in microseconds. full: the state has no room
+ * to grow. value_bytes_max: as in ROOM. */
 #define WIRE_APPLIED_FIELDS(F)                                                                     \
     F(slot, slot) F(slot, saved) F(u64, need) F(u64, spare) F(u64, features) F(u64, cluster)       \
-    F(u64, checkpoint_time)
+    F(u64, checkpoint_time) F(flag, full) F(u64, value_bytes_max)
 /* Make the frozen state durable together with the image. attempt: counts up. Payload: the image (smr/applier/image.h). */
 #define WIRE_CHECKPOINT_FIELDS(F) F(slot, slot) F(u64, attempt)
 /* outcome: enum wire_error; anything but OK: nothing of it is durable, try again later. attempt: of the question. */
@@ -210,8 +214,8 @@ struct wire_generations {
 #define WIRE_WOKEN_FIELDS(F) F(u64, tag)
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
 /* Order this. at: when the API took it. frees: also while disks are full. hedge: as in struct wire_client.
- * Payload: one encoded batch entry, packed into a batch as it is. */
-#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge)
+ * value_bytes: of the largest value that it stores. Payload: one encoded batch entry, packed into a batch as it is. */
+#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge) F(u64, value_bytes)
 /* Read this by the leader's index. at: as in Submit. Payload: the query. */
 #define WIRE_READ_FIELDS(F) F(u64, tag) F(u64, at)
 /* This call was not proposed. */
@@ -311,8 +315,8 @@ struct wire_generations {
  * will need what is behind. */
 #define WIRE_STREAMING_FIELDS(F) F(slot, slot) F(u64, bytes) F(replica, peer)
 /* To the own applier: somebody needs a saved state of that slot or later, and the last checkpoint here is older. A
- * peer that lost its own; or the own log, which lacks slots that all have cut, or has no room. */
-#define WIRE_SAVE_FIELDS(F) F(slot, slot)
+ * peer that lost its own; or the own log, which lacks slots that all have cut, or has no room (is_for_room). */
+#define WIRE_SAVE_FIELDS(F) F(slot, slot) F(flag, is_for_room)
 /* --- installing: checkpointer <-> applier ---------------------------------------------------------- */
 /* A whole snapshot of that slot lies ready. */
 #define WIRE_STAGED_FIELDS(F) F(slot, slot)
@@ -549,7 +553,8 @@ struct wire_generations {
     M(BARRIER, barrier, false)                                                                     \
     M(HIGHEST, highest, false)                                                                     \
     M(TOPOLOGY, topology, true)                                                                    \
-    M(SOUNDNESS, soundness, false)
+    M(SOUNDNESS, soundness, false)                                                                 \
+    M(ROOM, room, false)
 
 enum wire_type {
     WIRE_MESSAGE_NONE, /* never sent */

@@ -65,6 +65,13 @@ groups:
         annotations:
           summary: "the disk of {{ $labels.node }} is nearly full"
 
+      - alert: MadkvRoomRunsOut
+        expr: madkv_notice{notice="disk_fills"} == 1
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "{{ $labels.node }} will soon refuse writes: its disk or its file is nearly full"
+
       - alert: MadkvDiskFull
         expr: madkv_disk_full == 1
         labels: {severity: page}
@@ -114,7 +121,7 @@ groups:
           summary: "{{ $labels.node }} is far slower than its peers: `madkv-monitor --once` says which part"
 
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice{notice!~"was_diverged|slow"} == 1
+        expr: madkv_notice{notice!~"was_diverged|slow|disk_fills"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:

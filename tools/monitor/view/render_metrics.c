@@ -176,6 +176,8 @@ static const struct replica_metric {
     {"madkv_disk_free_bytes", "gauge", "Bytes free on its file system.", NULL, "disk.free_bytes",
      0},
     {"madkv_disk_size_bytes", "gauge", "Bytes of its file system.", NULL, "disk.size_bytes", 0},
+    {"madkv_room_bytes", "gauge", "Bytes by which its data can grow, on its disk and in its file.", NULL,
+     "state.room_bytes", 0},
     {"madkv_disk_full", "gauge", "1: writes are refused for want of room.", replica_disk_full, NULL,
      0},
     {"madkv_log_bytes_written_total", "counter", "Bytes of records made durable.", NULL,
