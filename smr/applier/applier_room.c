@@ -109,8 +109,9 @@ struct applier_limit applier_limit_of(const struct applier *self)
     const struct smr_base_space *space = &self->space;
     if (base == NULL || !admits_by_room(self))
         return (struct applier_limit){0};
-    if (applier_is_failing(self) || base->ops->compaction == NULL)
-        return (struct applier_limit){.is_full = applier_is_failing(self)};
+    bool is_stuck = applier_is_failing(self) || self->starved;
+    if (is_stuck || base->ops->compaction == NULL)
+        return (struct applier_limit){.is_full = is_stuck};
     uint64_t need = checkpoint_bytes(self) + IN_FLIGHT_BYTES;
     if (space->fresh_bytes >= need)
         return (struct applier_limit){0};

@@ -1,0 +1,181 @@
+"""No full state is a dead end. A seed draws what a user does to small disks, and a proof ends each run.
+
+MADKV_ROOM_SEEDS=FIRST-LAST runs other seeds.
+"""
+
+import contextlib
+import ctypes
+import importlib
+import itertools
+import os
+import random
+import sys
+
+import pytest
+
+from backup_tests import admin
+from checkpoint_tests import SMALL
+from disk_tests import on_small_disks
+from harness import IS_NIGHTLY, say
+from space_tests import bad_disks, take_all_space
+from lab import cluster as local
+from lab.checks import figure, kill, require, wait_level, wait_until
+
+SIZES = (300, 1800, 3000, 8000, 20000, 100000, 400000, 1 << 20)
+PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
+STEPS = 7
+REFUSAL_S = 1      # a write that is refused for so long has found the cluster full
+PATIENCE_S = 90    # of a call that has to succeed
+CHECK_KEYS, CHECK_BYTES = 64, 1000000
+
+
+def seeds():
+    first, last = os.environ.get("MADKV_ROOM_SEEDS", "1-24" if IS_NIGHTLY else "1-3").split("-")
+    return range(int(first), int(last) + 1)
+
+
+def import_madkv():
+    ctypes.CDLL(os.path.join(local.build_directory(), "client", "libmadkv.so.0"))
+    sys.path.insert(0, os.path.join(local.ROOT, "client"))
+    return importlib.import_module("madkv")
+
+
+class User:
+    """Knows the size of each pair that the cluster must have."""
+
+    def __init__(self, cluster, rng):
+        self.madkv = import_madkv()
+        self.cluster = cluster
+        self.rng = rng
+        self.sizes = {}
+        self.numbers = itertools.count()
+        self.patient = self.madkv.Client(cluster.manager_addrs, timeout=PATIENCE_S, notice=None)
+        self.impatient = self.madkv.Client(cluster.manager_addrs, timeout=REFUSAL_S, notice=None)
+
+    def fill(self, size, ttl=None, depth=1):
+        """Writes until the cluster has no room. Pairs that may expire, or whose outcome is unknown, are not counted on."""
+        flying, is_full = {}, False
+        while flying or not is_full:
+            if not is_full and len(flying) < depth:
+                check = self.madkv.Check()
+                keys = [f"k{self.rng.randrange(100):02}/{next(self.numbers)}"
+                        for _ in range(max(1, min(CHECK_KEYS, CHECK_BYTES // size)))]
+                for key in keys:
+                    check.put(key, bytes(size), ttl)
+                flying[self.impatient.start_check(check)] = keys
+                continue
+            result = self.impatient.wait()
+            keys = flying.pop(result.call)
+            is_full = is_full or "no room" in str(result.error)
+            if result.error is None and (ttl is None or ttl > PATIENCE_S):
+                self.sizes.update(dict.fromkeys(keys, size))
+
+    def delete(self, share):
+        keys = [key for key in self.sizes if self.rng.random() < share]
+        for first in range(0, len(keys), CHECK_KEYS):
+            check = self.madkv.Check()
+            for key in keys[first:first + CHECK_KEYS]:
+                check.delete(key)
+                del self.sizes[key]
+            self.patient.check(check)
+
+    def give_ttls(self):
+        """Each copies a value. A full cluster may refuse that."""
+        check = self.madkv.Check()
+        for key in self.rng.sample(sorted(self.sizes), min(CHECK_KEYS, len(self.sizes))):
+            check.live(key, 3600)
+        with contextlib.suppress(self.madkv.Error):
+            self.impatient.check(check)
+
+    def restart(self):
+        kill(self.cluster, *self.cluster.servers)
+        for name in self.cluster.servers:
+            self.cluster.restart(name)
+        self.patient.delete("absent")
+
+    def let_another_program_fill(self):
+        """It finds the replicas level: one that lags on a full disk is another test's subject."""
+        wait_level(self.cluster, "s0")
+        for name in self.cluster.servers:
+            self.remove_filler(name)
+            take_all_space(self.cluster, name)
+
+    def remove_filler(self, name):
+        with contextlib.suppress(FileNotFoundError):
+            os.remove(os.path.join(self.cluster.data_path(name), "filler"))
+
+    def require_pairs(self):
+        found = {key.decode(): len(value) for key, value in self.patient.pairs()}
+        require(self.sizes.items() <= found.items(), "acknowledged pairs are gone")
+
+    def prove_a_way_out(self, backup):
+        """Reads, backups, restarts and deletes work, and then writes return."""
+        self.require_pairs()
+        admin(self.cluster.manager_addrs, "backup", backup)
+        self.restart()
+        self.require_pairs()
+        self.patient.delete_prefix("k")
+        for name in self.cluster.servers:
+            self.remove_filler(name)
+        self.patient.put("largest", bytes(max(SIZES)))
+        self.cluster.wait_healthy()
+
+
+def draw_step(user, has_disks):
+    rng = user.rng
+    steps = [("fill", rng.choice(SIZES), rng.choice((None, None, 2, 3600)), rng.choice((1, 4, 32)))] * 3
+    steps += [("delete", rng.choice((0.1, 0.5, 0.7, 1)))] * 3 + [("give_ttls",), ("restart",)]
+    return rng.choice(steps + [("let_another_program_fill",)] * has_disks)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", seeds())
+def test_full_cluster_has_a_way_out(place, seed):
+    """In one run of three the largest size of a file binds, as the state's map does on a large disk."""
+    rng = random.Random(seed)
+    megabytes, has_disks = rng.randrange(70, 130), seed % 3 != 0
+    replicas, protocol = 3 if seed % 2 == 0 else 1, rng.choice(PROTOCOLS)
+    flags = rng.choice(([], SMALL)) if has_disks else SMALL
+    before = [] if has_disks else ["prlimit", f"--fsize={megabytes << 20}"]
+    say(f"{replicas} of {protocol}, {megabytes} MB, {flags} {before}")
+    with place.cluster(1, 1, replicas, protocol=protocol, server_args=flags, before=before) as cluster, \
+            on_small_disks(cluster, cluster.servers if has_disks else [], f"size={megabytes}m,mode=700"):
+        user = User(cluster, rng)
+        steps = [("fill", rng.choice(SIZES)), *(draw_step(user, has_disks) for _ in range(STEPS)),
+                 ("fill", rng.choice(SIZES))]
+        for name, *arguments in steps:
+            say(f"{name} {arguments}, with {sum(user.sizes.values()) >> 20} MB")
+            getattr(user, name)(*arguments)
+        user.prove_a_way_out(place.path("backup"))
+
+
+@pytest.mark.slow
+def test_gaps_take_the_values_that_fit_them(place):
+    """After deletes a full disk takes values like the deleted ones again, and refuses larger ones. `status` warns."""
+    with place.cluster(1, 1, 1, server_args=SMALL) as cluster, on_small_disks(cluster, ["s0.0"], "size=130m,mode=700"):
+        user = User(cluster, random.Random(1))
+        user.fill(20000)
+        user.delete(0.5)
+        cluster.wait_healthy()
+        user.fill(1 << 20)
+        require(20000 <= figure(cluster, "s0.0", "state.value_bytes_max") < 1 << 20, "no size is named")
+        cluster.wait_for("warned", lambda status: status["healthy"] and
+                         [notice["notice"] for notice in status["notices"]] == ["disk_fills"])
+        user.patient.put_many({f"again/{number}": bytes(20000) for number in range(500)})
+        require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
+
+
+@pytest.mark.slow
+def test_checkpoint_that_meets_a_quota_is_told_and_stops_growth(place):
+    """The disk calls much space free. Deletes go on, and all is well again once the quota is raised."""
+    disks = bad_disks(place)
+    with place.cluster(1, 1, 1, server_args=SMALL, disks=disks) as cluster:
+        user = User(cluster, random.Random(1))
+        disks.tell("s0.0", "write fail=EDQUOT file=state/data.mdb")
+        user.fill(100000)
+        require("a checkpoint has failed" in cluster.log("s0.0"), "the log does not tell")
+        cluster.wait_for("told", lambda status: "checkpoint_fails" in [each["problem"] for each in status["problems"]])
+        user.delete(0.5)
+        disks.tell("s0.0")
+        wait_until("told", lambda: "checkpoints succeed again" in cluster.log("s0.0"))
+        user.prove_a_way_out(place.path("backup"))
