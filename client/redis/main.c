@@ -94,7 +94,7 @@ static const struct wire_program PROGRAM = {
             "  1  anything not named below\n"
             "  2  a flag is wrong or missing\n"
             "  4  the address to listen on is in use or not of this machine\n"
-            "  6  the engine's log or the file to import is damaged, or cannot be loaded here",
+            "  6  the engine's log or the input of an import is damaged, or cannot be loaded here",
     .testing = ENGINE_TESTING,
     .flags = FLAGS,
     .flag_count = sizeof FLAGS / sizeof FLAGS[0],

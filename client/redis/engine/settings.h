@@ -45,8 +45,9 @@ struct engine_flags {
          .help = "never become the owner; this host then needs no Redis",                          \
          .on = &(flags).only_forwards},                                                            \
         {.name = "engine_import",                                                                  \
-         .argument = "FILE",                                                                       \
-         .help = "fill a new engine from this RDB file, and end",                                  \
+         .argument = "PATH",                                                                       \
+         .help = "fill an engine that has had no write from this export, RDB file, or "            \
+                 "append-only file or folder, and end",                                            \
          .text = &(flags).import_path},                                                            \
         {.name = "engine_export",                                                                  \
          .argument = "FOLDER",                                                                     \

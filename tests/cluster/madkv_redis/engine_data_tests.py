@@ -172,7 +172,7 @@ def test_engine_is_filled_from_a_file_and_exported_for_redis(place):
         data = file.read()
     with service_flags() as store, Engine(place, store) as engine:
         member = engine.add()
-        for damaged in (b"", b"*1\r\n$4\r\nPING\r\n", data[:-MB // 2], data[:-99] + b"?" + data[-98:]):
+        for damaged in (b"", b"PING\r\n", data[:-MB // 2], data[:-99] + b"?" + data[-98:]):
             with open(place.path("damaged.rdb"), "wb") as file:
                 file.write(damaged)
             transfer(engine, "--engine_import", file.name).refused(EXIT_STORAGE, "expected an RDB file")

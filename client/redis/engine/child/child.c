@@ -438,7 +438,8 @@ const char *child_load(struct child *self, struct info *info)
         child_work(self, NULL, client_clock(), is_readable);
     }
     *info = run->info;
-    shutdown(run->lifeline, SHUT_WR);
+    if (run->has_failed && run->output.cause[0] != '\0')
+        child_fail(self, "%s", run->output.cause);
     return run->has_failed ? self->problem : NULL;
 }
 

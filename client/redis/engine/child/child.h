@@ -41,9 +41,14 @@ const char *child_read(struct child *self, enum role_file file, uint64_t offset,
                        size_t size);
 void child_ping(struct child *self, bool rewrites);
 
-/* In place of child_start and child_work, without a role: waits until the engine has loaded its
- * files, and ends it. child_read can still read the snapshot. */
+/* An import has no role. It calls these after child_prepare, in this order. */
+/* Returns a new descriptor of an empty folder, or -1 with errno. The caller puts the files for the
+ * engine there, and their manifest as FOLDER_LIST. */
+int child_begin_import(struct child *self);
+/* Starts the engine, and waits until it has loaded its files. */
 const char *child_load(struct child *self, struct info *info);
+/* Waits for a snapshot and its trial, and ends the engine. child_read can read the snapshot. */
+const char *child_save(struct child *self, uint64_t *size);
 
 /* Opens a connection to the engine. Returns a descriptor that never blocks, or -1 with errno. */
 int child_connect(const struct child *self);

@@ -42,6 +42,11 @@ static const char SETTINGS[] =
     "+lastsave +latency|doctor +latency|graph +latency|histogram +latency|history +latency|latest "
     "+latency|reset +monitor +pfdebug +pfselftest +role +slowlog|get +slowlog|len +slowlog|reset\n";
 
+/* Redis would pass over a command that fails, and trust the inside of values without a checksum. */
+static const char IMPORT_SETTINGS[] = "propagation-error-behavior panic\n"
+                                      "crash-memcheck-enabled no\n"
+                                      "sanitize-dump-payload yes\n";
+
 const char *child_fail(struct child *self, const char *format, ...)
 {
     va_list arguments;
@@ -104,13 +109,15 @@ const char *child_finish_files(struct child *self)
     snprintf(run->password, sizeof run->password, "%016" PRIx64 "%016" PRIx64, random_u64(),
              random_u64());
     wire_write_text(&settings, SETTINGS);
+    if (run->is_import)
+        wire_write_text(&settings, IMPORT_SETTINGS);
     wire_write_format(&settings,
                       "user " CHILD_USER " on >%s ~* +@all\n"
                       "maxmemory %" PRIu64 "\n"
                       "client-output-buffer-limit normal %zu 0 0\n"
                       "notify-keyspace-events \"%s\"\n",
                       run->password, config->memory_bytes, config->reply_bytes, config->events);
-    bool is_written = folder_write(run->folder, LIST, span_text(list)) &&
+    bool is_written = (run->is_import || folder_write(run->folder, LIST, span_text(list))) &&
                       folder_write(run->folder, FOLDER_CONFIG, wire_writer_span(&settings));
     const char *problem = is_written ? NULL : fail_to_write(self);
     wire_writer_free(&settings);

@@ -49,6 +49,7 @@ struct child_run {
     bool is_started;            /* the engine was told to start */
     bool is_loaded;             /* and has loaded its files */
     bool is_rewriting;          /* it writes a snapshot */
+    bool is_import;             /* the files and their list are a user's */
     bool has_failed;            /* of child_load: `problem` says how */
     pid_t trial;                /* loads the new snapshot; 0: none */
     uint64_t snapshot_bytes;    /* of that one */

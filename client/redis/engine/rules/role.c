@@ -100,8 +100,9 @@ bool role_has_held(struct role *self, const struct calls_answer *answer)
         return true;
     role_say(self, true, "no longer the owner: %s",
              answer->outcome != CALLS_NOT_HELD ? "the store left the outcome of a call unknown"
-             : answer->which == 0              ? "the lease has expired"
-                                               : "another program changed the engine's pairs");
+             : answer->which != 0              ? "another program changed the engine's pairs"
+             : self->view.log_end > 0          ? "the lease has expired"
+                                               : "the lease has expired, or an import has begun");
     role_resign(self);
     return false;
 }
@@ -279,6 +280,8 @@ static void take_look(struct role *self, struct calls_answer *answer)
     const struct span stored_manifest = calls_next(answer);
     const struct span stored_head = calls_next(answer);
     const bool is_absent = stored_owner.size + stored_manifest.size + stored_head.size == 0;
+    if (is_absent)
+        self->view.owner = owner; /* an import may have removed it */
     if (keeps_off(self, is_absent, calls_next(answer).size > 0))
         return;
     if (is_absent && !self->has_existed) {

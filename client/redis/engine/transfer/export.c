@@ -16,13 +16,11 @@
 #include "client/redis/engine/child/folder.h"
 #include "wire/cli/say.h"
 
-#define FILES "appendonlydir" /* the folder in which Redis looks for its files */
-
 enum { TRIES_MAX = 5 };
 
 struct exporter {
     struct transfer *transfer;       /* makes the calls; not owned */
-    int folder;                      /* gets the files, and in the end the name FILES */
+    int folder;                      /* gets the files, and in the end the name TRANSFER_FILES */
     struct engine_manifest manifest; /* the manifest at the exported moment */
     struct engine_head head;         /* the head at that moment */
     struct engine_value owner;       /* the owner's pair at that moment; empty: there was none */
@@ -31,10 +29,11 @@ struct exporter {
 
 static bool fail_to_write(struct transfer *transfer, int status)
 {
-    return transfer_fail(transfer, status,
-                         "--engine_export: given '%s', expected a folder with room for a new " FILES
-                         " (%s)",
-                         transfer->settings->export_path, strerror(errno));
+    return transfer_fail(
+        transfer, status,
+        "--engine_export: given '%s', expected a folder with room for a new " TRANSFER_FILES
+        " (%s)",
+        transfer->settings->export_path, strerror(errno));
 }
 
 static bool read_moment(struct exporter *self)
@@ -93,6 +92,15 @@ static bool write_file(struct exporter *self, const char *name, const char *text
     return is_whole;
 }
 
+static bool write_list(struct exporter *self)
+{
+    char text[256];
+    snprintf(text, sizeof text, TRANSFER_LOG_SIZE "%" PRIu64 "\n%s",
+             self->bytes - self->manifest.snapshot_bytes,
+             folder_first_list(self->manifest.snapshot_bytes > 0));
+    return write_file(self, FOLDER_LIST, text, (struct calls_fetch){0});
+}
+
 static bool write_files(struct exporter *self)
 {
     const struct engine_manifest *manifest = &self->manifest;
@@ -106,8 +114,7 @@ static bool write_files(struct exporter *self)
     self->bytes = 0;
     return (!has_snapshot || write_file(self, FOLDER_FIRST_SNAPSHOT, "", pieces)) &&
            self->bytes == manifest->snapshot_bytes &&
-           write_file(self, FOLDER_FIRST_LOG, "", records) &&
-           write_file(self, FOLDER_LIST, folder_first_list(has_snapshot), (struct calls_fetch){0});
+           write_file(self, FOLDER_FIRST_LOG, "", records) && write_list(self);
 }
 
 static bool write_moment(struct exporter *self)
@@ -125,13 +132,15 @@ static bool write_moment(struct exporter *self)
 static bool write_folder(struct exporter *self, int parent)
 {
     char path[PATH_MAX];
-    snprintf(path, sizeof path, "%s/" FILES ".XXXXXX", self->transfer->settings->export_path);
+    snprintf(path, sizeof path, "%s/" TRANSFER_FILES ".XXXXXX",
+             self->transfer->settings->export_path);
     errno = EEXIST;
-    if (faccessat(parent, FILES, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || mkdtemp(path) == NULL)
+    if (faccessat(parent, TRANSFER_FILES, F_OK, AT_SYMLINK_NOFOLLOW) == 0 || mkdtemp(path) == NULL)
         return fail_to_write(self->transfer, WIRE_EXIT_USAGE);
     self->folder = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     const bool is_written = self->folder >= 0 && write_moment(self) && fsync(self->folder) == 0 &&
-                            renameat(AT_FDCWD, path, parent, FILES) == 0 && fsync(parent) == 0;
+                            renameat(AT_FDCWD, path, parent, TRANSFER_FILES) == 0 &&
+                            fsync(parent) == 0;
     if (!is_written) {
         fail_to_write(self->transfer, WIRE_EXIT_STORAGE);
         folder_remove(path);

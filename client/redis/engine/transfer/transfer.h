@@ -7,6 +7,11 @@
 #include "client/redis/engine/rules/calls.h"
 #include "client/redis/engine/settings.h"
 
+#define TRANSFER_FILES "appendonlydir" /* the folder in which Redis looks for its files */
+/* Begins a comment in the manifest of an export; the size of its log follows. A Redis that runs on
+ * the export only appends to that log. */
+#define TRANSFER_LOG_SIZE "# bytes of the log at the export: "
+
 /* Calls on the pairs of one engine, one at a time. */
 struct transfer {
     const struct engine_settings *settings; /* the program's flags */
@@ -20,7 +25,7 @@ struct transfer {
 int transfer_run(const struct engine_settings *settings, const struct client_net_config *net,
                  wire_time timeout);
 
-/* --- for import.c and export.c ---------------------------------------------------------------- */
+/* --- for the files beside this one ------------------------------------------------------------ */
 
 void transfer_import(struct transfer *transfer);
 void transfer_export(struct transfer *transfer);
