@@ -130,16 +130,13 @@ def test_engine_imports_what_redis_and_its_tools_write(place: Place, flags: list
     require(bytes_below(top) == before, "an import has changed its input")
 
 
-def test_engine_import_names_the_cause_of_each_refusal(place: Place) -> None:
-    """Each scene changes files in a copy of a whole folder; None removes one. No refusal leaves a pair or a file."""
-    data, copy, memory = (Path(place.path(name)) for name in ("data", "copy", "memory"))
-    with redis_with_folder(place, data, "--databases", "32") as (_, redis):
-        whole = {path.name: content for path, content in bytes_below(data).items()}
-        redis.pipeline([["SELECT", 20], ["SET", "k", "v"], ["SAVE"]])
+def bad_inputs(whole: dict[str, bytes], wide: bytes) -> list[tuple[str, dict[str, bytes | None], int, str]]:
+    """Of each: the path within a copy of the `whole` folder, the files that differ there (None: removed), the exit
+    status, and words of the line. `wide` is an RDB file with database 20."""
     base, log = "appendonly.aof.2.base.rdb", "appendonly.aof.2.incr.aof"
     rdb, listed = whole[base], b"".join(line for line in whole[MANIFEST].splitlines(True) if b"type h" not in line)
     upgraded = {"appendonly.aof": rdb, MANIFEST: listed.replace(base.encode(), b"appendonly.aof")}
-    scenes: list[tuple[str, dict[str, bytes | None], int, str]] = [
+    return [
         (base, {}, EXIT_USAGE, "only a part"),
         (log, {}, EXIT_USAGE, "only a part"),
         ("appendonly.aof", {**upgraded}, EXIT_USAGE, "only a part"),
@@ -160,13 +157,21 @@ def test_engine_import_names_the_cause_of_each_refusal(place: Place) -> None:
             (rdb[:-1] + bytes([rdb[-1] ^ 1]), "Wrong RDB checksum"),
             (rdb + b"more\n", "damaged"),
             (b"REDIS0079" + rdb[9:], "a later Redis"),
-            ((data / "dump.rdb").read_bytes(), "more databases"),
+            (wide, "more databases"),
             (encode(["MULTI"]) + encode(["SET", "k", "v"]), "cut short"),
-            (encode(["NO.SUCH", "k"]), "Unknown command 'NO.SUCH'"),
+            (encode(["NO.SUCH", "k"]), "command 'NO.SUCH'"),
             (encode(["SELECT", 20]) + encode(["SET", "k", "v"]), "DB index is out of range")])]
+
+
+def test_engine_import_names_the_cause_of_each_refusal(place: Place) -> None:
+    """No refusal leaves a pair or a file."""
+    data, copy, memory = (Path(place.path(name)) for name in ("data", "copy", "memory"))
+    with redis_with_folder(place, data, "--databases", "32") as (_, redis):
+        whole = {path.name: content for path, content in bytes_below(data).items()}
+        redis.pipeline([["SELECT", 20], ["SET", "k", "v"], ["SAVE"]])
     memory.mkdir()
     with service_flags() as store, Engine(place, store, "--engine_dir", str(memory)) as engine:
-        for given, changes, status, words in scenes:
+        for given, changes, status, words in bad_inputs(whole, (data / "dump.rdb").read_bytes()):
             copy.mkdir()
             for name, content in {**whole, **changes}.items():
                 if content is not None:

@@ -24,6 +24,7 @@ static const struct {
     {"Bad file format", DAMAGED ", or of another program"},
     {"in RDB reading", DAMAGED_OR_NEW},
     {"Unknown command", DAMAGED_OR_NEW},
+    {"unknown command", DAMAGED_OR_NEW}, /* Valkey 9 */
     {"AOF-loading-client", "a command fails; to pass over it, let a Redis load and SAVE the data"},
 };
 
