@@ -15,6 +15,7 @@
 #include "client/net/key.h"
 #include "client/redis/engine/engine.h"
 #include "client/redis/engine/child/keeper.h"
+#include "client/redis/engine/memory.h"
 #include "client/redis/engine/transfer/transfer.h"
 #include "client/redis/loop/loop.h"
 #include "client/redis/script/script_serve.h"
@@ -146,6 +147,18 @@ static uint64_t count_clients(void)
     if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
         return FILES_KEPT;
     return limit.rlim_cur / 2 > FILES_KEPT ? limit.rlim_cur - FILES_KEPT : limit.rlim_cur / 2;
+}
+
+/* Without a Redis beside it, connections and pipelines get three eighths of the memory each. */
+static void fit_buffers(struct loop_config *config)
+{
+    const size_t share =
+        engine_settings.buffer_bytes != 0 ? engine_settings.buffer_bytes : memory_limit() / 8 * 3;
+    config->connection_bytes = share < LOOP_BYTES_MAX ? share : LOOP_BYTES_MAX;
+    if (config->pipeline_bytes <= share)
+        return;
+    config->pipeline_bytes = share;
+    wire_say("the memory of its host or container leaves %zu MiB for --pipeline_mb", share >> 20);
 }
 
 /* --- listening -------------------------------------------------------------------------------- */
@@ -295,6 +308,7 @@ int main(int argc, char **argv)
     if (engine_settings.import_path != NULL || engine_settings.export_path != NULL)
         return transfer_run(&engine_settings, &config.net, config.timeout);
     process_begin();
+    fit_buffers(&config);
     config.host.keeps_all = keeps_all;
     config.host.port = listens[0].port;
     config.host.clients_max = count_clients();

@@ -20,6 +20,7 @@
 enum {
     OPTIONAL_CALLS_MAX =
         CLIENT_CALLS_MAX / 4, /* unfinished; then calls with a timeout are refused */
+    SMALL_FILES_PART = 64,    /* one such part of the folder is for settings, and ends of pages */
     EVENTS_MAX = 64,          /* of the store's connections at a time */
 };
 
@@ -142,7 +143,7 @@ static struct role *make_role(struct engine *self)
         .only_forwards = settings->only_forwards,
         .lease = settings->lease,
         .snapshot_bytes = settings->snapshot_bytes,
-        .folder_bytes = settings->folder_bytes,
+        .folder_bytes = settings->folder_bytes - settings->folder_bytes / SMALL_FILES_PART,
         .keep_time = settings->keep_time,
         .keep_bytes = ROLE_KEEP_BYTES,
         .seed = random_u64(),
@@ -151,6 +152,12 @@ static struct role *make_role(struct engine *self)
                  close_lost, ask_restore}};
     memcpy(config.self.address, settings->address, sizeof config.self.address);
     return role_new(&config);
+}
+
+/* Redis counts a buffer as its allocator has rounded it up, by at most a quarter. */
+static size_t in_redis(size_t bytes)
+{
+    return bytes + bytes / 4;
 }
 
 /* An owner needs two descriptors for each of its own clients, so each side gets half. */
@@ -162,7 +169,10 @@ static void make_parts(struct engine *self, struct loop_config config)
                                                .program = settings->program,
                                                .parent = settings->folder,
                                                .memory_bytes = settings->memory_bytes,
-                                               .reply_bytes = config.pipeline_bytes,
+                                               .memory_bytes_max = settings->memory_bytes_max,
+                                               .reply_bytes = in_redis(config.pipeline_bytes),
+                                               .clients_bytes = in_redis(settings->buffer_bytes),
+                                               .string_bytes = settings->string_bytes,
                                                .events = settings->events};
     self->child = child_new(&self->child_config);
     self->role = make_role(self);
@@ -172,6 +182,7 @@ static void make_parts(struct engine *self, struct loop_config config)
                                                    .calls = &self->calls,
                                                    .role = self->role,
                                                    .child = self->child,
+                                                   .command_bytes = settings->command_bytes,
                                                    .reply_bytes = config.pipeline_bytes,
                                                    .connections_max = config.host.clients_max});
     self->uplink = uplink_new(&(struct uplink_config){.name = settings->name,
@@ -330,23 +341,27 @@ static void work(struct engine *self)
                                    .has_clients = front_has_commands(self->front),
                                    .awaits_writers = relay_awaits_writers(self->relay),
                                    .is_full = self->now < self->full_until};
-    const bool was_late = role_view(self->role)->is_late;
+    const struct role_view *view = role_view(self->role);
+    const bool was_late = view->is_late;
     if (self->asks_restore && self->restore_call == 0)
         take_restore(self, &(struct client_done){.outcome = CLIENT_FAILED});
     self->deadline = WIRE_NEVER;
     relay_send(self->relay, self->now);
     wake_by(self, role_work(self->role, self->now, news));
-    if (role_view(self->role)->is_late != was_late)
+    if (view->is_late != was_late)
         wake_by(self, self->now);
     wake_by(self, child_deadline(self->child));
-    wake_by(self, front_work(self->front, self->now));
+    wake_by(self, front_work(self->front, self->now,
+                             (struct front_news){.is_unserved = view->is_unserved,
+                                                 .has_failed = view->status != 0,
+                                                 .held_bytes = relay_held_bytes(self->relay)}));
     wake_by(self, uplink_work(self->uplink, self->now));
     if (front_can_forward(self->front))
         wake_by(self, self->now);
     if (self->has_calls) {
         client_net_send(self->store, self->now);
         /* Finds the salt of the next round's record while the store works. */
-        engine_key(self->calls.keys, ENGINE_RECORD, role_view(self->role)->log_end + 1);
+        engine_key(self->calls.keys, ENGINE_RECORD, view->log_end + 1);
     }
     self->has_calls = false;
     wake_by(self, client_net_deadline(self->store));

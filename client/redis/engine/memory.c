@@ -4,6 +4,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 #define ROOT "/sys/fs/cgroup"
 
@@ -48,4 +49,15 @@ uint64_t memory_of_cgroup(void)
     }
     fclose(groups);
     return limit;
+}
+
+uint64_t memory_of_host(void)
+{
+    return (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
+uint64_t memory_limit(void)
+{
+    const uint64_t cgroup = memory_of_cgroup(), host = memory_of_host();
+    return cgroup < host ? cgroup : host;
 }

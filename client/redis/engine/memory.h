@@ -6,5 +6,8 @@
 
 /* Returns the lowest limit of its cgroups and their parents, or UINT64_MAX. */
 uint64_t memory_of_cgroup(void);
+uint64_t memory_of_host(void);
+/* Returns the lower of the two. */
+uint64_t memory_limit(void);
 
 #endif

@@ -17,6 +17,9 @@
 
 #define EVENT_LETTERS "KEg$lshzxetmdnA"
 
+#define STRING_LEAST ((uint64_t)1 << 20)  /* Redis takes no lower proto-max-bulk-len */
+#define STRING_MOST ((uint64_t)512 << 20) /* Redis' own */
+
 enum { OLDEST_MAJOR = 7 }; /* the first Redis that begins a new append-only file with a snapshot */
 
 static void refuse_without_engine(const struct engine_flags *flags,
@@ -64,16 +67,35 @@ static void take_folder(struct engine_settings *self, const char *given,
         system.f_blocks == 0 ? UINT64_MAX : (uint64_t)system.f_blocks * system.f_frsize;
 }
 
-/* The data get a third of the host's memory, and the folder a half: it holds a snapshot, which is
- * no larger than the data, and in a takeover also the log. Writing a snapshot may copy the data
- * once. The folder counts for a cgroup, of which a quarter stays for this process. */
+static uint64_t least(uint64_t one, uint64_t other)
+{
+    return one < other ? one : other;
+}
+
+static uint64_t most(uint64_t one, uint64_t other)
+{
+    return one > other ? one : other;
+}
+
+/* The one budget of an engine. In parts of a cgroup's limit, and without flags:
+ *
+ *     serving    data 1/4    a new snapshot 1/4    buffers here 1/6, and in Redis 5/24
+ *     takeover   data 1/4, at most 3/8    snapshot and log 3/8
+ *
+ * The rest is for the programs, and the pages that change while Redis writes a snapshot. A host
+ * without such a limit gives the data a third, and the files a half. */
 static void fit_limits(struct engine_settings *self, uint64_t memory_mb)
 {
-    const uint64_t physical = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
-    const uint64_t cgroup = memory_of_cgroup() / 4 * 3;
-    const uint64_t half = (cgroup < physical ? cgroup : physical) / 2;
-    self->folder_bytes = self->folder_bytes < half ? self->folder_bytes : half;
-    self->memory_bytes = memory_mb != 0 ? memory_mb << 20 : self->folder_bytes / 3 * 2;
+    const uint64_t cgroup_share = memory_of_cgroup() / 8 * 3;
+    const uint64_t share = least(cgroup_share, memory_of_host() / 2), all = memory_limit();
+    self->folder_bytes = least(self->folder_bytes, share);
+    self->is_lowered = memory_mb << 20 > cgroup_share;
+    self->memory_bytes =
+        memory_mb != 0 ? least(memory_mb << 20, cgroup_share) : self->folder_bytes / 3 * 2;
+    self->memory_bytes_max = most(share, self->memory_bytes + self->memory_bytes / 4);
+    self->buffer_bytes = (all - least(2 * self->memory_bytes, all / 4 * 3)) / 3;
+    self->string_bytes = least(most(self->buffer_bytes / 16 * 15, STRING_LEAST), STRING_MOST);
+    self->command_bytes = least(self->buffer_bytes, self->folder_bytes) / 4;
 }
 
 static void take_task(struct engine_settings *self, const struct engine_flags *flags,
@@ -186,10 +208,14 @@ void engine_settings_listen(struct engine_settings *self, const struct engine_fl
         snprintf(self->address, sizeof self->address, "%.200s%.8s", host, strrchr(bound, ':'));
     if (self->only_forwards)
         return;
+    if (self->is_lowered)
+        wire_warn("engine %s: uses only %" PRIu64 " MiB of --engine_memory_mb; for more, raise the "
+                  "memory limit of its container",
+                  self->name, self->memory_bytes >> 20);
     if (self->memory_bytes > self->folder_bytes)
         wire_warn(
             "engine %s: a snapshot of --engine_memory_mb may not fit; %s and this host's memory "
-            "have room for %" PRIu64 " MiB of files",
+            "have room for %" PRIu64 " MiB of files, and beyond that the engine refuses writes",
             self->name, self->folder, self->folder_bytes >> 20);
     if (!keeper_hides_files() && wire_keys_default() != NULL)
         wire_warn("engine %s: this kernel has no Landlock, so the engine could open the key file; "

@@ -69,6 +69,11 @@ struct engine_settings {
     struct program program;                /* that an owner starts */
     char folder[PATH_MAX];                 /* absolute */
     uint64_t memory_bytes;                 /* limit of the engine */
+    uint64_t memory_bytes_max;             /* see struct child_config */
+    size_t string_bytes;                   /* likewise */
+    size_t buffer_bytes;                   /* for clients, in this process and again in Redis */
+    size_t command_bytes;                  /* see struct relay_config */
+    bool is_lowered;                       /* --engine_memory_mb exceeds what the cgroup allows */
     const char *events;                    /* notify-keyspace-events */
     bool waits_for_store;                  /* see front_new */
     wire_time lease;                       /* see struct role_config */

@@ -13,8 +13,8 @@
  *   - It has read nothing of its answers, and sent nothing, for LOOP_UNREAD_TIME: closed.
  *   - It has not read LOOP_PUSHED_BYTES of notifications and invalidations: closed.
  *   - What it sends is no command, or too large (resp.h): an error, and closed.
- *   - All clients take EXECUTION_ALL_BYTES_MAX: commands that need much memory are refused.
- *   - All connections take more than LOOP_BYTES_MAX: the one that takes most is closed.
+ *   - All clients take two thirds of `connection_bytes`: commands that need much are refused.
+ *   - All connections take more than `connection_bytes`: the one that takes most is closed.
  *   - There are too many connections: an error, and closed. */
 #ifndef MADKV_CLIENT_REDIS_LOOP_H
 #define MADKV_CLIENT_REDIS_LOOP_H
@@ -28,12 +28,13 @@
 #define LOOP_UNREAD_BYTES ((size_t)1024 * 1024)      /* answers that it has not read */
 #define LOOP_UNREAD_TIME (30 * WIRE_SECOND)          /* likewise */
 #define LOOP_PUSHED_BYTES ((size_t)32 * 1024 * 1024) /* messages that it has not read */
-#define LOOP_BYTES_MAX ((size_t)384 * 1024 * 1024)   /* of all connections */
+#define LOOP_BYTES_MAX ((size_t)384 * 1024 * 1024)   /* the most for connection_bytes */
 
 struct loop_config {
     struct client_net_config net;           /* how to reach the store */
     wire_time timeout;                      /* a command gives up after it; 0: never */
     size_t pipeline_bytes;                  /* of input that is read ahead, for all connections */
+    size_t connection_bytes;                /* of all connections, without that input */
     unsigned events;                        /* notify-keyspace-events at first (channels.h) */
     struct host host;                       /* what sessions share; the loop counts there */
     int listeners[WIRE_PORT_LISTENERS_MAX]; /* accept connections; taken over */

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#define TAKES_MOST "all connections together take more than 384 MiB"
+#define TAKES_MOST "all connections together take more than 384 MiB, or than 3/8 of its memory"
 /* For what a client still sends after its last answer. */
 #define PARTING_TIME (10 * WIRE_SECOND)
 /* A client whose input is no longer read gets so long to begin reading its answers. */
@@ -161,7 +161,7 @@ void loop_look_after_touched(struct loop *self)
 void loop_make_room(struct loop *self)
 {
     struct connection *most;
-    while ((most = wire_port_find_surplus(&self->port, LOOP_BYTES_MAX)) != NULL)
+    while ((most = wire_port_find_surplus(&self->port, self->config.connection_bytes)) != NULL)
         close_for(self, most, TAKES_MOST ", and this one most");
 }
 

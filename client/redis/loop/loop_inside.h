@@ -98,7 +98,7 @@ void loop_admit(void *loop, int file, wire_time now);
 void loop_wake_connection(struct loop *self, struct connection *connection, uint32_t events);
 /* Takes the commands and writes the answers of each touched connection; may close it. */
 void loop_look_after_touched(struct loop *self);
-/* Closes the largest connections until all fit in LOOP_BYTES_MAX. */
+/* Closes the largest connections until all fit in config.connection_bytes. */
 void loop_make_room(struct loop *self);
 /* Closes connections whose clients have not read, or not left, for too long. */
 void loop_close_stalled(struct loop *self);

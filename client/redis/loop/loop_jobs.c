@@ -8,17 +8,21 @@
 /* The client of a failed EXEC has so long to show that it understood. */
 #define EXEC_ERROR_TIME WIRE_SECOND
 
+static_assert(EXECUTION_ALL_BYTES_MAX == LOOP_BYTES_MAX / 3 * 2, "as loop.h says");
+
 static struct execution_place place_of(struct loop *self)
 {
     const struct wire_map *map = lanes_map(self->lanes);
     uint32_t partitions = self->config.net.core.server_count > 0 ? 1
                           : map == NULL                          ? 0
                                                                  : wire_map_partition_count(map);
+    /* Less memory acts as if other clients had taken the rest. */
+    const size_t withheld = EXECUTION_ALL_BYTES_MAX - self->config.connection_bytes / 3 * 2;
     return (struct execution_place){.partitions = partitions,
                                     .shape = lanes_shape(self->lanes),
                                     .now = self->now,
                                     .room = &self->room,
-                                    .taken = self->port.bytes + self->read_bytes};
+                                    .taken = self->port.bytes + self->read_bytes + withheld};
 }
 
 static void wait_in(struct job_queue *queue, struct job *job)

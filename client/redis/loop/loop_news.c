@@ -26,7 +26,7 @@ static void send_message(void *loop, struct session *to, struct span message)
         return;
     connection->pushed += message.size;
     connection->is_flooded |=
-        self->port.bytes > LOOP_BYTES_MAX && connection->pushed > LOOP_UNREAD_BYTES;
+        self->port.bytes > self->config.connection_bytes && connection->pushed > LOOP_UNREAD_BYTES;
     if (connection->pushed <= LOOP_PUSHED_BYTES &&
         !connection->is_flooded) { /* else it is closed before it writes again */
         connection_answer(connection, message);

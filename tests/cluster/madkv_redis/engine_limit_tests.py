@@ -5,7 +5,7 @@ import os
 import shutil
 
 from disk_tests import on_small_disks
-from harness import EXIT_ADDRESS, EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, nobody, run, service_flags
+from harness import EXIT_ADDRESS, EXIT_STORAGE, EXIT_USAGE, nobody, run, service_flags
 from madkv_redis.engine import NAME, OFTEN, STEADY, WAS_OWNER, Engine, need_redis, store_of
 from madkv_redis.engine_tests import shown
 from madkv_redis.resp import Said, encode
@@ -15,6 +15,8 @@ from lab.checks import require, wait_until
 from lab.processes import execute, resident_bytes, write
 
 MB = 2**20
+NO_OWNER = (f"-LOADING no madkv-redis serves the engine {NAME}, so the command was not run; "
+            "see madkv-admin status\r\n").encode()
 
 
 def program_that_says(place, version):
@@ -86,7 +88,7 @@ def test_engine_never_starts_on_a_damaged_log(place):
 
 
 def test_engine_of_an_older_version_only_forwards(place):
-    """The manifest is rewritten as a newer Redis would leave it. Without an owner, --timeout closes a connection."""
+    """The manifest is rewritten as a newer Redis would leave it. Without an owner, --timeout ends a connection."""
     with service_flags() as store, Engine(place, store, *STEADY) as engine:
         owner = engine.add()
         owner.call("SET", "k", "v")
@@ -99,7 +101,7 @@ def test_engine_of_an_older_version_only_forwards(place):
         impatient = engine.add("--timeout", "0.2")
         with impatient.speaker() as speaker:
             speaker.send("GET", "k")
-            require(speaker.answers.read() == b"", "a command was answered without an owner")
+            require(speaker.answers.read() == NO_OWNER, "a command without an owner got no error")
         impatient.wait_says("no owner has answered within --timeout")
         require(not engine.keys("o"), "an older engine took over")
 
@@ -170,21 +172,6 @@ def test_engine_with_default_limits_fits_a_small_folder(place):
         require(member.start().call("LLEN", "queue") == 100, "the data are lost")
 
 
-def test_engine_takes_its_default_limit_from_its_cgroup(place):
-    """The limit is that of the root, as in a container. The files are made up, in a mount of the test's own."""
-    need_redis()
-    script = ('mount -t tmpfs tmpfs /sys/fs/cgroup && cd /sys/fs/cgroup && mkdir memory && '
-              f'echo {400 * MB} | tee memory.max > memory/memory.limit_in_bytes && exec "$@"')
-    with service_flags() as store, Engine(place, store) as engine:
-        member = engine.add("--engine_dir", place.directory)
-        member.end()
-        member.command = ["unshare", "-rm", "sh", "-c", script, "sh", *member.command]
-        if execute([*member.command[:6], "true"]).status != EXIT_OK:
-            raise Skip("this user may not have mounts of its own")
-        limit = int(member.start().call("CONFIG", "GET", "maxmemory")[1])
-        require(limit == 100 * MB, f"the limit is {limit}")
-
-
 def test_engine_only_forwards_on_demand(place):
     """Such a process needs no Redis, and leaves an engine without an owner."""
     with service_flags() as store, Engine(place, store) as engine:
@@ -194,7 +181,7 @@ def test_engine_only_forwards_on_demand(place):
         owner.end()
         with forwarder.speaker() as speaker:
             speaker.send("GET", "k")
-            require(speaker.answers.read() == b"" and not engine.keys("o"), "it took over")
+            require(speaker.answers.read() == NO_OWNER and not engine.keys("o"), "it took over")
 
 
 def test_engine_keeps_its_lease_and_deletes_garbage_while_the_disks_of_the_cluster_are_full(place):

@@ -25,6 +25,7 @@ TEST(test_role_keeps_its_promises_under_random_faults)
     ck_assert_uint_gt(world_counts.recalled, SEEDS);
     ck_assert_uint_gt(world_counts.groups, 0);
     ck_assert_uint_gt(world_counts.undone, 0);
+    ck_assert_uint_gt(world_counts.oversized, 0);
 }
 
 TEST_CASE("engine", "restores", .timeout_s = 240);
@@ -284,7 +285,7 @@ TEST_EACH(test_role_takes_one_snapshot_after_costly_or_shrinking_work, FIGURES)
 }
 
 /* Without clients, during a restore, with the flag that only forwards, and during an import. Only
- * the third writes anything: a manifest and a head. */
+ * the third writes anything: a manifest, a head, and the state that tells of it. */
 TEST_LOOP(test_role_that_waits_does_not_claim, 0, 4)
 {
     struct world *world = world_new(7);
@@ -300,12 +301,120 @@ TEST_LOOP(test_role_that_waits_does_not_claim, 0, 4)
     }
     world->may_fail = true; /* the store has no history to check */
     world_run(world, STEPS / 4);
-    ck_assert_uint_eq(world->store.count, _i == 2 ? 2 : _i == 3);
+    ck_assert_uint_eq(world->store.count, _i == 2 ? 3 : _i == 3);
     store_delete(&world->store, engine_key(world->keys, ENGINE_IMPORT, 0));
     world->has_work = true;
     world->is_restoring = world->may_fail = world->processes[0].only_forwards = false;
     world_restart(&world->processes[0]);
     world_heal(world);
+    world_free(&world);
+}
+
+TEST_CASE("engine", "a small folder", .timeout_s = 240);
+
+/* No large change fits into its folder as a log. */
+static struct world *world_with_small_folder(uint64_t seed)
+{
+    struct world *world = world_new(seed);
+    world->packs = world->has_large = true;
+    world->folder_bytes = (uint64_t)200 * 1024;
+    restart_all(world);
+    return world;
+}
+
+TEST(test_role_commits_oversized_rounds_without_a_takeover)
+{
+    struct world *world = world_with_small_folder(3);
+    world_run(world, STEPS);
+    ck_assert_uint_gt(world_counts.oversized, 2);
+    ck_assert_uint_eq(world->client_count, 1);
+    world_free(&world);
+}
+
+TEST_LOOP(test_role_survives_a_fault_at_each_call_of_an_oversized_round, FAULT_NONE + 1, FAULTS)
+{
+    struct world *world = world_with_small_folder(3);
+    for (const uint64_t before = world_counts.oversized; world_counts.oversized == before;)
+        world_run(world, 1);
+    const uint64_t last = world->last_call;
+    world_free(&world);
+    for (uint64_t call = last - 8; call <= last; call++) {
+        world = world_with_small_folder(3);
+        world->faulty_call = call;
+        world->fault = (enum world_fault)_i;
+        while (world->last_call <= last)
+            world_run(world, 10);
+        world->has_large = false;
+        world_heal(world);
+        world_free(&world);
+    }
+}
+
+/* Redis writes no snapshot, or one that is as large as the log. The world checks what is stored. */
+TEST_LOOP(test_role_undoes_a_round_that_no_snapshot_makes_fit, 0, 2)
+{
+    struct world *world = world_with_small_folder(3);
+    world->fails_snapshots = world->packs = _i == 0;
+    struct process *owner = world_await_owner(world);
+    for (unsigned steps = 0; role_view(owner->role)->is_owner; world_run(world, 1))
+        ck_assert(steps++ < STEPS);
+    ck_assert_ptr_nonnull(strstr(owner->line, "no snapshot of their changes fits"));
+    world->fails_snapshots = world->has_large = false;
+    world_heal(world);
+    world_free(&world);
+}
+
+/* Either the snapshot or, while Redis writes none, the log takes most of the folder. */
+TEST_LOOP(test_role_says_that_it_is_full_before_its_folder_is, 0, 2)
+{
+    struct world *world = world_new(7);
+    world->folder_bytes = 2400;
+    world->fails_snapshots = _i == 1;
+    restart_all(world);
+    const struct role_view *view = role_view(world_await_owner(world)->role);
+    for (; !view->is_full; world_run(world, 1))
+        ck_assert(view->is_serving);
+    ck_assert_uint_gt(world->truth.size, world->folder_bytes / 3 * 2);
+    world_free(&world);
+}
+
+TEST_CASE("engine", "the state pair", .timeout_s = 60);
+
+/* Returns -1 if the pair is absent. */
+static int stage_of(struct world *world)
+{
+    struct engine_state state;
+    const struct span stored = store_get(&world->store, engine_key(world->keys, ENGINE_STATE, 0));
+    return engine_state_decode(stored, &state) ? (int)state.stage : -1;
+}
+
+/* The world's Redis tells no figures, so each load stays unfinished until the test tells some. */
+TEST(test_role_notes_a_load_that_its_process_did_not_survive)
+{
+    struct world *world = world_with_data();
+    ck_assert_int_eq(stage_of(world), ENGINE_LOADS);
+    restart_all(world);
+    struct process *owner = world_await_owner(world);
+    ck_assert_int_eq(stage_of(world), ENGINE_LOAD_FAILED);
+    role_take_figures(owner->role, &(struct engine_figures){.memory_bytes = 1 << 20}, 0);
+    world_run(world, STEPS / 8);
+    ck_assert_int_eq(stage_of(world), ENGINE_SERVES);
+    for (size_t i = 0; i < WORLD_PROCESSES; i++)
+        role_end(world->processes[i].role);
+    world_run(world, STEPS / 8);
+    ck_assert_int_eq(stage_of(world), -1);
+    world_free(&world);
+}
+
+TEST(test_role_notes_a_gap_before_its_process_ends)
+{
+    struct world *world = world_with_data();
+    world->may_fail = true;
+    restart_all(world);
+    store_delete(&world->store,
+                 engine_key(world->keys, ENGINE_PIECE, world_manifest(world).first_piece));
+    world_run(world, STEPS / 2);
+    ck_assert_int_eq(stage_of(world), ENGINE_HAS_GAP);
     world_free(&world);
 }
 

@@ -8,7 +8,7 @@
 
 enum {
     SNAPSHOT_BYTES = 24 * 1024, /* some six records */
-    FOLDER_BYTES = 1024 * 1024, /* in some worlds, whose commands then wait for snapshots */
+    FOLDER_BYTES = 400 * 1024,  /* in some worlds, whose commands then wait for snapshots */
     STEPS_MAX = 200000,         /* for anything that a world has to reach */
     LARGE_BYTES = 300 * 1024,
     HISTORY_BYTES_MAX = 1500 * 1024, /* then changes are small */
@@ -50,6 +50,33 @@ static void write_padded(struct wire_writer *out, struct span head, size_t size)
     wire_write_raw(out, span_of(zeros, size - head.size));
 }
 
+/* Returns the snapshot of a history. Free it. A packed one has a single piece. */
+static struct wire_writer pack(const struct world *self, struct span history)
+{
+    struct wire_writer packed = {0};
+    struct change change;
+    for (size_t at = 0; self->packs && at < history.size; at += change.size) {
+        memcpy(&change, history.data + at, sizeof change);
+        change.chance = wire_get_u64(history.data + at + change.size - sizeof change.chance);
+        wire_write_raw(&packed, span_of(&change, sizeof change));
+    }
+    if (!self->packs)
+        wire_write_raw(&packed, history);
+    return packed;
+}
+
+static void unpack(const struct world *self, struct span piece, struct wire_writer *history)
+{
+    struct change change;
+    for (size_t at = 0; self->packs && at < piece.size; at += sizeof change) {
+        memcpy(&change, piece.data + at, sizeof change);
+        write_padded(history, span_of(&change, offsetof(struct change, chance)), change.size);
+        wire_put_u64(history->data + history->size - sizeof change.chance, change.chance);
+    }
+    if (!self->packs)
+        wire_write_raw(history, piece);
+}
+
 /* --- the stored history ----------------------------------------------------------------------- */
 
 struct engine_manifest world_manifest(struct world *self)
@@ -75,13 +102,22 @@ static void update_truth(struct world *self)
     struct span changes;
     size_t known = 0;
     engine_head_decode(pair_of(self, ENGINE_HEAD, 0), &head);
-    for (uint64_t i = 0; i < engine_piece_count(manifest.snapshot_bytes); i++)
-        require_more(self, &known, pair_of(self, ENGINE_PIECE, manifest.first_piece + i));
-    REQUIRE(known == manifest.snapshot_bytes && manifest.first_record <= head.end);
+    uint64_t files = 0;
+    for (uint64_t i = 0; i < engine_piece_count(manifest.snapshot_bytes); i++) {
+        const struct span piece = pair_of(self, ENGINE_PIECE, manifest.first_piece + i);
+        struct wire_writer part = {0};
+        unpack(self, piece, &part);
+        require_more(self, &known, wire_writer_span(&part));
+        wire_writer_free(&part);
+        files += piece.size;
+    }
+    REQUIRE(files == manifest.snapshot_bytes && manifest.first_record <= head.end);
     for (uint64_t i = manifest.first_record; i < head.end; i++) {
         REQUIRE(!engine_record_open(pair_of(self, ENGINE_RECORD, i), &changes).bad);
         require_more(self, &known, changes);
+        files += changes.size;
     }
+    REQUIRE(files <= self->folder_bytes);
     REQUIRE(known == self->truth.size);
 }
 
@@ -181,6 +217,7 @@ static void apply(struct world *self, struct world_call *call)
     if (call->token != 0 && world_manifest(self).writes != writes)
         REQUIRE(now.size > 0 && wire_get_u64(now.data) == call->token);
     world_counts.snapshots += world_manifest(self).first_piece != first_piece;
+    world_counts.oversized += world_manifest(self).writes != writes && stored_head(self).end > end;
     if (stored_head(self).end < end)
         take_undo(self);
     update_truth(self);
@@ -243,7 +280,10 @@ static const char *prepare(void *process)
 static const char *append(void *process, enum role_file file, struct span bytes)
 {
     struct redis *redis = &((struct process *)process)->redis;
-    wire_write_raw(&redis->history, bytes);
+    if (file == ROLE_SNAPSHOT)
+        unpack(((struct process *)process)->world, bytes, &redis->history);
+    else
+        wire_write_raw(&redis->history, bytes);
     redis->flushed = redis->history.size;
     if (file == ROLE_SNAPSHOT)
         redis->loaded = redis->history.size;
@@ -295,15 +335,22 @@ static uint64_t log_size(void *process)
     return redis->flushed - redis->loaded;
 }
 
+static struct wire_writer snapshot_of(const struct process *self)
+{
+    return pack(self->world, span_of(self->redis.history.data, self->redis.snapshot_bytes));
+}
+
 static const char *read_file(void *process, enum role_file file, uint64_t offset, uint8_t *to,
                              size_t size)
 {
     const struct redis *redis = &((struct process *)process)->redis;
+    struct wire_writer snapshot =
+        file == ROLE_SNAPSHOT ? snapshot_of(process) : (struct wire_writer){0};
     size_t at = file == ROLE_LOG ? redis->loaded + offset : offset;
-    bool is_in_old_file = at < redis->snapshot_bytes;
-    REQUIRE(at + size <=
-            (file == ROLE_SNAPSHOT || is_in_old_file ? redis->snapshot_bytes : redis->flushed));
-    memcpy(to, redis->history.data + at, size);
+    size_t log_end = at < redis->snapshot_bytes ? redis->snapshot_bytes : redis->flushed;
+    REQUIRE(at + size <= (file == ROLE_SNAPSHOT ? snapshot.size : log_end));
+    memcpy(to, (file == ROLE_SNAPSHOT ? snapshot.data : redis->history.data) + at, size);
+    wire_writer_free(&snapshot);
     world_counts.groups += file == ROLE_LOG && size == ENGINE_CHUNK_BYTES;
     return NULL;
 }
@@ -468,8 +515,10 @@ static void hear_redis(struct process *self)
         role_take_pong(self->role, world->now);
     } else if (redis->is_rewriting) {
         redis->is_rewriting = false;
-        role_take_snapshot(self->role, world->now,
-                           world->has_faults && one_in(world, 20) ? 0 : redis->snapshot_bytes);
+        struct wire_writer snapshot = snapshot_of(self);
+        const bool fails = world->fails_snapshots || (world->has_faults && one_in(world, 20));
+        role_take_snapshot(self->role, world->now, fails ? 0 : snapshot.size);
+        wire_writer_free(&snapshot);
     }
 }
 
@@ -661,7 +710,8 @@ struct world *world_new(uint64_t seed)
     self->random.state = seed;
     self->keys = keys;
     self->has_work = true;
-    self->folder_bytes = seed % 8 == 4 ? FOLDER_BYTES : UINT64_MAX;
+    self->packs = seed % 8 == 4;
+    self->folder_bytes = self->packs ? FOLDER_BYTES : UINT64_MAX;
     self->keep_bytes = ROLE_KEEP_BYTES;
     self->client_calls = (struct calls){.keys = keys, .submit = submit_of_client, .store = self};
     for (size_t i = 0; i < WORLD_PROCESSES; i++) {

@@ -5,6 +5,7 @@
  * history, and each reply names the history that its command saw. Each term has one link with one
  * client, which survives its owner. After every step these must hold:
  *   - The store can be loaded, and its history only grows, unless the owner undoes a late round.
+ *   - Its snapshot and its log fit into a folder.
  *   - No command enters the engine during a late round.
  *   - Only the owner changes the manifest.
  *   - An owner starts its engine on exactly that history.
@@ -96,7 +97,7 @@ struct process {
 
 /* How often things happened, over all worlds. */
 struct world_counts {
-    uint64_t terms, replies, recalled, groups, snapshots, restores, undone;
+    uint64_t terms, replies, recalled, groups, snapshots, oversized, restores, undone;
 };
 
 struct world {
@@ -116,6 +117,8 @@ struct world {
 
     bool has_work;                     /* clients send commands */
     bool has_large;                    /* some changes and replies take several records */
+    bool packs;                        /* snapshots leave out the zeros of changes */
+    bool fails_snapshots;              /* Redis writes none */
     bool has_faults;                   /* calls, engines and processes fail at random */
     bool has_restores;                 /* the store goes back to a backup now and then */
     bool is_full;                      /* the store holds back calls that need room */

@@ -28,6 +28,7 @@ static const struct child_run NO_RUN = {.folder = -1,
                                         .last_log.file = -1,
                                         .list = -1,
                                         .lifeline = -1,
+                                        .statm = -1,
                                         .control.descriptor = -1};
 
 struct child *child_new(const struct child_config *config)
@@ -221,6 +222,7 @@ static void connect_control(struct child *self)
     run->asked_count = 0;
     run->awaits_info = false;
     ask(self, CHILD_AUTH, command);
+    ask(self, CHILD_GRANT, "CLIENT NO-EVICT ON");
     ask(self, CHILD_GRANT, "ACL SETUSER default +commandlog|get +commandlog|len +commandlog|reset");
     ask(self, CHILD_GRANT,
         "ACL SETUSER default +hotkeys|get +hotkeys|reset +hotkeys|start +hotkeys|stop");
@@ -261,12 +263,32 @@ static void look_at_trial(struct child *self, struct role *role, wire_time now)
 static void say_if_full(struct child *self, wire_time now, uint64_t refusals)
 {
     struct child_run *run = &self->run;
-    if (refusals > run->info.refusals && now >= run->complain_at) {
-        wire_warn("engine %s: refuses writes, because it has used its %" PRIu64
-                  " MiB of memory; delete keys, or raise --engine_memory_mb",
-                  self->config->name, self->config->memory_bytes >> 20);
-        run->complain_at = now + COMPLAINT_PAUSE;
-    }
+    if (refusals <= run->info.refusals || now < run->complain_at)
+        return;
+    if (run->is_full)
+        wire_warn("engine %s: refuses writes, because a takeover would have no room for more "
+                  "files; delete keys, or give %s and madkv-redis more memory",
+                  self->config->name, self->config->parent);
+    else
+        wire_warn(
+            "engine %s: refuses writes, because it has used its %" PRIu64
+            " MiB of memory; delete keys, or raise --engine_memory_mb and the memory behind it",
+            self->config->name, self->config->memory_bytes >> 20);
+    run->complain_at = now + COMPLAINT_PAUSE;
+}
+
+/* Beyond maxmemory Redis refuses only the commands that may grow the data. */
+static void set_limit(struct child *self, bool is_full)
+{
+    struct child_run *run = &self->run;
+    char command[64];
+    if (is_full == run->is_full || run->awaits_limit)
+        return;
+    snprintf(command, sizeof command, "CONFIG SET maxmemory %" PRIu64,
+             is_full ? 1 : self->config->memory_bytes);
+    run->is_full = is_full;
+    run->awaits_limit = true;
+    ask(self, CHILD_LIMIT, command);
 }
 
 static wire_time info_period(const struct child_run *run)
@@ -283,6 +305,11 @@ static void take_info(struct child *self, struct role *role, wire_time now, stru
     const uint64_t work_us =
         info.work_us - (info.work_us < run->info.work_us ? 0 : run->info.work_us);
     say_if_full(self, now, info.refusals);
+    if (info.evictions > run->info.evictions)
+        wire_say_gated(&self->gate, now,
+                       "engine %s: closed a client's connection: the commands and replies of all "
+                       "clients take more than %zu MiB in the engine; give madkv-redis more memory",
+                       self->config->name, self->config->clients_bytes >> 20);
     run->info = info;
     run->awaits_info = false;
     run->silent_periods = 0;
@@ -299,11 +326,28 @@ static void take_info(struct child *self, struct role *role, wire_time now, stru
     run->info_at = now + info_period(run);
     if (has_started) {
         child_free_loaded(self);
+        child_watch_memory(self);
         role_take_started(role, now, &info.version);
     } else if (run->is_loaded && !info.is_logging) {
         child_fail(self, CHILD_OTHER_FILE);
         give_up(self, role, now, false);
     }
+}
+
+static void weigh(struct child *self, struct role *role, wire_time now)
+{
+    if (child_must_weigh(self))
+        ask(self, CHILD_WEIGH, "INFO memory");
+    else
+        role_take_pong(role, now);
+}
+
+static void take_weight(struct child *self, struct role *role, wire_time now, struct span answer)
+{
+    if (child_check_weight(self, info_read(answer).data_bytes) != NULL)
+        give_up(self, role, now, false);
+    else
+        role_take_pong(role, now);
 }
 
 /* The role learns of the pong only behind the amends. If they change the file, it pings again. */
@@ -315,7 +359,7 @@ static void take_pong(struct child *self, struct role *role, wire_time now)
     else if (amends_write(&run->amends, &run->control.out))
         send_question(run, CHILD_AMEND);
     else
-        role_take_pong(role, now);
+        weigh(self, role, now);
 }
 
 /* The engine may have begun a new file even if it then failed to fork. If it has begun two, the
@@ -387,7 +431,11 @@ static void read_control(struct child *self, struct role *role, wire_time now)
         else if (question == CHILD_PING)
             take_pong(self, role, now);
         else if (question == CHILD_AMEND)
-            role_take_pong(role, now);
+            weigh(self, role, now);
+        else if (question == CHILD_WEIGH)
+            take_weight(self, role, now, answer);
+        else if (question == CHILD_LIMIT)
+            run->awaits_limit = false;
     }
 }
 
@@ -424,6 +472,8 @@ void child_work(struct child *self, struct role *role, wire_time now, bool is_re
     }
     if (run->is_started && now >= run->info_at)
         look_after(self, role, now);
+    if (run->is_loaded && role != NULL)
+        set_limit(self, role_view(role)->is_full);
 }
 
 const char *child_load(struct child *self, struct info *info)

@@ -11,12 +11,15 @@
 #include "client/redis/engine/rules/role.h"
 
 struct child_config {
-    const char *name;       /* of the engine, for lines */
-    struct program program; /* that is started */
-    const char *parent;     /* of its folder: an absolute path; "" if it never runs */
-    uint64_t memory_bytes;  /* beyond these it refuses writes; 0: no limit */
-    size_t reply_bytes;     /* that it keeps for one connection */
-    const char *events;     /* notify-keyspace-events */
+    const char *name;          /* of the engine, for lines */
+    struct program program;    /* that is started */
+    const char *parent;        /* of its folder: an absolute path; "" if it never runs */
+    uint64_t memory_bytes;     /* beyond these it refuses writes; 0: no limit */
+    uint64_t memory_bytes_max; /* changes that take the data beyond these are undone; 0: no limit */
+    size_t reply_bytes;        /* that it keeps for one connection */
+    size_t clients_bytes; /* of all connections; beyond these it closes the largest; 0: no limit */
+    size_t string_bytes;  /* of the longest string that it takes; 0: Redis' own limit */
+    const char *events;   /* notify-keyspace-events */
 };
 
 struct child;

@@ -108,8 +108,12 @@ const char *child_finish_files(struct child *self)
                       "user " CHILD_USER " on >%s ~* +@all\n"
                       "maxmemory %" PRIu64 "\n"
                       "client-output-buffer-limit normal %zu 0 0\n"
+                      "maxmemory-clients %zu\n"
                       "notify-keyspace-events \"%s\"\n",
-                      run->password, config->memory_bytes, config->reply_bytes, config->events);
+                      run->password, config->memory_bytes, config->reply_bytes,
+                      config->clients_bytes, config->events);
+    if (config->string_bytes != 0)
+        wire_write_format(&settings, "proto-max-bulk-len %zu\n", config->string_bytes);
     bool is_written = folder_write(run->folder, LIST, span_text(list)) &&
                       folder_write(run->folder, FOLDER_CONFIG, wire_writer_span(&settings));
     const char *problem = is_written ? NULL : fail_to_write(self);
@@ -124,6 +128,7 @@ void child_remove_files(struct child *self)
     close_file(&run->log.file);
     close_file(&run->last_log.file);
     close_file(&run->list);
+    close_file(&run->statm);
     amends_free(&run->amends);
     if (run->folder >= 0)
         folder_remove(self->path);

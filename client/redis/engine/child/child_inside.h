@@ -16,11 +16,20 @@
     "that administers it"
 
 enum {
-    CHILD_ASKED_MAX = 8, /* more than AUTH, the grants, INFO and a ping */
+    CHILD_ASKED_MAX = 12, /* more than AUTH, the grants, INFO, a ping and a new limit */
     CHILD_PATH_BYTES = sizeof FOLDER_FILES + NAME_MAX + 1, /* of a file, within the folder */
 };
 
-enum child_question { CHILD_AUTH, CHILD_GRANT, CHILD_INFO, CHILD_PING, CHILD_REWRITE, CHILD_AMEND };
+enum child_question {
+    CHILD_AUTH,
+    CHILD_GRANT,
+    CHILD_INFO,
+    CHILD_PING,
+    CHILD_REWRITE,
+    CHILD_AMEND,
+    CHILD_WEIGH, /* asks for the size of the data, before the role learns of a pong */
+    CHILD_LIMIT, /* sets maxmemory */
+};
 
 enum child_trial { CHILD_TRIAL_RUNS, CHILD_TRIAL_PASSED, CHILD_TRIAL_FAILED };
 
@@ -54,6 +63,11 @@ struct child_run {
     uint64_t snapshot_bytes;    /* of that one */
     struct info info;           /* the last one */
     wire_time complain_at;      /* no line tells of further ones earlier */
+    int statm;                  /* the engine's /proc/PID/statm; -1: none */
+    uint64_t weighed_at;        /* the size of the log when the data were last weighed */
+    uint64_t loaded_bytes;      /* memory that the data took after the load */
+    bool is_full;               /* the engine was told to refuse all growth */
+    bool awaits_limit;          /* CHILD_LIMIT is unanswered */
     struct wire_stream control; /* descriptor -1: not connected */
     enum child_question asked[CHILD_ASKED_MAX]; /* unanswered commands, the oldest first */
     size_t asked_count;                         /* how many */
@@ -90,6 +104,13 @@ uint64_t child_open_snapshot(struct child *self, char path[CHILD_PATH_BYTES]);
 /* Each frees the memory of files that the engine has loaded or written, and reads no more. */
 void child_free_snapshot(struct child *self);
 void child_free_loaded(struct child *self);
+
+/* Begins to watch the memory of the process at the other end of the control connection. */
+void child_watch_memory(struct child *self);
+/* Returns true if the data have changed, and may exceed their limit. Then ask CHILD_WEIGH. */
+bool child_must_weigh(struct child *self);
+/* Returns NULL if data of that size are within their limit. */
+const char *child_check_weight(struct child *self, uint64_t data_bytes);
 
 /* `file` is a snapshot within the folder. Returns false if no process starts. */
 bool child_begin_trial(struct child *self, char *file);

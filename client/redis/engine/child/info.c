@@ -50,9 +50,14 @@ struct info info_read(struct span answer)
 {
     char *text = wire_calloc(answer.size + 1, 1);
     memcpy(text, answer.data, answer.size);
+    const uint64_t used = sum_of(text, "\nused_memory:");
+    const uint64_t buffers =
+        sum_of(text, "\nmem_clients_normal:") + sum_of(text, "\nmem_not_counted_for_evict:");
     const struct info info = {
         .version = read_version(text),
-        .figures = {.memory_bytes = sum_of(text, "\nused_memory:"), .keys = sum_of(text, ":keys=")},
+        .figures = {.memory_bytes = used, .keys = sum_of(text, ":keys=")},
+        .data_bytes = used > buffers ? used - buffers : 0,
+        .evictions = sum_of(text, "\nevicted_clients:"),
         .refusals = sum_of(text, "\nerrorstat_OOM:count="),
         .work_us = sum_work(text),
         .has_field_ttls = sum_of(text, ",subexpiry=") + sum_of(text, "_volatile_items=") > 0,

@@ -4,11 +4,13 @@
 
 #include "client/redis/engine/rules/pairs.h"
 
-#define INFO_COMMAND "INFO server persistence memory keyspace errorstats commandstats"
+#define INFO_COMMAND "INFO server persistence memory stats keyspace errorstats commandstats"
 
 struct info {
     struct engine_version version; /* the version of the program that runs */
     struct engine_figures figures; /* the size of the engine's data */
+    uint64_t data_bytes;           /* its memory without the buffers of clients and the log */
+    uint64_t evictions;            /* clients that it closed for lack of memory, so far */
     uint64_t refusals;             /* writes refused for lack of memory, so far */
     uint64_t work_us;              /* time spent on commands that may change data, so far */
     bool has_field_ttls;           /* a field of a hash has a TTL */

@@ -9,6 +9,7 @@
 #include "client/redis/engine/links/link.h"
 #include "client/redis/engine/links/password.h"
 #include "wire/cli/say.h"
+#include "wire/cli/words.h"
 
 #define SWEEP_TIME (500 * WIRE_MS)      /* between two looks at all clients */
 #define PARTING_TIME (10 * WIRE_SECOND) /* for a client to read its last replies and close */
@@ -286,6 +287,7 @@ static void look_after(struct front *self, struct client *client)
         drop(self, client);
         return;
     }
+    outbox_compact(&stream->out, &stream->out_sent);
     if (client->is_parting && !client->is_shut && wire_stream_unsent(stream) == 0) {
         shutdown(stream->descriptor, SHUT_WR);
         client->is_shut = true;
@@ -312,7 +314,34 @@ static bool has_timed_out(const struct front *self, const struct client *client)
            self->now - uplink_heard_at(self->uplink) > timeout + SWEEP_TIME;
 }
 
-static void sweep(struct front *self)
+/* Libraries take LOADING for an error that passes, as they do a closed connection. */
+static void refuse(struct front *self, struct client *client)
+{
+    wire_write_format(&client->tcp.stream.out,
+                      "-LOADING no madkv-redis serves the engine %s, so the command was not run; "
+                      "see madkv-admin status\r\n",
+                      self->name);
+    part(self, client);
+}
+
+static void refuse_all_waiting(struct front *self)
+{
+    struct client *client, *next;
+    for (client = TAILQ_FIRST(&self->waiting); client != NULL; client = next) {
+        next = TAILQ_NEXT(client, in_waiting);
+        if (client->id == 0)
+            refuse(self, client);
+    }
+}
+
+/* A link that does not read must not cost the clients of this process all their room. */
+static uint64_t room_for_replies(const struct front *self, uint64_t held_bytes)
+{
+    const uint64_t all = self->config.pipeline_bytes, least = all / 4;
+    return held_bytes < all - least ? all - held_bytes : least;
+}
+
+static void sweep(struct front *self, bool is_unserved)
 {
     struct wire_port_client *tcp, *next;
     self->sweep_at = self->now + SWEEP_TIME;
@@ -328,7 +357,7 @@ static void sweep(struct front *self)
                            "engine %s: closed a client's connection: no owner has answered within "
                            "--timeout",
                            self->name);
-            drop(self, client);
+            (is_unserved && client->id == 0 ? refuse : drop)(self, client);
         }
     }
 }
@@ -343,7 +372,7 @@ bool front_can_forward(const struct front *self)
     return front_has_commands(self) && uplink_has_room(self->uplink);
 }
 
-wire_time front_work(struct front *self, wire_time now)
+wire_time front_work(struct front *self, wire_time now, struct front_news news)
 {
     struct client *client;
     self->now = now;
@@ -353,17 +382,20 @@ wire_time front_work(struct front *self, wire_time now)
         forward(self, client);
         touch(self, client);
     }
+    if (news.has_failed)
+        refuse_all_waiting(self);
+    if (now >= self->sweep_at)
+        sweep(self, news.is_unserved);
     while ((client = TAILQ_FIRST(&self->touched)) != NULL)
         look_after(self, client);
-    while ((client = wire_port_find_surplus(&self->port, self->config.pipeline_bytes)) != NULL) {
+    const uint64_t room = room_for_replies(self, news.held_bytes);
+    while ((client = wire_port_find_surplus(&self->port, room)) != NULL) {
         wire_say_gated(&self->gate, now,
                        "engine %s: closed a client's connection: unread replies take more than "
                        "%zu MiB (--pipeline_mb), and its own take most",
                        self->name, self->config.pipeline_bytes >> 20);
         drop(self, client);
     }
-    if (now >= self->sweep_at)
-        sweep(self);
     if (self->by_id == NULL)
         uplink_forget_clients(self->uplink);
     return self->sweep_at;

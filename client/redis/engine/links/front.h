@@ -3,7 +3,8 @@
  *
  * It never answers for the engine. A client's connection is closed if
  *   - its link to the owner was lost, after all replies that are in the log;
- *   - it has sent a command, and no owner was heard for `timeout`;
+ *   - it has sent a command, and no owner was heard for `timeout`. If none of its commands has left
+ *     this process, and the store says that no owner serves, it first gets an error;
  *   - unread replies of all clients take `pipeline_bytes`, and its own take most. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_FRONT_H
 #define MADKV_CLIENT_REDIS_ENGINE_FRONT_H
@@ -22,9 +23,17 @@ void front_free(struct front **self);
 /* Is readable when front_receive has work. */
 int front_descriptor(const struct front *self);
 void front_receive(struct front *self, wire_time now);
+
+/* What the process knows beside the front. */
+struct front_news {
+    bool is_unserved;    /* see struct role_view */
+    bool has_failed;     /* this process ends, because it cannot serve the engine */
+    uint64_t held_bytes; /* of `pipeline_bytes`, which the relay takes */
+};
+
 /* Passes on the uplink's replies, and the commands that waited. Returns when it wants to be called
  * again. */
-wire_time front_work(struct front *self, wire_time now);
+wire_time front_work(struct front *self, wire_time now, struct front_news news);
 /* Returns true if commands wait for the uplink. */
 bool front_has_commands(const struct front *self);
 /* Returns true if commands wait although the uplink has room again. */

@@ -7,6 +7,8 @@
 
 #include "wire/base/hash.h"
 
+#define PAUSE_BYTES_MAX ((size_t)16 * 1024 * 1024) /* of a link's share of command_bytes */
+
 enum { STRANGERS_MAX = 64 }; /* links that are not admitted yet; a further one closes the oldest */
 
 struct relay *relay_new(const struct relay_config *config)
@@ -18,6 +20,7 @@ struct relay *relay_new(const struct relay_config *config)
     bool is_open = wire_port_open(&self->port, &config->listener, 1);
     assert(is_open && self->engine_set >= 0);
     TAILQ_INIT(&self->peers);
+    self->pause_bytes = LINK_BATCH_BYTES;
     return self;
 }
 
@@ -276,8 +279,8 @@ static bool send_replies(struct relay *self, struct peer *peer)
             return false;
     } while (wire_stream_unsent(stream) == 0 && outbox->sent < outbox->released);
     bool reads =
-        !peer->is_lost && (peer->waiting_bytes < RELAY_PAUSE_BYTES ||
-                           (self->view->is_late && peer->waiting_bytes < self->config.reply_bytes));
+        !peer->is_lost && (peer->waiting_bytes < self->pause_bytes ||
+                           (self->view->is_late && peer->waiting_bytes < self->share_bytes));
     wire_stream_await(stream,
                       (reads ? EPOLLIN : 0u) | (wire_stream_unsent(stream) > 0 ? EPOLLOUT : 0u));
     return true;
@@ -303,6 +306,29 @@ static void look_after(struct relay *self, struct peer *peer)
         role_want_round(self->config.role);
 }
 
+static void share_memory(struct relay *self)
+{
+    const struct peer *peer;
+    size_t count = 0;
+    self->held_bytes = 0;
+    TAILQ_FOREACH(peer, &self->peers, of_relay)
+    {
+        self->held_bytes += outbox_end(&peer->outbox) - peer->outbox.sent;
+        count += peer->is_admitted;
+    }
+    count += count == 0;
+    const size_t share = self->config.command_bytes / count;
+    self->pause_bytes = share < LINK_BATCH_BYTES  ? LINK_BATCH_BYTES
+                        : share < PAUSE_BYTES_MAX ? share
+                                                  : PAUSE_BYTES_MAX;
+    self->share_bytes = self->config.reply_bytes / count;
+}
+
+uint64_t relay_held_bytes(const struct relay *self)
+{
+    return self->held_bytes;
+}
+
 /* The oldest peer first, so that a link gets its MARK as soon as its previous one is gone. */
 void relay_send(struct relay *self, wire_time now)
 {
@@ -316,4 +342,5 @@ void relay_send(struct relay *self, wire_time now)
         if (is_done(peer))
             free_peer(self, peer);
     }
+    share_memory(self);
 }

@@ -6,17 +6,16 @@
  * its commands that wait are dropped. If the role holds a reply to one of its changes, the relay
  * asks the role to abandon all that it holds.
  *
- * What a link may cost, and what happens then:
- *   - RELAY_PAUSE_BYTES of its commands wait: the link is not read meanwhile. While the role is
- *     late the limit is `reply_bytes`, so that the relay learns which clients leave.
+ * What links may cost, and what happens then. Each has an equal share of `command_bytes`.
+ *   - Its waiting commands take its share: the link is not read meanwhile. While the role is late
+ *     it has a share of `reply_bytes` instead, so that the relay learns which clients leave.
  *   - As many were relayed since the last cut, or as many replies wait: its commands wait.
- *   - Its replies take `reply_bytes`: connections that go on producing many are closed. */
+ *   - The replies of all take `reply_bytes`: on links beyond their share, connections that go on
+ *     producing many are closed. */
 #ifndef MADKV_CLIENT_REDIS_ENGINE_RELAY_H
 #define MADKV_CLIENT_REDIS_ENGINE_RELAY_H
 
 #include "client/redis/engine/child/child.h"
-
-#define RELAY_PAUSE_BYTES ((size_t)16 * 1024 * 1024)
 
 /* All of these outlive the relay. */
 struct relay_config {
@@ -26,7 +25,8 @@ struct relay_config {
     struct calls *calls;          /* checks tickets */
     struct role *role;            /* holds the outboxes */
     const struct child *child;    /* the engine */
-    size_t reply_bytes;           /* see above */
+    size_t command_bytes;         /* see above */
+    size_t reply_bytes;           /* likewise */
     uint64_t connections_max;     /* to the engine */
 };
 
@@ -43,6 +43,8 @@ void relay_receive(struct relay *self, wire_time now);
 int relay_engine_descriptor(const struct relay *self);
 /* Relays commands, and sends the replies that are released; call it after the role has worked. */
 void relay_send(struct relay *self, wire_time now);
+/* Returns the bytes of the replies that wait for all links. */
+uint64_t relay_held_bytes(const struct relay *self);
 /* See struct role_news. */
 bool relay_awaits_writers(struct relay *self);
 /* Takes the end of a call; those of others are ignored. */

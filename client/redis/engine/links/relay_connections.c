@@ -176,11 +176,11 @@ void relay_commands(struct relay *self, struct peer *peer)
     if (self->view->is_late)
         drop_clients_that_left(peer);
     if (!role_admits_commands(self->config.role) ||
-        outbox_end(&peer->outbox) - peer->outbox.sent > RELAY_PAUSE_BYTES)
+        outbox_end(&peer->outbox) - peer->outbox.sent > self->pause_bytes)
         return;
-    while (!TAILQ_EMPTY(&peer->queue) && peer->relayed_bytes < RELAY_PAUSE_BYTES)
+    while (!TAILQ_EMPTY(&peer->queue) && peer->relayed_bytes < self->pause_bytes)
         relay_one(TAILQ_FIRST(&peer->queue));
-    if (peer->relayed_bytes >= RELAY_PAUSE_BYTES)
+    if (peer->relayed_bytes >= self->pause_bytes)
         role_want_round(self->config.role);
 }
 
@@ -193,13 +193,15 @@ void relay_drop_commands(struct peer *peer)
 
 /* --- replies ---------------------------------------------------------------------------------- */
 
-/* A small reply, such as a popped job, still passes when other clients have filled the outbox. */
+/* A small reply, such as a popped job, still passes when other clients have filled the outboxes.
+ * So does any reply on a link that stays within its share. */
 static bool is_surplus(const struct relay *self, struct relayed *connection, size_t size)
 {
     const struct outbox *outbox = &connection->peer->outbox;
-    uint64_t held = outbox_end(outbox) - outbox->sent;
+    const uint64_t held =
+        outbox_end(outbox) - outbox->sent > self->share_bytes ? self->held_bytes : 0;
     connection->surplus = held > self->config.reply_bytes ? connection->surplus + size : 0;
-    return connection->surplus > SURPLUS_BYTES || held / 2 > self->config.reply_bytes;
+    return connection->surplus > SURPLUS_BYTES || held / 3 * 2 > self->config.reply_bytes;
 }
 
 static void read_replies(struct relay *self, struct relayed *connection)
@@ -210,11 +212,12 @@ static void read_replies(struct relay *self, struct relayed *connection)
         return;
     if (size > 0 && !is_surplus(self, connection, (size_t)size)) {
         write_replies(self, connection, span_of(self->bytes, (size_t)size));
+        self->held_bytes += (size_t)size;
         return;
     }
     if (size > 0)
         wire_say_gated(&self->gate, self->now,
-                       "engine %s: closed a client's connection: the replies for its host take "
+                       "engine %s: closed a client's connection: the replies for all clients take "
                        "more than %zu MiB (--pipeline_mb)",
                        self->config.name, self->config.reply_bytes >> 20);
     close_connection(self, peer, connection);

@@ -20,7 +20,7 @@ struct relayed {
     bool is_queued;                /* it is there */
     bool ends;                     /* the client sends no more */
     bool is_drained;               /* the engine had read all its commands before the last ping */
-    size_t surplus;                /* bytes of its replies since the outbox passed its limit */
+    size_t surplus;                /* bytes of its replies since the outboxes passed their limit */
     struct tally tally;            /* tells which of its replies the log needs */
     struct outbox_ranges spared;   /* its other replies */
     uint64_t change_end;           /* in the outbox, behind its last reply that the log needs */
@@ -55,6 +55,9 @@ struct relay {
     int engine_set;               /* epoll, of the connections to the engine */
     TAILQ_HEAD(, peer) peers;     /* oldest first; owned */
     uint64_t connection_count;    /* of all peers */
+    uint64_t held_bytes;          /* of the unsent replies in all outboxes */
+    size_t pause_bytes;           /* one link's share of config.command_bytes */
+    size_t share_bytes;           /* one link's share of config.reply_bytes */
     uint64_t new_writers,
         cut_writers; /* clients whose changes are answered, since the last ping, and before */
     uint64_t awaited_writers;  /* of those of the last round, so many have sent nothing since */

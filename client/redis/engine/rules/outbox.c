@@ -2,7 +2,8 @@
 
 #include <assert.h>
 
-#define KEPT_BYTES ((size_t)256 * 1024) /* capacity that an empty outbox keeps */
+#define KEPT_BYTES ((size_t)256 * 1024)         /* capacity that an empty outbox keeps */
+#define COMPACT_BYTES ((size_t)2 * 1024 * 1024) /* outbox_compact frees no fewer */
 
 struct range {
     uint64_t begin, end;
@@ -95,12 +96,24 @@ bool outbox_acknowledge(struct outbox *self, uint64_t count)
     return true;
 }
 
+void outbox_compact(struct wire_writer *bytes, size_t *begin)
+{
+    const size_t left = bytes->size - *begin;
+    if (*begin < COMPACT_BYTES || *begin < left / 4 || left == 0)
+        return;
+    memmove(bytes->data, bytes->data + *begin, left);
+    *bytes = (struct wire_writer){
+        .data = wire_realloc(bytes->data, left), .size = left, .capacity = left};
+    *begin = 0;
+}
+
 void outbox_trim(struct outbox *self)
 {
     size_t unneeded = (size_t)(self->acknowledged - self->base);
     size_t left = unneeded;
     if (unneeded == 0)
         return;
+    outbox_compact(&self->bytes, &left);
     wire_writer_drop(&self->bytes, &left, KEPT_BYTES);
     self->base += unneeded - left;
 }

@@ -55,6 +55,10 @@ bool outbox_acknowledge(struct outbox *self, uint64_t count);
 /* Frees the bytes that are acknowledged. */
 void outbox_trim(struct outbox *self);
 
+/* Frees the bytes before *begin of a large buffer of replies, once they are a fifth of it. With
+ * wire_writer_drop alone, such a buffer takes twice its bytes, and keeps that memory. */
+void outbox_compact(struct wire_writer *bytes, size_t *begin);
+
 /* Ends a cut. has_changes: the round writes records. */
 void outbox_cut(struct outbox *self, bool has_changes);
 /* Returns true if the round in flight has yet to record some bytes. */

@@ -198,6 +198,16 @@ bool engine_figures_decode(struct span bytes, struct engine_figures *figures)
     return decode_numbers(bytes, figures, sizeof *figures);
 }
 
+struct engine_value engine_state_encode(const struct engine_state *state)
+{
+    return encode_numbers(state, sizeof *state);
+}
+
+bool engine_state_decode(struct span bytes, struct engine_state *state)
+{
+    return decode_numbers(bytes, state, sizeof *state);
+}
+
 struct engine_value engine_import_encode(const struct engine_import *import)
 {
     return encode_numbers(import, sizeof *import);

@@ -32,7 +32,8 @@ enum engine_pair {
     ENGINE_OWNER = 'o',    /* struct engine_owner; its TTL is the lease */
     ENGINE_PIECE = 'p',    /* a part of a snapshot; numbered across all snapshots */
     ENGINE_RECORD = 'r',   /* bytes of the append-only file, then [link, offset, bytes]... */
-    ENGINE_TICKET = 't',   /* the public key of a madkv-redis, numbered by its hash (link.h) */
+    ENGINE_STATE = 's',  /* struct engine_state; absent if the last owner was stopped on purpose */
+    ENGINE_TICKET = 't', /* the public key of a madkv-redis, numbered by its hash (link.h) */
 };
 
 /* --- keys ------------------------------------------------------------------------------------- */
@@ -105,6 +106,21 @@ struct engine_figures {
     uint64_t keys;         /* in all its databases */
 };
 
+enum engine_stage {
+    ENGINE_SERVES,      /* the owner has loaded the data */
+    ENGINE_LOADS,       /* the owner loads them, and the load before has not failed */
+    ENGINE_FORWARDS,    /* there is no owner, and a process runs that cannot become one */
+    ENGINE_LOAD_FAILED, /* the last load has failed; the further stages also say why */
+    ENGINE_LACKS_ROOM,  /* the folder did not take the files */
+    ENGINE_HAS_GAP,     /* a piece or a record is missing */
+};
+
+/* Tells monitors and other processes why no owner serves. Released owners do not keep it. */
+struct engine_state {
+    uint64_t token; /* of the owner that wrote it; 0: a process that only forwards did */
+    uint64_t stage; /* enum engine_stage */
+};
+
 /* An import that is under way, or was interrupted. */
 struct engine_import {
     uint64_t token;     /* random, new with each attempt */
@@ -120,6 +136,8 @@ struct engine_value engine_head_encode(const struct engine_head *head);
 bool engine_head_decode(struct span bytes, struct engine_head *head);
 struct engine_value engine_figures_encode(const struct engine_figures *figures);
 bool engine_figures_decode(struct span bytes, struct engine_figures *figures);
+struct engine_value engine_state_encode(const struct engine_state *state);
+bool engine_state_decode(struct span bytes, struct engine_state *state);
 struct engine_value engine_import_encode(const struct engine_import *import);
 bool engine_import_decode(struct span bytes, struct engine_import *import);
 

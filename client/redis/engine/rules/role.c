@@ -20,6 +20,7 @@ struct role *role_new(const struct role_config *config)
     self->config = *config;
     self->random.state = config->seed;
     self->looked_at = -LOOK_LATER;
+    self->next_stage = ENGINE_LOADS;
     TAILQ_INIT(&self->outboxes);
     return self;
 }
@@ -42,7 +43,8 @@ void role_become(struct role *self, enum role_state state)
     self->state = state;
     self->view.is_owner = state >= ROLE_LOADING;
     self->view.is_serving = state == ROLE_SERVING;
-    self->view.is_late = false;
+    self->view.is_late = self->view.is_full = false;
+    self->view.is_unserved &= state != ROLE_SERVING;
 }
 
 bool role_is_due(struct role *self, wire_time at)
@@ -77,6 +79,7 @@ void role_resign(struct role *self)
         return;
     role_require_token(self);
     calls_delete(self->config.calls, ENGINE_OWNER, 0);
+    role_leave_state(self);
     self->resign_call = calls_send(self->config.calls, 0);
     if (self->view.is_owner) {
         self->config.host.stop(self->config.host.self);
@@ -146,6 +149,7 @@ static void begin_claim(struct role *self)
     calls_require(self->config.calls, ENGINE_OWNER, 0, span_of(NULL, 0));
     calls_put(self->config.calls, ENGINE_OWNER, 0, engine_value_span(&self->term.token))->life =
         (uint64_t)(self->config.lease / WIRE_MS);
+    role_put_state(self, self->next_stage);
 }
 
 /* `manifest` and `head` are as they were read: a claim that holds starts from these. */
@@ -203,6 +207,7 @@ static void look(struct role *self)
     calls_get(self->config.calls, ENGINE_MANIFEST, 0);
     calls_get(self->config.calls, ENGINE_HEAD, 0);
     calls_get(self->config.calls, ENGINE_IMPORT, 0);
+    calls_get(self->config.calls, ENGINE_STATE, 0);
     self->look_call = calls_send(self->config.calls, 0);
 }
 
@@ -299,7 +304,9 @@ static void take_look(struct role *self, struct calls_answer *answer)
         return;
     }
     self->view.owner = owner;
-    if (can_own(self, &manifest.version) && owner.token == 0 && self->now >= self->claim_at) {
+    const bool is_able = can_own(self, &manifest.version);
+    role_take_state(self, calls_next(answer), is_able);
+    if (is_able && owner.token == 0 && self->now >= self->claim_at) {
         self->term.manifest = manifest;
         self->term.head = head;
         claim(self, stored_manifest, stored_head);
@@ -315,7 +322,7 @@ void role_take_figures(struct role *self, const struct engine_figures *figures, 
 }
 
 /* The figures have the longest TTL that there is: monitors search only partitions that have pairs
- * with a TTL. */
+ * with a TTL. An engine has figures only once it has loaded. */
 static void publish_figures(struct role *self)
 {
     struct role_term *term = &self->term;
@@ -326,6 +333,7 @@ static void publish_figures(struct role *self)
     role_require_token(self);
     calls_put(self->config.calls, ENGINE_FIGURES, 0, engine_value_span(&figures))->life =
         WIRE_LIFE_MS_MAX;
+    role_put_state(self, ENGINE_SERVES);
     term->figures_call = calls_send(self->config.calls, 0);
     term->published = term->figures;
 }
@@ -403,6 +411,8 @@ void role_take_answer(struct role *self, wire_time now, const struct client_done
         self->has_existed |= answer.outcome == CALLS_HELD;
     } else if (ends(&self->resign_call, done)) {
         self->view.has_ended = self->is_ending;
+    } else if (ends(&self->alarm_call, done)) {
+        self->alarm_at = now + YIELD_TIME;
     } else if (ends(&self->relief.call, done)) {
         role_take_relief(self, &answer);
     } else if (ends(&term->figures_call, done)) {

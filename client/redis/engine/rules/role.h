@@ -26,10 +26,15 @@
  * A snapshot (role_snapshot.c) replaces the log in these cases:
  *   - The log is longer than snapshot_bytes and than the last snapshot, or takes half of its room.
  *   - A replay of the log would take 2 s longer than loading the snapshot twice.
- *   - The data have shrunk to half of the snapshot.
+ *   - The data have shrunk to half of the snapshot, or have changed while the folder is full.
  * Replaced records stay for keep_time, for processes that have yet to fetch replies, but at most
  * twice keep_bytes of them. On full disks any process deletes them at once. The log has the reply
  * to a read only if its client sent a write before it had that reply (tally.h).
+ *
+ * The folder. The next owner needs room for the snapshot and the log, so the two never exceed
+ * folder_bytes. A round that would not fit is *oversized*: the engine writes a snapshot at its cut,
+ * and its group of records stays unfinished until one call moves the head and switches to that
+ * snapshot. If that does not fit either, the owner undoes the round by a takeover.
  *
  * Each write also requires the head or the manifest as the owner left it. That stops an owner who
  * finds its token again in a store that was restored to an earlier moment. */
@@ -96,6 +101,8 @@ struct role_view {
     bool is_owner;             /* that is this process */
     bool is_serving;           /* and its engine has loaded */
     bool is_late;              /* commands have waited for the store for ROLE_LATE_TIME */
+    bool is_full;              /* the folder is nearly full, so the engine must not grow */
+    bool is_unserved;          /* the store has last said that no owner serves */
     uint64_t log_end;  /* of a serving owner: all replies in records before it are released */
     uint64_t rounds;   /* released so far */
     uint64_t renewals; /* of the lease, so far */

@@ -7,7 +7,14 @@
 
 enum role_state { ROLE_FOLLOWING, ROLE_CLAIMING, ROLE_LOADING, ROLE_STARTING, ROLE_SERVING };
 
-enum role_round { ROUND_IDLE, ROUND_CUTTING, ROUND_COMMITTING, ROUND_UNDOING };
+enum role_round {
+    ROUND_IDLE,
+    ROUND_CUTTING,
+    ROUND_POSTPONED, /* it is oversized, and is cut again after the snapshot under way */
+    ROUND_COMMITTING,
+    ROUND_PENDING, /* it is oversized, and its records wait for the switch to its snapshot */
+    ROUND_UNDOING,
+};
 
 enum role_snapshot_step {
     SNAPSHOT_NONE,
@@ -19,6 +26,8 @@ enum role_snapshot_step {
 struct role_snapshot {
     enum role_snapshot_step step; /* how far it is */
     wire_time retry_at;           /* none begins earlier */
+    bool follows_failure;         /* the last one failed, or did not fit */
+    uint64_t round;               /* the round whose cut began it, counted from 1 as view.rounds */
     uint64_t offset;              /* of the log file at its moment; a record ends there */
     bool is_placed;               /* the records up to `offset` are written; then: */
     uint64_t first_record;        /* the first one behind it */
@@ -43,6 +52,8 @@ struct role_term {
     struct engine_manifest manifest; /* as stored, or as the call in flight writes it */
     struct engine_head head;         /* likewise */
     wire_time claimed_at;            /* when the claim was sent */
+    struct engine_value state;       /* the state pair, as the last call has written it */
+    enum engine_stage stage;         /* the stage in that pair */
     uint64_t claim_call;             /* each such member is a call in flight; 0: none */
 
     uint64_t lease_call;             /* renews the lease */
@@ -61,6 +72,9 @@ struct role_term {
     bool wants_round;       /* although no reply may be held */
     uint64_t round_call;    /* writes a record, or checks the guards */
     uint64_t next_record;   /* above head.end only within a group */
+    uint64_t log_begin;     /* bytes of the log file before it are in the stored snapshot */
+    uint64_t folder_bytes;  /* config.folder_bytes, or more if this owner has loaded more */
+    bool is_oversized;      /* the round fits only with a new snapshot (role.h) */
     uint64_t position;      /* bytes of the log file before it are in records */
     uint64_t cut;           /* size of the log file at the last ping */
     wire_time waits_since;  /* for the store, or for a snapshot */
@@ -88,6 +102,9 @@ struct role {
     uint64_t look_call;            /* of a follower: reads owner, manifest and head */
     uint64_t search_call;          /* looks for records before an engine is founded */
     uint64_t found_call;           /* founds it without a claim */
+    uint64_t alarm_call;           /* writes the stage ENGINE_FORWARDS */
+    wire_time alarm_at;            /* that call is due, if there is still no owner */
+    enum engine_stage next_stage;  /* the stage that a claim writes, by the last look */
     uint64_t resign_call;          /* removes the owner pair */
     wire_time looked_at;           /* when the last look ended */
     wire_time claim_at;            /* no claim is made earlier */
@@ -123,6 +140,15 @@ void role_give_up(struct role *self, const char *why);
 /* Stops being the owner, and ends the process. */
 void role_fail(struct role *self, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
+/* --- role_state.c ----------------------------------------------------------------------------- */
+
+/* Adds the owner's state pair to the call. */
+void role_put_state(struct role *self, enum engine_stage stage);
+/* Adds to the call that resigns what the state pair has to say afterwards. */
+void role_leave_state(struct role *self);
+/* Takes the state pair of a look, after view.owner. can_own: this process could claim. */
+void role_take_state(struct role *self, struct span stored, bool can_own);
+
 /* --- role_load.c ------------------------------------------------------------------------------ */
 
 void role_begin_load(struct role *self);
@@ -135,11 +161,19 @@ void role_begin_serving(struct role *self);
 
 void role_work_on_round(struct role *self);
 void role_take_round(struct role *self, const struct calls_answer *answer);
+/* The store has the whole round. */
+void role_release(struct role *self);
 
 /* --- role_snapshot.c -------------------------------------------------------------------------- */
 
 /* Returns true if the next round should ask the engine for a snapshot. */
 bool role_needs_snapshot(struct role *self);
+/* The next ping asks the engine for a snapshot. */
+void role_begin_snapshot(struct role *self);
+/* Returns true if the folder holds the stored snapshot and the log up to the cut. */
+bool role_cut_fits(const struct role *self);
+/* Sets view.is_full. */
+void role_note_if_full(struct role *self);
 /* Returns true if the manifest is about to switch to a snapshot. No round begins meanwhile. */
 bool role_is_switching(const struct role *self);
 /* Returns true if commands have to wait for the snapshot under way, which shortens the log. */

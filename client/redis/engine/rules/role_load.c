@@ -4,6 +4,12 @@
 #include <assert.h>
 #include <inttypes.h>
 
+static void fail_to_write(struct role *self, const char *problem)
+{
+    self->term.stage = ENGINE_LACKS_ROOM;
+    role_fail(self, "%s", problem);
+}
+
 void role_begin_load(struct role *self)
 {
     struct role_term *term = &self->term;
@@ -34,6 +40,8 @@ void role_work_on_load(struct role *self)
         return;
     }
     role_become(self, ROLE_STARTING);
+    if (term->stage > ENGINE_LOAD_FAILED)
+        term->stage = ENGINE_LOAD_FAILED; /* the earlier cause is mended */
     term->started_at = self->now;
     const char *problem = self->config.host.start(self->config.host.self);
     if (problem != NULL)
@@ -65,6 +73,7 @@ void role_take_load(struct role *self, struct calls_answer *answer)
         return;
     for (size_t count = calls_fetch_take(&term->fetch, answer); count > 0; count--) {
         if (!open_pair(term, calls_next(answer), &bytes)) {
+            term->stage = ENGINE_HAS_GAP;
             role_fail(self,
                       "its log has a gap: %s %" PRIu64 " is missing or damaged; restore a backup, "
                       "or begin empty under another --engine name",
@@ -74,7 +83,7 @@ void role_take_load(struct role *self, struct calls_answer *answer)
         const char *problem = self->config.host.append(self->config.host.self,
                                                        is_piece ? ROLE_SNAPSHOT : ROLE_LOG, bytes);
         if (problem != NULL) {
-            role_fail(self, "%s", problem);
+            fail_to_write(self, problem);
             return;
         }
         term->fetch.next++;
@@ -84,12 +93,14 @@ void role_take_load(struct role *self, struct calls_answer *answer)
 void role_begin_serving(struct role *self)
 {
     struct role_term *term = &self->term;
+    const uint64_t loaded = term->loaded_bytes + term->position;
     role_become(self, ROLE_SERVING);
+    term->folder_bytes = loaded > self->config.folder_bytes ? loaded : self->config.folder_bytes;
+    term->cut = term->position;
     self->view.log_end = term->head.end;
     term->recent = term->head;
     role_say(self, false, "this madkv-redis is the owner; it loaded %" PRIu64 " bytes in %.2f s",
-             term->loaded_bytes + term->position,
-             (double)(self->now - term->claimed_at) / WIRE_SECOND);
+             loaded, (double)(self->now - term->claimed_at) / WIRE_SECOND);
 }
 
 /* A newer program may write commands that an older one cannot load. So the manifest names it before

@@ -97,6 +97,45 @@ static bool is_quiet(struct role *self)
     return host->log_size(host->self) == self->term.cut;
 }
 
+/* Returns true if the round can be committed now. A snapshot that began before its cut lacks the
+ * changes that do not fit. */
+static bool make_room(struct role *self)
+{
+    struct role_term *term = &self->term;
+    term->is_oversized = !role_cut_fits(self);
+    if (!term->is_oversized)
+        return true;
+    if (term->snapshot.round == self->view.rounds + 1)
+        return true;
+    if (term->snapshot.step != SNAPSHOT_NONE) {
+        term->round = ROUND_POSTPONED;
+    } else {
+        role_begin_snapshot(self);
+        ping(self, true);
+    }
+    return false;
+}
+
+/* An oversized round waits for a snapshot. After a switch that is in doubt, only the next owner
+ * knows whether the round counts. */
+static void work_on_oversized(struct role *self)
+{
+    struct role_term *term = &self->term;
+    if (term->is_abandoned) {
+        if (term->upkeep_call == 0)
+            end_abandoned(self, term->head.end == self->view.log_end);
+    } else if (term->snapshot.step != SNAPSHOT_NONE) {
+        return;
+    } else if (term->round == ROUND_POSTPONED) {
+        term->round = ROUND_CUTTING;
+        ping(self, false);
+    } else {
+        role_give_up(self, "the last commands are undone, because no snapshot of their changes "
+                           "fits; write less at once, or give --engine_dir and madkv-redis more "
+                           "memory");
+    }
+}
+
 static bool holds_replies(const struct role *self)
 {
     const struct outbox *outbox;
@@ -112,6 +151,11 @@ void role_work_on_round(struct role *self)
 {
     struct role_term *term = &self->term;
     note_if_late(self);
+    role_note_if_full(self);
+    if (term->round == ROUND_POSTPONED || term->round == ROUND_PENDING) {
+        work_on_oversized(self);
+        return;
+    }
     if (term->round == ROUND_IDLE && term->is_abandoned) {
         undo(self);
         return;
@@ -124,7 +168,7 @@ void role_work_on_round(struct role *self)
     if (self->news.awaits_writers && !role_is_due(self, term->gather_until))
         return;
     if (rewrites)
-        term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING, .work = term->work};
+        role_begin_snapshot(self);
     term->wants_round = false;
     term->round = ROUND_CUTTING;
     ping(self, rewrites);
@@ -184,7 +228,7 @@ static void commit(struct role *self)
     if (writes) {
         calls_put(calls, ENGINE_RECORD, term->next_record++, wire_writer_span(&self->record));
         term->head.bytes += self->record.size;
-        if (!must_record(self))
+        if (!must_record(self) && !term->is_oversized)
             term->head.end = term->next_record;
         next = engine_head_encode(&term->head);
         calls_put(calls, ENGINE_HEAD, 0, engine_value_span(&next));
@@ -207,6 +251,8 @@ void role_take_pong(struct role *self, wire_time now)
         return;
     }
     assert(term->cut >= term->position && term->cut >= term->snapshot.offset);
+    if (!make_room(self))
+        return;
     TAILQ_FOREACH(outbox, &self->outboxes, of_role)
     outbox_cut(outbox, term->cut > term->position);
     term->round = ROUND_COMMITTING;
@@ -216,9 +262,10 @@ void role_take_pong(struct role *self, wire_time now)
 
 /* --- the release ------------------------------------------------------------------------------ */
 
-static void release(struct role *self)
+void role_release(struct role *self)
 {
     struct outbox *outbox;
+    self->term.is_oversized = false;
     TAILQ_FOREACH(outbox, &self->outboxes, of_role)
     outbox->released = outbox->cut;
     self->view.log_end = self->term.head.end;
@@ -242,8 +289,10 @@ void role_take_round(struct role *self, const struct calls_answer *answer)
     if (!role_has_held(self, answer))
         return;
     role_place_snapshot(self);
-    if (self->term.head.end < self->term.next_record)
+    if (self->term.is_oversized && !must_record(self))
+        self->term.round = ROUND_PENDING;
+    else if (self->term.head.end < self->term.next_record)
         commit(self);
     else
-        release(self);
+        role_release(self);
 }

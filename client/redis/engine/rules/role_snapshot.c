@@ -7,6 +7,7 @@
 #include "client/redis/engine/rules/role_inside.h"
 
 #include <assert.h>
+#include <inttypes.h>
 
 #define RETRY_TIME (10 * WIRE_SECOND) /* after a snapshot that the engine could not write */
 #define WORK_TIME                                                                                  \
@@ -28,17 +29,38 @@ static uint64_t log_bytes(const struct role_term *term)
     return term->head.bytes - term->manifest.skipped_bytes;
 }
 
-/* What the next owner's folder has beside the snapshot; a tenth is left for the last rounds. */
-static uint64_t room_for_log(const struct role *self)
+/* Returns the size of the files that the next owner would load after the last cut. */
+static uint64_t files_bytes(const struct role_term *term)
 {
-    const uint64_t room = self->config.folder_bytes - self->config.folder_bytes / 10;
-    const uint64_t least = self->config.folder_bytes / 8, used = self->term.manifest.snapshot_bytes;
-    return room > used + least ? room - used : least;
+    return term->manifest.snapshot_bytes + term->cut - term->log_begin;
+}
+
+bool role_cut_fits(const struct role *self)
+{
+    return files_bytes(&self->term) <= self->term.folder_bytes;
+}
+
+/* A quarter of the folder stays for commands that shrink the data. Only a snapshot that has failed
+ * makes the log count: otherwise the next one replaces it. */
+void role_note_if_full(struct role *self)
+{
+    const struct role_term *term = &self->term;
+    const uint64_t lasting =
+        term->snapshot.follows_failure ? files_bytes(term) : term->manifest.snapshot_bytes;
+    self->view.is_full = lasting > term->folder_bytes / 4 * 3;
+}
+
+/* What the next owner's folder has beside the snapshot; a quarter is left for the last rounds. */
+static uint64_t room_for_log(const struct role_term *term)
+{
+    return (term->folder_bytes - term->manifest.snapshot_bytes) / 4 * 3;
 }
 
 bool role_is_crowded(const struct role *self)
 {
-    return self->term.snapshot.step != SNAPSHOT_NONE && log_bytes(&self->term) > room_for_log(self);
+    const struct role_term *term = &self->term;
+    return term->is_oversized ||
+           (term->snapshot.step != SNAPSHOT_NONE && log_bytes(term) > room_for_log(term));
 }
 
 /* The stored data and the time of a takeover follow the engine's data, whatever led to them. */
@@ -49,12 +71,22 @@ bool role_needs_snapshot(struct role *self)
     const uint64_t records = term->head.end - term->manifest.first_record;
     const uint64_t weight = log_bytes(term) + records * RECORD_WEIGHT;
     const bool is_long = (weight > self->config.snapshot_bytes && weight > size) ||
-                         log_bytes(term) > room_for_log(self) / 2;
+                         log_bytes(term) > room_for_log(term) / 2;
     const bool is_slow =
         term->work > WORK_TIME + 2 * (wire_time)(size / LOADED_BYTES_IN_MS) * WIRE_MS;
     const bool has_shrunk = memory > 0 && size / 2 > memory;
     return term->snapshot.step == SNAPSHOT_NONE && records > 0 &&
-           (is_long || is_slow || has_shrunk) && role_is_due(self, term->snapshot.retry_at);
+           (is_long || is_slow || has_shrunk || self->view.is_full) &&
+           role_is_due(self, term->snapshot.retry_at);
+}
+
+void role_begin_snapshot(struct role *self)
+{
+    struct role_term *term = &self->term;
+    term->snapshot = (struct role_snapshot){.step = SNAPSHOT_WRITING,
+                                            .follows_failure = term->snapshot.follows_failure,
+                                            .round = self->view.rounds + 1,
+                                            .work = term->work};
 }
 
 void role_take_new_file(struct role *self, uint64_t offset)
@@ -80,6 +112,7 @@ void role_take_snapshot(struct role *self, wire_time now, uint64_t size)
     assert(snapshot->step == SNAPSHOT_WRITING);
     snapshot->step = size > 0 ? SNAPSHOT_UPLOADING : SNAPSHOT_NONE;
     snapshot->size = size;
+    snapshot->follows_failure |= size == 0;
     snapshot->retry_at = size > 0 ? now : now + RETRY_TIME;
 }
 
@@ -92,9 +125,15 @@ void role_write_manifest(struct role *self, struct engine_manifest next)
     const struct engine_value before = engine_manifest_encode(&term->manifest);
     const struct engine_value after = engine_manifest_encode(&next);
     const struct engine_value head = engine_head_encode(&term->head);
+    struct engine_value moved;
     role_require_token(self);
     if (term->snapshot.step == SNAPSHOT_SWITCHING)
         calls_require(self->config.calls, ENGINE_HEAD, 0, engine_value_span(&head));
+    if (term->snapshot.step == SNAPSHOT_SWITCHING && term->round == ROUND_PENDING) {
+        term->head.end = term->next_record;
+        moved = engine_head_encode(&term->head);
+        calls_put(self->config.calls, ENGINE_HEAD, 0, engine_value_span(&moved));
+    }
     calls_require(self->config.calls, ENGINE_MANIFEST, 0, engine_value_span(&before));
     calls_put(self->config.calls, ENGINE_MANIFEST, 0, engine_value_span(&after));
     term->manifest = next;
@@ -111,8 +150,11 @@ void role_take_upkeep(struct role *self, const struct calls_answer *answer)
     if (!role_is_crowded(self))
         self->term.upkeep_at =
             self->now + wire_time_min(self->now - self->term.upkeep_at, WIRE_SECOND);
-    if (self->term.snapshot.step == SNAPSHOT_SWITCHING)
+    if (self->term.snapshot.step == SNAPSHOT_SWITCHING) {
         self->term.snapshot.step = SNAPSHOT_NONE;
+        if (self->term.round == ROUND_PENDING)
+            role_release(self);
+    }
     if (self->state == ROLE_STARTING)
         role_begin_serving(self);
 }
@@ -151,11 +193,29 @@ static void upload_piece(struct role *self, struct engine_manifest next)
     role_write_manifest(self, next);
 }
 
-/* Between two rounds, so that the stored log has all changes that the snapshot holds. */
+/* The upkeep deletes the pieces. */
+static void drop_snapshot(struct role *self)
+{
+    struct role_snapshot *snapshot = &self->term.snapshot;
+    role_say(
+        self, true,
+        "a snapshot of %" PRIu64 " bytes and its log exceed the %" PRIu64 " bytes that a "
+        "takeover has for files; delete keys, or give --engine_dir and madkv-redis more memory",
+        snapshot->size, self->term.folder_bytes);
+    *snapshot = (struct role_snapshot){.follows_failure = true, .retry_at = self->now + RETRY_TIME};
+    self->deadline = self->now; /* a round may wait for this snapshot */
+}
+
+/* Only while no round writes, so that the stored records have all changes that the snapshot holds. */
 static void switch_to_snapshot(struct role *self, struct engine_manifest next)
 {
     struct role_snapshot *snapshot = &self->term.snapshot;
-    assert(snapshot->is_placed && snapshot->first_record <= self->term.head.end);
+    assert(snapshot->is_placed && snapshot->first_record <= self->term.next_record);
+    if (snapshot->size + self->term.position - snapshot->offset > self->term.folder_bytes) {
+        drop_snapshot(self);
+        return;
+    }
+    self->term.log_begin = snapshot->offset;
     next.first_piece = end_of_snapshot(&next);
     next.snapshot_bytes = snapshot->size;
     next.first_record = snapshot->first_record;
@@ -204,7 +264,8 @@ void role_work_on_upkeep(struct role *self)
         return;
     age_records(self);
     if (role_is_switching(self)) {
-        if (term->round == ROUND_IDLE)
+        if (term->round == ROUND_IDLE || term->round == ROUND_POSTPONED ||
+            term->round == ROUND_PENDING)
             switch_to_snapshot(self, next);
     } else if (role_is_due(self, term->upkeep_at)) {
         if (delete_garbage(self, &next))
