@@ -41,7 +41,7 @@ MARKED = {
 SLOW_FILES = """apply backup bench benchmark chain checkpoint claim course crash disk failover feature fuzz handover
     hostile hosts inspect lifecycle load measure metrics mixed mixed_deal outage package partition rebirth recovery repair
     replace report resize rolling runs service snapshot sockets space spread upgrade ycsb engine_data engine_outage
-    engine_program redis_failover redis_history redis_limit redis_mixed redis_notify redis_partition
+    engine_budget engine_program redis_failover redis_history redis_limit redis_mixed redis_notify redis_partition
     redis_script""".split()
 # Of those files, these tests are in the first tier, so that it has one for each promise.
 PROMISES = """test_leader_killed_under_load_is_replaced_and_catches_up

@@ -4,6 +4,8 @@
 
 #include "client/net/net.h"
 #include "client/redis/engine/rules/calls.h"
+#include "tools/monitor/outage.h"
+#include "tools/monitor/trouble.h"
 
 /* The client of one partition. */
 struct reader {
@@ -56,7 +58,8 @@ static bool take_pairs(struct calls_answer *answer, struct picture_engine *engin
     struct engine_manifest manifest;
     struct engine_head head;
     struct engine_figures figures;
-    struct engine_owner owner;
+    struct engine_owner owner = {0};
+    struct engine_state state;
     if (answer->outcome != CALLS_HELD || !engine_manifest_decode(calls_next(answer), &manifest) ||
         !engine_head_decode(calls_next(answer), &head))
         return false;
@@ -71,6 +74,8 @@ static bool take_pairs(struct calls_answer *answer, struct picture_engine *engin
         memcpy(engine->owner, owner.address, sizeof engine->owner);
         engine->pid = owner.pid;
     }
+    if (engine_state_decode(calls_next(answer), &state))
+        outage_take_state(engine, &state, owner.token);
     return true;
 }
 
@@ -82,6 +87,7 @@ static bool read_engine(struct reader *reader, struct picture_engine *engine)
     calls_get(&calls, ENGINE_HEAD, 0);
     calls_get(&calls, ENGINE_FIGURES, 0);
     calls_get(&calls, ENGINE_OWNER, 0);
+    calls_get(&calls, ENGINE_STATE, 0);
     calls_send(&calls, 0);
     engine_keys_free(&calls.keys);
     calls_free(&calls);
@@ -144,4 +150,6 @@ void engines_gather(struct picture *picture)
             has_ttls(group))
             read_partition(picture, group, deadline);
     }
+    if (picture->engine_count > 0)
+        trouble_find(picture);
 }

@@ -9,7 +9,7 @@
 
 #define ENGINES_MS 1000 /* for all partitions; engines that are not read by then are left out */
 
-/* Adds the engines to the picture, by name. */
+/* Adds the engines to the picture, by name, and their troubles. */
 void engines_gather(struct picture *picture);
 
 #endif

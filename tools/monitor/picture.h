@@ -113,6 +113,8 @@ struct picture_engine {
     uint64_t memory_bytes, keys;       /* as its last owner told */
     uint64_t snapshot_bytes;           /* a takeover loads these ... */
     uint64_t log_bytes, log_records;   /* ... and these */
+    bool is_unserved;                  /* no owner serves it, and that is not on purpose */
+    uint64_t stage;                    /* if is_unserved: its last enum engine_stage */
 };
 
 struct picture {

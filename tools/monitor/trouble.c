@@ -8,6 +8,7 @@
 #include "tools/monitor/change.h"
 #include "tools/monitor/compare.h"
 #include "tools/monitor/evidence.h"
+#include "tools/monitor/outage.h"
 #include "tools/monitor/stages.h"
 #include "tools/monitor/words.h"
 #include "wire/log/feature.h"
@@ -467,6 +468,16 @@ static bool replica_has_other_list(const struct subject *of, char text[PICTURE_R
                wire_node_text(of->listed->group, of->listed->id, other));
 }
 
+static bool group_has_engine_down(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return outage_find_down(of->picture, of->group->id, text);
+}
+
+static bool group_has_engine_left(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return outage_find_left(of->picture, of->group->id, text);
+}
+
 /* --- all ---------------------------------------------------------------------------------------
  */
 
@@ -533,6 +544,7 @@ void trouble_find(struct picture *picture)
     struct subject of = {.picture = picture,
                          .newest = compare_newest(picture),
                          .listed = compare_common_list(picture)};
+    picture->trouble_count = picture->notice_count = 0;
     for (int kind = 0; kind < NOTICE_KIND_END; kind++) {
         for (size_t g = 0; g < picture->group_count; g++) {
             of.group = &picture->groups[g];

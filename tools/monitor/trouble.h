@@ -89,7 +89,9 @@
     X(BAD_LIST, "bad_list", true, replica_has_bad_list,                                            \
       "copy a good file `clients` to it; its log says what is wrong")                              \
     X(OTHER_LIST, "other_list", true, replica_has_other_list,                                      \
-      "copy the newest file `clients` to every node")
+      "copy the newest file `clients` to every node")                                              \
+    X(ENGINE_DOWN, "engine_down", false, group_has_engine_down,                                    \
+      "do what the log of its madkv-redis says; start one that may become the owner")
 
 /* Notices, in the same form. They leave a cluster healthy, because it serves as it should. */
 #define NOTICES(X)                                                                                 \
@@ -100,7 +102,9 @@
     X(OLDER_VERSION, "older_version", true, replica_runs_older_version,                            \
       "finish the upgrade: replace its program, and restart it")                                   \
     X(FEATURES_WAIT, "features_wait", false, group_waits_for_features,                             \
-      "start all its replicas with this version once")
+      "start all its replicas with this version once")                                             \
+    X(ENGINE_LEFT, "engine_left", false, group_has_engine_left,                                    \
+      "start a madkv-redis with that --engine")
 
 enum trouble_kind {
 #define X(name, word, scope, find, remedy) TROUBLE_##name,
@@ -122,7 +126,7 @@ struct picture_trouble {
     char text[PICTURE_REASON_BYTES]; /* a sentence for people, safe to show */
 };
 
-/* Appends all troubles and notices to the picture, whose groups are complete, and sets `healthy` and `reason`. */
+/* Lists all troubles and notices anew in the picture, whose groups are complete, and sets `healthy` and `reason`. */
 void trouble_find(struct picture *picture);
 
 /* "disk_full" */

@@ -4,6 +4,7 @@
 #include "tests/unit/monitor/canned.h"
 #include "tests/unit/support/test.h"
 #include "tools/monitor/compare.h"
+#include "tools/monitor/outage.h"
 #include "tools/monitor/view/render.h"
 #include "tools/monitor/trouble.h"
 #include "wire/log/feature.h"
@@ -263,6 +264,26 @@ static void stall_move(void)
     say(S01, "topology.unchanged_ms", 60000);
 }
 
+static struct picture_engine engine; /* of the next picture, if it has a name */
+
+static void fail_engine(void)
+{
+    engine = (struct picture_engine){.name = "jobs"};
+    outage_take_state(&engine, &(struct engine_state){7, ENGINE_LACKS_ROOM}, 0);
+}
+
+/* Adds the engine as engines_gather does. */
+static struct picture *picture_with_engine(void)
+{
+    struct picture *picture = canned_picture(&canned);
+    picture->engines = wire_calloc(1, sizeof engine);
+    picture->engines[0] = engine;
+    picture->engine_count = engine.name[0] != '\0';
+    engine = (struct picture_engine){0};
+    trouble_find(picture);
+    return picture;
+}
+
 static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_NO_WRITE] = offer_evidence,
     [TROUBLE_BEHIND] = pass_write,
@@ -302,6 +323,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_MISSES_PARTITION] = miss_partition,
     [TROUBLE_BAD_LIST] = spoil_list,
     [TROUBLE_OTHER_LIST] = miss_list,
+    [TROUBLE_ENGINE_DOWN] = fail_engine,
 };
 
 /* --- where it is told ----------------------------------------------------------------------------
@@ -335,7 +357,7 @@ TEST_LOOP(test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT)
     ck_assert_msg(causes[kind] != NULL, "%s: this test does not bring it about",
                   trouble_word(kind));
     causes[kind]();
-    struct picture *picture = canned_picture(&canned);
+    struct picture *picture = picture_with_engine();
     const struct picture_trouble *trouble = find(picture, kind);
     trouble_name(trouble, name);
     ck_assert(!picture->healthy); /* which the exit status says */
@@ -356,6 +378,25 @@ TEST_LOOP(test_every_trouble_is_told_everywhere, 0, TROUBLE_KIND_COUNT)
     assert_has(&out, text);
     picture_free(&picture);
     wire_writer_free(&out);
+}
+
+static const struct {
+    enum engine_stage stage; /* as the owner with token 7 wrote it */
+    uint64_t owner;          /* the token of the current one */
+    size_t troubles, notices;
+} ENGINES[] = {{ENGINE_SERVES, 7, 0, 0},      {ENGINE_SERVES, 0, 0, 1},
+               {ENGINE_LOADS, 7, 0, 0},       {ENGINE_LOADS, 0, 1, 0},
+               {ENGINE_LOAD_FAILED, 7, 1, 0}, {ENGINE_LOAD_FAILED, 9, 0, 0},
+               {ENGINE_HAS_GAP + 1, 0, 1, 0}};
+
+TEST_EACH(test_engine_is_down_only_after_a_load_has_failed, ENGINES)
+{
+    engine = (struct picture_engine){.name = "jobs"};
+    outage_take_state(&engine, &(struct engine_state){7, ENGINES[_i].stage}, ENGINES[_i].owner);
+    struct picture *picture = picture_with_engine();
+    ck_assert_uint_eq(picture->trouble_count, ENGINES[_i].troubles);
+    ck_assert_uint_eq(picture->notice_count, ENGINES[_i].notices);
+    picture_free(&picture);
 }
 
 TEST(test_full_disks_are_the_headline_and_a_metric)
