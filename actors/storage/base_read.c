@@ -216,7 +216,8 @@ bool base_view_is_dear(void *self)
     const struct view *view = self;
     uint64_t grown = database_extent(view->base->env) - view->extent;
     return atomic_load(&view->base->full) ||
-           (grown >= (uint64_t)WIRE_SPARED_BYTES && base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES);
+           (grown >= (uint64_t)WIRE_SPARED_BYTES &&
+            base_room_free(&view->base->room) < grown + 2 * STORE_LOW_BYTES);
 }
 
 bool base_view_starves(void *self)

@@ -5,9 +5,9 @@
 #include "actors/storage/gaps.h"
 
 enum {
-    STEP_BYTES = 2 << 20,    /* the file reserves a multiple of it, to save system calls */
-    FLOOR_BYTES = 6 << 20,   /* it reserves so much on any disk, for the checkpoints of deletes */
-    AMPLE_BYTES = 256 << 20, /* a disk with so much free space can spare any reserve */
+    STEP_BYTES = 2 << 20,     /* the file reserves a multiple of it, to save system calls */
+    FLOOR_BYTES = 6 << 20,    /* it reserves so much on any disk, for the checkpoints of deletes */
+    AMPLE_BYTES = 256 << 20,  /* a disk with so much free space can spare any reserve */
     GAP_BYTES_MAX = 32 << 20, /* a trial takes time and memory in proportion */
     MAP_SHARE = 32,           /* deletes need pages, too: new values leave them one such part */
 };
@@ -96,7 +96,8 @@ void base_measure_gaps(struct base *self)
         return;
     pthread_mutex_lock(&self->view_lock);
     if (!atomic_load(&self->viewed) && base_is_short(self)) {
-        int code = gaps_measure(self->env, self->tables[META], &self->read_lock, bytes, &value_bytes);
+        int code =
+            gaps_measure(self->env, self->tables[META], &self->read_lock, bytes, &value_bytes);
         if (code != 0)
             base_die(self, "its free pages cannot be measured", code);
         self->gaps_id = id;

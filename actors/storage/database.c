@@ -526,7 +526,8 @@ static void shorten(int file, uint64_t size, uint64_t allocated_bytes)
 static bool has_run_out(MDB_env *env)
 {
     const char *directory;
-    return mdb_env_get_path(env, &directory) == 0 && !disk_has_room(directory, FULL_BYTES) && !is_broken(env);
+    return mdb_env_get_path(env, &directory) == 0 && !disk_has_room(directory, FULL_BYTES) &&
+           !is_broken(env);
 }
 
 /* Nothing of a transaction without room counts, so it can be tried again. No other transaction
@@ -540,8 +541,8 @@ int database_commit(MDB_env *env, MDB_txn *txn)
         return mdb_env_sync(env, 1) != 0 ? EIO : 0;
     if (code == EIO && has_run_out(env))
         code = ENOSPC;
-    if ((code == ENOSPC || code == EDQUOT) && bytes_of(env) > database_extent(env) && !is_broken(env) &&
-        mdb_env_get_fd(env, &file) == 0)
+    if ((code == ENOSPC || code == EDQUOT) && bytes_of(env) > database_extent(env) &&
+        !is_broken(env) && mdb_env_get_fd(env, &file) == 0)
         shorten(file, database_extent(env), reserved);
     return code;
 }

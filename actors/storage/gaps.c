@@ -32,7 +32,8 @@ static int search(MDB_env *env, MDB_dbi table, uint64_t total_bytes, uint64_t *v
     size_t fitting = 0;
     size_t too_many = WIRE_VALUE_BYTES_MAX / page_bytes + 2;
     for (size_t pages = too_many - 1; pages > fitting; pages = (fitting + too_many) / 2) {
-        int code = try_size(env, table, total_bytes, pages * page_bytes - SMR_BASE_VALUE_HEAD_BYTES);
+        int code =
+            try_size(env, table, total_bytes, pages * page_bytes - SMR_BASE_VALUE_HEAD_BYTES);
         if (code == 0)
             fitting = pages;
         else if (code == MDB_MAP_FULL)

@@ -15,7 +15,8 @@ static void checkpoint_figures(const struct applier *self, wire_time now, struct
     if (self->reported_limit.value_bytes_max != 0)
         wire_figure_number(out, "state.value_bytes_max", self->reported_limit.value_bytes_max);
     if (base->ops->compaction != NULL) {
-        wire_figure_number(out, "state.room_bytes", self->space.fresh_bytes + applier_reusable_bytes(self));
+        wire_figure_number(out, "state.room_bytes",
+                           self->space.fresh_bytes + applier_reusable_bytes(self));
         base->ops->compaction->figures(base->self, out);
     }
     if (self->saved_at != 0)

@@ -83,14 +83,14 @@ struct applier {
     size_t log_bytes;                           /* of batches applied since the last freeze */
     uint8_t replica_count;                      /* r */
     bool froze;                                 /* a checkpoint was begun in this life */
-    bool is_behind;             /* many slots are chosen that are still to be applied */
-    struct buf *image;          /* of the checkpoint being written; NULL: none is */
-    wire_time look_at;          /* when to check the free disk space next */
-    size_t looked_bytes;        /* unsaved_bytes() at the last look */
-    uint64_t room;              /* free bytes of the disk, as of then, and ... */
-    uint64_t reserved;          /* ... the part of them that the base has allocated already */
-    uint64_t need;              /* free bytes that the next checkpoint needs */
-    uint64_t spare;             /* free bytes in the base's file beyond that need */
+    bool is_behind;              /* many slots are chosen that are still to be applied */
+    struct buf *image;           /* of the checkpoint being written; NULL: none is */
+    wire_time look_at;           /* when to check the free disk space next */
+    size_t looked_bytes;         /* unsaved_bytes() at the last look */
+    uint64_t room;               /* free bytes of the disk, as of then, and ... */
+    uint64_t reserved;           /* ... the part of them that the base has allocated already */
+    uint64_t need;               /* free bytes that the next checkpoint needs */
+    uint64_t spare;              /* free bytes in the base's file beyond that need */
     struct smr_base_space space; /* as of then; all 0 if the base has no file */
     struct applier_limit reported_limit; /* as the last APPLIED said */
     uint64_t saved_live;        /* the machine's live_bytes in the last durable checkpoint ... */

@@ -17,7 +17,7 @@
 enum {
     ROOM_BYTES_MIN = 64 << 20, /* a replica with less room gets a notice, and so does one ... */
     ROOM_SHARE = 4,            /* ... that cannot grow by such a part of its data beyond that */
-    STALL_US = 1000000, /* a leader that waits so long for its own disk is named */
+    STALL_US = 1000000,        /* a leader that waits so long for its own disk is named */
     KEPT_MS = 1000,     /* keys that wait so long for a partition without a leader are named */
     REACH_MS = 10000,   /* a leader has so long to find the leader of another group */
     STALLED_MS = 60000, /* an order that makes no progress for so long is a problem */
@@ -315,7 +315,8 @@ static bool replica_has_little_room(const struct subject *of, char text[PICTURE_
     if (of->replica->is_full || of->replica->is_low)
         return false;
     if (limit.known)
-        return say(text, "%s has room only for values of up to %s", of->name, words_bytes(bytes, limit));
+        return say(text, "%s has room only for values of up to %s", of->name,
+                   words_bytes(bytes, limit));
     return room.known && room.value < ROOM_BYTES_MIN + data_bytes / ROOM_SHARE &&
            say(text, "%s has room for only %s more", of->name, words_bytes(bytes, room));
 }

@@ -31,6 +31,7 @@ actors_test_exe = executable(
   'marks_test.c',
   'small_file_test.c',
   'socket_test.c',
+  'space_test.c',
   'speaker_test.c',
   'state_lives_test.c',
   'state_model.c',
@@ -42,8 +43,9 @@ actors_test_exe = executable(
   'toy.c',
   include_directories: root_inc,
   dependencies: [actors_dep, support_dep, check_dep],
-  # runtime_test.c watches a thread fall asleep, toy.c stops the clock, and state_model.c measures commits.
-  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now,--wrap=mdb_txn_commit',
+  # runtime_test.c watches a thread fall asleep, toy.c stops the clock, state_model.c measures commits, and
+  # space_test.c sets a quota.
+  link_args: '-Wl,--wrap=bell_arm,--wrap=selector_wait,--wrap=clock_now,--wrap=mdb_txn_commit,--wrap=disk_allocate',
 )
 # They take longest, so two halves run at a time. Some tests end their process, so each gets its own.
 foreach half, filter : {'wire': 'CK_EXCLUDE_TAGS', 'disk': 'CK_INCLUDE_TAGS'}

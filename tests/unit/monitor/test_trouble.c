@@ -127,6 +127,11 @@ static void fill_disk(void)
     say(S02, "log.low", 1);
 }
 
+static void fail_checkpoint(void)
+{
+    say(S02, "checkpoint.failing", 1);
+}
+
 static void stall_disk(void)
 {
     say(S01, "proposer.commit_outstanding_us", 3000000);
@@ -302,6 +307,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_OTHER_CLUSTER] = mix_clusters,
     [TROUBLE_STRANGER] = send_stranger,
     [TROUBLE_GARBLED] = garble,
+    [TROUBLE_CHECKPOINT_FAILS] = fail_checkpoint,
     [TROUBLE_DISK_FULL] = fill_disk,
     [TROUBLE_DISK_STALLS] = stall_disk,
     [TROUBLE_NO_VOTE] = take_vote,
@@ -540,6 +546,23 @@ TEST(test_versions_that_differ_are_a_notice_everywhere)
     assert_has(&out, "{\"notice\":\"older_version\",\"group\":\"s1\",\"node\":\"s1.2\",");
     render_metrics(picture, &out);
     assert_has(&out, "\nmadkv_notice{group=\"s1\",node=\"s1.1\",notice=\"older_version\"} 1\n");
+    picture_free(&picture);
+    wire_writer_free(&out);
+}
+
+TEST(test_little_room_is_a_notice_before_writes_are_refused)
+{
+    struct wire_writer out = {0};
+    say(S00, "state.room_bytes", 1000000000);
+    say(S01, "state.room_bytes", 50000000);
+    say(S02, "state.value_bytes_max", 20000);
+    struct picture *picture = canned_picture(&canned);
+    ck_assert(picture->healthy);
+    ck_assert_uint_eq(picture->notice_count, 2);
+    render_json(picture, &out);
+    assert_has(&out, "s0.1 has room for only ");
+    render_json(picture, &out);
+    assert_has(&out, "s0.2 has room only for values of up to ");
     picture_free(&picture);
     wire_writer_free(&out);
 }

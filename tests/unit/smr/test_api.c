@@ -572,8 +572,10 @@ TEST(test_api_puts_writes_off_while_too_much_is_in_no_checkpoint)
     ask(WIRE_CALL_WRITE, 1, "w");
     assert_reply(1, WIRE_STATUS_BUSY);
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = true, .full = true}));
-    ask(WIRE_CALL_WRITE, 1, "wd");
+    ask(WIRE_CALL_WRITE, 1, "w");
     assert_reply(1, WIRE_STATUS_FULL);
+    ask(WIRE_CALL_WRITE, 5, "wd"); /* it frees room */
+    submitted();
     ask(WIRE_CALL_READ, 2, "q");
     stand_sent(stand, WIRE_MESSAGE_READ, WIRE_ROLE_PROPOSER, 0);
     stand_feed(stand, FROM(APPLIER, 0, PRESSURE, .pressure = {.on = false}));

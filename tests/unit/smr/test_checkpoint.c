@@ -662,7 +662,7 @@ TEST(test_checkpoint_that_finds_no_room_is_tried_again_as_it_was)
     }
     write_down(4, &image, WIRE_OK);
     stand_settle(stand);
-    image = assert_checkpoint(7);
+    image = image_in(stand_find(stand, WIRE_MESSAGE_CHECKPOINT), 7);
     assert_applied(7, 4);
     ck_assert_uint_eq(counters()->checkpoints_failed, 3);
     ck_assert_uint_eq(counters()->checkpoints, 1);
