@@ -9,6 +9,7 @@
 enum { CELL_BITS = 20, CELLS = 1 << CELL_BITS, PROBES = 3 };
 
 struct run_filter {
+    _Atomic uint64_t used; /* the bits that some cell has */
     _Atomic uint64_t cells[CELLS];
 };
 
@@ -34,6 +35,9 @@ static void write_cell(struct run_filter *self, size_t cell, uint64_t runs)
 
 void run_filter_clear(struct run_filter *self, uint32_t run)
 {
+    if ((self->used & runs_bit(run)) == 0)
+        return;
+    self->used &= ~runs_bit(run);
     for (size_t cell = 0; cell < CELLS; cell++)
         if ((read_cell(self, cell) & runs_bit(run)) != 0)
             write_cell(self, cell, read_cell(self, cell) & ~runs_bit(run));
@@ -41,6 +45,7 @@ void run_filter_clear(struct run_filter *self, uint32_t run)
 
 void run_filter_add(struct run_filter *self, uint32_t run, uint64_t key_hash)
 {
+    self->used |= runs_bit(run);
     for (int probe = 0; probe < PROBES; probe++) {
         size_t cell = cell_of(key_hash, probe);
         write_cell(self, cell, read_cell(self, cell) | runs_bit(run));
