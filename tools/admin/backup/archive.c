@@ -421,8 +421,7 @@ int archive_file_read(struct archive_file *file, const struct archive_part *expe
     size_t size = wire_get_u32(head);
     if (size == 0 || size > BLOCK_BYTES_MAX)
         return fail_file(file, "is damaged");
-    if (file->room == NULL)
-        file->room = wire_alloc(BLOCK_BYTES_MAX);
+    file->room = wire_realloc(file->room, size);
     if (fread(file->room, 1, size, file->file) != size)
         return fail_file(file, ferror(file->file) ? "cannot be read" : "is cut short");
     struct span read = span_of(file->room, size);
