@@ -97,8 +97,9 @@ bool wire_figure_next(struct wire_reader *in, struct wire_figure *figure)
 bool wire_figure_find(struct span figures, const char *name, struct wire_figure *figure)
 {
     struct wire_reader in = wire_reader_of(figures);
+    const struct span wanted = span_text(name);
     while (wire_figure_next(&in, figure)) {
-        if (span_equal(figure->name, span_text(name)))
+        if (span_equal(figure->name, wanted))
             return true;
     }
     return false;
