@@ -91,7 +91,9 @@ static void replace(struct base *self, const struct compaction_file *file, wire_
     pthread_mutex_unlock(&self->view_lock);
 }
 
-/* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. */
+/* A snapshot that is being staged will replace all pairs, so they are not copied meanwhile. Free
+ * pages let a replica take writes on a disk that would otherwise count as full, so the file is not
+ * compacted if the disk would still be nearly full afterwards. */
 static wire_time step(void *base, wire_time now)
 {
     struct base *self = base;
@@ -113,6 +115,7 @@ static wire_time step(void *base, wire_time now)
                                    .failed = base_on_assertion,
                                    .step_bytes = STEP_BYTES,
                                    .limit_bytes = size.limit_bytes,
+                                   .enough_bytes = 2 * STORE_LOW_BYTES,
                                    .copy_bytes = size.data_bytes};
     if (compaction_step(&self->compaction, &file, now))
         replace(self, &file, now);

@@ -37,15 +37,13 @@ static uint64_t bytes_to_leave(const struct compaction_file *file)
                                                 : STORE_RESERVE_BYTES + (uint64_t)WIRE_SPARED_BYTES;
 }
 
-/* Free pages inside its files let a replica take writes on a disk that would otherwise count as
- * full. So a file is not compacted if the disk would still be nearly full afterwards. */
 static bool is_worth_it(const struct compaction_file *file, uint64_t free_bytes)
 {
     uint64_t bytes = database_extent(*file->env);
     if (bytes <= file->limit_bytes || bytes <= file->copy_bytes)
         return false;
-    return free_bytes >= 2 * STORE_LOW_BYTES ||
-           free_bytes + bytes >= file->copy_bytes + 2 * STORE_LOW_BYTES;
+    return free_bytes >= file->enough_bytes ||
+           free_bytes + bytes >= file->copy_bytes + file->enough_bytes;
 }
 
 /* Replicas on one disk see the same writes. Chance keeps them from acting together. */

@@ -48,6 +48,7 @@ struct compaction_file {
     MDB_assert_func *failed; /* the environment's handler of failed assertions */
     size_t step_bytes;       /* copied by a step, besides what was written since the last one */
     uint64_t limit_bytes;    /* a larger file is oversized */
+    uint64_t enough_bytes;   /* it is compacted only if the disk has so much free afterwards */
     uint64_t copy_bytes;     /* an upper estimate of the copy's size */
 };
 

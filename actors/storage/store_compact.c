@@ -11,8 +11,11 @@ enum {
     STEP_BYTES = 1 << 20,   /* of a compaction; a commit may have to wait for one step */
 };
 
+/* On a short disk the state needs the space more than a tail does that the log may keep one day. */
 static uint64_t limit_of(const struct store *self)
 {
+    if (store_room(self) - self->allocated < 2 * STORE_LOW_BYTES)
+        return self->log_bytes + SLACK_BYTES;
     uint64_t kept = self->log_bytes > self->tail_bytes ? self->log_bytes : self->tail_bytes;
     return kept + self->cut_bytes + SLACK_BYTES;
 }

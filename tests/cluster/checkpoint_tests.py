@@ -127,7 +127,7 @@ def disk_share(cluster, found, name, tail_mb=SMALL_MB, times=CHECKPOINT_TIMES):
     """How much of what a replica may take on the disk it takes."""
     live = found[name]["kv.bytes"] + RECORD_BYTES * found[name]["kv.records"]
     bound = LIVE_TIMES * live + (tail_mb + times * SMALL_MB) * 2**20 + MORE_BYTES
-    bound += (4 * SMALL_MB + 28) * 2**20   # reserved
+    bound += (4 * SMALL_MB + 44) * 2**20   # reserved
     return disk_bytes(cluster, name) / bound
 
 

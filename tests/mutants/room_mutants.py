@@ -35,6 +35,8 @@ ROOM_MUTANTS = [
     ("room: failed commit keeps the disk", DATABASE, "        shorten(file, database_extent(env), reserved);",
      "        (void)reserved;", FILES),
     ("room: start takes nothing back", DATABASE, "    if (has_them)", "    if (false)", FILES),
+    ("room: log keeps its free pages on a short disk", "actors/storage/store_compact.c",
+     "self->allocated < 2 * STORE_LOW_BYTES)", "self->allocated == 0)", "unit-compaction"),
     ("room: any growth makes a view dear", "actors/storage/base_read.c", "grown >= (uint64_t)WIRE_SPARED_BYTES",
      "grown > 0", FILES),
 ]

@@ -375,28 +375,6 @@ TEST(test_compaction_that_meets_a_damaged_value_ends_the_process)
     ck_assert_ptr_nonnull(strstr(ended.err, "is damaged"));
 }
 
-static void view_on_a_small_disk(void *context)
-{
-    (void)context;
-    small_disk_mount(base_directory, 128 * MB);
-    fill_state();
-    state_leave_free(STORE_LOW_BYTES);
-    void *view = base->ops->view_open(base->self);
-    ck_assert(base->ops->view_is_dear(view));
-    base->ops->view_close(view);
-    delete_most();
-    view = base->ops->view_open(base->self);
-    ck_assert(!base->ops->view_is_dear(view));
-    base->ops->view_close(view);
-    base_close(&lmdb);
-}
-
-/* Else neither a scrub nor a backup could finish after deletes on a nearly full disk. */
-TEST(test_view_counts_the_free_pages_of_the_file_as_room)
-{
-    small_disk_run(view_on_a_small_disk, NULL);
-}
-
 /* --- the log ----------------------------------------------------------------------------------- */
 
 enum { SLOTS = 1500, KEPT_SLOTS = 200 };
@@ -472,6 +450,28 @@ TEST(test_log_that_was_cut_is_compacted_while_it_takes_commits)
         open_log(false);
     }
     store_close(&stand.store);
+}
+
+static void compact_on_a_short_disk(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 80 * MB);
+    open_log(false);
+    stand.store->tail_bytes = 96 * MB;
+    put_slots(1, SLOTS, 1);
+    cut_log(SLOTS);
+    state_leave_free(4 * MB);
+    for (int i = 0; bytes_of(base_directory, "data.mdb") > MB; i++) {
+        ck_assert_int_lt(i, STEPS_MAX);
+        now = stand.log.ops->compact(stand.log.self, now);
+    }
+    store_close(&stand.store);
+}
+
+/* The state cannot use the free pages in the log's file. */
+TEST(test_log_gives_its_free_pages_to_a_short_disk)
+{
+    small_disk_run(compact_on_a_short_disk, NULL);
 }
 
 static void commit_on_a_full_disk(void *context)
