@@ -224,6 +224,12 @@ bench-watchers seconds='2' runs='5' *rest:
     @tools/build rel
     @exec tools/bench/watchers "$@"
 
+# measure the servers' own memory under the legal calls that cost most
+[group('5 measure'), no-exit-message]
+bench-memory values='256' scene='all' *rest:
+    @tools/build rel
+    @exec tools/bench/memory "$@"
+
 # measure how long it takes to grow from two partitions to four under load, and what that costs the clients
 [group('5 measure'), no-exit-message]
 bench-resize records='1000000' rf='3' rate_mb='0' *rest:

@@ -19,6 +19,7 @@ void smr_calls_push(struct smr_calls *queue, const struct smr_call *call)
     queue->calls[place] = *call;
     buf_ref(call->body);
     queue->bytes += call->body->size;
+    queue->weight += call->weight;
 }
 
 struct smr_call smr_calls_pop(struct smr_calls *queue)
@@ -28,6 +29,7 @@ struct smr_call smr_calls_pop(struct smr_calls *queue)
     queue->first = (queue->first + 1) & (queue->capacity - 1);
     queue->count--;
     queue->bytes -= call.body->size;
+    queue->weight -= call.weight;
     assert(queue->count > 0 || queue->bytes == 0);
     return call;
 }
@@ -63,7 +65,8 @@ void smr_calls_free(struct smr_calls *queue)
 
 bool smr_calls_fill_batch(const struct smr_calls *queue)
 {
-    return queue->count >= WIRE_BATCH_COMMANDS_MAX || queue->bytes >= WIRE_BATCH_BYTES_MAX / 2;
+    return queue->count >= WIRE_BATCH_COMMANDS_MAX || queue->bytes >= WIRE_BATCH_BYTES_MAX / 2 ||
+           queue->weight > (uint64_t)WIRE_BATCH_WEIGHT_MAX;
 }
 
 void smr_batcher_init(struct smr_batcher *self, const struct wire_sender *born, struct smr_counters *counters)
@@ -91,17 +94,22 @@ struct buf *smr_batcher_build(struct smr_batcher *self, wire_time now, struct bu
     return wire_batch_build(&head, entries, count);
 }
 
+/* A checkpoint can begin only between two batches, so the weight of one batch bounds the memory of every replica. */
 struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr_calls *queue,
                              struct wire_histogram *waited)
 {
     size_t bytes = 0;
+    uint64_t weight = 0;
     uint32_t count = 0;
     assert(queue->count > 0);
     while (queue->count > 0 && count < WIRE_BATCH_COMMANDS_MAX) {
         const struct smr_call *oldest = &queue->calls[queue->first];
         if (count > 0 && bytes + oldest->body->size > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
             break;
+        if (weight > 0 && oldest->weight > 0 && weight + oldest->weight > (uint64_t)WIRE_BATCH_WEIGHT_MAX)
+            break;
         bytes += oldest->body->size;
+        weight += oldest->weight;
         if (waited != NULL)
             wire_histogram_add(waited, now - oldest->since);
         self->entries[count++] = smr_calls_pop(queue).body;

@@ -13,7 +13,8 @@ struct smr_call {
     wire_time since;  /* it waits since then */
     struct buf *body; /* encoded entry or query; owned */
     bool frees;       /* of an entry: it is ordered also while disks are full */
-    uint64_t value_bytes; /* of the largest value that it stores */
+    uint32_t weight;  /* of an entry: as in struct smr_traits ... */
+    uint64_t value_bytes; /* ... likewise */
 };
 
 /* Returns the call that a SUBMIT or a READ brings; it borrows the body. */
@@ -21,7 +22,8 @@ static inline struct smr_call smr_call_of(const struct wire_message *m, wire_tim
 {
     if (m->type == WIRE_MESSAGE_READ)
         return (struct smr_call){.tag = m->read.tag, .since = now, .body = m->payload};
-    return (struct smr_call){m->submit.tag, now, m->payload, m->submit.frees, m->submit.value_bytes};
+    return (struct smr_call){m->submit.tag, now, m->payload, m->submit.frees, (uint32_t)m->submit.weight,
+                             m->submit.value_bytes};
 }
 
 /* What a replica said last in ROOM. Zero-initialised: nothing. */
@@ -50,6 +52,7 @@ struct smr_calls {
     size_t count;           /* how many */
     size_t capacity;        /* power of two */
     size_t bytes;           /* of their bodies */
+    uint64_t weight;        /* the sum of their weights */
 };
 
 /* Takes a reference of its own to the body. */

@@ -23,6 +23,8 @@ enum {
     UNACKED_MS = 10000,      /* sent and not acknowledged by the kernel there: the client is gone */
     IDLE_S = 5,              /* keepalive: idle time, and time between the PROBES */
     PROBES = 2,
+    READS_SHARE = 4,           /* answers to reads may fill a quarter of the clients' memory, ... */
+    SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size */
     ID_BYTES = 12, /* of a client: its place and the number of its connection */
 };
 
@@ -510,13 +512,37 @@ static void flush_client(struct door *self, struct door_client *client, wire_tim
         give_turn(self, client);
 }
 
+/* A client may ask for gigabytes with a few calls, before any answer shows their size. A read has
+ * no effect, so its client can ask again. That keeps the rest of the memory for answers to writes. */
+static bool has_no_room_for(const struct door *self, const struct door_client *client,
+                            const struct wire_message *message)
+{
+    return self->port.bytes > self->limits.kept_bytes / READS_SHARE &&
+           message->type == WIRE_MESSAGE_REPLY && message->payload->size > SMALL_ANSWER_BYTES &&
+           door_client_unread(client) > 0;
+}
+
+static void send_busy(struct door_client *client, const struct wire_message *answer,
+                      struct wire_writer *room)
+{
+    struct wire_message busy = *answer;
+    busy.reply.status = WIRE_STATUS_BUSY;
+    busy.reply.session = 0;
+    busy.payload = buf_copy(span_of(NULL, 0));
+    zmtp_send(&client->zmtp, &busy, room, &client->tcp.stream.out);
+    buf_unref(&busy.payload);
+}
+
 bool door_send(struct door *self, const struct wire_client *to, const struct wire_message *message,
                struct wire_writer *room)
 {
     struct door_client *client = find(self, to);
     if (client == NULL || client->is_deaf)
         return false;
-    zmtp_send(&client->zmtp, message, room, &client->tcp.stream.out);
+    if (to->is_read && has_no_room_for(self, client, message))
+        send_busy(client, message, room);
+    else
+        zmtp_send(&client->zmtp, message, room, &client->tcp.stream.out);
     charge(self, client);
     mark_dirty(self, client);
     make_room(self);

@@ -113,6 +113,8 @@ enum wire_status kv_deal_try(const struct kv_dealing *self, struct span body,
             said = WIRE_TRIED_BUSY;
         else if (said == WIRE_TRIED_YES)
             kv_deals_put(&self->store->deals, &try.deal, self->store->now_ms, keys);
+        if (keys.size > WIRE_RESULT_BYTES_MAX) /* the scratch buffer would stay so large */
+            wire_writer_free(&self->room->stored);
     }
     if (said == WIRE_TRIED_BUSY && try.patient && !is_refused)
         return SMR_NOT_NOW;

@@ -1,14 +1,27 @@
 #include "server/machine/kv_frees.h"
 
-/* Returns true if a guard names the old value, and the new one is no longer. */
-static bool is_no_longer(const struct wire_check *check, const struct wire_effect *put)
+enum {
+    CHANGE_WEIGHT = 8 * 1024,                   /* a record and the page that it changes */
+    COPY_WEIGHT = 2 * WIRE_VALUE_BYTES_MAX,     /* a value in memory, and in the pages that save it */
+    FIRST_TTL_BYTES_MAX = 64 * 1024,            /* of values that may get a TTL on a full disk */
+};
+
+/* Returns the guard that names the key's old value, or NULL. */
+static const struct wire_guard *find_value(const struct wire_check *check, struct span key)
 {
     for (size_t i = 0; i < check->guard_count; i++) {
         const struct wire_guard *guard = &check->guards[i];
-        if (guard->kind == WIRE_GUARD_VALUE && span_equal(guard->key, put->key))
-            return put->value.size <= guard->value.size;
+        if (guard->kind == WIRE_GUARD_VALUE && span_equal(guard->key, key))
+            return guard;
     }
-    return false;
+    return NULL;
+}
+
+/* Returns true if a guard names the old value, and the new one is no longer. */
+static bool is_no_longer(const struct wire_check *check, const struct wire_effect *put)
+{
+    const struct wire_guard *guard = find_value(check, put->key);
+    return guard != NULL && put->value.size <= guard->value.size;
 }
 
 static bool effect_frees(const struct wire_check *check, const struct wire_effect *effect)
@@ -39,4 +52,34 @@ bool kv_frees_room(const struct wire_kv_call *call, const struct wire_check *che
     if (call->op == WIRE_KV_DELETE)
         return true;
     return wire_kv_has_check(call->op) && !wire_kv_is_read(call->op) && check_frees(check);
+}
+
+size_t kv_copy_count(const struct wire_check *check)
+{
+    size_t count = 0;
+    for (size_t i = 0; i < check->effect_count; i++) {
+        const struct wire_effect *effect = &check->effects[i];
+        count += effect->kind == WIRE_EFFECT_LIVE && find_value(check, effect->key) == NULL;
+    }
+    return count;
+}
+
+uint32_t kv_weight(const struct wire_check *check, size_t copies)
+{
+    return (uint32_t)(check->effect_count * CHANGE_WEIGHT + copies * COPY_WEIGHT);
+}
+
+bool kv_copies_little(struct kv_store *store, const struct wire_check *check)
+{
+    size_t all = 0;
+    size_t first = 0;
+    for (size_t i = 0; i < check->effect_count && all <= WIRE_CHECK_BYTES_MAX; i++) {
+        if (check->effects[i].kind != WIRE_EFFECT_LIVE)
+            continue;
+        struct kv_found found = kv_store_find(store, check->effects[i].key, false);
+        size_t bytes = found.is_there ? found.bytes : 0;
+        all += bytes;
+        first += found.expiry == 0 ? bytes : 0;
+    }
+    return all <= WIRE_CHECK_BYTES_MAX && first <= FIRST_TTL_BYTES_MAX;
 }

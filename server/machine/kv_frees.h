@@ -10,14 +10,24 @@
  * All PLAIN commands go on, too (smr_passes_full_disk): SWEEP, the steps of moves, and the calls
  * that end transactions, whose keys would stay locked otherwise.
  *
- * This runs before the command is ordered, so it looks at no state. Any thread. */
+ * LIVE carries no value, but copies the stored one. So a few bytes can write 64 MiB, and this file
+ * also tells how much a command may write. All this runs before the command is ordered. Only
+ * kv_copies_little looks at the state, on the applier's thread; the rest takes any thread. */
 #ifndef MADKV_SERVER_KV_FREES_H
 #define MADKV_SERVER_KV_FREES_H
 
+#include "server/store/kv_store.h"
 #include "wire/kv/check.h"
 #include "wire/kv/kv.h"
 
 /* call and check: as wire_kv_call_decode_with has filled them in. */
 bool kv_frees_room(const struct wire_kv_call *call, const struct wire_check *check);
+/* Returns the number of LIVE effects whose value has an unknown size, as no guard names it. */
+size_t kv_copy_count(const struct wire_check *check);
+/* Returns the weight (smr/machine.h) of a command that copies so many values. */
+uint32_t kv_weight(const struct wire_check *check, size_t copies);
+/* Returns true if the values that get their first TTL are small, and all that it copies fits one
+ * command. So any lease can be renewed. */
+bool kv_copies_little(struct kv_store *store, const struct wire_check *check);
 
 #endif

@@ -391,6 +391,8 @@ static struct smr_traits kv_describe(struct span body)
     struct wire_check check;
     if (wire_kv_call_decode_with(body, &call, &check) != WIRE_OK)
         return (struct smr_traits){.kind = SMR_BODY_MALFORMED};
+    bool has_check = wire_kv_has_check(call.op);
+    size_t copies = has_check ? kv_copy_count(&check) : 0;
     return (struct smr_traits){.kind = operations[call.op].kind,
                                .operation = call.op,
                                .right = wire_right_of_kv(body),
@@ -398,7 +400,17 @@ static struct smr_traits kv_describe(struct span body)
                                .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
                                .value_bytes = largest_value(&call, &check),
-                               .frees_room = kv_frees_room(&call, &check)};
+                               .frees_room = kv_frees_room(&call, &check),
+                               .copies = copies > 0,
+                               .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
+}
+
+static bool kv_judge_copies(void *self, struct span body)
+{
+    struct kv_machine *machine = self;
+    struct wire_kv_call call;
+    return wire_kv_call_decode_with(body, &call, &machine->check) == WIRE_OK &&
+           kv_copies_little(&machine->store, &machine->check);
 }
 
 static enum wire_status kv_apply(void *self, const struct smr_moment *moment, struct span body,
@@ -522,6 +534,7 @@ static struct smr_summary kv_summarize(const void *self)
                                 .divisions = kv_share_is_special(&store->share) ? store->share.revision : 0,
                                 .urge = urge_of(self),
                                 .unsaved_bytes = kv_store_unsaved_bytes(store),
+                                .prepared_bytes = 2 * store->deals.kept_bytes, /* with their pages */
                                 .live_bytes = store->bytes + RECORD_BYTES * store->records,
                                 .wants_checkpoint = kv_store_wants_checkpoint(store),
                                 .has_index_work = kv_sweep_lacks_pairs(&machine->sweep, store)};
@@ -660,6 +673,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .apply = kv_apply,
         .query = kv_query,
         .waits = kv_waits,
+        .copies_little = kv_judge_copies,
         .watches = &watch_ops,
         .drop = kv_drop,
         .digest = kv_digest,

@@ -72,11 +72,13 @@ static void read_walk(struct kv_store *store, struct filling *filling, struct wi
     page->read_bytes = filling->read_bytes;
 }
 
-/* After a restart the list of expiries is incomplete for a while, and the renewal stands still. */
+/* After a restart, or if it was full, the index of expiries is incomplete for a while, and the
+ * renewal stands still. */
 static void read_renewal(struct kv_store *store, struct filling *filling, struct wire_page *page)
 {
     struct wire_bookmark *at = &page->behind;
     uint64_t until_ms = page->time_ms + WIRE_RENEW_AHEAD_MS;
+    store->due.keeps_all = true;
     if (store->due.count < store->expiring || at->renewed_ms >= until_ms)
         return;
     const struct kv_due_entry *entry =

@@ -31,7 +31,7 @@ enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *
     return self->is_full ? SMR_URGE_NOW : SMR_URGE_SOON;
 }
 
-/* --- pairs from before a restart -------------------------------------------------------------- */
+/* --- pairs that the index lacks --------------------------------------------------------------- */
 
 struct walk {
     struct kv_due *due;         /* the index of expiries */
@@ -55,14 +55,26 @@ static bool walk_over(void *context, struct span key, struct span stored)
     return false;
 }
 
+/* A walk pays only once the index has room for the dropped keys. */
+static bool wants_dropped(const struct kv_store *store)
+{
+    const struct kv_due *due = &store->due;
+    return due->dropped != 0 && (due->keeps_all || (due->dropped <= store->now_ms &&
+                                                    due->bytes <= (size_t)WIRE_DUE_BYTES_MAX / 2));
+}
+
 bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store)
 {
-    return !self->has_walked && store->due.count < store->expiring;
+    return (!self->has_walked || wants_dropped(store)) && store->due.count < store->expiring;
 }
 
 /* The store indexes changed pairs itself, so one walk finds the rest. */
 void kv_sweep_index(struct kv_sweep *self, struct kv_store *store)
 {
+    if (self->has_walked) {
+        wire_writer_clear(&self->walked);
+        store->due.dropped = 0;
+    }
     struct walk walk = {.due = &store->due, .walked = &self->walked};
     kv_store_walk(store, wire_writer_span(&self->walked), true, span_of(NULL, 0), walk_over, &walk);
     self->has_walked = !walk.has_stopped;
@@ -73,6 +85,7 @@ void kv_sweep_index(struct kv_sweep *self, struct kv_store *store)
 void kv_sweep_chore(struct kv_sweep *self, struct kv_store *store, struct wire_writer *command)
 {
     self->is_full = false;
+    store->due.keeps_all &= store->share.now.phase == WIRE_PHASE_OFFERS;
     wire_writer_clear(&self->keys);
     const struct kv_due_entry *entry = kv_due_first(&store->due);
     for (int i = 0; i < WIRE_SWEEP_KEYS_MAX && entry != NULL && entry->expiry <= store->now_ms;

@@ -24,7 +24,8 @@ void kv_sweep_free(struct kv_sweep *self);
 void kv_sweep_restart(struct kv_sweep *self);
 /* Returns how soon a SWEEP is needed. */
 enum smr_urge kv_sweep_urge(const struct kv_sweep *self, const struct kv_store *store);
-/* Returns true if the index of expiries lacks pairs from before a restart. */
+/* Returns true if the index of expiries lacks pairs from before a restart, or due ones that it
+ * has dropped. */
 bool kv_sweep_lacks_pairs(const struct kv_sweep *self, const struct kv_store *store);
 /* Adds some of those pairs to that index. */
 void kv_sweep_index(struct kv_sweep *self, struct kv_store *store);

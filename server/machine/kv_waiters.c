@@ -164,7 +164,7 @@ static struct wire_question question_of(const struct buf *query)
 void kv_waiters_park(struct kv_waiters *self, wire_time now, uint32_t seat, uint64_t tag,
                      struct buf *query)
 {
-    assert(self->seen == self->topics.history->next);
+    kv_waiters_catch_up(self); /* the applier may wait amid a batch */
     make_seat(self, seat);
     struct kv_waiter *before = self->seats[seat];
     struct kv_waiter *waiter = wire_calloc(1, sizeof *waiter);

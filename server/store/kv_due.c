@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include "wire/base/buf.h"
+#include "wire/base/limits.h"
 
 static int entry_compare(const struct kv_due_entry *a, const struct kv_due_entry *b)
 {
@@ -21,7 +22,7 @@ void kv_due_clear(struct kv_due *self)
         RB_REMOVE(kv_due_root, &self->root, entry);
         free(entry);
     }
-    self->count = 0;
+    *self = (struct kv_due){0};
 }
 
 static struct kv_due_entry *entry_new(struct span key)
@@ -32,32 +33,55 @@ static struct kv_due_entry *entry_new(struct span key)
     return entry;
 }
 
+static size_t entry_bytes(const struct kv_due_entry *entry)
+{
+    enum { MALLOC_BYTES = 16 }; /* beside each allocation, on average */
+    return sizeof *entry + entry->key.size + MALLOC_BYTES;
+}
+
+static void take_out(struct kv_due *self, struct kv_due_entry *entry)
+{
+    RB_REMOVE(kv_due_root, &self->root, entry);
+    self->count--;
+    self->bytes -= entry_bytes(entry);
+}
+
+static void drop_last(struct kv_due *self)
+{
+    struct kv_due_entry *entry = RB_MAX(kv_due_root, &self->root);
+    self->dropped = entry->expiry;
+    take_out(self, entry);
+    free(entry);
+}
+
 /* Takes the entry out of the tree; NULL: there is none. */
 static struct kv_due_entry *take(struct kv_due *self, struct span key, uint64_t expiry)
 {
     struct kv_due_entry probe = {.expiry = expiry, .key = key};
     struct kv_due_entry *entry = RB_FIND(kv_due_root, &self->root, &probe);
-    if (entry != NULL) {
-        RB_REMOVE(kv_due_root, &self->root, entry);
-        self->count--;
-    }
+    if (entry != NULL)
+        take_out(self, entry);
     return entry;
 }
 
 void kv_due_move(struct kv_due *self, struct span key, uint64_t from, uint64_t to)
 {
     struct kv_due_entry *entry = from == 0 ? NULL : take(self, key, from);
-    if (to == 0) {
+    if (to == 0 || (self->dropped != 0 && to > self->dropped)) {
         free(entry);
         return;
     }
     if (entry == NULL)
         entry = entry_new(key);
     entry->expiry = to;
-    if (RB_INSERT(kv_due_root, &self->root, entry) != NULL)
+    if (RB_INSERT(kv_due_root, &self->root, entry) != NULL) {
         free(entry);
-    else
-        self->count++;
+        return;
+    }
+    self->count++;
+    self->bytes += entry_bytes(entry);
+    while (self->bytes > (size_t)WIRE_DUE_BYTES_MAX && !self->keeps_all)
+        drop_last(self);
 }
 
 /* The tree's macros take no const root, although a search changes nothing. */

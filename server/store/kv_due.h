@@ -2,7 +2,8 @@
  *
  * Every replica has one, as a cache of its store (server/store/kv_store.h). A key has one entry,
  * however often its TTL is renewed. The index is not replicated state: a replica that has just
- * started lacks keys, and its sweep adds them (server/machine/kv_sweep.h). One thread, the
+ * started lacks keys, and its sweep adds them (server/machine/kv_sweep.h). A full index drops the
+ * keys that expire last, and the sweep adds them again when they are due. One thread, the
  * applier's. */
 #ifndef MADKV_SERVER_KV_DUE_H
 #define MADKV_SERVER_KV_DUE_H
@@ -23,6 +24,9 @@ RB_HEAD(kv_due_root, kv_due_entry);
 struct kv_due {
     struct kv_due_root root; /* the entries by expiry, then key */
     uint64_t count;          /* how many */
+    size_t bytes;            /* their memory; it is full at WIRE_DUE_BYTES_MAX */
+    uint64_t dropped;        /* it lacks keys from this expiry on; 0: none. The sweep resets it */
+    bool keeps_all;          /* it drops none, since a move needs them all (server/machine/kv_page.c) */
 };
 
 void kv_due_clear(struct kv_due *self);

@@ -9,7 +9,8 @@
 enum {
     ALIGNMENT = 16,
     PIECE_BYTES_MIN = 4096,         /* of the first; each is as large as those before it together ... */
-    HUGE_BYTES = 2 * 1024 * 1024,   /* ... until it is a huge page, or what one record needs */
+    HUGE_BYTES = 2 * 1024 * 1024,   /* ... until it is a huge page, or what ... */
+    RECORDS_MIN = 8,                /* ... so many large records need, so that little stays unused at its end */
 };
 
 struct kv_piece {
@@ -36,8 +37,8 @@ static void add_piece(struct kv_room *self, size_t needed)
     size_t size = PIECE_BYTES_MIN;
     while (size < HUGE_BYTES && (size < self->taken || size < needed))
         size *= 2;
-    if (size < needed)
-        size = (needed + HUGE_BYTES - 1) / HUGE_BYTES * HUGE_BYTES;
+    if (needed > HUGE_BYTES / RECORDS_MIN)
+        size = (RECORDS_MIN * needed + HUGE_BYTES - 1) / HUGE_BYTES * HUGE_BYTES;
     struct kv_piece *piece = size < HUGE_BYTES ? wire_alloc(size) : map_huge(size);
     piece->before = self->last;
     piece->size = size;

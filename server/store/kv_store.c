@@ -321,7 +321,8 @@ size_t kv_store_unsaved_bytes(const struct kv_store *self)
     size_t bytes = self->active.room.taken;
     size_t paged = self->base->page_bytes == 0 ? 0 : self->active.paged_count;
     size_t least = (self->active.count - paged) * CHANGE_BYTES_MIN;
-    return (bytes > least ? bytes : least) + paged * self->base->page_bytes;
+    size_t pages = paged == 0 ? 0 : paged * self->base->page_bytes + self->active.paged_bytes;
+    return (bytes > least ? bytes : least) + pages;
 }
 
 /* Only a checkpoint removes deleted keys from the way of scans. */

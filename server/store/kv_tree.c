@@ -31,7 +31,10 @@ static struct kv_record *find(const struct kv_tree *self, struct span key)
 static void count_in(struct kv_tree *self, const struct kv_record *record)
 {
     self->count++;
-    self->paged_count += !smr_base_can_append(record->key, record->value);
+    if (!smr_base_can_append(record->key, record->value)) {
+        self->paged_count++;
+        self->paged_bytes += record->value.size;
+    }
     self->bytes += record->key.size + record->value.size;
     self->hash_sum += record->hash;
 }
@@ -39,7 +42,10 @@ static void count_in(struct kv_tree *self, const struct kv_record *record)
 static void count_out(struct kv_tree *self, const struct kv_record *record)
 {
     self->count--;
-    self->paged_count -= !smr_base_can_append(record->key, record->value);
+    if (!smr_base_can_append(record->key, record->value)) {
+        self->paged_count--;
+        self->paged_bytes -= record->value.size;
+    }
     self->bytes -= record->key.size + record->value.size;
     self->hash_sum -= record->hash;
 }

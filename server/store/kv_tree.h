@@ -31,6 +31,7 @@ struct kv_tree {
     struct kv_room room;      /* its memory then */
     uint64_t count;           /* records */
     uint64_t paged_count;     /* of them, those that cost a checkpoint a page each (smr/base.h) */
+    uint64_t paged_bytes;     /* of their values, which a checkpoint copies into pages of their own */
     uint64_t bytes;           /* of keys and values together */
     uint64_t hash_sum;        /* of the records' hashes, modulo 2^64 */
 };

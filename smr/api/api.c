@@ -243,6 +243,8 @@ static void api_destroy(void *role)
     for (int i = 0; i < STATUS_ASKS_MAX; i++)
         wire_writer_free(&self->asks[i].text);
     api_free_waiting(self);
+    for (uint32_t i = 0; i < self->ready_count; i++)
+        buf_unref(&self->calls[i].entry);
     free(self->calls);
     api_free_watches(self);
     buf_unref(&self->division);
@@ -278,6 +280,7 @@ struct smr_role smr_api_new(const struct smr_config *config, const struct smr_ma
     self->allow_admin = config->allow_admin;
     self->overseer = config->overseer;
     self->protocol = config->protocol;
+    self->untaken_max = smr_untaken_bytes(config);
     self->conducts = config->conducts;
     self->reads_through_log = config->reads == SMR_READS_LOG;
     self->reads_spread = config->reads == SMR_READS_SPREAD;

@@ -34,6 +34,7 @@ uint64_t api_open_call(struct api *self, wire_time now, const struct api_request
     call->is_cross_group = request->reach != SMR_REACH_OWN;
     call->bytes = m->payload->size;
     call->client = m->client;
+    call->client.is_read = call->read;
     call->client_tag = m->request.tag;
     api_note_write(self, index, m);
     self->open_count++;
@@ -46,6 +47,8 @@ static void close_call(struct api *self, struct call *call)
 {
     assert(call->open);
     call->open = false;
+    if (call->entry != NULL)
+        buf_unref(&call->entry);
     call->next_free = self->first_free;
     self->first_free = (uint32_t)(call - self->calls);
     self->open_count--;

@@ -43,3 +43,22 @@ bool api_join(struct api *self, wire_time now, const struct wire_message *m, str
                     m, out);
     return true;
 }
+
+/* The size falls slowly, since a client may mix large answers with small ones. */
+void api_note_answer(struct api *self, uint64_t session, size_t size)
+{
+    uint32_t *noted = &self->write_answer_sizes[session % API_SESSION_PLACES];
+    *noted -= *noted / 8;
+    if (size > *noted)
+        *noted = (uint32_t)size;
+}
+
+/* The table keeps a session's answers from `lowest` on, for repeats. A client that runs too far
+ * ahead with large answers would make it drop some, so that client waits. Its lowest call always
+ * goes on. */
+bool api_answer_fits(const struct api *self, const struct wire_message *m)
+{
+    uint64_t ahead = m->request.number - m->request.lowest;
+    uint64_t size = self->write_answer_sizes[m->request.session % API_SESSION_PLACES];
+    return ahead >= WIRE_SESSION_WINDOW || ahead * size <= (uint64_t)WIRE_SESSION_ANSWER_BYTES / 4 * 3;
+}

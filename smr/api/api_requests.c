@@ -85,6 +85,8 @@ static enum wire_status judge(const struct api *self, wire_time now,
     bool passes = self->pressed_by_disk && request->traits.frees_room;
     if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until && !passes)
         return self->pressed_by_disk ? WIRE_STATUS_FULL : WIRE_STATUS_BUSY;
+    if (m->request.kind == WIRE_CALL_WRITE && !api_answer_fits(self, m))
+        return WIRE_STATUS_BUSY;
     return WIRE_STATUS_OK;
 }
 
@@ -105,10 +107,11 @@ static enum wire_status judge_needs(struct api *self, wire_time now,
 
 /* --- handing on ------------------------------------------------------------------------------- */
 
-/* frees: the proposer orders it also while disks are full. */
+/* Only the applier knows the size of the values that a command copies. So a full disk refuses such
+ * a command at first, and the call keeps it for api_appeal. */
 static struct wire_message *submit(struct api *self, wire_time now,
-                                   const struct wire_command *command, bool frees,
-                                   struct smr_out *out)
+                                   const struct wire_command *command,
+                                   const struct smr_traits *traits, struct smr_out *out)
 {
     wire_writer_clear(&self->scratch);
     wire_command_encode(command, &self->scratch);
@@ -116,17 +119,39 @@ static struct wire_message *submit(struct api *self, wire_time now,
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
     s->submit.tag = command->tag;
     s->submit.at = (uint64_t)now;
-    s->submit.frees = frees;
-    s->submit.value_bytes = command->body.size;
+    s->submit.frees = command->kind != WIRE_CALL_WRITE || (traits->frees_room && !traits->copies);
+    s->submit.weight = traits->weight;
+    s->submit.value_bytes = traits->value_bytes;
     s->payload = wire_writer_take(&self->scratch);
+    struct call *call =
+        traits->frees_room && traits->copies ? api_find_call(self, command->tag) : NULL;
+    if (call != NULL) {
+        buf_unref(&call->entry);
+        call->entry = buf_ref(s->payload);
+    }
     return s;
 }
 
 void api_submit(struct api *self, wire_time now, const struct wire_command *command,
                 struct smr_out *out)
 {
-    submit(self, now, command, smr_passes_full_disk(self->machine, command->kind, command->body),
-           out);
+    struct smr_traits traits = {0};
+    if (command->kind == WIRE_CALL_WRITE)
+        traits = self->machine->describe(command->body);
+    submit(self, now, command, &traits, out);
+}
+
+bool api_appeal(struct api *self, uint64_t tag, struct smr_out *out)
+{
+    struct call *call = api_find_call(self, tag);
+    if (call == NULL || call->entry == NULL)
+        return false;
+    struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_APPLIER);
+    s->submit.tag = tag;
+    s->submit.hedge = call->client.hedge;
+    s->payload = call->entry;
+    call->entry = NULL;
+    return true;
 }
 
 /* Like api_submit, but it does not decode the body again. */
@@ -145,10 +170,7 @@ static void submit_call(struct api *self, wire_time now, uint64_t tag,
         .lowest = m->request.lowest,
         .body = buf_span(m->payload),
     };
-    bool frees = command.kind != WIRE_CALL_WRITE || request->traits.frees_room;
-    struct wire_message *s = submit(self, now, &command, frees, out);
-    s->submit.hedge = m->client.hedge;
-    s->submit.value_bytes = request->traits.value_bytes;
+    submit(self, now, &command, &request->traits, out)->submit.hedge = m->client.hedge;
 }
 
 /* now: the clock after the call was taken from the queue (see smr/proposer/reads.c). */
@@ -291,7 +313,7 @@ static bool waits_for_leader(struct api *self, wire_time now, const struct wire_
         !is_judged(self, now, m, WIRE_STATUS_NOT_LEADER) || !api_wait(self, now, m))
         return false;
     const struct wire_command empty = {.kind = WIRE_CALL_CLOSE};
-    submit(self, now, &empty, true, out)->submit.hedge = m->client.hedge;
+    submit(self, now, &empty, &(struct smr_traits){0}, out)->submit.hedge = m->client.hedge;
     return true;
 }
 

@@ -2,6 +2,8 @@
  * that owner the applier's RESULT or the proposer's REFUSED. */
 #include "smr/api/api_state.h"
 
+#include "wire/log/feature.h"
+
 /* --- tags ------------------------------------------------------------------------------------- */
 
 enum { FIRST_WATCH = 1 << 24 };
@@ -71,8 +73,10 @@ static void finish_call(struct api *self, wire_time now, const struct api_result
     const struct call *call = api_find_call(self, result->tag);
     bool is_read = call != NULL && call->read;
     struct api_answer answer = answer_of(self, result, is_read);
-    if (call != NULL && call->session != 0)
+    if (call != NULL && call->session != 0) {
         answer.session = 0; /* in a write's result, that field is meant for the conductor */
+        api_note_answer(self, call->session, buf_span(result->payload).size);
+    }
     if (is_late(self, now, result) || (is_read && is_held_back(self, now, result)))
         answer = (struct api_answer){.status = WIRE_STATUS_NOT_LEADER};
     api_answer_call(self, result->tag, answer.status, answer.session, answer.payload, out);
@@ -146,7 +150,7 @@ static void note_size(struct api *self, const struct buf *answer)
 /* Tells the applier how many bytes of answers the API has taken, once they add up to enough. */
 static void take_answer(struct api *self, uint64_t given, struct smr_out *out)
 {
-    if (given - self->taken < WIRE_UNTAKEN_BYTES / 4)
+    if (given - self->taken < self->untaken_max / 4)
         return;
     self->taken = given;
     struct wire_message *s = smr_out_tell(out, &self->self, WIRE_MESSAGE_TAKEN, WIRE_ROLE_APPLIER);
@@ -167,6 +171,8 @@ void api_receive_result(struct api *self, wire_time now, const struct wire_messa
         api_count_pause(self, now, m);
     }
     take_answer(self, m->result.given, out);
+    if (m->result.wants_trim)
+        smr_quest_judge(&self->quest, now, WIRE_FEATURE_TRIM, out);
     if (owner != API_OWNER_WATCH)
         note_size(self, m->payload);
     dispatch(self, now, &result, out);
@@ -177,6 +183,8 @@ void api_receive_refused(struct api *self, wire_time now, const struct wire_mess
 {
     const struct api_result result = {.tag = m->refused.tag,
                                       .status = (enum wire_status)m->refused.status};
+    if (result.status == WIRE_STATUS_FULL && api_appeal(self, result.tag, out))
+        return;
     self->counters.requests_refused++;
     dispatch(self, now, &result, out);
 }

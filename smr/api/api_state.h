@@ -12,6 +12,7 @@
 #include "wire/base/histogram.h"
 
 enum { API_PLACES = WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX }; /* for open calls */
+enum { API_SESSION_PLACES = 4096 };  /* for sizes of answers; sessions may share one */
 enum { STATUS_ASKS_MAX = 16 }; /* clients waiting for STATUS; more: dropped, they ask again */
 
 /* Each command or read that the API hands on carries a tag, which comes back with its result and
@@ -60,6 +61,7 @@ struct call {
     bool is_cross_group;       /* it spans several groups, or is a part of such a call */
     bool conducted;            /* the conductor has it */
     bool ordered;              /* the conductor's command for it is under way */
+    struct buf *entry;         /* its command, if the applier is to judge a refusal as FULL; or NULL */
 };
 
 struct status_ask {
@@ -205,7 +207,9 @@ struct api {
     size_t cross_count;          /* open calls that are cross-group */
     size_t open_bytes;           /* their bytes */
     size_t answer_size;          /* moving average of the size of answers */
+    uint32_t write_answer_sizes[API_SESSION_PLACES]; /* by session: of its latest answers */
     uint64_t taken;              /* bytes of answers that the applier was told are taken */
+    size_t untaken_max;                    /* see smr/config.h */
     wire_time pressed_until;     /* writes are refused until then */
     struct status_ask asks[STATUS_ASKS_MAX]; /* STATUS answers being collected */
     uint64_t status_tag;                     /* last used */
@@ -255,6 +259,9 @@ bool api_means_us(const struct api *self, const struct wire_message *m);
 /* Submits a command to the proposer. */
 void api_submit(struct api *self, wire_time now, const struct wire_command *command,
                 struct smr_out *out);
+/* The proposer has refused that tag as FULL. Returns true if the applier now judges whether the
+ * command may pass all the same. */
+bool api_appeal(struct api *self, uint64_t tag, struct smr_out *out);
 /* Starts a read that does not go through the log. */
 void api_read(struct api *self, wire_time now, uint64_t tag, struct buf *query,
               struct smr_out *out);
@@ -368,6 +375,11 @@ void api_note_write(struct api *self, uint32_t index, const struct wire_message 
 /* Returns true if the same write is under way already. That call's answer then goes to this
  * request. */
 bool api_join(struct api *self, wire_time now, const struct wire_message *m, struct smr_out *out);
+
+/* Notes the size of the answer to a session's write. */
+void api_note_answer(struct api *self, uint64_t session, size_t size);
+/* Returns true if the session table probably has room for the answers up to this write's. */
+bool api_answer_fits(const struct api *self, const struct wire_message *m);
 
 /* --- api_waiting.c ---------------------------------------------------------------------------- */
 

@@ -94,6 +94,7 @@ static uint32_t open_seat(struct watches *self, const struct wire_message *m)
     self->count++;
     seat->open = true;
     seat->client = m->client;
+    seat->client.is_read = true;
     seat->number = m->request.number;
     link_seat(self, index);
     return index;

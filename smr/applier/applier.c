@@ -36,6 +36,8 @@ static void receive(struct applier *self, wire_time now, const struct wire_messa
         applier_tell_features(self, out);
     } else if (message->type == WIRE_MESSAGE_PARK) {
         applier_park(self, message);
+    } else if (message->type == WIRE_MESSAGE_SUBMIT) {
+        applier_receive_appeal(self, message, out);
     } else if (message->type == WIRE_MESSAGE_TAKEN) {
         applier_make_room(self, message->taken.given, out);
     } else if (message->type == WIRE_MESSAGE_PING) {
@@ -200,6 +202,7 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
         self->checkpointing.unsaved_bytes_max = WIRE_UNSAVED_BYTES_MAX;
     if (self->checkpointing.changed_bytes > self->checkpointing.unsaved_bytes_max / 2)
         self->checkpointing.changed_bytes = self->checkpointing.unsaved_bytes_max / 2;
+    self->untaken_max = smr_untaken_bytes(config);
     self->session_count_max = config->session_count_max;
     if (config->session_count_max > 0)
         smr_sessions_bound(self->sessions, config->session_count_max);
@@ -225,6 +228,12 @@ uint64_t smr_applier_log_time_ms(struct smr_role applier)
 {
     assert(applier.ops == &applier_ops);
     return ((const struct applier *)applier.self)->log_time_ms;
+}
+
+bool smr_applier_is_amid_batch(struct smr_role applier)
+{
+    assert(applier.ops == &applier_ops);
+    return ((const struct applier *)applier.self)->open.bytes != NULL;
 }
 
 uint64_t smr_applier_digest(struct smr_role applier)

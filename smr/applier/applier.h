@@ -7,7 +7,8 @@
  * checkpointer write them while it applies on; what is frozen is dropped once that is durable. A life
  * begins from the last checkpoint and replays only what came after it. While more than a bound is in no
  * checkpoint the API is told to put writes off, and past a second bound nothing is applied either: the log
- * has it.
+ * has it. A batch also waits between two commands while the API has not taken their large answers. No such wait changes
+ * what a command does.
  *
  * A snapshot that lies ready is installed between two batches: from INSTALL to INSTALLED the applier
  * neither applies nor reads, since the base may be of one slot or the other; then it drops what it has in
@@ -16,7 +17,7 @@
  * Two tell it what is chosen: the acceptor, whose log has everything, and the proposer while it leads, which
  * is quicker. So a slot may come twice or before its turn; what is ahead by less than a window is kept until then.
  *
- * Takes CHOSEN from both, READ_AT from the API and the proposer, TAKEN and PARK from the API, CHECKPOINTED, STAGED and INSTALLED
+ * Takes CHOSEN from both, READ_AT from the API and the proposer, TAKEN, PARK and SUBMIT from the API, CHECKPOINTED, STAGED and INSTALLED
  * from the checkpointer, SAVE from the streamer and the acceptor, ADMIN and FEATURES_ASK from the API; sends APPLIED, RESULT,
  * WOKEN, CHECKPOINT, INSTALL, PRESSURE, SKIPPED, CHORE, FEATURES, ADMIN_DONE, PREFERRED, and SUBMIT of held commands. */
 #ifndef MADKV_SMR_APPLIER_H
@@ -33,6 +34,8 @@ struct smr_role smr_applier_new(const struct smr_config *config, struct smr_mach
 const struct smr_counters *smr_applier_counters(struct smr_role applier);
 wire_slot smr_applier_applied(struct smr_role applier);
 uint64_t smr_applier_log_time_ms(struct smr_role applier);
+/* Whether it waits between two commands of the next slot, so that its state is that of no slot. */
+bool smr_applier_is_amid_batch(struct smr_role applier);
 /* Over machine, sessions and log time. */
 uint64_t smr_applier_digest(struct smr_role applier);
 

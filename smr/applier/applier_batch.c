@@ -12,7 +12,11 @@ struct wire_message *applier_send_result(struct applier *self, struct smr_out *o
     m->result.status = (uint8_t)status;
     m->result.session = session;
     m->result.at = (uint64_t)self->now;
-    m->result.given = self->given;
+    m->result.given = self->given += buf_span(body).size;
+    if (body != NULL)
+        self->given_at = self->now;
+    m->result.wants_trim = (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
+                           smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
     m->payload = body == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(body);
     return m;
 }
@@ -68,7 +72,7 @@ static enum wire_status apply_write(struct applier *self, const struct smr_momen
     kept.body = *answer;
     if (smr_is_final(kept.status))
         smr_sessions_remember(self->sessions, command->session, command->number, kept,
-                              &self->counters);
+                              (moment->features & WIRE_FEATURE_TRIM) != 0, &self->counters);
     return kept.status;
 }
 
@@ -128,43 +132,61 @@ static uint64_t time_added_by(struct applier *self, const struct wire_batch *bat
     return elapsed_ms < WIRE_LOG_TIME_STEP_MS_MAX ? elapsed_ms : WIRE_LOG_TIME_STEP_MS_MAX;
 }
 
-void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes,
-                         struct smr_out *out)
+void applier_open_batch(struct applier *self, struct buf *bytes)
 {
-    assert(slot == self->applied + 1); /* in order, and none is skipped */
-    assert(self->installing == 0 && self->freeze_until == 0);
-    struct wire_batch batch = wire_batch_open(bytes);
-    bool ours = batch.origin == self->self.replica && batch.origin_start == self->life;
-    uint64_t step = time_added_by(self, &batch);
-    self->log_time_ms += step;
+    struct open_batch *open = &self->open;
+    assert(open->bytes == NULL && self->installing == 0 && self->freeze_until == 0);
+    *open = (struct open_batch){
+        .bytes = buf_ref(bytes), .rest = wire_batch_open(buf_span(bytes)), .features = self->features};
+    open->is_ours = open->rest.origin == self->self.replica && open->rest.origin_start == self->life;
+    open->step_ms = time_added_by(self, &open->rest);
+    self->log_time_ms += open->step_ms;
+    open->moment = (struct smr_moment){.slot = self->applied + 1, .log_time_ms = self->log_time_ms};
     smr_sessions_expire(self->sessions, self->log_time_ms, &self->counters);
     applier_expire_pause(self);
-    uint64_t features = self->features;
-    if (!ours)
-        self->foreign = slot; /* reads may be answered amid it */
-    struct smr_moment moment = {.slot = slot, .log_time_ms = self->log_time_ms};
-    struct wire_command command;
-    bool has_empty_command = false;
-    while (wire_batch_next(&batch, &command)) {
-        struct smr_kept_answer answer = {.tag = command.tag};
-        has_empty_command |= wire_command_is_empty(&command);
-        moment.features = self->features;
-        answer.status = apply_command(self, &moment, &command, &answer.session, &answer.body);
-        if (ours)
-            applier_answer(self, &command, &answer, out);
-        applier_take_turn(self, out);
-        buf_unref(&answer.body);
-        moment.index++;
-    }
-    if (features != self->features)
+    if (!open->is_ours)
+        self->foreign = open->moment.slot; /* reads may be answered amid it */
+}
+
+static void close_batch(struct applier *self, struct smr_out *out)
+{
+    struct open_batch *open = &self->open;
+    struct span bytes = buf_span(open->bytes);
+    if (open->features != self->features)
         applier_tell_features(self, out);
     applier_answer_kept(self, out);
     applier_order_held(self, out);
-    self->applied = slot;
+    self->applied = open->moment.slot;
     applier_reach(self);
-    applier_digest_batch(self, bytes, step, has_empty_command, out);
+    applier_digest_batch(self, bytes, open->step_ms, open->has_empty_command, out);
     self->log_bytes += bytes.size;
     self->unreported_bytes += bytes.size;
     self->counters.applied_slots++;
-    self->counters.applied_noops += batch.count == 0;
+    self->counters.applied_noops += open->rest.count == 0;
+    buf_unref(&open->bytes);
+}
+
+/* A backup's freeze is due at the end of this batch, so such a batch does not wait. */
+bool applier_apply_batch(struct applier *self, struct smr_out *out)
+{
+    struct open_batch *open = &self->open;
+    struct wire_command command;
+    assert(open->moment.slot == self->applied + 1); /* in order, and none is skipped */
+    assert(open->bytes != NULL && self->installing == 0);
+    while (wire_batch_next(&open->rest, &command)) {
+        struct smr_kept_answer answer = {.tag = command.tag};
+        open->has_empty_command |= wire_command_is_empty(&command);
+        open->moment.features = self->features;
+        answer.status = apply_command(self, &open->moment, &command, &answer.session, &answer.body);
+        bool is_large = open->is_ours && applier_is_large(self, answer.body);
+        if (open->is_ours)
+            applier_answer(self, &command, &answer, out);
+        applier_take_turn(self, out);
+        buf_unref(&answer.body);
+        open->moment.index++;
+        if (is_large && !applier_has_room(self) && self->freeze_until == 0)
+            return false;
+    }
+    close_batch(self, out);
+    return true;
 }

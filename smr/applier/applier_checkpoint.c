@@ -49,6 +49,7 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
 {
     assert(self->machine.base != NULL);
     assert(self->image == NULL); /* one at a time */
+    assert(self->open.bytes == NULL);
     self->frozen_bytes = smr_summarize(&self->machine).unsaved_bytes;
     struct wire_writer sessions = {0}, part = {0}, whole = {0};
     smr_sessions_encode(self->sessions, &sessions);
@@ -65,6 +66,8 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
                               .sessions = wire_writer_span(&sessions),
                               .part = wire_writer_span(&part)};
     smr_image_encode(&image, &whole);
+    wire_writer_free(&sessions); /* before the next copy is made */
+    wire_writer_free(&part);
     self->image = wire_writer_take(&whole);
     self->image_size = buf_span(self->image).size;
     self->frozen = self->applied;
@@ -74,16 +77,15 @@ static void freeze(struct applier *self, wire_time now, struct smr_out *out)
     self->froze = true;
     self->in_a_hurry = false;
     self->log_bytes = 0;
-    wire_writer_free(&sessions);
-    wire_writer_free(&part);
     wire_writer_free(&whole);
     send_checkpoint(self, now, out);
 }
 
-/* The last checkpoint is still being written or read, or a snapshot is being installed. */
+/* The last checkpoint is still being written or read, a snapshot is being installed, or a batch is open. */
 static bool is_busy(const struct applier *self, wire_time now)
 {
-    return self->image != NULL || self->installing != 0 || now < self->unread_until;
+    return self->image != NULL || self->installing != 0 || now < self->unread_until ||
+           self->open.bytes != NULL;
 }
 
 void applier_checkpoint_if_due(struct applier *self, wire_time now, struct smr_out *out)
@@ -97,7 +99,7 @@ void applier_checkpoint_if_due(struct applier *self, wire_time now, struct smr_o
 void applier_try_again(struct applier *self, wire_time now, struct smr_out *out)
 {
     const struct smr_machine_ops *ops = self->machine.ops;
-    if (!self->refused || !self->is_idle || ops->unfreeze == NULL ||
+    if (!self->refused || !self->is_idle || self->open.bytes != NULL || ops->unfreeze == NULL ||
         !ops->unfreeze(self->machine.self)) {
         send_checkpoint(self, now, out);
         return;
@@ -165,10 +167,8 @@ void applier_receive_checkpointed(struct applier *self, wire_time now,
     self->machine.ops->thaw(self->machine.self);
     if (self->saved == self->given_slot)
         self->unread_until = now + UNREAD_PATIENCE;
-    if (self->freeze_until != 0) {
-        applier_freeze_for_backup(self, now, out);
-        applier_apply_early(self, out);
-    }
+    applier_freeze_for_backup(self, now, out);
+    applier_apply_early(self, out);
 }
 
 /* A checkpoint now, whether or not one is due. */

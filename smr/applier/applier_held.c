@@ -16,6 +16,7 @@ void applier_hold(struct applier *self, const struct wire_command *command)
     wire_command_encode(command, &self->answer);
     call.body = wire_writer_take(&self->answer);
     call.frees = smr_passes_full_disk(ops, command->kind, command->body);
+    call.weight = ops->describe(command->body).weight;
     smr_calls_push(&self->held, &call);
     buf_unref(&call.body);
     self->counters.commands_held++;
@@ -39,23 +40,40 @@ void applier_take_turn(struct applier *self, struct smr_out *out)
     applier_answer_waiting(self, out);
 }
 
-/* The entry of a call is a list of one. */
-static bool must_wait(const struct applier *self, const struct smr_call *call)
+/* An entry is a list of one command. */
+static struct span body_of(const struct buf *entry)
 {
-    struct wire_command command;
-    struct wire_batch entry = {.unread = wire_reader_of(buf_span(call->body))};
-    return wire_batch_next(&entry, &command) &&
-           self->machine.ops->waits(self->machine.self, command.body);
+    struct wire_command command = {0};
+    wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &command);
+    return command.body;
 }
 
-static void order_again(struct applier *self, const struct smr_call *call, struct smr_out *out)
+static struct wire_message *order_again(struct applier *self, const struct smr_call *call,
+                                        struct smr_out *out)
 {
     struct wire_message *m =
         smr_out_tell(out, &self->self, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER);
     m->submit.tag = call->tag;
     m->submit.frees = call->frees;
-    m->submit.value_bytes = call->body->size;
+    m->submit.weight = call->weight;
+    m->submit.value_bytes = call->value_bytes;
     m->payload = buf_ref(call->body);
+    return m;
+}
+
+void applier_receive_appeal(struct applier *self, const struct wire_message *message,
+                            struct smr_out *out)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    struct span body = body_of(message->payload);
+    const struct smr_call call = {.tag = message->submit.tag,
+                                  .body = message->payload,
+                                  .frees = true,
+                                  .weight = ops->describe(body).weight};
+    if (self->installing == 0 && ops->copies_little(self->machine.self, body))
+        order_again(self, &call, out)->submit.hedge = message->submit.hedge;
+    else
+        applier_send_result(self, out, call.tag, WIRE_STATUS_FULL, 0, NULL);
 }
 
 void applier_order_held(struct applier *self, struct smr_out *out)
@@ -65,7 +83,7 @@ void applier_order_held(struct applier *self, struct smr_out *out)
     self->turned = false;
     for (size_t left = self->held.count; left > 0; left--) {
         struct smr_call call = smr_calls_pop(&self->held);
-        if (must_wait(self, &call))
+        if (self->machine.ops->waits(self->machine.self, body_of(call.body)))
             smr_calls_push(&self->held, &call);
         else
             order_again(self, &call, out);

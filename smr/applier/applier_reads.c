@@ -15,7 +15,7 @@ static bool is_overtaken(const struct applier *self, const struct waiting_read *
 
 bool applier_has_room(const struct applier *self)
 {
-    return self->given - self->taken < (uint64_t)WIRE_UNTAKEN_BYTES;
+    return self->given - self->taken < self->untaken_max;
 }
 
 /* No read runs while a snapshot is being installed, or while a pause hides the newest changes. */
@@ -67,8 +67,6 @@ static bool answer_read(struct applier *self, struct waiting_read *read, struct 
     if (status == SMR_NOT_NOW)
         return put_off(self, read, out);
     struct buf *answer = wire_writer_take(&self->answer);
-    self->given += answer->size;
-    self->given_at = self->now;
     applier_send_result(self, out, read->tag, status, 0, answer)->result.until = read->until;
     buf_unref(&answer);
     return true;
@@ -116,5 +114,9 @@ void applier_make_room(struct applier *self, uint64_t taken, struct smr_out *out
 {
     if (taken > self->taken)
         self->taken = taken;
-    applier_answer_waiting(self, out);
+    /* Reads and the open batch take turns in being first, so that neither keeps the other waiting. */
+    self->reads_first = !self->reads_first;
+    if (self->reads_first)
+        applier_answer_waiting(self, out);
+    applier_apply_early(self, out);
 }

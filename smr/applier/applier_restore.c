@@ -97,5 +97,5 @@ void applier_receive_installed(struct applier *self, const struct wire_message *
         if (self->broken != NULL)
             smr_out_die(out, WIRE_DAMAGED, self->broken);
     }
-    applier_answer_waiting(self, out);
+    applier_apply_early(self, out);
 }

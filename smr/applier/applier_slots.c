@@ -21,6 +21,39 @@ void applier_drop_early(struct applier *self)
 {
     for (size_t i = 0; i < WIRE_WINDOW_SLOTS; i++)
         buf_unref(&self->early[i].batch);
+    buf_unref(&self->open.bytes);
+}
+
+/* Returns true if the batch may add so many unsaved changes that a checkpoint has to end first.
+ * From half of the limit on one is always due; below it, no batch is looked at. */
+static bool is_too_heavy(const struct applier *self, const struct buf *bytes)
+{
+    size_t max = self->checkpointing.unsaved_bytes_max;
+    uint64_t unsaved = applier_unsaved_bytes(self);
+    if (unsaved < max / 2 || self->refused)
+        return false;
+    uint64_t weight = smr_summarize(&self->machine).prepared_bytes;
+    struct wire_batch batch = wire_batch_open(buf_span(bytes));
+    struct wire_command command;
+    while (wire_batch_next(&batch, &command))
+        weight += command.kind == WIRE_CALL_WRITE ? self->machine.ops->describe(command.body).weight : 0;
+    return weight > (size_t)WIRE_WINDOW_BYTES && unsaved + weight > max;
+}
+
+static bool may_open(struct applier *self, const struct buf *bytes)
+{
+    return self->open.bytes == NULL && self->freeze_until == 0 && !applier_must_wait(self) &&
+           !is_too_heavy(self, bytes);
+}
+
+static void go_on(struct applier *self, struct smr_out *out)
+{
+    if (!applier_apply_batch(self, out))
+        return;
+    struct early_slot *place = &self->early[self->applied % WIRE_WINDOW_SLOTS];
+    assert(place->batch == NULL || place->slot == self->applied);
+    buf_unref(&place->batch);
+    applier_freeze_for_backup(self, self->now, out);
 }
 
 static void apply_next(struct applier *self, const struct early_slot *next, struct smr_out *out)
@@ -29,17 +62,18 @@ static void apply_next(struct applier *self, const struct early_slot *next, stru
     if (next->at != 0)
         wire_histogram_add(&self->learn_us, self->now - (wire_time)next->at);
     self->timed_at = next->made != 0 ? (wire_time)next->made : self->now;
-    applier_apply_batch(self, self->applied + 1, buf_span(next->batch), out);
-    struct early_slot *place = &self->early[self->applied % WIRE_WINDOW_SLOTS];
-    assert(place->batch == NULL || place->slot == self->applied);
-    buf_unref(&place->batch);
-    applier_freeze_for_backup(self, self->now, out);
+    applier_open_batch(self, next->batch);
+    go_on(self, out);
 }
 
 void applier_apply_early(struct applier *self, struct smr_out *out)
 {
+    if (self->installing != 0)
+        return;
+    if (self->open.bytes != NULL && applier_has_room(self))
+        go_on(self, out);
     const struct early_slot *next = &self->early[(self->applied + 1) % WIRE_WINDOW_SLOTS];
-    while (next->batch != NULL && self->freeze_until == 0 && !applier_must_wait(self)) {
+    while (next->batch != NULL && may_open(self, next->batch)) {
         apply_next(self, next, out);
         next = &self->early[(self->applied + 1) % WIRE_WINDOW_SLOTS];
     }
@@ -53,11 +87,12 @@ void applier_receive_chosen(struct applier *self, const struct wire_message *mes
     wire_slot slot = message->chosen.slot;
     if (slot <= self->applied || self->installing != 0)
         return; /* a duplicate, or the acceptor will send it again */
-    if (applier_must_wait(self)) {
-        self->counters.applies_put_off++;
-        return; /* likewise */
+    if (slot != self->applied + 1) {
+        keep_early(self, message);
+        return;
     }
-    if (slot != self->applied + 1 || self->freeze_until != 0) {
+    if (!may_open(self, message->payload)) {
+        self->counters.applies_put_off += self->freeze_until == 0;
         keep_early(self, message);
         return;
     }

@@ -31,6 +31,17 @@ struct early_slot {
     struct buf *batch; /* NULL: an empty place */
 };
 
+/* A batch while it is applied. */
+struct open_batch {
+    struct buf *bytes;        /* NULL: the applier is between two batches */
+    struct wire_batch rest;   /* its commands that are still to be applied */
+    struct smr_moment moment; /* of the first of them */
+    uint64_t step_ms;         /* the log time that it added */
+    uint64_t features;        /* in use before it */
+    bool is_ours;             /* this process answers its calls */
+    bool has_empty_command;   /* so far */
+};
+
 /* What the applier keeps for the comparison of replicas. */
 struct digests {
     struct wire_digest_body newest; /* slot 0: none was taken */
@@ -72,6 +83,7 @@ struct applier {
     wire_slot given_slot;   /* the last one whose state was frozen for a backup */
     wire_time unread_until; /* no checkpoint begins before, so that the last one can be read */
     wire_slot applied;      /* all slots up to it are in the state */
+    struct open_batch open; /* the next slot, if a part of it is in the state, too */
     wire_slot foreign;      /* last applied slot that this process may not have proposed */
     struct early_slot early[WIRE_WINDOW_SLOTS]; /* by slot modulo size; none is further ahead */
     wire_slot reported;                         /* last APPLIED sent */
@@ -123,8 +135,10 @@ struct applier {
     struct waiting_read *reads; /* in order of arrival */
     size_t read_count;          /* how many */
     size_t read_capacity;       /* room at reads */
-    uint64_t given;             /* bytes of answers to reads, in this life ... */
+    uint64_t given;             /* bytes of answers, in this life ... */
     uint64_t taken;             /* ... of them, those that the API has taken */
+    size_t untaken_max;         /* see smr/config.h */
+    bool reads_first;           /* reads had the first turn when the API last made room */
     wire_time given_at;         /* the last of them was given */
     wire_time busy_until;       /* until then, clients other than watchers count as active */
     wire_time watch_turn;       /* no watch is woken before */
@@ -154,18 +168,28 @@ static inline bool applier_is_failing(const struct applier *self)
     return self->image != NULL && self->refused;
 }
 
+/* Smaller answers need no room: the API's limit of open calls bounds their sum. */
+static inline bool applier_is_large(const struct applier *self, const struct buf *answer)
+{
+    return buf_span(answer).size > self->untaken_max / (2 * (size_t)WIRE_API_CALLS_MAX);
+}
+
 /* --- applier_slots.c: chosen slots, put in order ---------------------------------------------- */
 
 void applier_receive_chosen(struct applier *self, const struct wire_message *message,
                             struct smr_out *out);
-/* Applies the slots that came early and are next in order now. */
+/* Goes on with the open batch, and applies the slots that came early and are next in order now. */
 void applier_apply_early(struct applier *self, struct smr_out *out);
 void applier_drop_early(struct applier *self);
 
 /* --- applier_batch.c -------------------------------------------------------------------------- */
 
-void applier_apply_batch(struct applier *self, wire_slot slot, struct span bytes,
-                         struct smr_out *out);
+/* Makes the next slot the open batch. */
+void applier_open_batch(struct applier *self, struct buf *bytes);
+/* Applies the rest of the open batch. Returns false if it stays open, because the API must first
+ * take its large answers. Until it is closed, the state is that of no slot: reads may use it, but
+ * no checkpoint and no digest. */
+bool applier_apply_batch(struct applier *self, struct smr_out *out);
 void applier_tell_features(struct applier *self, struct smr_out *out);
 /* Sends the API the RESULT of a call, and returns that message. */
 struct wire_message *applier_send_result(struct applier *self, struct smr_out *out, uint64_t tag,
@@ -263,6 +287,9 @@ void applier_figures(const void *role, wire_time now, struct wire_writer *out);
 
 /* Holds a command that this replica proposed, to order it again later. */
 void applier_hold(struct applier *self, const struct wire_command *command);
+/* SUBMIT of the API: orders a command although the disk is full, or refuses it. */
+void applier_receive_appeal(struct applier *self, const struct wire_message *message,
+                            struct smr_out *out);
 /* Tells the machine that the session table has refused the command for good. */
 void applier_drop(struct applier *self, const struct wire_command *command);
 /* Call after each command. Retries the waiting reads if the machine has released something. */
@@ -290,8 +317,8 @@ void applier_receive_read(struct applier *self, const struct wire_message *messa
                           struct smr_out *out);
 /* Answers the waiting reads that can be answered now; also amid a batch. */
 void applier_answer_waiting(struct applier *self, struct smr_out *out);
-/* Returns true if the API has taken enough answers for another read to run. The size of an answer
- * is unknown in advance. */
+/* Returns true if the API has taken enough answers for the applier to give another. The size of an
+ * answer is unknown in advance. */
 bool applier_has_room(const struct applier *self);
 /* The API has taken the answers up to there. */
 void applier_make_room(struct applier *self, uint64_t taken, struct smr_out *out);

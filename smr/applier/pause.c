@@ -32,6 +32,7 @@ void smr_kept_answers_add(struct smr_kept_answers *self, const struct smr_kept_a
     self->answers[self->count] = *answer;
     if (answer->body != NULL)
         self->answers[self->count].body = buf_ref(answer->body);
+    self->bytes += buf_span(answer->body).size;
     self->count++;
 }
 

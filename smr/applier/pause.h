@@ -55,6 +55,7 @@ struct smr_kept_answers {
     struct smr_kept_answer *answers; /* the list */
     size_t count;                    /* how many */
     size_t capacity;                 /* room at answers */
+    size_t bytes;                    /* of their bodies */
 };
 
 /* Takes a reference of its own to the body. */

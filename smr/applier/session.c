@@ -5,8 +5,15 @@
 #include "wire/base/hash.h"
 
 enum {
-    SESSION_BYTES = 256 /* what a session is charged for beside its answers */
+    SESSION_BYTES = 256,     /* what a session is charged for beside its answers */
+    SMALL_ANSWER_BYTES = 24, /* an answer up to this size is never dropped */
+    /* A trim goes below the limit, so that one pass over the sessions serves many calls. */
+    TRIMMED_BYTES = WIRE_SESSION_ANSWER_BYTES / 8 * 7,
+    SHARE_BYTES = WIRE_SESSION_ANSWER_BYTES / 4, /* a session loses what it holds above this first */
+    LEAST_BYTES = WIRE_SESSION_WINDOW * SMALL_ANSWER_BYTES, /* every session may keep so much */
 };
+
+static_assert(WIRE_SESSION_COUNT_MAX * (SESSION_BYTES + LEAST_BYTES) <= TRIMMED_BYTES, "a trim reaches its goal");
 
 struct kept {
     uint64_t number;          /* which call; 0: none kept here */
@@ -19,6 +26,7 @@ struct session {
     uint64_t lowest;          /* answers below are forgotten; calls below are stale */
     struct kept *kept;        /* ring by number; the numbers lowest .. lowest + capacity - 1 fit */
     uint64_t capacity;        /* power of two, at most the window */
+    size_t bytes;             /* of its answers */
     struct session *older;    /* in order of last use */
     struct session *newer;
 };
@@ -89,10 +97,17 @@ static size_t answer_bytes(const struct smr_answer *answer)
     return answer->body == NULL ? 0 : answer->body->size;
 }
 
-static void forget(struct smr_sessions *self, struct kept *kept)
+static void drop_body(struct smr_sessions *self, struct session *s, struct kept *kept)
 {
-    self->bytes -= answer_bytes(&kept->answer);
+    size_t bytes = answer_bytes(&kept->answer);
+    self->bytes -= bytes;
+    s->bytes -= bytes;
     buf_unref(&kept->answer.body);
+}
+
+static void forget(struct smr_sessions *self, struct session *s, struct kept *kept)
+{
+    drop_body(self, s, kept);
     kept->number = 0;
 }
 
@@ -105,7 +120,7 @@ static void end_session(struct smr_sessions *self, struct session *s)
     self->count--;
     unlink_use(self, s);
     for (uint64_t i = 0; i < s->capacity; i++)
-        forget(self, &s->kept[i]);
+        forget(self, s, &s->kept[i]);
     self->bytes -= SESSION_BYTES;
     free(s->kept);
     free(s);
@@ -189,7 +204,7 @@ static void raise_lowest(struct smr_sessions *self, struct session *s, uint64_t 
     for (uint64_t n = s->lowest; n < lowest && span > 0; n++, span--) {
         struct kept *kept = &s->kept[n & (s->capacity - 1)];
         if (kept->number == n)
-            forget(self, kept);
+            forget(self, s, kept);
     }
     if (lowest > s->lowest)
         s->lowest = lowest;
@@ -236,8 +251,24 @@ static void grow_ring(struct session *s, uint64_t number)
     s->capacity = capacity;
 }
 
+/* Drops answers of the sessions that hold more than `floor`, until the table is small enough. The oldest go first: their
+ * clients most likely have them. */
+static void trim(struct smr_sessions *self, size_t floor)
+{
+    for (struct session *s = self->oldest; s != NULL && self->bytes > TRIMMED_BYTES; s = s->newer) {
+        for (uint64_t n = s->lowest; s->bytes > floor && self->bytes > TRIMMED_BYTES; n++) {
+            struct kept *kept = &s->kept[n & (s->capacity - 1)];
+            assert(n < s->lowest + s->capacity);
+            if (answer_bytes(&kept->answer) <= SMALL_ANSWER_BYTES)
+                continue;
+            drop_body(self, s, kept);
+            kept->answer.status = WIRE_STATUS_STALE;
+        }
+    }
+}
+
 void smr_sessions_remember(struct smr_sessions *self, uint64_t id, uint64_t number,
-                           struct smr_answer answer, struct smr_counters *counters)
+                           struct smr_answer answer, bool trims, struct smr_counters *counters)
 {
     struct session *s = find(self, id);
     assert(s != NULL && number >= s->lowest && number - s->lowest < WIRE_SESSION_WINDOW);
@@ -247,6 +278,11 @@ void smr_sessions_remember(struct smr_sessions *self, uint64_t id, uint64_t numb
     *kept = (struct kept){.number = number, .answer = answer};
     buf_ref(answer.body);
     self->bytes += answer_bytes(&answer);
+    s->bytes += answer_bytes(&answer);
+    if (trims && self->bytes > WIRE_SESSION_ANSWER_BYTES) {
+        trim(self, SHARE_BYTES);
+        trim(self, LEAST_BYTES);
+    }
     keep_bounds(self, counters);
 }
 
@@ -340,6 +376,7 @@ static void decode_kept(struct smr_sessions *self, struct session *s, struct wir
         answer.body = buf_copy(body);
     *kept = (struct kept){.number = number, .answer = answer};
     self->bytes += body.size;
+    s->bytes += body.size;
 }
 
 static void decode_session(struct smr_sessions *self, struct wire_reader *in)

@@ -7,8 +7,11 @@
  * WIRE_SESSION_WINDOW of them, because that is all its client may still ask for.
  *
  * Sessions end when closed; when unused for WIRE_SESSION_LIFE_MS of log time; and, the least recently
- * used first, when there are more than WIRE_SESSION_COUNT_MAX or their answers take more than
- * WIRE_SESSION_BYTES_MAX. */
+ * used first, when there are more than WIRE_SESSION_COUNT_MAX.
+ *
+ * With the feature TRIM, a table of more than WIRE_SESSION_ANSWER_BYTES drops large answers, first those of the sessions
+ * that hold most. It remembers that their calls were applied, and answers a repeat with STALE. Without the feature, the
+ * least recently used sessions end when the table takes more than WIRE_SESSION_BYTES_MAX. */
 #ifndef MADKV_SMR_SESSION_H
 #define MADKV_SMR_SESSION_H
 
@@ -58,9 +61,10 @@ void smr_sessions_expire(struct smr_sessions *self, uint64_t log_time_ms,
 enum smr_call_verdict smr_sessions_judge(struct smr_sessions *self, uint64_t id, uint64_t number,
                                          uint64_t lowest, uint64_t log_time_ms,
                                          struct smr_answer *answer);
-/* Keeps the answer to a call judged FRESH just before. Takes a reference to the body. */
+/* Keeps the answer to a call judged FRESH just before. Takes a reference to the body. trims: the group uses
+ * the feature TRIM. */
 void smr_sessions_remember(struct smr_sessions *self, uint64_t id, uint64_t number,
-                           struct smr_answer answer, struct smr_counters *counters);
+                           struct smr_answer answer, bool trims, struct smr_counters *counters);
 
 size_t smr_sessions_count(const struct smr_sessions *self);
 size_t smr_sessions_bytes(const struct smr_sessions *self);

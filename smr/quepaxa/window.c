@@ -79,6 +79,8 @@ static void take_calls_back(struct quepaxa *self, wire_time now, const struct pr
         wire_command_encode(&command, &entry);
         struct smr_call call = {
             .tag = command.tag, .since = now, .body = wire_writer_take(&entry), .frees = true};
+        /* The batch does not tell the weights, so its first call stands for the heaviest batch. */
+        call.weight = calls.count == 0 ? WIRE_BATCH_WEIGHT_MAX : 0;
         smr_calls_push(&calls, &call);
         buf_unref(&call.body);
     }

@@ -888,7 +888,7 @@ MUTANTS = [
 
     # --- answers in memory -------------------------------------------------------------------------------
     ("answers to reads without a bound", "smr/applier/applier_reads.c",
-     "return self->given - self->taken < (uint64_t)WIRE_UNTAKEN_BYTES;", "return true;", "unit-smr"),
+     "return self->given - self->taken < self->untaken_max;", "return true;", "unit-smr"),
 
     # --- replicas that move -------------------------------------------------------------------------------
     ("address of an earlier move taken", "actors/net/places.c",

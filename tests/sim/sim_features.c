@@ -71,6 +71,8 @@ static const struct feature features[] = {
           "coordinators take few at a time"),
     FIELD("few_calls", weather.api_calls_max, 30, FROM_TO(4, 27),
           "replicas take few calls at a time"),
+    FIELD("few_answers", weather.untaken_bytes, 100, FROM_TO(8, 400),
+          "appliers wait amid a batch until their answers are taken"),
     FIELD("few_sessions", weather.session_count_max, 80, FROM_TO(1, 6), "groups keep few sessions"),
 
     /* settings that real clusters have; a varied life may lack them, or have other values */

@@ -149,6 +149,7 @@ void sim_roles_new(struct sim *sim, struct sim_node *node)
         .reads = sim->weather.reads,
         .allow_admin = sim->weather.allow_admin,
         .api_calls_max = sim->weather.api_calls_max,
+        .untaken_bytes = node->old ? 0 : sim->weather.untaken_bytes, /* an old one hears no TAKEN */
         .session_count_max = sim->weather.session_count_max,
     };
     if (config.protocol == WIRE_PROTOCOL_QUEPAXA && config.reads != SMR_READS_LOG)

@@ -55,6 +55,7 @@ struct sim_weather {
     enum smr_reads reads;                   /* how they are made current */
     bool allow_admin;                       /* replicas take orders */
     uint32_t api_calls_max;                 /* 0: the real bound */
+    uint32_t untaken_bytes;                 /* 0: the real bound */
     uint32_t session_count_max;             /* 0: the real bound */
     uint32_t transactions_max;              /* of a coordinator; 0: the real bounds */
     size_t page_bytes;                      /* that a mover reads at a time */

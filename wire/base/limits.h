@@ -20,10 +20,12 @@
 /* --- commands and batches ---------------------------------------------------------------------- */
 #define WIRE_CHECK_KEYS_MAX 64 /* guards of a CHECK, and effects of it (wire/kv/check.h); more: refused by client and API */
 #define WIRE_CHECK_BYTES_MAX (WIRE_VALUE_BYTES_MAX + 32 * 1024) /* of its keys and values; likewise */
+#define WIRE_DUE_BYTES_MAX (16 * 1024 * 1024) /* of the expiry index; more: it drops the keys that expire last */
 #define WIRE_SWEEP_KEYS_MAX 256 /* of one SWEEP; a leader has the next one ordered as soon as it is applied */
 #define WIRE_COMMAND_BYTES_MAX (WIRE_CHECK_BYTES_MAX + 8 * 1024)
 #define WIRE_BATCH_COMMANDS_MAX 1024          /* a fuller queue makes the next batch */
 #define WIRE_BATCH_BYTES_MAX (2 * 1024 * 1024) /* likewise */
+#define WIRE_BATCH_WEIGHT_MAX (128 * 1024 * 1024) /* likewise: of its commands' weights (smr/machine.h) */
 #define WIRE_SCAN_PAGE_BYTES (256 * 1024)     /* a Scan answer past it ends with "more" */
 #define WIRE_SCAN_PAGE_COUNT 1000             /* likewise, pairs */
 #define WIRE_RESULT_BYTES_MAX (WIRE_SCAN_PAGE_BYTES + 2 * WIRE_COMMAND_BYTES_MAX)
@@ -64,6 +66,7 @@
 #define WIRE_SESSION_WINDOW 64        /* unanswered calls of a session; a full window waits */
 #define WIRE_SESSION_COUNT_MAX 10000  /* more: the least recently used session ends */
 #define WIRE_SESSION_BYTES_MAX (64 * 1024 * 1024) /* kept answers; more: likewise */
+#define WIRE_SESSION_ANSWER_BYTES (24 * 1024 * 1024) /* in its place, with the feature TRIM; more: large answers are dropped */
 #define WIRE_SESSION_LIFE_MS (24ull * 3600 * 1000) /* of log time unused: the session ends */
 #define WIRE_LOG_TIME_STEP_MS_MAX 1000 /* log time a batch may add; more is cut to it */
 
@@ -136,15 +139,15 @@
 /* Beside them: calls over several partitions and parts of them. On those others wait, so they need places of their own;
  * more: BUSY. */
 #define WIRE_API_DEALS_MAX 1536
-#define WIRE_API_BYTES_MAX (128 * 1024 * 1024) /* their bytes; more: BUSY */
+#define WIRE_API_BYTES_MAX (32 * 1024 * 1024) /* their bytes; more: BUSY */
 #define WIRE_API_WAITING_MAX 1024 /* calls that wait for the next leader, within the same bytes; more: NOT_LEADER */
 #define WIRE_API_ANSWER_BYTES_MAX (128 * 1024 * 1024) /* of their answers, as far as those of late tell; more: BUSY */
-#define WIRE_UNTAKEN_BYTES (32 * 1024 * 1024) /* answers to reads that the API has not taken yet; then reads wait */
+#define WIRE_UNTAKEN_BYTES (16 * 1024 * 1024) /* answers that the API has not taken yet; then the applier waits */
 /* Of clients' connections (actors/net/door.h). */
 #define WIRE_GREETING_TIME (5 * WIRE_SECOND) /* a client that greets no faster is closed */
 #define WIRE_UNREAD_CLIENT_BYTES (1024 * 1024) /* answers that a client has not read; more: it is not listened to */
 #define WIRE_UNREAD_TIME (10 * WIRE_SECOND) /* ... and closed when it has read nothing for so long */
-#define WIRE_KEPT_BYTES_MAX (256 * 1024 * 1024) /* unread answers and unfinished messages of all clients; more: the one with most of them is closed */
+#define WIRE_KEPT_BYTES_MAX (80 * 1024 * 1024) /* unread answers and unfinished messages of all clients; more: the one with most of them is closed */
 #define WIRE_KEPT_FILES 64 /* descriptors, or a quarter of all, that clients leave to replicas; more clients ... */
 #define WIRE_BRIEF_CLIENTS_MAX 16 /* ... than fit beside them take turns: so many at a time, ... */
 #define WIRE_BRIEF_TIME (100 * WIRE_MS) /* ... each until it says nothing for so long, and another one comes */

@@ -201,10 +201,10 @@ struct wire_generations {
  * this replica can have nothing ordered. Payload: the query. */
 #define WIRE_READ_AT_FIELDS(F) F(u64, tag) F(slot, index) F(u64, until) F(flag, follows)
 /* The outcome of a call. status: enum wire_status. session: of an OPEN; of a WRITE, 1: its number had been answered
- * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers to
- * reads so far, this one's included. until: as in READ_AT. Payload: the machine's answer. */
+ * before; of an empty command, its slot. at: when the applier took it. given: bytes of all answers
+ * so far, this one's included. until: as in READ_AT. wants_trim: the session table needs the feature TRIM. Payload: the machine's answer. */
 #define WIRE_RESULT_FIELDS(F)                                                                      \
-    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until)
+    F(u64, tag) F(u8, status) F(u64, session) F(u64, at) F(u64, given) F(u64, until) F(flag, wants_trim)
 /* Back from the API: it has taken all answers up to that RESULT, so there is room for others. */
 #define WIRE_TAKEN_FIELDS(F) F(u64, given)
 /* From the API: let this watch wait until it has something to tell (smr/api/api_watch.c). It takes the place of an earlier
@@ -214,8 +214,9 @@ struct wire_generations {
 #define WIRE_WOKEN_FIELDS(F) F(u64, tag)
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
 /* Order this. at: when the API took it. frees: also while disks are full. hedge: as in struct wire_client.
- * value_bytes: of the largest value that it stores. Payload: one encoded batch entry, packed into a batch as it is. */
-#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge) F(u64, value_bytes)
+ * weight, value_bytes: as in struct smr_traits. Payload: one encoded batch entry, packed into a batch as it is.
+ * To the applier: a full disk has refused this entry; submit it again if the values that it copies are small. */
+#define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge) F(u64, weight) F(u64, value_bytes)
 /* Read this by the leader's index. at: as in Submit. Payload: the query. */
 #define WIRE_READ_FIELDS(F) F(u64, tag) F(u64, at)
 /* This call was not proposed. */
@@ -580,6 +581,7 @@ struct wire_client {
     uint8_t bytes[WIRE_CLIENT_ID_BYTES_MAX]; /* as the transport gave them */
     uint8_t right;                           /* enum wire_right of the connection's key */
     bool is_held_back;                       /* by the door's gate: this call has to come again */
+    bool is_read;                            /* the API's word: the door may send BUSY in place of this call's answer */
     uint8_t hedge;                           /* the marks HEDGED and URGENT, which the API took off this call's kind */
     char prefix[WIRE_PREFIX_BYTES];          /* the right covers these keys (wire/auth/prefix.h); empty: all */
     uint64_t salt;                           /* random, for the ids of its sessions; 0: the connection has no key */

@@ -146,7 +146,7 @@ static void write_image(struct wire_writer *out)
     struct wire_writer sessions = {0};
     smr_sessions_open(table, 1025, 10, &counters);
     ck_assert_int_eq(smr_sessions_judge(table, 1025, 1, 1, 11, &before), SMR_CALL_FRESH);
-    smr_sessions_remember(table, 1025, 1, answer, &counters);
+    smr_sessions_remember(table, 1025, 1, answer, false, &counters);
     buf_unref(&answer.body);
     smr_sessions_encode(table, &sessions);
     struct smr_image image = {.cluster = 1, .group = 2, .applied = 300, .log_time_ms = 12};

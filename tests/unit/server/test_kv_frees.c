@@ -1,4 +1,5 @@
 /* Which commands go on while disks are full. */
+#include "server/machine/kv_frees.h"
 #include "server/machine/kv_machine.h"
 #include "tests/unit/support/test.h"
 #include "wire/kv/check.h"
@@ -107,4 +108,58 @@ TEST_LOOP(test_part_of_a_transaction_frees_room_if_it_only_deletes, 0, 2)
     wire_writer_free(&part);
     wire_writer_free(&try);
     wire_writer_free(&decide);
+}
+
+TEST(test_a_ttl_weighs_as_the_largest_value_unless_a_guard_names_it)
+{
+    struct wire_check check = {.effect_count = 2};
+    check.effects[0] = (struct wire_effect){.kind = WIRE_EFFECT_LIVE, .key = span_text("k")};
+    check.effects[1] = (struct wire_effect){.kind = WIRE_EFFECT_DELETE, .key = span_text("l")};
+    check.guards[0] = (struct wire_guard){.kind = WIRE_GUARD_VALUE, .key = span_text("k")};
+    struct smr_machine machine = kv_machine_new(0, 1);
+    for (check.guard_count = 0; check.guard_count < 2; check.guard_count++) {
+        struct wire_writer inner = {0};
+        struct wire_writer body = {0};
+        wire_check_encode(&check, &inner);
+        wire_kv_call_encode(
+            &(struct wire_kv_call){.op = WIRE_KV_CHECK, .value = wire_writer_span(&inner)}, &body);
+        struct smr_traits traits = machine.ops->describe(wire_writer_span(&body));
+        ck_assert_int_eq(traits.copies, check.guard_count == 0);
+        ck_assert_uint_gt(traits.weight, 0);
+        ck_assert_int_eq(traits.weight > 2 * WIRE_VALUE_BYTES_MAX, traits.copies);
+        wire_writer_free(&inner);
+        wire_writer_free(&body);
+    }
+    machine.ops->destroy(machine.self);
+}
+
+TEST(test_a_full_disk_takes_small_ttls_and_the_renewal_of_any_lease)
+{
+    static const uint8_t value[WIRE_VALUE_BYTES_MAX] = {0};
+    static const struct {
+        size_t count;    /* of pairs */
+        size_t bytes;    /* of each value */
+        uint64_t expiry; /* that they have */
+        bool is_little;
+    } cases[] = {
+        {WIRE_CHECK_KEYS_MAX, 100, 0, true},
+        {1, 100000, 0, false},
+        {1, sizeof value, 1000, true},
+        {2, sizeof value, 1000, false},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        struct kv_store store;
+        struct wire_writer room = {0};
+        struct wire_check check = {.effect_count = cases[i].count};
+        struct kv_head head = {.version = 1, .expiry = cases[i].expiry};
+        kv_store_init(&store, NULL);
+        for (size_t k = 0; k < cases[i].count; k++) {
+            struct span key = span_of(value, k + 1);
+            kv_store_set(&store, key, kv_value_store(&head, span_of(value, cases[i].bytes), &room));
+            check.effects[k] = (struct wire_effect){.kind = WIRE_EFFECT_LIVE, .key = key};
+        }
+        ck_assert_msg(kv_copies_little(&store, &check) == cases[i].is_little, "case %zu", i);
+        wire_writer_free(&room);
+        kv_store_clear(&store);
+    }
 }

@@ -65,3 +65,21 @@ TEST(test_kv_store_counts_what_was_replaced_as_unsaved)
     ck_assert_uint_eq(kv_store_unsaved_bytes(&store), 0);
     smr_memory_base_free(&base);
 }
+
+/* A large value is in memory twice while it is saved, and takes little more than that. */
+TEST_LOOP(test_kv_store_counts_a_large_value_and_its_pages_as_unsaved, 1, 5)
+{
+    enum { COUNT = 32 };
+    static const uint8_t value[WIRE_VALUE_BYTES_MAX] = {0};
+    size_t size = sizeof value / 4 * (size_t)_i;
+    struct smr_base base = smr_memory_base_new();
+    struct kv_store store;
+    base.page_bytes = 4096;
+    kv_store_init(&store, &base);
+    for (uint8_t i = 0; i < COUNT; i++)
+        kv_store_set(&store, span_of(&i, 1), span_of(value, size));
+    ck_assert_uint_ge(kv_store_unsaved_bytes(&store), COUNT * size * 2);
+    ck_assert_uint_le(kv_store_unsaved_bytes(&store), COUNT * size * 9 / 4);
+    kv_store_clear(&store);
+    smr_memory_base_free(&base);
+}

@@ -33,7 +33,7 @@ static void apply(struct smr_sessions *table, uint64_t id, uint64_t number, uint
         memset(fill, (int)('a' + number % 26), answer_bytes);
     answer = (struct smr_answer){
         .status = number % 5 == 0 ? WIRE_STATUS_WRONG_GROUP : WIRE_STATUS_OK, .body = body};
-    smr_sessions_remember(table, id, number, answer, &counters);
+    smr_sessions_remember(table, id, number, answer, false, &counters);
     buf_unref(&body);
 }
 

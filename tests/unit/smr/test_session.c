@@ -7,10 +7,12 @@
 static struct smr_sessions *table;
 static struct smr_counters counters;
 static struct smr_answer kept;
+static bool trims; /* the group uses the feature TRIM */
 
 static void setup(void)
 {
     table = smr_sessions_new();
+    trims = false;
     counters = (struct smr_counters){0};
 }
 
@@ -32,7 +34,7 @@ static enum smr_call_verdict judge(uint64_t id, uint64_t number, uint64_t lowest
 static void remember(uint64_t id, uint64_t number, struct buf *body)
 {
     smr_sessions_remember(table, id, number,
-                          (struct smr_answer){.status = WIRE_STATUS_OK, .body = body}, &counters);
+                          (struct smr_answer){.status = WIRE_STATUS_OK, .body = body}, trims, &counters);
 }
 
 /* A call that was never applied is, and its answer is kept. */
@@ -61,7 +63,7 @@ TEST(test_session_answers_a_repeat_with_what_came_out_then)
     assert_repeat(1, 2, 1, "");
     ck_assert_int_eq(judge(1, 3, 1), SMR_CALL_FRESH);
     smr_sessions_remember(table, 1, 3, (struct smr_answer){.status = WIRE_STATUS_WRONG_GROUP},
-                          &counters);
+                          false, &counters);
     assert_repeat(1, 3, 1, "");
     ck_assert_int_eq(kept.status, WIRE_STATUS_WRONG_GROUP);
 }
@@ -199,6 +201,53 @@ TEST(test_session_least_recently_used_ends_when_answers_take_too_much)
     buf_unref(&megabyte);
 }
 
+/* The second run goes on from a checkpoint. */
+TEST_LOOP(test_session_with_large_answers_loses_its_own_and_no_others, 0, 2)
+{
+    uint8_t *fill;
+    struct buf *megabyte = buf_new(1024 * 1024, &fill);
+    memset(fill, 'x', megabyte->size);
+    trims = true;
+    for (uint64_t id = 1; id <= 3; id++)
+        open_at(id, 0);
+    remember_megabytes(1, 4, megabyte);
+    apply(2, 1, 1, "small");
+    for (uint64_t number = 2; number <= WIRE_SESSION_WINDOW; number++) {
+        ck_assert_int_eq(judge(2, number, 1), SMR_CALL_FRESH);
+        remember(2, number, megabyte);
+        ck_assert_uint_le(smr_sessions_bytes(table), WIRE_SESSION_ANSWER_BYTES);
+        if (_i == 1 && number == 40) {
+            struct wire_writer image = {0};
+            smr_sessions_encode(table, &image);
+            smr_sessions_free(table);
+            table = smr_sessions_decode(wire_writer_span(&image));
+            wire_writer_free(&image);
+        }
+    }
+    ck_assert_uint_eq(smr_sessions_count(table), 3);
+    ck_assert(judge(1, 1, 1) == SMR_CALL_REPEAT && kept.body != NULL);
+    ck_assert(judge(2, 1, 1) == SMR_CALL_REPEAT && kept.status == WIRE_STATUS_OK);
+    ck_assert(judge(2, 2, 1) == SMR_CALL_REPEAT && kept.status == WIRE_STATUS_STALE && kept.body == NULL);
+    ck_assert(judge(2, 41, 1) == SMR_CALL_REPEAT && kept.status == WIRE_STATUS_STALE);
+    ck_assert(judge(2, WIRE_SESSION_WINDOW, 1) == SMR_CALL_REPEAT && kept.body != NULL);
+    buf_unref(&megabyte);
+}
+
+TEST(test_sessions_with_a_large_answer_each_lose_the_oldest)
+{
+    uint8_t *fill;
+    struct buf *megabyte = buf_new(1024 * 1024, &fill);
+    trims = true;
+    for (uint64_t id = 1; id <= 100; id++) {
+        open_at(id, 0);
+        remember_megabytes(id, 1, megabyte);
+        ck_assert_uint_le(smr_sessions_bytes(table), WIRE_SESSION_ANSWER_BYTES);
+    }
+    ck_assert(judge(1, 1, 1) == SMR_CALL_REPEAT && kept.status == WIRE_STATUS_STALE);
+    ck_assert(judge(85, 1, 1) == SMR_CALL_REPEAT && kept.body == megabyte);
+    buf_unref(&megabyte);
+}
+
 TEST(test_session_alone_is_not_ended_by_the_size_of_its_own_answers)
 {
     uint8_t *fill;
@@ -220,7 +269,7 @@ TEST(test_session_digest_shows_every_part_of_the_table)
     ck_assert_uint_ne(smr_sessions_digest(table), smr_sessions_digest(twin));
     struct buf *other = text_buf("two");
     ck_assert_int_eq(smr_sessions_judge(twin, 1, 1, 1, 0, &kept), SMR_CALL_FRESH);
-    smr_sessions_remember(twin, 1, 1, (struct smr_answer){.body = other}, &counters);
+    smr_sessions_remember(twin, 1, 1, (struct smr_answer){.body = other}, false, &counters);
     ck_assert_uint_ne(smr_sessions_digest(table), smr_sessions_digest(twin));
     buf_unref(&other);
     smr_sessions_free(twin);

@@ -616,7 +616,7 @@ static void apply_call(struct wire_random *random, struct smr_sessions *table, u
     answer = (struct smr_answer){.status = WIRE_STATUS_OK};
     if (random_flag(random))
         answer.body = buf_copy(short_text(random, text));
-    smr_sessions_remember(table, id, number, answer, &counters);
+    smr_sessions_remember(table, id, number, answer, false, &counters);
     buf_unref(&answer.body);
 }
 
