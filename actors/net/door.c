@@ -25,7 +25,7 @@ enum {
     PROBES = 2,
     READS_SHARE = 4,           /* answers to reads may fill a quarter of the clients' memory, ... */
     SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size */
-    ID_BYTES = 12, /* of a client: its place and the number of its connection */
+    ID_BYTES = 12,             /* of a client: its place and the number of its connection */
 };
 
 #define SWEEP_EVERY (1 * WIRE_SECOND) /* between two checks of the clients' timeouts */

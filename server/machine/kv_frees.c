@@ -1,9 +1,9 @@
 #include "server/machine/kv_frees.h"
 
 enum {
-    CHANGE_WEIGHT = 8 * 1024,                   /* a record and the page that it changes */
-    COPY_WEIGHT = 2 * WIRE_VALUE_BYTES_MAX,     /* a value in memory, and in the pages that save it */
-    FIRST_TTL_BYTES_MAX = 64 * 1024,            /* of values that may get a TTL on a full disk */
+    CHANGE_WEIGHT = 8 * 1024,               /* a record and the page that it changes */
+    COPY_WEIGHT = 2 * WIRE_VALUE_BYTES_MAX, /* a value in memory, and in the pages that save it */
+    FIRST_TTL_BYTES_MAX = 64 * 1024,        /* of values that may get a TTL on a full disk */
 };
 
 /* Returns the guard that names the key's old value, or NULL. */
@@ -69,11 +69,24 @@ uint32_t kv_weight(const struct wire_check *check, size_t copies)
     return (uint32_t)(check->effect_count * CHANGE_WEIGHT + copies * COPY_WEIGHT);
 }
 
-bool kv_copies_little(struct kv_store *store, const struct wire_check *check)
+/* The `value` of a restore's FILL is its whole body, and so bounds its values. */
+size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *check,
+                      size_t copied_bytes)
+{
+    size_t bytes = copied_bytes;
+    if (!wire_kv_has_check(call->op))
+        return call->value.size;
+    for (size_t i = 0; i < check->effect_count; i++)
+        if (check->effects[i].kind == WIRE_EFFECT_PUT && check->effects[i].value.size > bytes)
+            bytes = check->effects[i].value.size;
+    return bytes;
+}
+
+struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check)
 {
     size_t all = 0;
     size_t first = 0;
-    for (size_t i = 0; i < check->effect_count && all <= WIRE_CHECK_BYTES_MAX; i++) {
+    for (size_t i = 0; i < check->effect_count; i++) {
         if (check->effects[i].kind != WIRE_EFFECT_LIVE)
             continue;
         struct kv_found found = kv_store_find(store, check->effects[i].key, false);
@@ -81,5 +94,5 @@ bool kv_copies_little(struct kv_store *store, const struct wire_check *check)
         all += bytes;
         first += found.expiry == 0 ? bytes : 0;
     }
-    return all <= WIRE_CHECK_BYTES_MAX && first <= FIRST_TTL_BYTES_MAX;
+    return (struct smr_copies){all, all <= WIRE_CHECK_BYTES_MAX && first <= FIRST_TTL_BYTES_MAX};
 }

@@ -12,11 +12,12 @@
  *
  * LIVE carries no value, but copies the stored one. So a few bytes can write 64 MiB, and this file
  * also tells how much a command may write. All this runs before the command is ordered. Only
- * kv_copies_little looks at the state, on the applier's thread; the rest takes any thread. */
+ * kv_weigh_copies looks at the state, on the applier's thread; the rest takes any thread. */
 #ifndef MADKV_SERVER_KV_FREES_H
 #define MADKV_SERVER_KV_FREES_H
 
 #include "server/store/kv_store.h"
+#include "smr/machine.h"
 #include "wire/kv/check.h"
 #include "wire/kv/kv.h"
 
@@ -26,8 +27,11 @@ bool kv_frees_room(const struct wire_kv_call *call, const struct wire_check *che
 size_t kv_copy_count(const struct wire_check *check);
 /* Returns the weight (smr/machine.h) of a command that copies so many values. */
 uint32_t kv_weight(const struct wire_check *check, size_t copies);
-/* Returns true if the values that get their first TTL are small, and all that it copies fits one
+/* Returns the size of the largest value that a command carries, or `copied_bytes` if that is more. */
+size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *check,
+                      size_t copied_bytes);
+/* The copies are little if the values that get their first TTL are small, and all of them fit one
  * command. So any lease can be renewed. */
-bool kv_copies_little(struct kv_store *store, const struct wire_check *check);
+struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check);
 
 #endif

@@ -373,18 +373,6 @@ static uint64_t wanted_features(const struct wire_kv_call *call, const struct wi
     return bytes > WIRE_DEALS_KEPT_BYTES_MAX ? WIRE_FEATURE_LARGE_PARTS : 0;
 }
 
-/* The `value` of a restore's FILL is its whole body, and so bounds its values. */
-static size_t largest_value(const struct wire_kv_call *call, const struct wire_check *check)
-{
-    size_t bytes = 0;
-    if (!wire_kv_has_check(call->op))
-        return call->value.size;
-    for (size_t i = 0; i < check->effect_count; i++)
-        if (check->effects[i].kind == WIRE_EFFECT_PUT && check->effects[i].value.size > bytes)
-            bytes = check->effects[i].value.size;
-    return bytes;
-}
-
 static struct smr_traits kv_describe(struct span body)
 {
     struct wire_kv_call call;
@@ -399,18 +387,21 @@ static struct smr_traits kv_describe(struct span body)
                                .needs = wire_kv_needs(body),
                                .wants = wanted_features(&call, &check),
                                .subject = subject_of(&call),
-                               .value_bytes = largest_value(&call, &check),
+                               .value_bytes = kv_value_bytes(&call, &check, copies * WIRE_VALUE_BYTES_MAX),
                                .frees_room = kv_frees_room(&call, &check),
                                .copies = copies > 0,
                                .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
 }
 
-static bool kv_judge_copies(void *self, struct span body)
+static struct smr_copies weigh_copies(void *self, struct span body)
 {
     struct kv_machine *machine = self;
     struct wire_kv_call call;
-    return wire_kv_call_decode_with(body, &call, &machine->check) == WIRE_OK &&
-           kv_copies_little(&machine->store, &machine->check);
+    enum wire_error error = wire_kv_call_decode_with(body, &call, &machine->check);
+    assert(error == WIRE_OK); /* kv_describe has decoded it */
+    struct smr_copies copies = kv_weigh_copies(&machine->store, &machine->check);
+    copies.value_bytes = kv_value_bytes(&call, &machine->check, copies.value_bytes);
+    return copies;
 }
 
 static enum wire_status kv_apply(void *self, const struct smr_moment *moment, struct span body,
@@ -673,7 +664,7 @@ struct smr_machine kv_machine_found(const struct smr_base *base, const struct kv
         .apply = kv_apply,
         .query = kv_query,
         .waits = kv_waits,
-        .copies_little = kv_judge_copies,
+        .weigh_copies = weigh_copies,
         .watches = &watch_ops,
         .drop = kv_drop,
         .digest = kv_digest,

@@ -26,7 +26,7 @@ struct kv_due {
     uint64_t count;          /* how many */
     size_t bytes;            /* their memory; it is full at WIRE_DUE_BYTES_MAX */
     uint64_t dropped;        /* it lacks keys from this expiry on; 0: none. The sweep resets it */
-    bool keeps_all;          /* it drops none, since a move needs them all (server/machine/kv_page.c) */
+    bool keeps_all; /* it drops none, since a move needs them all (server/machine/kv_page.c) */
 };
 
 void kv_due_clear(struct kv_due *self);

@@ -123,8 +123,7 @@ static struct wire_message *submit(struct api *self, wire_time now,
     s->submit.weight = traits->weight;
     s->submit.value_bytes = traits->value_bytes;
     s->payload = wire_writer_take(&self->scratch);
-    struct call *call =
-        traits->frees_room && traits->copies ? api_find_call(self, command->tag) : NULL;
+    struct call *call = traits->copies ? api_find_call(self, command->tag) : NULL;
     if (call != NULL) {
         buf_unref(&call->entry);
         call->entry = buf_ref(s->payload);

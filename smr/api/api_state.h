@@ -12,8 +12,8 @@
 #include "wire/base/histogram.h"
 
 enum { API_PLACES = WIRE_API_CALLS_MAX + WIRE_API_DEALS_MAX }; /* for open calls */
-enum { API_SESSION_PLACES = 4096 };  /* for sizes of answers; sessions may share one */
-enum { STATUS_ASKS_MAX = 16 }; /* clients waiting for STATUS; more: dropped, they ask again */
+enum { API_SESSION_PLACES = 4096 }; /* for sizes of answers; sessions may share one */
+enum { STATUS_ASKS_MAX = 16 };      /* clients waiting for STATUS; more: dropped, they ask again */
 
 /* Each command or read that the API hands on carries a tag, which comes back with its result and
  * names its owner (api_results.c).
@@ -61,7 +61,7 @@ struct call {
     bool is_cross_group;       /* it spans several groups, or is a part of such a call */
     bool conducted;            /* the conductor has it */
     bool ordered;              /* the conductor's command for it is under way */
-    struct buf *entry;         /* its command, if the applier is to judge a refusal as FULL; or NULL */
+    struct buf *entry; /* its command, if the applier is to judge a refusal as FULL; or NULL */
 };
 
 struct status_ask {
@@ -208,9 +208,9 @@ struct api {
     size_t open_bytes;           /* their bytes */
     size_t answer_size;          /* moving average of the size of answers */
     uint32_t write_answer_sizes[API_SESSION_PLACES]; /* by session: of its latest answers */
-    uint64_t taken;              /* bytes of answers that the applier was told are taken */
-    size_t untaken_max;                    /* see smr/config.h */
-    wire_time pressed_until;     /* writes are refused until then */
+    uint64_t taken;          /* bytes of answers that the applier was told are taken */
+    size_t untaken_max;      /* see smr/config.h */
+    wire_time pressed_until; /* writes are refused until then */
     struct status_ask asks[STATUS_ASKS_MAX]; /* STATUS answers being collected */
     uint64_t status_tag;                     /* last used */
     struct health health;                    /* of this leadership */

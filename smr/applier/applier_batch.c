@@ -15,8 +15,9 @@ struct wire_message *applier_send_result(struct applier *self, struct smr_out *o
     m->result.given = self->given += buf_span(body).size;
     if (body != NULL)
         self->given_at = self->now;
-    m->result.wants_trim = (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
-                           smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
+    m->result.wants_trim =
+        (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
+        smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
     m->payload = body == NULL ? buf_copy(span_of(NULL, 0)) : buf_ref(body);
     return m;
 }
@@ -136,9 +137,11 @@ void applier_open_batch(struct applier *self, struct buf *bytes)
 {
     struct open_batch *open = &self->open;
     assert(open->bytes == NULL && self->installing == 0 && self->freeze_until == 0);
-    *open = (struct open_batch){
-        .bytes = buf_ref(bytes), .rest = wire_batch_open(buf_span(bytes)), .features = self->features};
-    open->is_ours = open->rest.origin == self->self.replica && open->rest.origin_start == self->life;
+    *open = (struct open_batch){.bytes = buf_ref(bytes),
+                                .rest = wire_batch_open(buf_span(bytes)),
+                                .features = self->features};
+    open->is_ours =
+        open->rest.origin == self->self.replica && open->rest.origin_start == self->life;
     open->step_ms = time_added_by(self, &open->rest);
     self->log_time_ms += open->step_ms;
     open->moment = (struct smr_moment){.slot = self->applied + 1, .log_time_ms = self->log_time_ms};

@@ -66,7 +66,8 @@ void applier_digest_batch(struct applier *self, struct span bytes, uint64_t step
 void applier_repeat_digest(struct applier *self, wire_time now, struct smr_out *out)
 {
     struct digests *digests = &self->digests;
-    if (now < digests->repeat_at || self->installing != 0 || self->open.bytes != NULL || !compares(self))
+    if (now < digests->repeat_at || self->installing != 0 || self->open.bytes != NULL ||
+        !compares(self))
         return;
     if (self->applied == digests->idle_slot && self->applied != digests->newest.slot)
         take_digest(self);

@@ -11,12 +11,13 @@
 void applier_hold(struct applier *self, const struct wire_command *command)
 {
     const struct smr_machine_ops *ops = self->machine.ops;
-    struct smr_call call = {.tag = command->tag, .since = self->now};
+    struct smr_traits traits = ops->describe(command->body);
+    struct smr_call call = {.tag = command->tag, .since = self->now, .weight = traits.weight};
     wire_writer_clear(&self->answer);
     wire_command_encode(command, &self->answer);
     call.body = wire_writer_take(&self->answer);
     call.frees = smr_passes_full_disk(ops, command->kind, command->body);
-    call.weight = ops->describe(command->body).weight;
+    call.value_bytes = traits.value_bytes;
     smr_calls_push(&self->held, &call);
     buf_unref(&call.body);
     self->counters.commands_held++;
@@ -66,14 +67,18 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
 {
     const struct smr_machine_ops *ops = self->machine.ops;
     struct span body = body_of(message->payload);
+    if (self->installing != 0) {
+        applier_send_result(self, out, message->submit.tag, WIRE_STATUS_FULL, 0, NULL);
+        return;
+    }
+    struct smr_traits traits = ops->describe(body);
+    struct smr_copies copies = ops->weigh_copies(self->machine.self, body);
     const struct smr_call call = {.tag = message->submit.tag,
                                   .body = message->payload,
-                                  .frees = true,
-                                  .weight = ops->describe(body).weight};
-    if (self->installing == 0 && ops->copies_little(self->machine.self, body))
-        order_again(self, &call, out)->submit.hedge = message->submit.hedge;
-    else
-        applier_send_result(self, out, call.tag, WIRE_STATUS_FULL, 0, NULL);
+                                  .frees = traits.frees_room && copies.are_little,
+                                  .weight = traits.weight,
+                                  .value_bytes = copies.value_bytes};
+    order_again(self, &call, out)->submit.hedge = message->submit.hedge;
 }
 
 void applier_order_held(struct applier *self, struct smr_out *out)

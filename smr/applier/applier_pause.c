@@ -49,7 +49,8 @@ void applier_answer(struct applier *self, const struct wire_command *command,
     self->counters.answers_kept++;
     /* The applier cannot wait for room, as it has to reach RESUME. So the client asks again. */
     const struct smr_kept_answer again = {.tag = answer->tag, .status = WIRE_STATUS_IN_DOUBT};
-    bool fits = self->kept.bytes < (size_t)WIRE_UNTAKEN_BYTES || !applier_is_large(self, answer->body);
+    bool fits =
+        self->kept.bytes < (size_t)WIRE_UNTAKEN_BYTES || !applier_is_large(self, answer->body);
     smr_kept_answers_add(&self->kept, fits ? answer : &again);
 }
 

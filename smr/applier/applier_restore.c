@@ -84,8 +84,8 @@ void applier_receive_installed(struct applier *self, const struct wire_message *
     self->installing = 0;
     if (message->installed.outcome == WIRE_OK) {
         buf_unref(&self->image);
-        self->refused = false;
         self->frozen_bytes = self->log_bytes = 0;
+        self->refused = false;
         applier_restore(self);
         applier_reach(self);
         applier_drop_early(self);

@@ -17,6 +17,8 @@
 #define IN_FLIGHT_BYTES ((uint64_t)WIRE_WINDOW_BYTES)
 /* While a view is open on a full disk, a checkpoint waits for so much of the log. */
 #define VIEWED_LOG_BYTES ((size_t)1024 * 1024)
+#define COPY_BYTES_MAX ((uint64_t)WIRE_CHECK_KEYS_MAX * WIRE_VALUE_BYTES_MAX) /* of one command */
+#define COPY_SHARE 4 /* of the spare room, that one command may copy */
 #define GAP_MAX (WIRE_WRITE_DELAY_MS_MAX * WIRE_MS)
 /* Bounds of the time that a checkpoint is expected to take. */
 #define EXPECTED_MIN (250 * WIRE_MS)
@@ -103,6 +105,16 @@ static uint64_t checkpoint_bytes(const struct applier *self)
     return self->space.checkpoint_bytes + self->image_size;
 }
 
+/* Returns how much one command may copy, or 0 for any amount. A copy's old pages are free only two
+ * checkpoints later. The limit is a power of two, so that it seldom changes. */
+static uint64_t limit_of_copies(uint64_t spare_bytes)
+{
+    uint64_t limit = WIRE_VALUE_BYTES_MAX;
+    while (limit < COPY_BYTES_MAX && 2 * limit <= spare_bytes / COPY_SHARE)
+        limit *= 2;
+    return limit < COPY_BYTES_MAX ? limit + SMR_BASE_VALUE_HEAD_BYTES : 0;
+}
+
 struct applier_limit applier_limit_of(const struct applier *self)
 {
     const struct smr_base *base = self->machine.base;
@@ -114,13 +126,14 @@ struct applier_limit applier_limit_of(const struct applier *self)
         return (struct applier_limit){.is_full = is_stuck};
     uint64_t need = checkpoint_bytes(self) + IN_FLIGHT_BYTES;
     if (space->fresh_bytes >= need)
-        return (struct applier_limit){0};
+        return (struct applier_limit){.value_bytes_max =
+                                          limit_of_copies(space->fresh_bytes - need)};
     if (space->fresh_bytes + space->reusable_bytes < need - IN_FLIGHT_BYTES / 2)
         return (struct applier_limit){.is_full = true};
     uint64_t fitting = room_for_large_values(self) >= need ? space->gap_value_bytes : 0;
     if (fitting == 0)
         fitting = base->page_bytes - SMR_BASE_VALUE_HEAD_BYTES;
-    return (struct applier_limit){.value_bytes_max = fitting < WIRE_VALUE_BYTES_MAX ? fitting : 0};
+    return (struct applier_limit){.value_bytes_max = fitting};
 }
 
 /* A checkpoint writes some pages anew however little has changed, and the view keeps the old ones.

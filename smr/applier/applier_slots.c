@@ -36,7 +36,8 @@ static bool is_too_heavy(const struct applier *self, const struct buf *bytes)
     struct wire_batch batch = wire_batch_open(buf_span(bytes));
     struct wire_command command;
     while (wire_batch_next(&batch, &command))
-        weight += command.kind == WIRE_CALL_WRITE ? self->machine.ops->describe(command.body).weight : 0;
+        weight +=
+            command.kind == WIRE_CALL_WRITE ? self->machine.ops->describe(command.body).weight : 0;
     return weight > (size_t)WIRE_WINDOW_BYTES && unsaved + weight > max;
 }
 

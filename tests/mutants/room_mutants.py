@@ -9,6 +9,7 @@ ROOM_MUTANTS = [
     ("room: free pages take any value", APPLIER, "if (space->fresh_bytes >= need)",
      "if (space->fresh_bytes + space->reusable_bytes >= need)", UNIT),
     ("room: few gaps take any number of values", APPLIER, "room_for_large_values(self) >= need ?", "true ?", UNIT),
+    ("room: a command may copy any amount", APPLIER, "2 * limit <= spare_bytes / COPY_SHARE", "spare_bytes > 0", UNIT),
     ("room: full map takes small values", APPLIER, " < need - IN_FLIGHT_BYTES / 2)", " == UINT64_MAX)", UNIT),
     ("room: managers refuse commands", APPLIER, "base == NULL || !admits_by_room(self)", "base == NULL", UNIT),
     ("room: checkpoint waits until large values are refused", APPLIER, "(may_be_large &&", "(!may_be_large &&", UNIT),

@@ -134,7 +134,8 @@ struct wire_generations {
 #define WIRE_HEARTBEAT_ACK_FIELDS(F)                                                               \
     F(ballot, ballot) F(u64, round) F(slot, chosen) F(slot, stored) F(flag, ready) F(flag, full)   \
     F(generations, births)
-/* To the own proposer and to the leader: this replica's state has no room for larger values; 0: it has for all. Holds for
+/* To the own proposer and to the leader: this replica's state has no room for larger values, nor for a command that copies
+ * more; 0: it has for all. Holds for
  * WIRE_PRESSURE_MS, and is said again before. */
 #define WIRE_ROOM_FIELDS(F) F(u64, value_bytes_max)
 /* A reborn replica to a leader it hears: "I may not vote before every slot up to `upto` is chosen; let
@@ -215,7 +216,7 @@ struct wire_generations {
 /* --- API <-> proposer ---------------------------------------------------------------------------- */
 /* Order this. at: when the API took it. frees: also while disks are full. hedge: as in struct wire_client.
  * weight, value_bytes: as in struct smr_traits. Payload: one encoded batch entry, packed into a batch as it is.
- * To the applier: a full disk has refused this entry; submit it again if the values that it copies are small. */
+ * To the applier: the proposer had no room for this entry; submit it again with the size of what it copies. */
 #define WIRE_SUBMIT_FIELDS(F) F(u64, tag) F(u64, at) F(flag, frees) F(u8, hedge) F(u64, weight) F(u64, value_bytes)
 /* Read this by the leader's index. at: as in Submit. Payload: the query. */
 #define WIRE_READ_FIELDS(F) F(u64, tag) F(u64, at)

@@ -158,7 +158,9 @@ TEST(test_a_full_disk_takes_small_ttls_and_the_renewal_of_any_lease)
             kv_store_set(&store, key, kv_value_store(&head, span_of(value, cases[i].bytes), &room));
             check.effects[k] = (struct wire_effect){.kind = WIRE_EFFECT_LIVE, .key = key};
         }
-        ck_assert_msg(kv_copies_little(&store, &check) == cases[i].is_little, "case %zu", i);
+        struct smr_copies copies = kv_weigh_copies(&store, &check);
+        ck_assert_msg(copies.are_little == cases[i].is_little, "case %zu", i);
+        ck_assert_uint_ge(copies.value_bytes, cases[i].count * cases[i].bytes);
         wire_writer_free(&room);
         kv_store_clear(&store);
     }

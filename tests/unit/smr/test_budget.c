@@ -31,10 +31,10 @@ static struct smr_traits describe(struct span body)
     return traits;
 }
 
-static bool copies_little(void *self, struct span body)
+static struct smr_copies weigh_copies(void *self, struct span body)
 {
     (void)self;
-    return body.size == 2;
+    return (struct smr_copies){.value_bytes = body.size, .are_little = body.size == 2};
 }
 
 static struct buf *entry_of(const struct wire_command *command)
@@ -83,7 +83,7 @@ static void setup(void)
     struct smr_config config = stand_config(3);
     ops = *machine.ops;
     ops.describe = describe;
-    ops.copies_little = copies_little;
+    ops.weigh_copies = weigh_copies;
     ops.features = WIRE_FEATURES_KNOWN;
     machine.ops = &ops;
     config.checkpointing = smr_checkpointing_default();
@@ -222,17 +222,17 @@ TEST_LOOP(test_full_disk_takes_a_command_that_copies_only_if_the_values_are_smal
                                 .session = session, .number = 1, .lowest = 1));
     struct wire_submit_body first = stand_find(api, WIRE_MESSAGE_SUBMIT)->submit;
     ck_assert(!first.frees && first.weight == WEIGHT);
-    stand_feed(api,
-               FROM(PROPOSER, 0, REFUSED, .refused = {.tag = first.tag, .status = WIRE_STATUS_FULL}));
+    stand_feed(
+        api, FROM(PROPOSER, 0, REFUSED, .refused = {.tag = first.tag, .status = WIRE_STATUS_FULL}));
     ck_assert_uint_eq(stand_count(api, WIRE_MESSAGE_REPLY), 0);
     pass_on(api, WIRE_MESSAGE_SUBMIT, stand);
-    if (_i == 0) {
-        const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
-        ck_assert(m->submit.frees && m->submit.weight == WEIGHT && m->submit.tag == first.tag);
-    } else {
-        pass_on(stand, WIRE_MESSAGE_RESULT, api);
-        ck_assert_uint_eq(stand_find(api, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_FULL);
-    }
+    const struct wire_message *m = stand_sent(stand, WIRE_MESSAGE_SUBMIT, WIRE_ROLE_PROPOSER, 0);
+    ck_assert(m->submit.frees == (_i == 0) && m->submit.weight == WEIGHT &&
+              m->submit.tag == first.tag);
+    ck_assert_uint_eq(m->submit.value_bytes, 2 + (unsigned)_i);
+    stand_feed(
+        api, FROM(PROPOSER, 0, REFUSED, .refused = {.tag = first.tag, .status = WIRE_STATUS_FULL}));
+    ck_assert_uint_eq(stand_find(api, WIRE_MESSAGE_REPLY)->reply.status, WIRE_STATUS_FULL);
     stand_free(api);
 }
 
@@ -264,7 +264,8 @@ TEST(test_client_with_large_answers_runs_only_so_far_ahead_as_they_are_kept)
 TEST(test_leader_seeks_the_feature_that_the_session_table_wants)
 {
     struct stand *api = leading_api();
-    stand_feed(api, FROM(APPLIER, 0, RESULT, .result = {.wants_trim = true}, .payload = no_bytes()));
+    stand_feed(api,
+               FROM(APPLIER, 0, RESULT, .result = {.wants_trim = true}, .payload = no_bytes()));
     for (wire_replica i = 0; i < 3; i++) {
         stand_forget(api);
         stand_feed(api, FROM(ACCEPTOR, 0, FEATURES,
@@ -272,7 +273,8 @@ TEST(test_leader_seeks_the_feature_that_the_session_table_wants)
     }
     struct buf *entry = stand_find(api, WIRE_MESSAGE_SUBMIT)->payload;
     struct wire_command use;
-    ck_assert(wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &use));
+    ck_assert(
+        wire_batch_next(&(struct wire_batch){.unread = wire_reader_of(buf_span(entry))}, &use));
     ck_assert(use.kind == WIRE_CALL_USE && (use.number & WIRE_FEATURE_TRIM) != 0);
     stand_free(api);
 }
@@ -280,7 +282,8 @@ TEST(test_leader_seeks_the_feature_that_the_session_table_wants)
 TEST_LOOP(test_only_the_answer_to_a_read_may_be_replaced_at_the_door, 0, 2)
 {
     struct stand *api = leading_api();
-    stand_feed(api, FROM_CLIENT(text_buf(_i ? "q" : "p"), .kind = _i ? WIRE_CALL_READ : WIRE_CALL_PLAIN));
+    stand_feed(
+        api, FROM_CLIENT(text_buf(_i ? "q" : "p"), .kind = _i ? WIRE_CALL_READ : WIRE_CALL_PLAIN));
     uint64_t tag = _i ? stand_find(api, WIRE_MESSAGE_READ)->read.tag
                       : stand_find(api, WIRE_MESSAGE_SUBMIT)->submit.tag;
     stand_feed(api, FROM(APPLIER, 0, RESULT, .result = {.tag = tag}, .payload = no_bytes()));

@@ -124,13 +124,15 @@ static const struct {
     struct smr_base_space space;
     int64_t limit; /* of values; 0: none; FULL: it takes none */
 } spaces[] = {
-    {{.fresh_bytes = 17 * MB}, 0},
+    {{.fresh_bytes = 300 * MB}, 0},
+    {{.fresh_bytes = 100 * MB}, 16 * MB + SMR_BASE_VALUE_HEAD_BYTES},
+    {{.fresh_bytes = 17 * MB}, MB + SMR_BASE_VALUE_HEAD_BYTES},
     {{.fresh_bytes = 17 * MB, .checkpoint_bytes = 2 * MB}, SMALL},
     {{.fresh_bytes = 7 * MB}, FULL},
     {{.fresh_bytes = 7 * MB, .reusable_bytes = 500 * MB}, SMALL},
     {{.reusable_bytes = 32 * MB, .gap_bytes = 32 * MB, .gap_value_bytes = GAP}, GAP},
     {{.reusable_bytes = 10 * MB, .gap_bytes = 10 * MB, .gap_value_bytes = GAP}, SMALL},
-    {{.reusable_bytes = 32 * MB, .gap_bytes = 32 * MB, .gap_value_bytes = MB + SMALL}, 0},
+    {{.reusable_bytes = 32 * MB, .gap_bytes = 32 * MB, .gap_value_bytes = MB + SMALL}, MB + SMALL},
 };
 
 /* It tells of a limit at once, and the managers have none. */
