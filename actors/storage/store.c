@@ -225,7 +225,7 @@ static uint64_t look_for_room(struct store *self)
     self->fits_checkpoint = shared / 2 >= need;
     self->room = self->allocated + (shared > need ? shared - need : 0);
     uint64_t spare = store_unused_bytes(self) / 2;
-    atomic_store(&self->spare, spare);
+    atomic_store(&self->spare, spare + self->allocated);
     atomic_store(&self->format, self->identity.format);
     if (disk >= store_last_reserve(self) && disk < UINT64_MAX / 2)
         self->room += spare;

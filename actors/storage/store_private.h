@@ -71,7 +71,7 @@ struct store {
     uint64_t room;          /* for the log, when last looked at */
     uint64_t room_used;     /* what was asked of it since */
     uint64_t unused[2];     /* bytes free in the tables' file after the last two transactions */
-    _Atomic uint64_t spare; /* of them, what counts as room for the log, when last looked at */
+    _Atomic uint64_t spare; /* what counts of them as room for the log, with `allocated`, when last looked at */
     _Atomic uint8_t format; /* of the identity, at that time */
 
     struct wire_writer scratch; /* room to encode a commit in */

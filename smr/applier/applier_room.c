@@ -144,6 +144,14 @@ bool applier_spares_view(const struct applier *self)
            self->log_bytes < VIEWED_LOG_BYTES;
 }
 
+/* Returns true if the next checkpoint would barely fit the disk. Deletions free space only through
+ * a checkpoint, so one must always fit. The last quarter is for writes that are under way. */
+static bool is_starved(const struct applier *self)
+{
+    return applier_unsaved_bytes(self) >= SAVED_BYTES_MIN &&
+           self->need > self->room - self->room / 4;
+}
+
 /* Returns true if a checkpoint should begin before writes have to be refused. */
 static bool must_hurry(const struct applier *self)
 {
@@ -175,15 +183,8 @@ void applier_look_for_room(struct applier *self, wire_time now)
     self->has_shrunk = has_shrunk(self, now);
     if (base->ops->compaction != NULL)
         self->space = base->ops->compaction->space(base->self, unsaved);
-    self->in_a_hurry = !less && must_hurry(self) && !applier_spares_view(self);
-}
-
-/* Returns true if the next checkpoint would barely fit the disk. Deletions free space only through
- * a checkpoint, so one must always fit. The last quarter is for writes that are under way. */
-static bool is_starved(const struct applier *self)
-{
-    return applier_unsaved_bytes(self) >= SAVED_BYTES_MIN &&
-           self->need > self->room - self->room / 4;
+    self->in_a_hurry =
+        is_starved(self) || (!less && must_hurry(self) && !applier_spares_view(self));
 }
 
 /* Returns true if the applier must wait for a checkpoint. It does not wait for disk space after a
@@ -191,8 +192,8 @@ static bool is_starved(const struct applier *self)
 bool applier_must_wait(struct applier *self)
 {
     size_t unsaved = applier_unsaved_bytes(self);
-    if (unsaved >=
-        self->looked_bytes + SAVED_BYTES_MIN) /* several slots may come between two looks */
+    /* Several slots, or the end of a checkpoint, may come between two looks. */
+    if (unsaved >= self->looked_bytes + SAVED_BYTES_MIN || unsaved < self->looked_bytes)
         applier_look_for_room(self, self->now);
     return unsaved >= unsaved_bytes_stop(self) || (is_starved(self) && !self->refused);
 }

@@ -19,7 +19,7 @@ from disk_tests import on_small_disks
 from harness import IS_NIGHTLY, say
 from space_tests import bad_disks, take_all_space
 from lab import cluster as local
-from lab.checks import figure, kill, require, wait_level, wait_until
+from lab.checks import figure, kill, require, wait_until
 
 SIZES = (300, 1800, 3000, 8000, 20000, 100000, 400000, 1 << 20)
 PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
@@ -94,8 +94,6 @@ class User:
         self.patient.delete("absent")
 
     def let_another_program_fill(self):
-        """It finds the replicas level: one that lags on a full disk is another test's subject."""
-        wait_level(self.cluster, "s0")
         for name in self.cluster.servers:
             self.remove_filler(name)
             take_all_space(self.cluster, name)

@@ -183,6 +183,21 @@ TEST(test_applier_admits_no_growth_while_its_checkpoint_fails)
     ck_assert_uint_eq(stand_figure(stand, "checkpoint.failing"), 0);
 }
 
+/* Else it would apply one batch of deletes a second. */
+TEST(test_applier_that_waits_for_room_makes_one_checkpoint_after_the_other)
+{
+    begin_applier(0);
+    smr_memory_base_set_full(base, true);
+    unsaved_bytes = MB;
+    look_again();
+    unsaved_bytes = 0;
+    feed(FROM(CHECKPOINTER, 0, CHECKPOINTED, .checkpointed = {.slot = 1}));
+    feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2}, .payload = batch_of(NULL)));
+    unsaved_bytes = MB / 2;
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint.slot, 2);
+}
+
 /* Deletes get one all the same, and so does a peer. */
 TEST_LOOP(test_applier_makes_no_needless_checkpoint_on_a_full_disk_during_a_backup, 0, 2)
 {
