@@ -193,7 +193,8 @@ bool applier_must_wait(struct applier *self)
 {
     size_t unsaved = applier_unsaved_bytes(self);
     /* Several slots, or the end of a checkpoint, may come between two looks. */
-    if (unsaved >= self->looked_bytes + SAVED_BYTES_MIN || unsaved < self->looked_bytes)
+    if (unsaved >= self->looked_bytes + SAVED_BYTES_MIN ||
+        (unsaved < self->looked_bytes && is_starved(self)))
         applier_look_for_room(self, self->now);
     return unsaved >= unsaved_bytes_stop(self) || (is_starved(self) && !self->refused);
 }
