@@ -226,6 +226,10 @@ static void give_up_begun(struct smr_fetch *self)
     self->lost += loses && self->left_silent && self->lost < LOST_MAX;
     self->left_silent = false;
     start_over(self);
+    if (self->full_said && self->durable.snapshot != 0) { /* else the next one has no room to begin */
+        base_of(self)->ops->unstage(base_of(self)->self);
+        self->durable = (struct smr_mark){0};
+    }
 }
 
 /* If no peer has what was begun, another snapshot will do: first of the peer that said last that it has one, since the

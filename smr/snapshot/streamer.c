@@ -13,6 +13,7 @@
 #define SPARE_ROOM (5 * WIRE_SECOND)    /* nobody is served for so long: some checkpoints are tried meanwhile */
 #define LOOK_FOR_ROOM WIRE_SECOND       /* while a view is open, whether or not anybody asks */
 #define KEEP_AFTER_END (2 * WIRE_SECOND) /* time for a receiver to ask again for a lost last piece */
+#define ROOM_TRIES_MAX 8                 /* a reader needs some to discard its old data */
 
 struct streamer {
     struct wire_sender self;     /* how it signs */
@@ -34,6 +35,7 @@ struct streamer {
     wire_time look_at;           /* for room, then */
     wire_time spared_at;         /* room ran short, and the view was closed; 0: there was enough since */
     wire_time save_asked_at;     /* the applier was asked for a newer state last; 0: not yet */
+    unsigned tries_without_room; /* of its reader, since it was opened */
     uint64_t bytes;              /* sent since it was opened */
     struct wire_writer scratch;  /* a piece in the making */
     struct smr_sum sum;          /* of the pairs sent, as far as they were sent one after the other */
@@ -101,7 +103,7 @@ static void open_view(struct streamer *self, wire_time now, wire_replica to, boo
     self->to = to;
     self->opened = now;
     self->told_at = now - SAY_STREAMING_EVERY;
-    self->bytes = 0;
+    self->bytes = self->tries_without_room = 0;
 }
 
 static wire_replica reader_of(const struct wire_message *ask)
@@ -272,6 +274,15 @@ static void look_for_room(struct streamer *self, wire_time now)
     }
 }
 
+/* A newer state may be smaller, as after deletes. So the view is closed in the end, and the reader's next question opens
+ * the newest one. */
+static void note_reader_without_room(struct streamer *self, wire_time now)
+{
+    self->busy_until = now;
+    if (++self->tries_without_room >= ROOM_TRIES_MAX)
+        close_view(self);
+}
+
 static bool spares_room(const struct streamer *self, wire_time now)
 {
     return self->view == NULL && self->spared_at != 0 && now - self->spared_at < SPARE_ROOM;
@@ -285,7 +296,7 @@ static void receive_ask(struct streamer *self, wire_time now, const struct wire_
         look_for_room(self, now);
     bool withholds = self->doubt == WIRE_DOUBT_DIVERGED;
     if (m->snapshot_ask.snapshot == WIRE_SNAPSHOT_PROBE && self->to == reader_of(m))
-        self->busy_until = now; /* its reader has no room */
+        note_reader_without_room(self, now);
     if (withholds || spares_room(self, now) || is_busy(self, now, reader_of(m))) {
         deny(self, m, !withholds, out);
         return;

@@ -347,6 +347,26 @@ TEST_LOOP(test_old_state_makes_room_only_if_a_majority_without_it_has_a_newer_on
     ck_assert(smr_memory_base_is_discarded(own) == (_i == 0));
 }
 
+TEST(test_snapshot_without_room_is_dropped_before_a_newer_one_begins)
+{
+    want(WIRE_NO_REPLICA);
+    struct buf *mark = NULL;
+    for (int i = 0; mark == NULL; i++, mark = own.ops->staged(own.self)) {
+        ck_assert_int_lt(i, CARRIED_MAX);
+        carry_on(1);
+    }
+    buf_unref(&mark);
+    smr_memory_base_set_full(own, true);
+    carry_on(CARRIED_MAX);
+    for (wire_replica peer = 1; peer < 3; peer++)
+        give(peer, (struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = SLOT + 1});
+    for (int second = 0; second < 5; second++, want(WIRE_NO_REPLICA)) {
+        stand_pass(fetcher, WIRE_SECOND);
+        carry_on(CARRIED_MAX);
+    }
+    ck_assert_ptr_null(own.ops->staged(own.self));
+}
+
 TEST(test_old_state_makes_room_for_an_image_that_does_not_fit)
 {
     snapshot_fill(&own, &(struct snapshot_state){.of = stand_sender(WIRE_ROLE_CLIENT, 0), .applied = 1});

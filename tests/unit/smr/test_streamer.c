@@ -66,6 +66,18 @@ TEST(test_streamer_turns_to_another_peer_when_its_reader_has_no_room)
     ck_assert_int_eq(answer_to(ask_of(2, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
 }
 
+/* Its reader would else try the same state for ever, though a newer one may fit. */
+TEST(test_streamer_gives_up_a_state_that_its_reader_never_has_room_for)
+{
+    int tries = 0;
+    do {
+        ck_assert_int_lt(++tries, 20);
+        ck_assert_int_eq(answer_to(ask_of(0, SLOT, 0))->type, WIRE_MESSAGE_SNAPSHOT);
+        answer_to(ask_of(0, SLOT, WIRE_SNAPSHOT_PROBE));
+    } while (!is_idle());
+    ck_assert_int_gt(tries, 3);
+}
+
 TEST(test_streamer_serves_one_peer_at_a_time)
 {
     ck_assert_int_eq(answer_to(ask_of(0, WANTED, 0))->type, WIRE_MESSAGE_SNAPSHOT);
