@@ -131,6 +131,30 @@ static bool is_whole(const struct client_done *done)
            outcome == WIRE_CHECK_HELD;
 }
 
+static size_t held_bytes(const struct deal *deal)
+{
+    size_t bytes = 0;
+    for (size_t i = 0; deal != NULL && i < deal->part_count; i++)
+        bytes += buf_span(deal->parts[i].answer).size;
+    return bytes;
+}
+
+/* Calls were taken before their answers showed their size. A look that holds a large answer goes
+ * on, so that some always end. */
+static bool has_room(const struct conductor *self, const struct deal *look, size_t size)
+{
+    enum { SMALL_BYTES = 4096 };
+    const struct txn_request *request;
+    size_t bytes = 0;
+    if (size <= SMALL_BYTES || held_bytes(look) > SMALL_BYTES)
+        return true;
+    TAILQ_FOREACH(request, &self->requests, link)
+    {
+        bytes += held_bytes(request->deal);
+    }
+    return bytes <= (size_t)WIRE_UNTAKEN_BYTES;
+}
+
 void look_hear(struct conductor *self, struct part *part, const struct client_done *done)
 {
     struct deal *look = part->deal;
@@ -151,6 +175,9 @@ void look_hear(struct conductor *self, struct part *part, const struct client_do
         conductor_doubt_table(self);
         conductor_answer(self, look->request, is_old ? WIRE_STATUS_WRONG_GROUP : WIRE_STATUS_BUSY,
                          span_of(NULL, 0));
+        end(self, look);
+    } else if (!has_room(self, look, done->result->size)) {
+        conductor_answer(self, look->request, WIRE_STATUS_BUSY, span_of(NULL, 0));
         end(self, look);
     } else {
         look->changed |=

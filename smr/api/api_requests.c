@@ -52,15 +52,20 @@ static bool fits_batch(const struct wire_message *m)
 }
 
 /* Cross-group calls have their own quota of entries and bytes, so blocked calls cannot crowd out
- * the call that unblocks them. */
+ * the call that unblocks them. A conductor holds the answers to all parts of a call, so it gets few
+ * calls while answers are large. */
 static bool has_room(const struct api *self, size_t bytes, enum smr_reach reach)
 {
+    size_t own_count = self->open_count - self->cross_count;
+    if (reach == SMR_REACH_OTHERS &&
+        self->cross_count * self->answer_size > (size_t)WIRE_UNTAKEN_BYTES)
+        return false;
     if (reach != SMR_REACH_OWN)
         return self->cross_count < WIRE_API_DEALS_MAX &&
                self->open_bytes + bytes <= 2 * (size_t)WIRE_API_BYTES_MAX;
-    return self->open_count - self->cross_count < self->open_count_max &&
+    return own_count < self->open_count_max &&
            self->open_bytes + bytes <= (size_t)WIRE_API_BYTES_MAX &&
-           self->open_count * self->answer_size <= (size_t)WIRE_API_ANSWER_BYTES_MAX;
+           own_count * self->answer_size <= (size_t)WIRE_API_ANSWER_BYTES_MAX;
 }
 
 /* Returns WIRE_STATUS_OK if the call may be handed on, else the refusal. */
@@ -85,7 +90,9 @@ static enum wire_status judge(const struct api *self, wire_time now,
     bool passes = self->pressed_by_disk && request->traits.frees_room;
     if (m->request.kind == WIRE_CALL_WRITE && now < self->pressed_until && !passes)
         return self->pressed_by_disk ? WIRE_STATUS_FULL : WIRE_STATUS_BUSY;
-    if (m->request.kind == WIRE_CALL_WRITE && !api_answer_fits(self, m))
+    /* A conductor's lowest part may wait for a lock that only its later parts can release. */
+    if (m->request.kind == WIRE_CALL_WRITE && request->reach != SMR_REACH_PART &&
+        !api_answer_fits(self, m))
         return WIRE_STATUS_BUSY;
     return WIRE_STATUS_OK;
 }

@@ -2,8 +2,11 @@
 
 import json
 
+import pytest
+
 from harness import EXIT_USAGE, need_network, run_tool
 from lab.checks import require
+from lab.guests import IS_SANITIZED
 
 REFUSAL_S = 60
 RECORDS = 2000
@@ -39,6 +42,16 @@ def test_failover_measures_how_long_clients_wait(place):
     found = json.loads(done.succeeded().splitlines()[-1])["results"][0]["cases"]["cut"]
     require(found["changes"] >= 2 and len(found["waits_ms"]) == 2 and min(found["waits_ms"]) > 0, f"{found}")
     require(min(found["waits_ms"]) == found["median_ms"] <= found["most_ms"] == max(found["waits_ms"]), f"{found}")
+
+
+@pytest.mark.nightly
+@pytest.mark.alone
+@pytest.mark.skipif(IS_SANITIZED, reason="a sanitizer takes memory of its own")
+@pytest.mark.parametrize("scene", ["swaps", "replay", "pairs", "together"])
+def test_costliest_calls_leave_servers_within_their_memory(place, scene):
+    """The tool fails at 400 MB. No call of the bystander fails."""
+    row = run_tool("bench/memory", "256", scene, cwd=place.directory).succeeded().splitlines()[-1]
+    require(row.endswith("| 0 |"), row)
 
 
 def test_watchers_refuses_what_it_cannot_take(place):

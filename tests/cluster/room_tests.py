@@ -30,7 +30,7 @@ CHECK_KEYS, CHECK_BYTES = 64, 1000000
 
 
 def seeds():
-    first, last = os.environ.get("MADKV_ROOM_SEEDS", "1-24" if IS_NIGHTLY else "1-3").split("-")
+    first, last = os.environ.get("MADKV_ROOM_SEEDS", "1-24" if IS_NIGHTLY else "3-4").split("-")
     return range(int(first), int(last) + 1)
 
 

@@ -115,7 +115,7 @@ def test_writes_slow_down_while_a_checkpoint_stalls(place: Place) -> None:
     disks = bad_disks(place)
     with place.cluster(1, 1, 1, disks=disks) as cluster:
         disks.tell("s0.0", "sync delay=3600000 file=state/data.mdb")
-        before = fill(cluster, 160, VALUE_BYTES)
+        before = fill(cluster, 80, VALUE_BYTES)  # each counts twice: in memory, and as the pages that save it
         require(figure(cluster, "s0.0", "applier.write_gap_us") > 0, "STATUS shows no back-pressure")
         require("applier.pressures" not in figures(cluster, ["s0.0"])["s0.0"], "writes were refused")
         disks.tell("s0.0")

@@ -58,7 +58,7 @@ DEAL_MUTANTS: list[tuple[str, ...]] = [
     ("deals: write that waits is never ordered again", "smr/applier/applier_held.c",
      "        else\n            order_again(self, &call, out);\n", "", "unit-smr"),
     ("deals: write is ordered again while it would wait", "smr/applier/applier_held.c",
-     "        if (must_wait(self, &call))\n", "        if (false)\n", "unit-smr"),
+     "self->machine.ops->waits(self->machine.self, body_of(call.body))", "false", "unit-smr"),
     ("deals: read that waits is asked again only behind a batch", "smr/applier/applier_held.c",
      "nothing else puts them off */\n    applier_answer_waiting(self, out);\n",
      "nothing else puts them off */\n    (void)out;\n", "unit-smr"),

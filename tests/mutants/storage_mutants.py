@@ -69,7 +69,7 @@ STORAGE_MUTANTS: list[tuple[str, ...]] = [
     ("pressure: gap never ends", "smr/api/api_waiting.c",
      " && now < self->gap_until", "", "unit-smr"),
     ("pressure: deletes cost no page", "server/store/kv_store.c",
-     " + paged * self->base->page_bytes", "", "unit-kv"),
+     "paged * self->base->page_bytes + ", "", "unit-kv"),
     ("scans: passed deletes are free", "server/store/kv_store.c",
      "merge->store->skipped++;", "(void)merge;", "unit-kv"),
     ("scans: wish for a checkpoint is ignored", "smr/applier/applier_checkpoint.c",

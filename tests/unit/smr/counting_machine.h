@@ -13,7 +13,7 @@
 
 #include "smr/machine.h"
 
-#define COUNTING_LARGE_BYTES (1024 * 1024)
+#define COUNTING_LARGE_BYTES ((size_t)1024 * 1024)
 
 struct smr_machine counting_machine_new(void);
 /* Over a base, which stays the caller's; a command counts as 10 changed bytes. */

@@ -10,10 +10,10 @@
 #include "wire/log/feature.h"
 
 enum {
-    FITTING = WIRE_UNTAKEN_BYTES / COUNTING_LARGE_BYTES, /* large answers on their way */
-    COMMANDS = 2 * FITTING + 3,                          /* of a batch */
-    WEIGHT = WIRE_BATCH_WEIGHT_MAX / 2,                  /* of a command that copies */
-    UNSAVED_MAX = 4 * COMMANDS * 10,                     /* changes of four batches */
+    FITTING = (size_t)WIRE_UNTAKEN_BYTES / COUNTING_LARGE_BYTES, /* large answers on their way */
+    COMMANDS = 2 * FITTING + 3,                                  /* of a batch */
+    WEIGHT = WIRE_BATCH_WEIGHT_MAX / 2,                          /* of a command that copies */
+    UNSAVED_MAX = 4 * COMMANDS * 10,                             /* changes of four batches */
 };
 
 static struct smr_base base;
@@ -158,10 +158,10 @@ TEST(test_heavy_batch_waits_for_the_checkpoint_and_a_light_one_does_not)
 /* Without the feature, the replicas of a group must all go on ending sessions. */
 TEST_LOOP(test_large_answers_are_trimmed_only_with_the_feature, 0, 2)
 {
-    enum { KEPT = WIRE_SESSION_ANSWER_BYTES / COUNTING_LARGE_BYTES + 1 };
+    enum { KEPT = (size_t)WIRE_SESSION_ANSWER_BYTES / COUNTING_LARGE_BYTES + 1 };
     struct wire_command write = write_of("wl");
     write.lowest = 1;
-    feed(2, (struct wire_command){.kind = WIRE_CALL_USE, .number = _i * WIRE_FEATURE_TRIM}, 1);
+    feed(2, (struct wire_command){.kind = WIRE_CALL_USE, .number = _i ? WIRE_FEATURE_TRIM : 0}, 1);
     for (write.number = 1; write.number <= KEPT; write.number++) {
         struct buf *entry = entry_of(&write);
         struct buf *batch = wire_batch_build(&(struct wire_batch){.origin = 1}, &entry, 1);
@@ -169,7 +169,8 @@ TEST_LOOP(test_large_answers_are_trimmed_only_with_the_feature, 0, 2)
                                .payload = batch));
         buf_unref(&entry);
     }
-    ck_assert_int_eq(stand_figure(stand, "applier.session_bytes") <= WIRE_SESSION_ANSWER_BYTES, _i);
+    ck_assert_int_eq(
+        stand_figure(stand, "applier.session_bytes") <= (size_t)WIRE_SESSION_ANSWER_BYTES, _i);
     feed(3 + KEPT, (struct wire_command){.kind = WIRE_CALL_OPEN}, 1);
     ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_RESULT)->result.wants_trim, !_i);
 }
@@ -245,7 +246,7 @@ static void ask_write(struct stand *api, uint64_t in_session, uint64_t ahead)
 
 TEST(test_client_with_large_answers_runs_only_so_far_ahead_as_they_are_kept)
 {
-    enum { KEPT = WIRE_SESSION_ANSWER_BYTES / COUNTING_LARGE_BYTES };
+    enum { KEPT = (size_t)WIRE_SESSION_ANSWER_BYTES / COUNTING_LARGE_BYTES };
     uint8_t *fill;
     struct stand *api = leading_api();
     ask_write(api, 5, 0);
@@ -258,6 +259,34 @@ TEST(test_client_with_large_answers_runs_only_so_far_ahead_as_they_are_kept)
     stand_find(api, WIRE_MESSAGE_SUBMIT);
     ask_write(api, 6, KEPT);
     stand_find(api, WIRE_MESSAGE_SUBMIT);
+    stand_free(api);
+}
+
+static enum smr_reach reach_of(struct span body, uint32_t groups, struct span division)
+{
+    (void)groups, (void)division;
+    return body.size > 1 ? SMR_REACH_OTHERS : SMR_REACH_OWN;
+}
+
+/* Else a conductor's reads would be refused for ever, because of the calls that wait for them. */
+TEST(test_large_answers_limit_conducted_calls_but_leave_room_for_their_parts)
+{
+    struct smr_config config = stand_config(3);
+    uint8_t *fill;
+    config.conducts = 2;
+    ops.reach = reach_of;
+    struct stand *api = stand_new(&config, smr_api_new(&config, &ops), (struct smr_log){0});
+    stand_feed(api, FROM(PROPOSER, 0, LEADERSHIP,
+                         .leadership = {.leading = true, .ballot = BALLOT(3, 0)}));
+    for (int i = 0; i < 500; i++)
+        stand_feed(api, FROM_CLIENT(text_buf("qq"), .kind = WIRE_CALL_READ));
+    ck_assert_uint_eq(smr_api_open_calls(api->role), 500);
+    for (int i = 0; i < 8; i++)
+        stand_feed(api, FROM(APPLIER, 0, RESULT, .payload = buf_new(COUNTING_LARGE_BYTES, &fill)));
+    stand_feed(api, FROM_CLIENT(text_buf("qq"), .kind = WIRE_CALL_READ));
+    ck_assert_uint_eq(smr_api_open_calls(api->role), 500);
+    stand_feed(api, FROM_CLIENT(text_buf("q"), .kind = WIRE_CALL_READ));
+    ck_assert_uint_eq(smr_api_open_calls(api->role), 501);
     stand_free(api);
 }
 

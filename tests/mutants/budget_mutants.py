@@ -1,0 +1,25 @@
+"""Mutants of the budgets that count a command's effects: see mutants.py."""
+
+BATCH, SLOTS, SESSION = (f"smr/applier/{name}.c" for name in ("applier_batch", "applier_slots", "session"))
+REQUESTS = "smr/api/api_requests.c"
+
+BUDGET_MUTANTS: list[tuple[str, ...]] = [("budget: " + name, *rest) for name, *rest in [
+    ("batch gives all its large answers at once", BATCH, "!applier_has_room(self) &&", "false &&", "unit-smr"),
+    ("checkpoint begins amid a batch", "smr/applier/applier_checkpoint.c",
+     " ||\n           self->open.bytes != NULL;", ";", "unit-smr"),
+    ("digest is taken amid a batch", "smr/applier/applier_digest.c", " || self->open.bytes != NULL", "", "unit-smr"),
+    ("pause keeps all large answers", "smr/applier/applier_pause.c", "fits ? answer : &again", "answer", "unit-smr"),
+    ("heavy batch does not wait for the checkpoint", SLOTS, "unsaved + weight > max;", "false;", "unit-smr"),
+    ("batch takes any weight", "smr/calls.c", "        weight += oldest->weight;\n", "", "unit-smr"),
+    ("answers are trimmed without the feature", SESSION, "if (trims && ", "if (", "unit-smr"),
+    ("one session's answers displace those of others", SESSION, "        trim(self, SHARE_BYTES);\n", "", "unit-smr"),
+    ("dropped answer is repeated as an empty one", SESSION, "kept->answer.status = WIRE_STATUS_STALE;", "", "unit-smr"),
+    ("client runs ahead of its kept answers", REQUESTS, "!api_answer_fits(self, m)", "false", "unit-smr"),
+    ("conducted calls crowd out their own parts", REQUESTS, "own_count * self->answer_size",
+     "self->open_count * self->answer_size", "unit-smr"),
+    ("full disk takes any TTL", REQUESTS, " && !traits->copies)", ")", "unit-smr"),
+    ("full disk refuses the renewal of a large lease", "server/machine/kv_frees.c",
+     "found.expiry == 0 ? bytes : 0", "bytes", "unit-kv"),
+    ("large value's pages are not counted", "server/store/kv_store.c", " + self->active.paged_bytes", "", "unit-kv"),
+    ("dropped keys are never swept", "server/machine/kv_sweep.c", " || wants_dropped(store)", "", "unit-kv"),
+]]
