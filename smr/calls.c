@@ -45,6 +45,7 @@ void smr_calls_move(struct smr_calls *queue, struct smr_calls *to)
 
 void smr_calls_part(struct smr_calls *queue, uint64_t value_bytes_max, struct smr_calls *others)
 {
+    queue->copy_bytes_max = value_bytes_max > WIRE_VALUE_BYTES_MAX ? value_bytes_max : WIRE_VALUE_BYTES_MAX;
     for (size_t left = value_bytes_max == UINT64_MAX ? 0 : queue->count; left > 0; left--) {
         struct smr_call call = smr_calls_pop(queue);
         bool fits = value_bytes_max > 0 && call.value_bytes <= value_bytes_max;
@@ -99,7 +100,7 @@ struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr
                              struct wire_histogram *waited)
 {
     size_t bytes = 0;
-    uint64_t weight = 0;
+    uint64_t weight = 0, copied = 0;
     uint32_t count = 0;
     assert(queue->count > 0);
     while (queue->count > 0 && count < WIRE_BATCH_COMMANDS_MAX) {
@@ -107,6 +108,9 @@ struct buf *smr_batcher_next(struct smr_batcher *self, wire_time now, struct smr
         if (count > 0 && bytes + oldest->body->size > WIRE_BATCH_BYTES_MAX - WIRE_HEAD_BYTES_MAX)
             break;
         if (weight > 0 && oldest->weight > 0 && weight + oldest->weight > (uint64_t)WIRE_BATCH_WEIGHT_MAX)
+            break;
+        copied += oldest->value_bytes > oldest->body->size ? oldest->value_bytes : 0;
+        if (count > 0 && queue->copy_bytes_max != 0 && copied > queue->copy_bytes_max)
             break;
         bytes += oldest->body->size;
         weight += oldest->weight;

@@ -53,6 +53,7 @@ struct smr_calls {
     size_t capacity;        /* power of two */
     size_t bytes;           /* of their bodies */
     uint64_t weight;        /* the sum of their weights */
+    uint64_t copy_bytes_max; /* that the calls of one batch may copy together, as the disks are; 0: any */
 };
 
 /* Takes a reference of its own to the body. */
@@ -62,7 +63,7 @@ struct smr_call smr_calls_pop(struct smr_calls *queue);
 /* Moves all calls of `queue` behind those of `to`. */
 void smr_calls_move(struct smr_calls *queue, struct smr_calls *to);
 /* Moves the calls that must wait for room on the disks to `others`; the rest keep their order. value_bytes_max: as
- * smr_value_bytes_max returns it. */
+ * smr_value_bytes_max returns it. It also bounds what the next batches copy, since a checkpoint saves whole batches. */
 void smr_calls_part(struct smr_calls *queue, uint64_t value_bytes_max, struct smr_calls *others);
 void smr_calls_free(struct smr_calls *queue);
 /* As many as make a full batch wait. */

@@ -320,6 +320,7 @@ static int open_environment(struct base *self, const char *parent)
     if (code == 0)
         code = open_file(self);
     if (code == 0) {
+        self->map_bytes = database_map_bytes(self->env);
         self->interface.page_bytes = self->room.page_bytes = database_page_bytes(self->env);
         code = open_tables(self);
     }

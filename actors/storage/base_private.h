@@ -67,7 +67,7 @@ struct base {
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
     _Atomic uint64_t reserved;     /* bytes that the file has allocated behind its last page ... */
     atomic_bool is_at_quota;       /* ... and the file system refused it more */
-    _Atomic uint64_t map_for_values;             /* bytes of the map that new values may take */
+    uint64_t map_bytes; /* that the file can grow to; the map is smaller while gaps are measured */
     _Atomic uint64_t gap_bytes, gap_value_bytes; /* as in struct smr_base_space */
     size_t gaps_id;             /* the last transaction that they take into account */
     enum table current;         /* the table of pairs that is the base */

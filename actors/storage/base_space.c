@@ -24,11 +24,9 @@ static uint64_t in_steps(uint64_t bytes)
 
 void base_note_allocated(struct base *self)
 {
-    uint64_t map_bytes = database_map_bytes(self->env);
-    uint64_t in_map = map_bytes - database_extent(self->env);
+    uint64_t in_map = self->map_bytes - database_extent(self->env);
     uint64_t reserved = smaller(database_reserved(self->env), in_map);
     atomic_store(&self->reserved, reserved);
-    atomic_store(&self->map_for_values, map_bytes - map_bytes / MAP_SHARE);
     atomic_store(&self->room.bytes_max, atomic_load(&self->is_at_quota) ? 0 : in_map - reserved);
 }
 
@@ -53,7 +51,7 @@ uint64_t base_reserve(void *base, uint64_t bytes)
 
 static uint64_t fresh_bytes(const struct base *self)
 {
-    uint64_t in_map = atomic_load(&self->map_for_values);
+    uint64_t in_map = self->map_bytes - self->map_bytes / MAP_SHARE;
     in_map -= smaller(in_map, atomic_load(&self->extent));
     return smaller(base_room_free(&self->room) + atomic_load(&self->reserved), in_map);
 }

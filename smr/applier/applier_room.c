@@ -119,7 +119,7 @@ struct applier_limit applier_limit_of(const struct applier *self)
 {
     const struct smr_base *base = self->machine.base;
     const struct smr_base_space *space = &self->space;
-    if (base == NULL || !admits_by_room(self))
+    if (base == NULL || !admits_by_room(self) || self->look_at == 0)
         return (struct applier_limit){0};
     bool is_stuck = applier_is_failing(self) || self->starved;
     if (is_stuck || base->ops->compaction == NULL)

@@ -40,7 +40,9 @@ static void tell_limit(struct keeper *self, wire_time now, struct smr_out *out)
  * checkpoint gives back the room of what was deleted. */
 static void ask_for_checkpoint(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (!self->full || self->saved >= self->applied || now < self->save_again)
+    bool refuses =
+        self->full || (self->value_bytes_max != 0 && self->value_bytes_max < WIRE_VALUE_BYTES_MAX);
+    if (!refuses || self->saved >= self->applied || now < self->save_again)
         return;
     self->save_again = now + WIRE_SECOND;
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER);

@@ -7,6 +7,7 @@ import contextlib
 import ctypes
 import importlib
 import itertools
+import math
 import os
 import random
 import sys
@@ -26,6 +27,7 @@ PROTOCOLS = ("multipaxos", "raft", "quepaxa", "chain")
 STEPS = 7
 REFUSAL_S = 1      # a write that is refused for so long has found the cluster full
 PATIENCE_S = 90    # of a call that has to succeed
+SHORT_TTL, EXPIRING_BYTES = 2, 150e6
 CHECK_KEYS, CHECK_BYTES = 64, 1000000
 
 
@@ -55,6 +57,7 @@ class User:
     def fill(self, size, ttl=None, depth=1):
         """Writes until the cluster has no room. Pairs that may expire, or whose outcome is unknown, are not counted on."""
         flying, is_full = {}, False
+        left = EXPIRING_BYTES if ttl == SHORT_TTL else math.inf  # expiry may free room as fast as it is taken
         while flying or not is_full:
             if not is_full and len(flying) < depth:
                 check = self.madkv.Check()
@@ -66,8 +69,9 @@ class User:
                 continue
             result = self.impatient.wait()
             keys = flying.pop(result.call)
-            is_full = is_full or "no room" in str(result.error)
-            if result.error is None and (ttl is None or ttl > PATIENCE_S):
+            left -= size * len(keys)
+            is_full = is_full or "no room" in str(result.error) or left < 0
+            if result.error is None and ttl != SHORT_TTL:
                 self.sizes.update(dict.fromkeys(keys, size))
 
     def delete(self, share):
@@ -121,7 +125,7 @@ class User:
 
 def draw_step(user, has_disks):
     rng = user.rng
-    steps = [("fill", rng.choice(SIZES), rng.choice((None, None, 2, 3600)), rng.choice((1, 4, 32)))] * 3
+    steps = [("fill", rng.choice(SIZES), rng.choice((None, None, SHORT_TTL, 3600)), rng.choice((1, 4, 32)))] * 3
     steps += [("delete", rng.choice((0.1, 0.5, 0.7, 1)))] * 3 + [("give_ttls",), ("restart",)]
     return rng.choice(steps + [("let_another_program_fill",)] * has_disks)
 

@@ -1,12 +1,14 @@
 /* Which writes a replica has room for: what the applier makes of its base's space, and what the
  * keeper tells the proposers. */
 #include "smr/applier/applier.h"
+#include "smr/calls.h"
 #include "smr/group.h"
 #include "smr/memory/memory_base.h"
 #include "smr/memory/memory_log.h"
 #include "tests/unit/smr/counting_machine.h"
 #include "tests/unit/smr/stand.h"
 #include "tests/unit/support/test.h"
+#include "wire/log/batch.h"
 #include "wire/log/feature.h"
 
 #define MB ((uint64_t)1 << 20)
@@ -100,6 +102,7 @@ static void begin_applier(uint32_t group)
     space = (struct smr_base_space){.fresh_bytes = 1000 * MB};
     unsaved_bytes = 0;
     stand = stand_new(&config, smr_applier_new(&config, machine), (struct smr_log){0});
+    ck_assert(!stand_find(stand, WIRE_MESSAGE_APPLIED)->applied.full);
     feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 1}, .payload = batch_of(NULL)));
     stand_settle(stand);
     stand_forget(stand);
@@ -262,6 +265,16 @@ TEST(test_keeper_tells_its_proposer_and_the_leader_of_a_limit)
     assert_tells_limit(0, 1); /* a released leader does not know the message */
 }
 
+/* Else the room of large values that were deleted would not come back. */
+TEST(test_keeper_asks_for_a_checkpoint_while_values_are_refused)
+{
+    begin_keeper(1);
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = 1, .value_bytes_max = 2 * MB}));
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_SAVE), 0);
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = 1, .value_bytes_max = GAP}));
+    ck_assert(stand_find(stand, WIRE_MESSAGE_SAVE)->save.is_for_room);
+}
+
 TEST(test_keeper_is_full_while_its_log_or_its_state_is)
 {
     begin_keeper(0);
@@ -286,4 +299,29 @@ TEST(test_keeper_stores_no_more_while_its_applier_is_far_behind)
     ck_assert(!accepts_next());
     feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = SLOTS / 2}));
     ck_assert(accepts_next());
+}
+
+TEST_CASE("smr room", "batches");
+
+/* Three calls each copy a megabyte, and free room: they renew TTLs. */
+TEST_LOOP(test_batch_copies_no_more_than_the_disks_have_room_for, 0, 3)
+{
+    const uint64_t limits[] = {0, 2 * MB, UINT64_MAX};
+    struct smr_counters counters = {0};
+    struct smr_batcher batcher;
+    struct smr_calls queue = {0};
+    struct smr_calls refused = {0};
+    struct wire_writer entry = {0};
+    wire_command_encode(&(struct wire_command){.kind = WIRE_CALL_CLOSE}, &entry);
+    struct smr_call call = {.body = wire_writer_take(&entry), .frees = true, .value_bytes = MB};
+    smr_batcher_init(&batcher, &(struct wire_sender){0}, &counters);
+    for (int i = 0; i < 3; i++)
+        smr_calls_push(&queue, &call);
+    smr_calls_part(&queue, limits[_i], &refused);
+    struct buf *batch = smr_batcher_next(&batcher, 0, &queue, NULL);
+    ck_assert_uint_eq(counters.commands, (unsigned)_i + 1);
+    buf_unref(&batch);
+    buf_unref(&call.body);
+    wire_writer_free(&entry);
+    smr_calls_free(&queue);
 }
