@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 static const char *const CAUSES[] = {
-    [ENGINE_LOADS] = "its owner ended while it loaded",
+    [ENGINE_LOADS_AGAIN] = "two owners ended while they loaded",
     [ENGINE_FORWARDS] = "its processes can only forward",
     [ENGINE_LOAD_FAILED] = "the last load of its data failed",
     [ENGINE_LACKS_ROOM] = "--engine_dir has no room for it",
@@ -21,12 +21,12 @@ void outage_take_state(struct picture_engine *engine, const struct engine_state 
 }
 
 static const struct picture_engine *find(const struct picture *picture, uint32_t group,
-                                         bool has_served)
+                                         bool has_failed)
 {
     for (size_t i = 0; i < picture->engine_count; i++) {
         const struct picture_engine *engine = &picture->engines[i];
         if (engine->group == group && engine->is_unserved &&
-            (engine->stage == ENGINE_SERVES) == has_served)
+            (engine->stage > ENGINE_LOADS) == has_failed)
             return engine;
     }
     return NULL;
@@ -35,7 +35,7 @@ static const struct picture_engine *find(const struct picture *picture, uint32_t
 bool outage_find_down(const struct picture *picture, uint32_t group,
                       char text[PICTURE_REASON_BYTES])
 {
-    const struct picture_engine *engine = find(picture, group, false);
+    const struct picture_engine *engine = find(picture, group, true);
     if (engine == NULL)
         return false;
     const bool is_known = engine->stage < sizeof CAUSES / sizeof CAUSES[0];
@@ -47,7 +47,7 @@ bool outage_find_down(const struct picture *picture, uint32_t group,
 bool outage_find_left(const struct picture *picture, uint32_t group,
                       char text[PICTURE_REASON_BYTES])
 {
-    const struct picture_engine *engine = find(picture, group, true);
+    const struct picture_engine *engine = find(picture, group, false);
     if (engine != NULL)
         snprintf(text, PICTURE_REASON_BYTES, "engine %s has lost its owner", engine->name);
     return engine != NULL;

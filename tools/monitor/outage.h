@@ -11,8 +11,8 @@ void outage_take_state(struct picture_engine *engine, const struct engine_state 
 /* Processes have tried to own it, and could not. */
 bool outage_find_down(const struct picture *picture, uint32_t group,
                       char text[PICTURE_REASON_BYTES]);
-/* Its owner has died, and no process has tried since. So it is after a restore or a power cut, when
- * scripts wait for a healthy cluster before they start madkv-redis. */
+/* Its owner has died, even during a first load, and no process has tried since. So it is after a
+ * restore or a power cut, when scripts wait for a healthy cluster before they start madkv-redis. */
 bool outage_find_left(const struct picture *picture, uint32_t group,
                       char text[PICTURE_REASON_BYTES]);
 

@@ -2,9 +2,11 @@
 
 #include <errno.h>
 #include <inttypes.h>
+#include <linux/magic.h>
 #include <netdb.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/statfs.h>
 #include <sys/statvfs.h>
 #include <unistd.h>
 
@@ -77,6 +79,19 @@ static uint64_t most(uint64_t one, uint64_t other)
     return one > other ? one : other;
 }
 
+/* The system can drop the pages of files on a disk, so only others count for a limit of memory. */
+static bool is_in_memory(const char *folder)
+{
+    struct statfs system;
+    return statfs(folder, &system) != 0 || system.f_type == TMPFS_MAGIC ||
+           (uint32_t)system.f_type == RAMFS_MAGIC;
+}
+
+static uint64_t cgroup_share(void)
+{
+    return memory_of_cgroup() / 8 * 3;
+}
+
 /* The one budget of an engine. In parts of a cgroup's limit, and without flags:
  *
  *     serving    data 1/4    a new snapshot 1/4    buffers here 1/6, and in Redis 5/24
@@ -86,12 +101,11 @@ static uint64_t most(uint64_t one, uint64_t other)
  * without such a limit gives the data a third, and the files a half. */
 static void fit_limits(struct engine_settings *self, uint64_t memory_mb)
 {
-    const uint64_t cgroup_share = memory_of_cgroup() / 8 * 3;
-    const uint64_t share = least(cgroup_share, memory_of_host() / 2), all = memory_limit();
-    self->folder_bytes = least(self->folder_bytes, share);
-    self->is_lowered = memory_mb << 20 > cgroup_share;
-    self->memory_bytes =
-        memory_mb != 0 ? least(memory_mb << 20, cgroup_share) : self->folder_bytes / 3 * 2;
+    const uint64_t share = least(cgroup_share(), memory_of_host() / 2), all = memory_limit();
+    const uint64_t files = least(self->folder_bytes, share);
+    if (is_in_memory(self->folder))
+        self->folder_bytes = files;
+    self->memory_bytes = memory_mb != 0 ? memory_mb << 20 : files / 3 * 2;
     self->memory_bytes_max = most(share, self->memory_bytes + self->memory_bytes / 4);
     self->buffer_bytes = (all - least(2 * self->memory_bytes, all / 4 * 3)) / 3;
     self->string_bytes = least(most(self->buffer_bytes / 16 * 15, STRING_LEAST), STRING_MOST);
@@ -208,10 +222,11 @@ void engine_settings_listen(struct engine_settings *self, const struct engine_fl
         snprintf(self->address, sizeof self->address, "%.200s%.8s", host, strrchr(bound, ':'));
     if (self->only_forwards)
         return;
-    if (self->is_lowered)
-        wire_warn("engine %s: uses only %" PRIu64 " MiB of --engine_memory_mb; for more, raise the "
-                  "memory limit of its container",
-                  self->name, self->memory_bytes >> 20);
+    if (self->memory_bytes > cgroup_share())
+        wire_warn(
+            "engine %s: --engine_memory_mb exceeds the %" PRIu64 " MiB that are safe in its "
+            "container, so the system may kill the engine; raise the container's memory limit",
+            self->name, cgroup_share() >> 20);
     if (self->memory_bytes > self->folder_bytes)
         wire_warn(
             "engine %s: a snapshot of --engine_memory_mb may not fit; %s and this host's memory "

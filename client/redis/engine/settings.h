@@ -74,7 +74,6 @@ struct engine_settings {
     size_t string_bytes;                   /* likewise */
     size_t buffer_bytes;                   /* for clients, in this process and again in Redis */
     size_t command_bytes;                  /* see struct relay_config */
-    bool is_lowered;                       /* --engine_memory_mb exceeds what the cgroup allows */
     const char *events;                    /* notify-keyspace-events */
     bool waits_for_store;                  /* see front_new */
     wire_time lease;                       /* see struct role_config */

@@ -3,8 +3,9 @@
 import contextlib
 import os
 import re
+from pathlib import Path
 
-from harness import EXIT_OK, EXIT_STORAGE, Skip, service_flags
+from harness import EXIT_OK, EXIT_STORAGE, EXIT_USAGE, Skip, service_flags
 from madkv_redis.engine import NAME, SHORT_LEASE, STEADY, WAS_OWNER, Engine, store_of
 from madkv_redis.engine_limit_tests import MB, small_folder
 from madkv_redis.engine_tests import shown
@@ -60,14 +61,38 @@ def test_engine_stays_within_the_memory_of_its_cgroup(place):
         require(member.call("DBSIZE") == 1, "the copies have stayed")
 
 
-def test_engine_lowers_a_limit_that_its_cgroup_does_not_allow(place):
-    """Its data are from a larger host, and exceed even that limit. They load, and can be read and deleted."""
+def test_engine_honours_a_limit_beyond_the_share_of_its_cgroup(place):
+    """On a disk, its files may exceed their share, too."""
+    is_on_disk = execute(["stat", "-fc", "%T", place.directory]).stdout.strip() not in ("tmpfs", "ramfs")
     with service_flags() as store, \
-            Engine(place, store, *STEADY, "--engine_dir", place.directory, "--engine_memory_mb", "999") as engine:
+            Engine(place, store, *STEADY, "--engine_dir", place.directory, "--engine_memory_mb", "20") as engine:
+        member = confine(engine.add(), 32 * MB)
+        member.wait_says("exceeds the 12 MiB that are safe")
+        require(member.call("CONFIG", "GET", "maxmemory")[1] == b"%d" % (20 * MB), "the flag does not count")
+        with member.speaker() as speaker:
+            for key in range(140 if is_on_disk else 1):
+                require(speaker.call("SET", key, os.urandom(100_000)) == "OK", member.log())
+
+
+def test_engine_import_stays_within_the_memory_of_its_cgroup(place):
+    """A long log of few data, and a short one of many. Redis must not reach the unknown command at its end."""
+    wide = b"".join(encode(["SETRANGE", key, 4000, "x"]) for key in range(80_000)) + encode(["NO.SUCH"])
+    with service_flags() as store, small_folder(place, "64m") as folder, \
+            Engine(place, store, "--engine_dir", folder) as engine:
+        command = confine(engine.add(), 32 * MB).command
+        for content, status, words in [(encode(["SET", "k", bytes(100_000)]) * 130, EXIT_STORAGE, "exceeds the 12 MiB"),
+                                       (wide, EXIT_USAGE, "the data take over")]:
+            Path(place.path("input")).write_bytes(content)
+            execute([*command, "--engine_import", place.path("input")]).refused(status, words)
+
+
+def test_engine_loads_data_that_exceed_the_share_of_its_cgroup(place):
+    """They are from a larger host, and can be read and deleted."""
+    with service_flags() as store, Engine(place, store, *STEADY, "--engine_dir", place.directory) as engine:
         member = engine.add()
         for key in "ab":
             member.call("SETRANGE", key, 20 * MB, "x")
-        confine(member, 64 * MB).wait_says("uses only 24 MiB of --engine_memory_mb")
+        confine(member, 64 * MB)
         require("OOM" in str(member.call("SET", "k", "v")) and member.call("STRLEN", "a") > 20 * MB, member.log())
         require([member.call("DEL", key) for key in "ab"] == [1, 1] and WAS_OWNER not in member.log(), member.log())
 

@@ -389,10 +389,13 @@ static int stage_of(struct world *world)
 }
 
 /* The world's Redis tells no figures, so each load stays unfinished until the test tells some. */
-TEST(test_role_notes_a_load_that_its_process_did_not_survive)
+TEST(test_role_takes_the_second_unfinished_load_for_a_failure)
 {
     struct world *world = world_with_data();
     ck_assert_int_eq(stage_of(world), ENGINE_LOADS);
+    restart_all(world);
+    world_await_owner(world);
+    ck_assert_int_eq(stage_of(world), ENGINE_LOADS_AGAIN);
     restart_all(world);
     struct process *owner = world_await_owner(world);
     ck_assert_int_eq(stage_of(world), ENGINE_LOAD_FAILED);
@@ -415,6 +418,10 @@ TEST(test_role_notes_a_gap_before_its_process_ends)
                  engine_key(world->keys, ENGINE_PIECE, world_manifest(world).first_piece));
     world_run(world, STEPS / 2);
     ck_assert_int_eq(stage_of(world), ENGINE_HAS_GAP);
+    store_expire(&world->store, world->now + 600 * WIRE_SECOND);
+    ck_assert_int_eq(stage_of(world), ENGINE_HAS_GAP);
+    store_expire(&world->store, world->now + 901 * WIRE_SECOND);
+    ck_assert_int_eq(stage_of(world), -1);
     world_free(&world);
 }
 

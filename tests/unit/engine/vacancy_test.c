@@ -75,7 +75,7 @@ static void require_all_wait(struct world *world)
         ck_assert_uint_eq(world->clients[i].write_replies, 0);
     for (size_t i = 0; i < WORLD_PROCESSES; i++) {
         const struct role_view *view = role_view(world->processes[i].role);
-        ck_assert(view->status == 0 && view->owner.token == 0);
+        ck_assert(view->status == 0 && view->owner.token == 0 && view->is_unserved);
     }
 }
 
@@ -114,5 +114,30 @@ TEST(test_import_does_not_replace_another_that_has_ended_meanwhile)
     ck_assert(is_vacant(&self));
     put_engine(&self, 99);
     ck_assert(!takes(&self) && !is_vacant(&self));
+    end(&self);
+}
+
+/* The others get a lease's time for their claims, however long the import has taken. */
+TEST(test_process_that_forwards_raises_no_alarm_as_an_import_ends)
+{
+    struct importer self;
+    begin(&self, 1);
+    struct world *world = self.world;
+    put_engine(&self, 0);
+    for (size_t i = 0; i < WORLD_PROCESSES; i++) {
+        world->processes[i].only_forwards = true;
+        world_restart(&world->processes[i]);
+    }
+    while (world->store.count == 2)
+        world_run(world, 1);
+    ck_assert(is_vacant(&self) && takes(&self));
+    for (const wire_time until = world->now + 2 * WORLD_LEASE; world->now < until;)
+        world_run(world, 1);
+    require_all_wait(world);
+    put_engine(&self, 0);
+    for (const wire_time until = world->now + WORLD_LEASE / 2; world->now < until;) {
+        ck_assert_uint_eq(world->store.count, 2);
+        world_run(world, 1);
+    }
     end(&self);
 }

@@ -8,7 +8,7 @@
 
 enum {
     SNAPSHOT_BYTES = 24 * 1024, /* some six records */
-    FOLDER_BYTES = 400 * 1024,  /* in some worlds, whose commands then wait for snapshots */
+    FOLDER_BYTES = 200 * 1024,  /* in some worlds, whose commands then wait for snapshots */
     STEPS_MAX = 200000,         /* for anything that a world has to reach */
     LARGE_BYTES = 300 * 1024,
     HISTORY_BYTES_MAX = 1500 * 1024, /* then changes are small */

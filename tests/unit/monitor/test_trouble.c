@@ -390,10 +390,10 @@ static const struct {
     enum engine_stage stage; /* as the owner with token 7 wrote it */
     uint64_t owner;          /* the token of the current one */
     size_t troubles, notices;
-} ENGINES[] = {{ENGINE_SERVES, 7, 0, 0},      {ENGINE_SERVES, 0, 0, 1},
-               {ENGINE_LOADS, 7, 0, 0},       {ENGINE_LOADS, 0, 1, 0},
-               {ENGINE_LOAD_FAILED, 7, 1, 0}, {ENGINE_LOAD_FAILED, 9, 0, 0},
-               {ENGINE_HAS_GAP + 1, 0, 1, 0}};
+} ENGINES[] = {
+    {ENGINE_SERVES, 7, 0, 0},      {ENGINE_SERVES, 0, 0, 1},      {ENGINE_LOADS, 7, 0, 0},
+    {ENGINE_LOADS, 0, 0, 1},       {ENGINE_LOADS_AGAIN, 7, 0, 0}, {ENGINE_LOADS_AGAIN, 0, 1, 0},
+    {ENGINE_LOAD_FAILED, 7, 1, 0}, {ENGINE_LOAD_FAILED, 9, 0, 0}, {ENGINE_HAS_GAP + 1, 0, 1, 0}};
 
 TEST_EACH(test_engine_is_down_only_after_a_load_has_failed, ENGINES)
 {

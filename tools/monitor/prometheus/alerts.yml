@@ -121,7 +121,7 @@ groups:
           summary: "{{ $labels.node }} is far slower than its peers: `madkv-monitor --once` says which part"
 
       - alert: MadkvUpgradeUnfinished
-        expr: madkv_notice{notice!~"was_diverged|slow|disk_fills"} == 1
+        expr: madkv_notice{notice!~"was_diverged|slow|disk_fills|engine_left"} == 1
         for: 1d
         labels: {severity: ticket}
         annotations:

@@ -483,7 +483,8 @@ const char *child_load(struct child *self, struct info *info)
     const char *problem = child_start(self);
     if (problem != NULL)
         return problem;
-    while (!run->is_loaded && !run->has_failed) {
+    while (!run->is_loaded && !run->has_failed &&
+           run->info.data_bytes <= self->config->memory_bytes_max) {
         const bool is_readable = poll(&wait, 1, INFO_SOON / WIRE_MS) > 0;
         child_work(self, NULL, client_clock(), is_readable);
     }

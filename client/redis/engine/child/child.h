@@ -48,7 +48,7 @@ void child_ping(struct child *self, bool rewrites);
 /* Returns a new descriptor of an empty folder, or -1 with errno. The caller puts the files for the
  * engine there, and their manifest as FOLDER_LIST. */
 int child_begin_import(struct child *self);
-/* Starts the engine, and waits until it has loaded its files. */
+/* Starts the engine, and waits until it has loaded its files, or its data exceed memory_bytes_max. */
 const char *child_load(struct child *self, struct info *info);
 /* Waits for a snapshot and its trial, and ends the engine. child_read can read the snapshot. */
 const char *child_save(struct child *self, uint64_t *size);

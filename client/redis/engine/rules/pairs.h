@@ -108,7 +108,8 @@ struct engine_figures {
 
 enum engine_stage {
     ENGINE_SERVES,      /* the owner has loaded the data */
-    ENGINE_LOADS,       /* the owner loads them, and the load before has not failed */
+    ENGINE_LOADS,       /* the owner loads them, and no load before was left unfinished */
+    ENGINE_LOADS_AGAIN, /* it loads them after one unfinished load, as after a restart */
     ENGINE_FORWARDS,    /* there is no owner, and a process runs that cannot become one */
     ENGINE_LOAD_FAILED, /* the last load has failed; the further stages also say why */
     ENGINE_LACKS_ROOM,  /* the folder did not take the files */

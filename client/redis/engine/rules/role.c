@@ -286,7 +286,7 @@ static void take_look(struct role *self, struct calls_answer *answer)
     const struct span stored_head = calls_next(answer);
     const bool is_absent = stored_owner.size + stored_manifest.size + stored_head.size == 0;
     if (is_absent)
-        self->view.owner = owner; /* an import may have removed it */
+        role_take_absence(self);
     if (keeps_off(self, is_absent, calls_next(answer).size > 0))
         return;
     if (is_absent && !self->has_existed) {

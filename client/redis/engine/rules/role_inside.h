@@ -146,6 +146,8 @@ void role_fail(struct role *self, const char *format, ...) __attribute__((format
 void role_put_state(struct role *self, enum engine_stage stage);
 /* Adds to the call that resigns what the state pair has to say afterwards. */
 void role_leave_state(struct role *self);
+/* A look has found neither an owner, nor a manifest, nor a head. */
+void role_take_absence(struct role *self);
 /* Takes the state pair of a look, after view.owner. can_own: this process could claim. */
 void role_take_state(struct role *self, struct span stored, bool can_own);
 

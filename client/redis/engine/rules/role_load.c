@@ -99,6 +99,7 @@ void role_begin_serving(struct role *self)
     term->cut = term->position;
     self->view.log_end = term->head.end;
     term->recent = term->head;
+    term->renew_at = self->now; /* the renewal writes ENGINE_SERVES */
     role_say(self, false, "this madkv-redis is the owner; it loaded %" PRIu64 " bytes in %.2f s",
              loaded, (double)(self->now - term->claimed_at) / WIRE_SECOND);
 }

@@ -5,6 +5,9 @@
 #include "client/redis/engine/rules/role_inside.h"
 
 #define ALARM_TTL (10 * WIRE_SECOND) /* of ENGINE_FORWARDS, which has to end with its process */
+/* The TTL of the stages that make an engine a problem, so an abandoned engine does not stay one.
+ * Each restart writes the pair anew, and Kubernetes waits at most five minutes for the next. */
+#define FAILURE_TTL (900 * WIRE_SECOND)
 
 /* Monitors search only partitions that have pairs with a TTL. */
 void role_put_state(struct role *self, enum engine_stage stage)
@@ -15,7 +18,7 @@ void role_put_state(struct role *self, enum engine_stage stage)
     term->stage = stage;
     term->state = engine_state_encode(&(struct engine_state){owner.token, stage});
     calls_put(self->config.calls, ENGINE_STATE, 0, engine_value_span(&term->state))->life =
-        WIRE_LIFE_MS_MAX;
+        stage > ENGINE_LOADS ? FAILURE_TTL / WIRE_MS : WIRE_LIFE_MS_MAX;
 }
 
 /* Only a failed load needs room on the disks. A stop during the next load does not hide it. */
@@ -39,6 +42,14 @@ static void raise_alarm(struct role *self, struct span stored)
     self->alarm_call = calls_send(calls, 0);
 }
 
+/* An import may have removed the owner. The time for claims begins once the engine exists. */
+void role_take_absence(struct role *self)
+{
+    self->view.owner = (struct engine_owner){0};
+    self->view.is_unserved = true;
+    self->alarm_at = 0;
+}
+
 /* A process that cannot own the engine leaves the others a lease's time for their claims. */
 void role_take_state(struct role *self, struct span stored, bool can_own)
 {
@@ -46,12 +57,13 @@ void role_take_state(struct role *self, struct span stored, bool can_own)
     struct engine_state state = {.stage = ENGINE_SERVES}; /* an absent pair tells of no failure */
     engine_state_decode(stored, &state);
     self->view.is_unserved = token == 0 || (state.token == token && state.stage != ENGINE_SERVES);
-    self->next_stage = state.stage == ENGINE_LOADS        ? ENGINE_LOAD_FAILED
-                       : state.stage < ENGINE_LOAD_FAILED ? ENGINE_LOADS
-                                                          : (enum engine_stage)state.stage;
+    self->next_stage = state.stage == ENGINE_LOADS         ? ENGINE_LOADS_AGAIN
+                       : state.stage == ENGINE_LOADS_AGAIN ? ENGINE_LOAD_FAILED
+                       : state.stage < ENGINE_LOAD_FAILED  ? ENGINE_LOADS
+                                                           : (enum engine_stage)state.stage;
     if (token != 0 || self->alarm_at == 0)
         self->alarm_at = self->now + self->config.lease;
-    else if (!can_own && state.stage == ENGINE_SERVES && self->alarm_call == 0 &&
+    else if (!can_own && state.stage <= ENGINE_LOADS && self->alarm_call == 0 &&
              self->now >= self->alarm_at)
         raise_alarm(self, stored);
 }

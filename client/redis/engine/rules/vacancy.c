@@ -41,4 +41,5 @@ void vacancy_take(struct vacancy *self, struct calls *calls, uint64_t token, uin
     calls_delete(calls, ENGINE_MANIFEST, 0);
     calls_delete(calls, ENGINE_HEAD, 0);
     calls_delete(calls, ENGINE_FIGURES, 0);
+    calls_delete(calls, ENGINE_STATE, 0);
 }

@@ -77,9 +77,10 @@ static bool load_input(struct importer *self)
         return source_refuse(self->transfer, WIRE_EXIT_STORAGE, "%s", problem);
     return self->info.figures.memory_bytes <= settings->memory_bytes ||
            transfer_fail(self->transfer, WIRE_EXIT_USAGE,
-                         "the data take %" PRIu64 " MiB of memory; expected at most %" PRIu64
+                         "the data take %s%" PRIu64 " MiB of memory; expected at most %" PRIu64
                          " (--engine_memory_mb)",
-                         self->info.figures.memory_bytes >> 20, settings->memory_bytes >> 20);
+                         self->info.is_loaded ? "" : "over ", self->info.figures.memory_bytes >> 20,
+                         settings->memory_bytes >> 20);
 }
 
 /* --- the pairs -------------------------------------------------------------------------------- */
@@ -149,6 +150,7 @@ void transfer_import(struct transfer *transfer)
     const struct child_config config = {.name = settings->name,
                                         .program = settings->program,
                                         .parent = settings->folder,
+                                        .memory_bytes_max = settings->memory_bytes_max,
                                         .events = ""};
     struct importer *self = wire_calloc(1, sizeof *self);
     self->transfer = transfer;

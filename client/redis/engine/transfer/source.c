@@ -41,6 +41,7 @@ struct source {
     struct wire_writer parts;    /* struct part, as that manifest lists them */
     size_t loaded_count;         /* of those that are no history */
     uint64_t exported_bytes;     /* see TRANSFER_LOG_SIZE; 0: the manifest has no such line */
+    uint64_t copied_bytes;       /* so far, of all files */
 };
 
 bool source_refuse(struct transfer *transfer, int status, const char *format, ...)
@@ -82,13 +83,26 @@ static bool fail_to_copy(struct source *self)
                          strerror(errno));
 }
 
+/* A folder in memory may have room for more than the container allows. */
+static bool append(struct source *self, int copy, struct span bytes)
+{
+    const struct engine_settings *settings = self->transfer->settings;
+    self->copied_bytes += bytes.size;
+    if (self->copied_bytes > settings->folder_bytes)
+        return transfer_fail(self->transfer, WIRE_EXIT_STORAGE,
+                             "cannot copy '%s' into %s: it exceeds the %" PRIu64 " MiB for the "
+                             "engine's files; give --engine_dir a larger folder, or one on a disk",
+                             settings->import_path, settings->folder, settings->folder_bytes >> 20);
+    return folder_append(copy, bytes) || fail_to_copy(self);
+}
+
 /* Appends the rest of `in` to the copy. */
 static bool copy_rest(struct source *self, FILE *in, const char *name, int copy)
 {
     uint8_t bytes[COPY_BYTES];
     for (size_t size; (size = fread(bytes, 1, sizeof bytes, in)) > 0;)
-        if (!folder_append(copy, span_of(bytes, size)))
-            return fail_to_copy(self);
+        if (!append(self, copy, span_of(bytes, size)))
+            return false;
     return !ferror(in) ||
            source_refuse(self->transfer, WIRE_EXIT_STORAGE, "%s: %s", name, strerror(errno));
 }
@@ -116,8 +130,8 @@ static bool copy_data(struct source *self, FILE *in, int copy)
                              ferror(in)  ? strerror(errno)
                              : size == 0 ? "it is empty"
                                          : "it does not begin as one");
-    return (folder_append(copy, span_of(first, size)) || fail_to_copy(self)) &&
-           copy_rest(self, in, "it", copy) && (!is_rdb || drop_mark(copy) || fail_to_copy(self));
+    return append(self, copy, span_of(first, size)) && copy_rest(self, in, "it", copy) &&
+           (!is_rdb || drop_mark(copy) || fail_to_copy(self));
 }
 
 static bool copy_single(struct source *self, const char *path)
