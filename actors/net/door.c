@@ -24,7 +24,8 @@ enum {
     IDLE_S = 5,              /* keepalive: idle time, and time between the PROBES */
     PROBES = 2,
     READS_SHARE = 4,           /* answers to reads may fill a quarter of the clients' memory, ... */
-    SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size */
+    SMALL_ANSWER_BYTES = 1024, /* ... but for those up to this size, ... */
+    BEHIND_BYTES = 256 * 1024, /* ... and for clients that have no more than this unread */
     ID_BYTES = 12,             /* of a client: its place and the number of its connection */
 };
 
@@ -519,7 +520,7 @@ static bool has_no_room_for(const struct door *self, const struct door_client *c
 {
     return self->port.bytes > self->limits.kept_bytes / READS_SHARE &&
            message->type == WIRE_MESSAGE_REPLY && message->payload->size > SMALL_ANSWER_BYTES &&
-           door_client_unread(client) > 0;
+           door_client_unread(client) > BEHIND_BYTES;
 }
 
 static void send_busy(struct door_client *client, const struct wire_message *answer,

@@ -82,7 +82,8 @@ size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *
     return bytes;
 }
 
-struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check)
+struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check,
+                                  size_t growth_bytes)
 {
     size_t all = 0;
     size_t first = 0;
@@ -94,5 +95,11 @@ struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_chec
         all += bytes;
         first += found.expiry == 0 ? bytes : 0;
     }
-    return (struct smr_copies){all, all <= WIRE_CHECK_BYTES_MAX && first <= FIRST_TTL_BYTES_MAX};
+    size_t copies = kv_copy_count(check);
+    size_t weight = kv_weight(check, 0) + 2 * (all + copies * growth_bytes);
+    uint32_t most = kv_weight(check, copies);
+    return (struct smr_copies){.value_bytes = all,
+                               .are_little =
+                                   all <= WIRE_CHECK_BYTES_MAX && first <= FIRST_TTL_BYTES_MAX,
+                               .weight = weight < most ? (uint32_t)weight : most};
 }

@@ -31,7 +31,8 @@ uint32_t kv_weight(const struct wire_check *check, size_t copies);
 size_t kv_value_bytes(const struct wire_kv_call *call, const struct wire_check *check,
                       size_t copied_bytes);
 /* The copies are little if the values that get their first TTL are small, and all of them fit one
- * command. So any lease can be renewed. */
-struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check);
+ * command. So any lease can be renewed. growth_bytes: see weigh_copies in smr/machine.h. */
+struct smr_copies kv_weigh_copies(struct kv_store *store, const struct wire_check *check,
+                                  size_t growth_bytes);
 
 #endif

@@ -393,13 +393,13 @@ static struct smr_traits kv_describe(struct span body)
                                .weight = has_check && !wire_kv_is_read(call.op) ? kv_weight(&check, copies) : 0};
 }
 
-static struct smr_copies weigh_copies(void *self, struct span body)
+static struct smr_copies weigh_copies(void *self, struct span body, size_t growth_bytes)
 {
     struct kv_machine *machine = self;
     struct wire_kv_call call;
     enum wire_error error = wire_kv_call_decode_with(body, &call, &machine->check);
     assert(error == WIRE_OK); /* kv_describe has decoded it */
-    struct smr_copies copies = kv_weigh_copies(&machine->store, &machine->check);
+    struct smr_copies copies = kv_weigh_copies(&machine->store, &machine->check, growth_bytes);
     copies.value_bytes = kv_value_bytes(&call, &machine->check, copies.value_bytes);
     return copies;
 }

@@ -126,8 +126,10 @@ static void applier_wake(void *role, wire_time now, struct smr_out *out)
         applier_try_again(self, now, out);
     if (self->installing != 0 && now >= self->install_retry)
         applier_send_install(self, now, self->installing, true, out);
-    if (!applier_has_room(self) && now >= self->given_at + TAKEN_PATIENCE)
+    if (!applier_has_room(self) && now >= self->given_at + TAKEN_PATIENCE) {
+        self->now = now; /* or the next wait for room would be over at once */
         applier_make_room(self, self->given, out);
+    }
     applier_index(self, now);
     if (now >= self->chore_due)
         applier_do_chore(self, now, out);

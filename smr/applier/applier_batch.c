@@ -12,9 +12,9 @@ struct wire_message *applier_send_result(struct applier *self, struct smr_out *o
     m->result.status = (uint8_t)status;
     m->result.session = session;
     m->result.at = (uint64_t)self->now;
-    m->result.given = self->given += buf_span(body).size;
-    if (body != NULL)
+    if (body != NULL && applier_has_room(self))
         self->given_at = self->now;
+    m->result.given = self->given += buf_span(body).size;
     m->result.wants_trim =
         (self->machine.ops->features & ~self->features & WIRE_FEATURE_TRIM) != 0 &&
         smr_sessions_bytes(self->sessions) > WIRE_SESSION_ANSWER_BYTES / 4;
@@ -169,7 +169,8 @@ static void close_batch(struct applier *self, struct smr_out *out)
     buf_unref(&open->bytes);
 }
 
-/* A backup's freeze is due at the end of this batch, so such a batch does not wait. */
+/* A batch waits even after its last command, or batches of one command would never wait. A backup's
+ * freeze is due at the end of its batch, so such a batch does not wait. */
 bool applier_apply_batch(struct applier *self, struct smr_out *out)
 {
     struct open_batch *open = &self->open;

@@ -72,7 +72,7 @@ void applier_receive_appeal(struct applier *self, const struct wire_message *mes
         return;
     }
     struct smr_traits traits = ops->describe(body);
-    struct smr_copies copies = ops->weigh_copies(self->machine.self, body);
+    struct smr_copies copies = ops->weigh_copies(self->machine.self, body, 0);
     const struct smr_call call = {.tag = message->submit.tag,
                                   .body = message->payload,
                                   .frees = traits.frees_room && copies.are_little,

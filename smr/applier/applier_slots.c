@@ -24,21 +24,40 @@ void applier_drop_early(struct applier *self)
     buf_unref(&self->open.bytes);
 }
 
+/* Returns true if the batch may add more than `limit` to the unsaved changes. With `looks`, it
+ * weighs the values that commands copy. Before a copy, the batch can enlarge a value only by the
+ * bytes that it carries, or by prepared ones. */
+static bool weighs_more(const struct applier *self, const struct buf *bytes, uint64_t limit,
+                        bool looks)
+{
+    const struct smr_machine_ops *ops = self->machine.ops;
+    uint64_t weight = smr_summarize(&self->machine).prepared_bytes;
+    size_t growth_bytes = buf_span(bytes).size + weight;
+    struct wire_batch batch = wire_batch_open(buf_span(bytes));
+    struct wire_command command;
+    while (weight <= limit && wire_batch_next(&batch, &command)) {
+        if (command.kind != WIRE_CALL_WRITE)
+            continue;
+        struct smr_traits traits = ops->describe(command.body);
+        weight += looks && traits.copies
+                      ? ops->weigh_copies(self->machine.self, command.body, growth_bytes).weight
+                      : traits.weight;
+    }
+    return weight > limit;
+}
+
 /* Returns true if the batch may add so many unsaved changes that a checkpoint has to end first.
- * From half of the limit on one is always due; below it, no batch is looked at. */
+ * From half of the limit on one is always due; below it, no batch is looked at. The stored values
+ * are read last, since that costs most. */
 static bool is_too_heavy(const struct applier *self, const struct buf *bytes)
 {
     size_t max = self->checkpointing.unsaved_bytes_max;
     uint64_t unsaved = applier_unsaved_bytes(self);
     if (unsaved < max / 2 || self->refused)
         return false;
-    uint64_t weight = smr_summarize(&self->machine).prepared_bytes;
-    struct wire_batch batch = wire_batch_open(buf_span(bytes));
-    struct wire_command command;
-    while (wire_batch_next(&batch, &command))
-        weight +=
-            command.kind == WIRE_CALL_WRITE ? self->machine.ops->describe(command.body).weight : 0;
-    return weight > (size_t)WIRE_WINDOW_BYTES && unsaved + weight > max;
+    uint64_t light = (size_t)WIRE_WINDOW_BYTES;
+    uint64_t limit = unsaved + light < max ? max - unsaved : light;
+    return weighs_more(self, bytes, limit, false) && weighs_more(self, bytes, limit, true);
 }
 
 static bool may_open(struct applier *self, const struct buf *bytes)
@@ -71,8 +90,12 @@ void applier_apply_early(struct applier *self, struct smr_out *out)
 {
     if (self->installing != 0)
         return;
-    if (self->open.bytes != NULL && applier_has_room(self))
+    if (self->open.bytes != NULL && applier_has_room(self)) {
         go_on(self, out);
+        /* The next batch may stay open, too, and then the round would end amid a batch again. */
+        if (self->machine.base != NULL)
+            applier_checkpoint_if_due(self, self->now, out);
+    }
     const struct early_slot *next = &self->early[(self->applied + 1) % WIRE_WINDOW_SLOTS];
     while (next->batch != NULL && may_open(self, next->batch)) {
         apply_next(self, next, out);

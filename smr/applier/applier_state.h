@@ -120,6 +120,7 @@ struct applier {
     wire_time install_retry;    /* when to repeat INSTALL */
     bool pressed;               /* the API was told to refuse writes */
     bool starved;               /* the reason: the disk is too full for a larger checkpoint */
+    bool reads_first;           /* reads had the first turn when the API last made room */
     wire_time gap;              /* between two writes, as the API was told; 0: none */
     uint64_t frozen_commands;   /* counters.applied_commands at the last freeze */
     wire_time checkpoint_took;  /* the last one */
@@ -138,8 +139,7 @@ struct applier {
     uint64_t given;             /* bytes of answers, in this life ... */
     uint64_t taken;             /* ... of them, those that the API has taken */
     size_t untaken_max;         /* see smr/config.h */
-    bool reads_first;           /* reads had the first turn when the API last made room */
-    wire_time given_at;         /* the last of them was given */
+    wire_time given_at;         /* the last of them that found room was given */
     wire_time busy_until;       /* until then, clients other than watchers count as active */
     wire_time watch_turn;       /* no watch is woken before */
     uint64_t watch_work;        /* the machine's for watches, as it last said */

@@ -280,7 +280,8 @@ void smr_sessions_remember(struct smr_sessions *self, uint64_t id, uint64_t numb
     self->bytes += answer_bytes(&answer);
     s->bytes += answer_bytes(&answer);
     if (trims && self->bytes > WIRE_SESSION_ANSWER_BYTES) {
-        trim(self, SHARE_BYTES);
+        for (size_t floor = SHARE_BYTES; floor > LEAST_BYTES; floor /= 2)
+            trim(self, floor);
         trim(self, LEAST_BYTES);
     }
     keep_bounds(self, counters);

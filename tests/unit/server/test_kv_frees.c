@@ -158,9 +158,13 @@ TEST(test_a_full_disk_takes_small_ttls_and_the_renewal_of_any_lease)
             kv_store_set(&store, key, kv_value_store(&head, span_of(value, cases[i].bytes), &room));
             check.effects[k] = (struct wire_effect){.kind = WIRE_EFFECT_LIVE, .key = key};
         }
-        struct smr_copies copies = kv_weigh_copies(&store, &check);
+        struct smr_copies copies = kv_weigh_copies(&store, &check, 0);
         ck_assert_msg(copies.are_little == cases[i].is_little, "case %zu", i);
         ck_assert_uint_ge(copies.value_bytes, cases[i].count * cases[i].bytes);
+        ck_assert_uint_ge(copies.weight, 2 * cases[i].count * cases[i].bytes);
+        ck_assert_uint_le(copies.weight, kv_weight(&check, 0) + 2 * copies.value_bytes);
+        ck_assert_uint_eq(kv_weigh_copies(&store, &check, sizeof value).weight,
+                          kv_weight(&check, cases[i].count));
         wire_writer_free(&room);
         kv_store_clear(&store);
     }

@@ -31,10 +31,13 @@ static struct smr_traits describe(struct span body)
     return traits;
 }
 
-static struct smr_copies weigh_copies(void *self, struct span body)
+static struct smr_copies weigh_copies(void *self, struct span body, size_t growth_bytes)
 {
     (void)self;
-    return (struct smr_copies){.value_bytes = body.size, .are_little = body.size == 2};
+    bool is_small = body.size == 2;
+    return (struct smr_copies){.value_bytes = body.size,
+                               .are_little = is_small,
+                               .weight = is_small ? (uint32_t)growth_bytes : WEIGHT};
 }
 
 static struct buf *entry_of(const struct wire_command *command)
@@ -129,6 +132,43 @@ TEST(test_open_batch_gets_into_no_checkpoint_and_no_digest)
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_DIGEST), 0);
 }
 
+TEST(test_due_checkpoint_begins_between_two_batches_that_both_wait)
+{
+    feed(2, write_of("w"), COMMANDS);
+    feed(3, write_of("wl"), COMMANDS);
+    feed(4, write_of("wl"), COMMANDS);
+    take(FITTING);
+    take(2 * (uint64_t)FITTING);
+    ck_assert(smr_applier_is_amid_batch(stand->role));
+    ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint.slot, 3);
+}
+
+/* The API never says that it has taken the answers. */
+TEST(test_small_writes_do_not_prolong_the_wait_for_room)
+{
+    for (int i = 0; i <= FITTING; i++) {
+        stand_forget(stand);
+        stand_feed(stand,
+                   FROM(API, 0, READ_AT, .read_at = {.index = 1}, .payload = text_buf("ql")));
+    }
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), 0);
+    stand_pass(stand, WIRE_SECOND * 3 / 4);
+    feed(2, write_of("w"), 1);
+    ck_assert_uint_gt(stand_find(stand, WIRE_MESSAGE_RESULT)->payload->size, 0);
+    stand_forget(stand);
+    stand_pass(stand, WIRE_SECOND / 2);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), 1);
+}
+
+TEST(test_silent_api_gets_the_large_answers_a_few_at_a_time)
+{
+    feed(2, write_of("wl"), COMMANDS);
+    stand_forget(stand);
+    stand_pass(stand, WIRE_SECOND * 3 / 2);
+    stand_pass(stand, WIRE_SECOND / 4);
+    ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_RESULT), FITTING);
+}
+
 TEST(test_pause_keeps_few_large_answers_back)
 {
     feed(2, (struct wire_command){.kind = WIRE_CALL_USE, .number = WIRE_FEATURE_BACKUP}, 1);
@@ -149,10 +189,11 @@ TEST(test_heavy_batch_waits_for_the_checkpoint_and_a_light_one_does_not)
     struct wire_checkpoint_body asked = stand_find(stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint;
     feed(4, write_of("w"), 1);
     feed(5, write_of("wc"), 1);
-    ck_assert_uint_eq(smr_applier_applied(stand->role), 4);
+    feed(6, write_of("wcl"), 1);
+    ck_assert_uint_eq(smr_applier_applied(stand->role), 5);
     stand_feed(stand, FROM(CHECKPOINTER, 0, CHECKPOINTED,
                            .checkpointed = {.slot = asked.slot, .attempt = asked.attempt}));
-    ck_assert_uint_eq(smr_applier_applied(stand->role), 5);
+    ck_assert_uint_eq(smr_applier_applied(stand->role), 6);
 }
 
 /* Without the feature, the replicas of a group must all go on ending sessions. */

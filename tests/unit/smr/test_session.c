@@ -233,6 +233,25 @@ TEST_LOOP(test_session_with_large_answers_loses_its_own_and_no_others, 0, 2)
     buf_unref(&megabyte);
 }
 
+TEST(test_modest_session_keeps_its_answer_while_several_others_fill_the_table)
+{
+    uint8_t *fill;
+    struct buf *megabyte = buf_new(1024 * 1024, &fill);
+    struct buf *modest = buf_new(2048, &fill);
+    trims = true;
+    open_at(1, 0);
+    ck_assert_int_eq(judge(1, 1, 1), SMR_CALL_FRESH);
+    remember(1, 1, modest);
+    for (uint64_t id = 2; id <= 6; id++) {
+        open_at(id, 0);
+        remember_megabytes(id, 5, megabyte);
+    }
+    ck_assert_uint_le(smr_sessions_bytes(table), WIRE_SESSION_ANSWER_BYTES);
+    ck_assert(judge(1, 1, 1) == SMR_CALL_REPEAT && kept.body == modest);
+    buf_unref(&modest);
+    buf_unref(&megabyte);
+}
+
 TEST(test_sessions_with_a_large_answer_each_lose_the_oldest)
 {
     uint8_t *fill;
