@@ -43,30 +43,30 @@ struct base_merge {
 };
 
 struct base {
-    struct smr_base interface;     /* the public operations */
-    char *directory;               /* the replica's directory */
-    char *path;                    /* the state's directory inside it */
-    MDB_env *env;                  /* the environment */
-    MDB_dbi tables[BASE_TABLES];   /* by enum table; 0: RUNS is not there */
-    MDB_txn *reader;               /* the applier's; reset between reads */
-    size_t reader_id;              /* id of the transaction that it saw last ... */
-    struct runs reader_runs;       /* ... and where the pairs were then; tree 0: unknown */
-    MDB_txn *writer;               /* of the checkpoint or stage under way, or NULL */
-    enum table target;             /* the table of pairs it changes */
-    int code;                      /* that transaction's first error */
-    struct base_room room;         /* the disk space that it needs */
-    _Atomic uint64_t kept_bytes;   /* that the next checkpoint is expected to write */
-    atomic_bool full;              /* the last one failed for lack of space */
-    atomic_uint fillings;          /* how often `full` became true */
-    atomic_bool viewed;            /* a view is open */
+    struct smr_base interface;   /* the public operations */
+    char *directory;             /* the replica's directory */
+    char *path;                  /* the state's directory inside it */
+    MDB_env *env;                /* the environment */
+    MDB_dbi tables[BASE_TABLES]; /* by enum table; 0: RUNS is not there */
+    MDB_txn *reader;             /* the applier's; reset between reads */
+    size_t reader_id;            /* id of the transaction that it saw last ... */
+    struct runs reader_runs;     /* ... and where the pairs were then; tree 0: unknown */
+    MDB_txn *writer;             /* of the checkpoint or stage under way, or NULL */
+    enum table target;           /* the table of pairs it changes */
+    int code;                    /* that transaction's first error */
+    struct base_room room;       /* the disk space that it needs */
+    _Atomic uint64_t kept_bytes; /* that the next checkpoint is expected to write */
+    atomic_bool full;            /* the last one failed for lack of space */
+    atomic_bool is_at_quota; /* the file system has refused to allocate space that it calls free */
+    atomic_uint fillings;    /* how often `full` became true */
+    atomic_bool viewed;      /* a view is open */
     _Atomic uint64_t tree, unused; /* as base_room_need asks for them */
     _Atomic uint64_t extent;       /* bytes of the file after the last transaction; of them ... */
     _Atomic uint64_t pairs;        /* ... those of the base's pairs, ... */
     _Atomic uint64_t beside;       /* ... and those of the image and of a staged snapshot */
     _Atomic uint64_t added;        /* bytes of new pages that the last checkpoint may have needed */
     _Atomic uint64_t live;         /* bytes of live data in it, as the applier said */
-    _Atomic uint64_t reserved;     /* bytes that the file has allocated behind its last page ... */
-    atomic_bool is_at_quota;       /* ... and the file system refused it more */
+    _Atomic uint64_t reserved;     /* bytes that the file has allocated behind its last page */
     uint64_t map_bytes; /* that the file can grow to; the map is smaller while gaps are measured */
     _Atomic uint64_t gap_bytes, gap_value_bytes; /* as in struct smr_base_space */
     size_t gaps_id;             /* the last transaction that they take into account */

@@ -2,7 +2,6 @@
  * the map leave it, and which values fit into its free pages. The applier admits writes by it
  * (smr/applier/applier_room.c). */
 #include "actors/storage/base_private.h"
-#include "actors/storage/gaps.h"
 
 enum {
     STEP_BYTES = 2 << 20,     /* the file reserves a multiple of it, to save system calls */
@@ -75,6 +74,67 @@ bool base_is_short(const struct base *self)
     return smaller(base_room_free(&self->room), fresh_bytes(self)) < 2 * STORE_LOW_BYTES;
 }
 
+/* --- gaps -------------------------------------------------------------------------------------- */
+
+/* Other threads hold read_lock while they use the map. */
+static int set_map(struct base *self, size_t bytes)
+{
+    pthread_mutex_lock(&self->read_lock);
+    int code = mdb_env_set_mapsize(self->env, bytes);
+    pthread_mutex_unlock(&self->read_lock);
+    return code;
+}
+
+/* Returns 0 if values of that size fit, MDB_MAP_FULL if they do not, or another code of LMDB. */
+static int try_size(const struct base *self, uint64_t total_bytes, size_t value_bytes)
+{
+    MDB_txn *txn = NULL;
+    int code = database_begin(self->env, &txn);
+    for (uint64_t put = 0; code == 0 && put < total_bytes; put += value_bytes) {
+        MDB_val key = {.mv_size = sizeof put, .mv_data = &put};
+        MDB_val value = {.mv_size = value_bytes};
+        code = mdb_put(txn, self->tables[META], &key, &value, MDB_RESERVE);
+    }
+    database_close(NULL, txn);
+    return code;
+}
+
+/* Sets *value_bytes to the largest size at which values of `total_bytes` together fit; 0: not even
+ * single pages do. It is a binary search that begins with the largest value, which most files take. */
+static int search(const struct base *self, uint64_t total_bytes, uint64_t *value_bytes)
+{
+    size_t page_bytes = self->room.page_bytes;
+    size_t fitting = 0;
+    size_t too_many = (size_t)WIRE_VALUE_BYTES_MAX / page_bytes + 2;
+    for (size_t pages = too_many - 1; pages > fitting; pages = (fitting + too_many) / 2) {
+        int code = try_size(self, total_bytes, pages * page_bytes - SMR_BASE_VALUE_HEAD_BYTES);
+        if (code == 0)
+            fitting = pages;
+        else if (code == MDB_MAP_FULL)
+            too_many = pages;
+        else
+            return code;
+    }
+    *value_bytes = fitting == 0 ? 0 : fitting * page_bytes - SMR_BASE_VALUE_HEAD_BYTES;
+    return 0;
+}
+
+/* A value that is larger than a page needs adjacent pages, and LMDB does not tell how its free
+ * pages lie. So a trial asks it: the map is made as small as the file, a transaction puts values
+ * until LMDB says MDB_MAP_FULL, and that transaction is aborted. Nothing is written. */
+static uint64_t largest_fitting(struct base *self, uint64_t total_bytes)
+{
+    uint64_t value_bytes = 0;
+    int code = set_map(self, database_extent(self->env));
+    if (code == 0)
+        code = search(self, total_bytes, &value_bytes);
+    if (code == 0)
+        code = set_map(self, self->map_bytes);
+    if (code != 0)
+        base_die(self, "its free pages cannot be measured", code);
+    return value_bytes;
+}
+
 static size_t last_transaction(const struct base *self)
 {
     MDB_envinfo info = {0};
@@ -94,10 +154,7 @@ void base_measure_gaps(struct base *self)
         return;
     pthread_mutex_lock(&self->view_lock);
     if (!atomic_load(&self->viewed) && base_is_short(self)) {
-        int code =
-            gaps_measure(self->env, self->tables[META], &self->read_lock, bytes, &value_bytes);
-        if (code != 0)
-            base_die(self, "its free pages cannot be measured", code);
+        value_bytes = largest_fitting(self, bytes);
         self->gaps_id = id;
     }
     pthread_mutex_unlock(&self->view_lock);

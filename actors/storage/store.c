@@ -444,8 +444,8 @@ static uint64_t store_room_to_spare(void *store)
 }
 
 /* After deletions there is room in the state's file, and then the log needs no more than goes on in it while disks are
- * full. Else the state takes of the disk, too. Half of what the log has allocated in advance does not count, so
- * that some of the disk stays free for a compaction. */
+ * full. Else the state takes of the disk, too. What the log has allocated beyond the needs of deletes does not count,
+ * so that some of the disk stays free for a compaction. */
 static bool store_is_low(void *store)
 {
     struct store *self = store;
@@ -454,7 +454,9 @@ static bool store_is_low(void *store)
     uint64_t room = look_for_room(self);
     if (self->state_spare >= spared)
         enough = self->reserve_bytes + spared;
-    self->low = room < enough + self->allocated / 2 || !self->fits_checkpoint || self->log_bytes > self->map_bytes / 8 * 7;
+    uint64_t for_deletes = self->reserve_bytes + WIRE_SPARED_BYTES;
+    enough += self->allocated > for_deletes ? self->allocated - for_deletes : 0;
+    self->low = room < enough || !self->fits_checkpoint || self->log_bytes > self->map_bytes / 8 * 7;
     return self->low && !self->is_small;
 }
 

@@ -15,7 +15,7 @@ enum {
 static uint64_t limit_of(const struct store *self)
 {
     if (store_room(self) - self->allocated < 2 * STORE_LOW_BYTES)
-        return self->log_bytes + SLACK_BYTES;
+        return self->log_bytes + SLACK_BYTES / 4;
     uint64_t kept = self->log_bytes > self->tail_bytes ? self->log_bytes : self->tail_bytes;
     return kept + self->cut_bytes + SLACK_BYTES;
 }

@@ -12,8 +12,7 @@ static void checkpoint_figures(const struct applier *self, wire_time now, struct
     wire_figure_number(out, "state.reusable_bytes", applier_reusable_bytes(self));
     wire_figure_number(out, "state.reserved_bytes", self->reserved);
     wire_figure_number(out, "applier.write_gap_us", (uint64_t)self->gap);
-    if (self->reported_limit.value_bytes_max != 0 &&
-        self->reported_limit.value_bytes_max < WIRE_VALUE_BYTES_MAX)
+    if (smr_refuses_values(self->reported_limit.value_bytes_max))
         wire_figure_number(out, "state.value_bytes_max", self->reported_limit.value_bytes_max);
     if (base->ops->compaction != NULL) {
         wire_figure_number(out, "state.room_bytes",

@@ -134,6 +134,8 @@ struct keeper {
     bool is_state_full;           /* as the applier said last ... */
     uint64_t value_bytes_max;     /* ... likewise; 0: no limit */
     wire_time limit_again;        /* when to tell the proposers of that limit again */
+    wire_time state_had_room_at;  /* when the state last had room for all values */
+    bool has_told_lack;           /* the log says that it has none */
     bool full;                    /* the log or the state has no room for more */
     wire_time full_since;         /* full: since when */
     wire_time save_again;         /* full: no checkpoint is asked for before */

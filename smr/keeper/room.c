@@ -1,9 +1,11 @@
 /* What a replica has room for. The log and the state each may run out of it, and the keeper tells
  * the proposers, which refuse calls (smr/proposer/disk.c). The keeper itself stores what it is
  * asked to store, unless its applier is far behind. */
+#include "smr/base.h"
 #include "smr/keeper/keeper_state.h"
 
 #define LIMIT_EVERY (WIRE_PRESSURE_MS * WIRE_MS / 6)
+#define LACK_PATIENCE (2 * WIRE_SECOND) /* the applier reports at least once a second */
 
 static void judge_full(struct keeper *self, wire_time now, struct smr_out *out)
 {
@@ -40,14 +42,31 @@ static void tell_limit(struct keeper *self, wire_time now, struct smr_out *out)
  * checkpoint gives back the room of what was deleted. */
 static void ask_for_checkpoint(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    bool refuses =
-        self->full || (self->value_bytes_max != 0 && self->value_bytes_max < WIRE_VALUE_BYTES_MAX);
+    bool refuses = self->full || smr_refuses_values(self->value_bytes_max);
     if (!refuses || self->saved >= self->applied || now < self->save_again)
         return;
     self->save_again = now + WIRE_SECOND;
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER);
     m->save.slot = self->applied;
     m->save.is_for_room = true;
+}
+
+/* The actor tells people of a log without room. A state lacks room now and then until a checkpoint
+ * ends, which is not worth a line. */
+static void tell_people(struct keeper *self, wire_time now, struct smr_out *out)
+{
+    bool lacks = self->is_state_full || smr_refuses_values(self->value_bytes_max);
+    if (!lacks || self->log_room != SMR_ROOM_ENOUGH)
+        self->state_had_room_at = now;
+    bool is_lasting = now - self->state_had_room_at >= LACK_PATIENCE;
+    if (is_lasting && !self->has_told_lack)
+        smr_out_warn(out,
+                     "state: little room left on the disk or in its file: this replica refuses %s; "
+                     "delete pairs or free some space, and it continues",
+                     self->is_state_full ? "writes" : "large values");
+    if (!lacks && self->has_told_lack)
+        smr_out_say(out, false, "state: there is room on the disk again");
+    self->has_told_lack = lacks && (is_lasting || self->has_told_lack);
 }
 
 void room_note_state(struct keeper *self, wire_time now, const struct wire_applied_body *applied,
@@ -63,6 +82,7 @@ void room_note_state(struct keeper *self, wire_time now, const struct wire_appli
     if (has_changed || (self->value_bytes_max != 0 && now >= self->limit_again))
         tell_limit(self, now, out);
     ask_for_checkpoint(self, now, out);
+    tell_people(self, now, out);
 }
 
 /* Returns an estimate of the bytes that are chosen and wait for the applier. A replica that needs a

@@ -21,7 +21,7 @@ ACCOUNTS = 16
 READERS = 12
 KEPT_MS = 900          # a home that gives a transfer up has done so by then
 HOLD_UP_S = 15.0
-ROOM_LEFT = 16 << 20  # bytes of a disk that counts as full
+ROOM_LEFT = 4 << 20   # bytes of a disk that counts as full
 CALLS = 100   # between two deaths
 
 # Calls again and again until its input ends, and prints how often.

@@ -55,7 +55,7 @@ class User:
         self.impatient = self.madkv.Client(cluster.manager_addrs, timeout=REFUSAL_S, notice=None)
 
     def fill(self, size, ttl=None, depth=1):
-        """Writes until the cluster has no room. Pairs that may expire, or whose outcome is unknown, are not counted on."""
+        """Writes until the cluster has no room. It does not count on pairs that expire, or whose put is unknown."""
         flying, is_full = {}, False
         left = EXPIRING_BYTES if ttl == SHORT_TTL else math.inf  # expiry may free room as fast as it is taken
         while flying or not is_full:

@@ -5,7 +5,8 @@ SPACE, DATABASE = "actors/storage/base_space.c", "actors/storage/database.c"
 UNIT, FILES = "unit-smr", "unit-space"
 
 ROOM_MUTANTS = [
-    ("room: growth goes on while checkpoints fail", APPLIER, "applier_is_failing(self) || self->starved", "false", UNIT),
+    ("room: growth goes on while checkpoints fail", APPLIER, "applier_is_failing(self) || self->starved",
+     "false", UNIT),
     ("room: free pages take any value", APPLIER, "if (space->fresh_bytes >= need)",
      "if (space->fresh_bytes + space->reusable_bytes >= need)", UNIT),
     ("room: few gaps take any number of values", APPLIER, "room_for_large_values(self) >= need ?", "true ?", UNIT),
@@ -29,11 +30,12 @@ ROOM_MUTANTS = [
     ("room: old snapshot keeps out a newer one", "smr/snapshot/fetch.c", "if (self->full_said && self->durable",
      "if (false && self->durable", UNIT),
     ("room: waiting applier makes a checkpoint a second", APPLIER, "is_starved(self) || (!less", "(!less", UNIT),
-    ("room: limit outlasts the deletes", KEEPER, "self->value_bytes_max < WIRE_VALUE_BYTES_MAX", "false", UNIT),
+    ("room: limit outlasts the deletes", KEEPER, "self->full || smr_refuses_values(self->value_bytes_max)",
+     "self->full", UNIT),
     ("room: start counts as full", APPLIER, " || self->look_at == 0)", ")", UNIT),
     ("room: batch copies any amount", "smr/calls.c", "copied > queue->copy_bytes_max", "copied == UINT64_MAX", UNIT),
-    ("room: gaps are measured in the whole map", "actors/storage/gaps.c", "readers, database_extent(env))",
-     "readers, map_bytes)", FILES),
+    ("room: gaps are measured in the whole map", SPACE, "set_map(self, database_extent(self->env))",
+     "set_map(self, self->map_bytes)", FILES),
     ("room: gaps count under a view", SPACE, "!atomic_load(&self->viewed) && ", "", FILES),
     ("room: state does not know its map", SPACE, "atomic_load(&self->reserved), in_map)",
      "atomic_load(&self->reserved), UINT64_MAX)", FILES),

@@ -195,7 +195,7 @@ def test_engine_keeps_its_lease_and_deletes_garbage_while_the_disks_of_the_clust
             speaker.call("SET", "padding", bytes(200_000))
             shown(cluster, lambda engine: engine["snapshot_bytes"] > 0)
             require(first in engine.keys("r"), "there is no garbage")
-            filler = leave_room(cluster, "s0.0", 12 * MB)
+            filler = leave_room(cluster, "s0.0", 4 * MB)
             wait_until("full", lambda: "ERROR" in run("madkv-client", [*engine.store, "--timeout", "0.3"],
                                                       stdin="PUT k v\n").stdout)
             speaker.send("RPUSH", "queue", 2)

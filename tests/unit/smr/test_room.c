@@ -275,6 +275,26 @@ TEST(test_keeper_asks_for_a_checkpoint_while_values_are_refused)
     ck_assert(stand_find(stand, WIRE_MESSAGE_SAVE)->save.is_for_room);
 }
 
+static size_t lines_after(wire_time time, uint64_t value_bytes_max)
+{
+    size_t lines = 0;
+    stand->now += time;
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {.value_bytes_max = value_bytes_max}));
+    for (size_t i = stand->seen; i < stand->out.count; i++)
+        lines += stand->out.effects[i].kind == SMR_SAY;
+    return lines;
+}
+
+TEST(test_keeper_logs_when_a_lasting_limit_begins_and_ends)
+{
+    begin_keeper(0);
+    ck_assert_uint_eq(lines_after(WIRE_SECOND, GAP) + lines_after(WIRE_MS, 0), 0);
+    ck_assert_uint_eq(lines_after(WIRE_SECOND, GAP), 0);
+    ck_assert_uint_eq(lines_after(WIRE_SECOND, GAP), 1);
+    ck_assert_uint_eq(lines_after(WIRE_SECOND, GAP), 0);
+    ck_assert_uint_eq(lines_after(WIRE_SECOND, 0), 1);
+}
+
 TEST(test_keeper_is_full_while_its_log_or_its_state_is)
 {
     begin_keeper(0);
