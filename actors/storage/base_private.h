@@ -61,6 +61,7 @@ struct base {
     atomic_uint fillings;    /* how often `full` became true */
     atomic_bool viewed;      /* a view is open */
     _Atomic uint64_t tree, unused; /* as base_room_need asks for them */
+    _Atomic uint64_t unpinned;     /* of `unused`, what an open view does not keep from use */
     _Atomic uint64_t extent;       /* bytes of the file after the last transaction; of them ... */
     _Atomic uint64_t pairs;        /* ... those of the base's pairs, ... */
     _Atomic uint64_t beside;       /* ... and those of the image and of a staged snapshot */

@@ -163,6 +163,7 @@ void *base_view_open(void *base)
     struct view *view = wire_calloc(1, sizeof *view);
     view->base = self;
     pthread_mutex_lock(&self->view_lock);
+    atomic_store(&self->unpinned, atomic_load(&self->unused));
     atomic_store(&self->viewed, true);
     pthread_mutex_unlock(&self->view_lock);
     view->extent = database_extent(self->env);

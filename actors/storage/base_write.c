@@ -22,10 +22,11 @@ static int delete_record(const struct base *self, MDB_dbi table, struct span key
 
 struct base_room_file base_sizes(const struct base *self)
 {
-    return (struct base_room_file){.page = self->interface.page_bytes,
-                                   .tree = atomic_load(&self->tree),
-                                   .runs = atomic_load(&self->run_bytes),
-                                   .unused = atomic_load(&self->unused)};
+    return (struct base_room_file){
+        .page = self->interface.page_bytes,
+        .tree = atomic_load(&self->tree),
+        .runs = atomic_load(&self->run_bytes),
+        .unused = atomic_load(atomic_load(&self->viewed) ? &self->unpinned : &self->unused)};
 }
 
 uint64_t base_need(void *base, size_t bytes, uint64_t *spare)
@@ -150,6 +151,7 @@ static enum wire_error end_writing(struct base *self)
     if (full || base_is_short(self))
         pass_room_on(self);
     atomic_store(&self->unused, self->room.unused);
+    atomic_store(&self->unpinned, self->room.usable);
     if (full)
         compaction_abandon(&self->compaction); /* the next try may need the copy's space */
     base_measure(self);

@@ -11,7 +11,7 @@
 
 #define SAY_STREAMING_EVERY WIRE_SECOND /* to the own acceptor, while it is so */
 #define SPARE_ROOM (5 * WIRE_SECOND)    /* nobody is served for so long: some checkpoints are tried meanwhile */
-#define LOOK_FOR_ROOM WIRE_SECOND       /* while a view is open, whether or not anybody asks */
+#define LOOK_FOR_ROOM (WIRE_SECOND / 8) /* while a view is open, whether or not anybody asks */
 #define KEEP_AFTER_END (2 * WIRE_SECOND) /* time for a receiver to ask again for a lost last piece */
 #define ROOM_TRIES_MAX 8                 /* a reader needs some to discard its old data */
 

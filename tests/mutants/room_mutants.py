@@ -36,6 +36,8 @@ ROOM_MUTANTS = [
     ("room: batch copies any amount", "smr/calls.c", "copied > queue->copy_bytes_max", "copied == UINT64_MAX", UNIT),
     ("room: gaps are measured in the whole map", SPACE, "set_map(self, database_extent(self->env))",
      "set_map(self, self->map_bytes)", FILES),
+    ("room: pages count that a view keeps", "actors/storage/base_write.c", "? &self->unpinned :", "? &self->unused :",
+     FILES),
     ("room: gaps count under a view", SPACE, "!atomic_load(&self->viewed) && ", "", FILES),
     ("room: state does not know its map", SPACE, "atomic_load(&self->reserved), in_map)",
      "atomic_load(&self->reserved), UINT64_MAX)", FILES),

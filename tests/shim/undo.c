@@ -106,20 +106,29 @@ static void open_undo(struct shim_undo *self, const struct shim_file *file, cons
         shim_die("cannot write the undo log", name);
 }
 
-/* Returns an unused entry of the table, or else frees that of a deleted file. */
+/* A descriptor of a deleted file would keep its blocks, as after a compaction. */
+static void close_if_deleted(struct shim_undo *entry)
+{
+    struct stat status;
+    if (entry->users > 0 || fstat(entry->file, &status) != 0 || status.st_nlink > 0)
+        return;
+    close(entry->file);
+    close(entry->log);
+    entry->file = -1;
+    entry->inode = 0;
+}
+
+/* Frees the entries of deleted files, and returns an unused one. */
 static struct shim_undo *take_entry(const struct shim_file *file)
 {
-    if (table.count < FILES_MAX)
-        return &table.files[table.count++];
-    for (struct shim_undo *entry = table.files; entry < table.files + FILES_MAX; entry++) {
-        struct stat status;
-        if (entry->users == 0 && fstat(entry->file, &status) == 0 && status.st_nlink == 0) {
-            close(entry->file);
-            close(entry->log);
-            return entry;
-        }
+    struct shim_undo *unused = NULL;
+    for (struct shim_undo *entry = table.files; entry < table.files + table.count; entry++) {
+        close_if_deleted(entry);
+        unused = entry->file < 0 ? entry : unused;
     }
-    shim_die("too many files", file->path);
+    if (unused == NULL && table.count == FILES_MAX)
+        shim_die("too many files", file->path);
+    return unused != NULL ? unused : &table.files[table.count++];
 }
 
 static struct shim_undo *find(const struct shim_file *file, const char *directory)

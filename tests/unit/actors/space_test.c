@@ -83,6 +83,7 @@ static void measure_gaps(void *context)
     void *view = base->ops->view_open(base->self);
     ck_assert_int_eq(save(base, VALUES, 1, 0), WIRE_OK);
     ck_assert_uint_eq(space_of(base).gap_bytes, 0);
+    ck_assert_uint_le(space_of(base).reusable_bytes, space.reusable_bytes);
     ck_assert_uint_eq(base->ops->view_pairs(view), VALUES / 2);
     base->ops->view_close(view);
     base->ops->compaction->step(base->self, 0);
