@@ -515,6 +515,8 @@ void learner_relay_answer(struct keeper *self, const struct wire_message *m, str
 
 /* As `room` of smr/role.h. */
 void room_note_log(void *role, wire_time now, enum smr_room room, struct smr_out *out);
+/* Returns true if this replica has no room for some values, or for any. */
+bool room_is_short(const struct keeper *self);
 /* Call it after each APPLIED. */
 void room_note_state(struct keeper *self, wire_time now, const struct wire_applied_body *applied, struct smr_out *out);
 /* Returns true if the message brings slots while too many wait for the applier. The log would else grow until the disk

@@ -38,12 +38,16 @@ static void tell_limit(struct keeper *self, wire_time now, struct smr_out *out)
         send_limit(self, self->leader.replica, out);
 }
 
+bool room_is_short(const struct keeper *self)
+{
+    return self->full || smr_refuses_values(self->value_bytes_max);
+}
+
 /* Once writes are refused, nothing may change enough to make a checkpoint due. But only a
  * checkpoint gives back the room of what was deleted. */
 static void ask_for_checkpoint(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    bool refuses = self->full || smr_refuses_values(self->value_bytes_max);
-    if (!refuses || self->saved >= self->applied || now < self->save_again)
+    if (!room_is_short(self) || self->saved >= self->applied || now < self->save_again)
         return;
     self->save_again = now + WIRE_SECOND;
     struct wire_message *m = smr_out_tell(out, &self->self, WIRE_MESSAGE_SAVE, WIRE_ROLE_APPLIER);

@@ -580,7 +580,7 @@ MUTANTS = [
     ("deletes wait for room on full disks", "server/machine/kv_frees.c",
      "    if (call->op == WIRE_KV_DELETE)\n        return true;\n", "", "full disks"),
     ("log on a full disk cut only when something is put", "smr/keeper/keeper.c",
-     "    if (self->put_this_round || self->full ||", "    if (self->put_this_round ||", "unit-smr"),
+     "    if (self->put_this_round || room_is_short(self) ||", "    if (self->put_this_round ||", "unit-smr"),
     ("log that can store nothing keeps its tail", "smr/keeper/slots.c", " || must_give_up_tail(self, now))", ")", "unit-smr"),
     ("more changed than a checkpoint has room for", "smr/applier/applier_room.c",
      " &&\n           self->need > self->room - self->room / 4;", " && false;", "unit-smr"),

@@ -275,6 +275,19 @@ TEST(test_keeper_asks_for_a_checkpoint_while_values_are_refused)
     ck_assert(stand_find(stand, WIRE_MESSAGE_SAVE)->save.is_for_room);
 }
 
+/* Else the log's file could not give its space to the state. */
+TEST(test_keeper_cuts_its_log_while_values_are_refused)
+{
+    begin_keeper(2);
+    feed(
+        FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(3, 1), .round = 2, .safe = 2}));
+    stand_settle(stand);
+    feed(FROM(APPLIER, 0, APPLIED, .applied = {.slot = 2, .saved = 2, .value_bytes_max = GAP}));
+    stand_forget(stand);
+    stand_settle(stand);
+    ck_assert_uint_eq(stand_cut(stand), 2);
+}
+
 static size_t lines_after(wire_time time, uint64_t value_bytes_max)
 {
     size_t lines = 0;
