@@ -157,7 +157,7 @@ void applier_receive_checkpointed(struct applier *self, wire_time now,
     }
     self->counters.checkpoints++;
     self->saved = self->frozen;
-    self->saved_at = now;
+    self->saved_at = self->look_at = now;
     applier_note_saved_live(self, self->frozen_live);
     self->checkpoint_took = now - self->frozen_at;
     wire_histogram_add(&self->checkpoint_us, self->checkpoint_took);

@@ -38,6 +38,8 @@ ROOM_MUTANTS = [
      "set_map(self, self->map_bytes)", FILES),
     ("room: pages count that a view keeps", "actors/storage/base_write.c", "? &self->unpinned :", "? &self->unused :",
      FILES),
+    ("room: equal batches of deletes take a second each", "smr/applier/applier_checkpoint.c", " = self->look_at = now;",
+     " = now;", UNIT),
     ("room: gaps count under a view", SPACE, "!atomic_load(&self->viewed) && ", "", FILES),
     ("room: state does not know its map", SPACE, "atomic_load(&self->reserved), in_map)",
      "atomic_load(&self->reserved), UINT64_MAX)", FILES),

@@ -19,6 +19,7 @@ static struct stand *stand;
 static struct smr_base base;
 static struct smr_base_space space;
 static size_t unsaved_bytes;
+static uint64_t room_bytes; /* of the disk */
 
 static void feed(struct wire_message message)
 {
@@ -49,6 +50,12 @@ static uint64_t reserve(void *self, uint64_t bytes)
 {
     (void)self, (void)bytes;
     return 0;
+}
+
+static uint64_t room(void *self)
+{
+    (void)self;
+    return room_bytes;
 }
 
 static void no_figures(const void *self, struct wire_writer *out)
@@ -89,6 +96,8 @@ static void begin_applier(uint32_t group)
     base = smr_memory_base_new();
     base_ops = *base.ops;
     base_ops.compaction = &file_ops;
+    base_ops.room = room;
+    room_bytes = UINT64_MAX;
     with_file = (struct smr_base){.ops = &base_ops, .self = base.self, .page_bytes = PAGE};
     machine_ops = *machine.ops;
     machine_ops.summarize = summarize;
@@ -187,16 +196,16 @@ TEST(test_applier_admits_no_growth_while_its_checkpoint_fails)
 }
 
 /* Else it would apply one batch of deletes a second. */
-TEST(test_applier_that_waits_for_room_makes_one_checkpoint_after_the_other)
+TEST_LOOP(test_applier_that_waits_for_room_makes_one_checkpoint_after_the_other, 0, 2)
 {
     begin_applier(0);
-    smr_memory_base_set_full(base, true);
+    room_bytes = MB;
     unsaved_bytes = MB;
     look_again();
     unsaved_bytes = 0;
     feed(FROM(CHECKPOINTER, 0, CHECKPOINTED, .checkpointed = {.slot = 1}));
     feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2}, .payload = batch_of(NULL)));
-    unsaved_bytes = MB / 2;
+    unsaved_bytes = _i == 0 ? MB : MB / 2;
     stand_settle(stand);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint.slot, 2);
 }
@@ -206,7 +215,7 @@ TEST_LOOP(test_applier_makes_no_needless_checkpoint_on_a_full_disk_during_a_back
 {
     begin_applier(0);
     space.is_viewed = true;
-    smr_memory_base_set_full(base, true);
+    room_bytes = 0;
     look_again();
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_CHECKPOINT), 0);
     feed(FROM(ACCEPTOR, 0, SAVE, .save = {.slot = 1, .is_for_room = true}));
