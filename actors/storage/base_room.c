@@ -94,7 +94,8 @@ uint64_t base_room_left(const struct base_room *self, MDB_env *env)
 
 bool base_room_suffices(const struct base_room *self, MDB_env *env, size_t image_bytes)
 {
-    return base_room_left(self, env) > self->added + rewritten_bytes(self) + image_bytes;
+    uint64_t bytes = self->is_retry ? self->added / 2 : self->added + rewritten_bytes(self);
+    return base_room_left(self, env) > bytes + image_bytes;
 }
 
 bool base_room_has_any(const struct base_room *self, MDB_env *env)

@@ -25,6 +25,7 @@ struct base_room {
     _Atomic uint64_t bytes_max; /* the file may take no more of the disk than this, by its map or a quota */
     size_t page_bytes; /* LMDB's */
     bool ascending;   /* keys come in order, as those of a snapshot do */
+    bool is_retry;    /* the last checkpoint has found no room */
     uint64_t changes; /* since the transaction was begun */
     uint64_t touched; /* bytes of the leaves that they rewrite */
     uint64_t added;   /* bytes of new pages they may need */
@@ -49,7 +50,8 @@ void base_room_note_pages(struct base_room *self, uint64_t pages);
 
 /* Returns the bytes that this transaction may take, of the disk and of the file. */
 uint64_t base_room_left(const struct base_room *self, MDB_env *env);
-/* For all changes so far and an image of that size. */
+/* For all changes so far and an image of that size. A retry needs only the least that it may take, and LMDB decides:
+ * deletes of neighbouring keys take far fewer pages than the estimate. */
 bool base_room_suffices(const struct base_room *self, MDB_env *env, size_t image_bytes);
 /* For a transaction that changes nothing. */
 bool base_room_has_any(const struct base_room *self, MDB_env *env);

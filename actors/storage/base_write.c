@@ -55,6 +55,7 @@ void base_begin_writing(struct base *self, bool staged)
                     database_tree(self->writer, self->tables[self->target]) +
                         (staged ? 0 : atomic_load(&self->run_bytes)),
                     unused, atomic_load(&self->viewed));
+    self->room.is_retry = !staged && atomic_load(&self->full);
 }
 
 void base_begin(void *base)

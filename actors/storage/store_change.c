@@ -85,9 +85,9 @@ static void allocate_for_deletes(struct store *self)
 {
     MDB_env *env = self->tables.env;
     uint64_t need = self->checkpoint_need;
-    self->is_at_quota =
-        !database_reserve(env, self->reserve_bytes + WIRE_SPARED_BYTES, STORE_START_BYTES + need) ||
-        !database_reserve(env, STORE_LOW_BYTES, 2 * STORE_LOW_BYTES + need);
+    self->is_at_quota = !database_reserve(env, self->reserve_bytes + (uint64_t)WIRE_SPARED_BYTES,
+                                          STORE_START_BYTES + need) ||
+                        !database_reserve(env, STORE_LOW_BYTES, 2 * STORE_LOW_BYTES + need);
     self->allocated = database_reserved(env);
 }
 

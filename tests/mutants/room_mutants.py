@@ -40,6 +40,7 @@ ROOM_MUTANTS = [
      FILES),
     ("room: equal batches of deletes take a second each", "smr/applier/applier_checkpoint.c", " = self->look_at = now;",
      " = now;", UNIT),
+    ("room: estimate refuses deletes for ever", "actors/storage/base_room.c", "self->is_retry ?", "false ?", FILES),
     ("room: gaps count under a view", SPACE, "!atomic_load(&self->viewed) && ", "", FILES),
     ("room: state does not know its map", SPACE, "atomic_load(&self->reserved), in_map)",
      "atomic_load(&self->reserved), UINT64_MAX)", FILES),

@@ -119,6 +119,25 @@ TEST(test_checkpoint_without_room_leaves_the_disk_as_it_was)
     small_disk_run(fail_to_save, NULL);
 }
 
+static void delete_all_at_once(void *context)
+{
+    (void)context;
+    small_disk_mount(base_directory, 100 * MB);
+    struct base *lmdb = base_open_good();
+    const struct smr_base *base = base_interface(lmdb);
+    ck_assert_int_eq(save(base, 10 * VALUES, 1, VALUE_BYTES / 20), WIRE_OK);
+    leave_bytes(3 * MB);
+    ck_assert_int_eq(save(base, 10 * VALUES, 1, 0), WIRE_FULL);
+    ck_assert_int_eq(save(base, 10 * VALUES, 1, 0), WIRE_OK);
+    base_close(&lmdb);
+}
+
+/* A replica goes on applying while its checkpoint fails, so one checkpoint gets all the deletes. */
+TEST(test_checkpoint_of_many_deletes_succeeds_though_the_estimate_is_too_large)
+{
+    small_disk_run(delete_all_at_once, NULL);
+}
+
 static void view_on_full_disk(void *context)
 {
     (void)context;

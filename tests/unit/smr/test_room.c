@@ -205,7 +205,7 @@ TEST_LOOP(test_applier_that_waits_for_room_makes_one_checkpoint_after_the_other,
     unsaved_bytes = 0;
     feed(FROM(CHECKPOINTER, 0, CHECKPOINTED, .checkpointed = {.slot = 1}));
     feed(FROM(ACCEPTOR, 0, CHOSEN, .chosen = {.slot = 2}, .payload = batch_of(NULL)));
-    unsaved_bytes = _i == 0 ? MB : MB / 2;
+    unsaved_bytes = _i == 0 ? MB : MB - PAGE;
     stand_settle(stand);
     ck_assert_uint_eq(stand_find(stand, WIRE_MESSAGE_CHECKPOINT)->checkpoint.slot, 2);
 }

@@ -61,10 +61,10 @@ struct child_run {
     bool is_import;             /* the files and their list are a user's */
     bool has_failed;            /* of child_load: `problem` says how */
     pid_t trial;                /* loads the new snapshot; 0: none */
+    int statm;                  /* the engine's /proc/PID/statm; -1: none */
     uint64_t snapshot_bytes;    /* of that one */
     struct info info;           /* the last one */
     wire_time complain_at;      /* no line tells of further ones earlier */
-    int statm;                  /* the engine's /proc/PID/statm; -1: none */
     uint64_t weighed_at;        /* the size of the log when the data were last weighed */
     uint64_t loaded_bytes;      /* memory that the data took after the load */
     bool is_full;               /* the engine was told to refuse all growth */
