@@ -107,6 +107,8 @@ bool room_refuses(const struct keeper *self, const struct wire_message *m)
     if (!has_slots || m->sender.replica == self->self.replica)
         return false;
     uint64_t backlog = backlog_bytes(self);
+    if (self->checkpointing.backlog_bytes != 0)
+        return backlog > self->checkpointing.backlog_bytes;
     return backlog > 2 * (uint64_t)WIRE_WINDOW_BYTES &&
            backlog / WIRE_CHECKPOINT_BEHIND > self->checkpointing.log_bytes;
 }

@@ -73,6 +73,8 @@ static const struct feature features[] = {
           "replicas take few calls at a time"),
     FIELD("few_answers", weather.untaken_bytes, 100, FROM_TO(8, 400),
           "appliers wait amid a batch until their answers are taken"),
+    FIELD("small_backlog", weather.checkpointing.backlog_bytes, 100, FROM_TO(300, 4000),
+          "replicas store no more while a little waits for their applier"),
     FIELD("few_sessions", weather.session_count_max, 80, FROM_TO(1, 6), "groups keep few sessions"),
 
     /* settings that real clusters have; a varied life may lack them, or have other values */
