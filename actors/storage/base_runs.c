@@ -106,14 +106,14 @@ static void make_table(struct base *self)
 {
     MDB_dbi table;
     self->code = mdb_dbi_open(self->writer, RUNS_NAME, MDB_CREATE, &table);
-    base_commit_part(self);
-    if (self->code != 0)
+    if (base_end_transaction(self))
         return;
     pthread_mutex_lock(&self->view_lock);
     pthread_mutex_lock(&self->read_lock);
     self->tables[RUNS] = table;
     pthread_mutex_unlock(&self->read_lock);
     pthread_mutex_unlock(&self->view_lock);
+    base_begin_writing(self, false);
 }
 
 /* A crash or a full disk may have left a part of a run. */

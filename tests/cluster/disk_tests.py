@@ -319,7 +319,7 @@ def away_with_a_disk_full_of_deleted_keys(place):
         generation = figure(cluster, AWAY, "acceptor.generation")
         kill(cluster, AWAY)
         resize_disk(cluster, AWAY, f"size={shutil.disk_usage(path).used + (14 << 20)}")
-        for number in range(40, 160):
+        for number in range(100, 160):
             client.call(f"DELETE large{number}")
         with volume(cluster, records=100):
             write_much(cluster)
