@@ -149,13 +149,14 @@ static enum wire_error end_writing(struct base *self)
     bool was_full = atomic_exchange(&self->full, full);
     atomic_fetch_add(&self->fillings, full && !was_full);
     base_measure(self);
-    if (full || base_is_short(self))
+    if (full || base_is_short(self)) {
         pass_room_on(self);
+        base_measure(self);
+    }
     atomic_store(&self->unused, self->room.unused);
     atomic_store(&self->unpinned, self->room.usable);
     if (full)
         compaction_abandon(&self->compaction); /* the next try may need the copy's space */
-    base_measure(self);
     base_measure_gaps(self);
     return full ? WIRE_FULL : WIRE_OK;
 }

@@ -16,7 +16,7 @@ void applier_hold(struct applier *self, const struct wire_command *command)
     wire_writer_clear(&self->answer);
     wire_command_encode(command, &self->answer);
     call.body = wire_writer_take(&self->answer);
-    call.frees = smr_passes_full_disk(ops, command->kind, command->body);
+    call.frees = smr_passes_full_disk(command->kind, &traits);
     call.value_bytes = traits.value_bytes;
     smr_calls_push(&self->held, &call);
     buf_unref(&call.body);

@@ -1,14 +1,13 @@
 /* The space that the files of a replica can count on: gaps, maps, quotas, and what they have
  * allocated in advance. */
-#include <fcntl.h>
 #include <stdio.h>
 #include <sys/resource.h>
-#include <unistd.h>
 
 #include "actors/os/disk.h"
 #include "actors/storage/database.h"
 #include "tests/unit/actors/base_stand.h"
 #include "tests/unit/actors/small_disk.h"
+#include "tests/unit/actors/state_model.h"
 #include "tests/unit/support/test.h"
 
 #define MB ((uint64_t)1 << 20)
@@ -26,17 +25,6 @@ bool __wrap_disk_allocate(int file, uint64_t offset, uint64_t bytes)
     return !is_at_quota && __real_disk_allocate(file, offset, bytes);
 }
 /* NOLINTEND(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp) */
-
-/* Another program takes the disk but for so many bytes. */
-static void leave_bytes(uint64_t left)
-{
-    char path[TEXT_BYTES];
-    snprintf(path, sizeof path, "%s/filler", base_directory);
-    int filler = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
-    off_t bytes = (off_t)(disk_free_bytes(base_directory) - left);
-    ck_assert_int_eq(posix_fallocate(filler, lseek(filler, 0, SEEK_END), bytes), 0);
-    close(filler);
-}
 
 /* A checkpoint that puts each step-th of so many values, or deletes them if they have no bytes. */
 static enum wire_error save(const struct smr_base *base, unsigned count, unsigned step, size_t size)
@@ -105,7 +93,7 @@ static void fail_to_save(void *context)
     const struct smr_base *base = base_interface(lmdb);
     ck_assert_int_eq(save(base, 2 * VALUES, 1, VALUE_BYTES), WIRE_OK);
     ck_assert_int_eq(save(base, 2 * VALUES, 2, 0), WIRE_OK);
-    leave_bytes(5 * MB);
+    state_leave_free(5 * MB);
     ck_assert_uint_ge(base->ops->compaction->reserve(base->self, 0), 3 * MB);
     ck_assert_int_eq(save(base, 8, 1, MB), WIRE_FULL);
     ck_assert_uint_ge(disk_free_bytes(base_directory), STORE_START_BYTES / 2);
@@ -126,7 +114,7 @@ static void delete_all_at_once(void *context)
     struct base *lmdb = base_open_good();
     const struct smr_base *base = base_interface(lmdb);
     ck_assert_int_eq(save(base, 10 * VALUES, 1, VALUE_BYTES / 20), WIRE_OK);
-    leave_bytes(3 * MB);
+    state_leave_free(3 * MB);
     ck_assert_int_eq(save(base, 10 * VALUES, 1, 0), WIRE_FULL);
     ck_assert_int_eq(save(base, 10 * VALUES, 1, 0), WIRE_OK);
     base_close(&lmdb);
@@ -147,7 +135,7 @@ static void view_on_full_disk(void *context)
     ck_assert_uint_ge(base->ops->compaction->reserve(base->self, 0), 4 * MB);
     void *view = base->ops->view_open(base->self);
     ck_assert_int_eq(save(base, 1, 1, VALUE_BYTES), WIRE_OK);
-    leave_bytes(20 * MB);
+    state_leave_free(20 * MB);
     ck_assert(!base->ops->view_is_dear(view));
     ck_assert_int_eq(save(base, 5, 1, MB), WIRE_OK);
     ck_assert(base->ops->view_is_dear(view));
@@ -210,7 +198,7 @@ static void start_on_full_disk(void *context)
     small_disk_mount(base_directory, 30 * MB);
     for (int start = 0; start < 4; start++) {
         struct store *store = open_log();
-        leave_bytes(0);
+        state_leave_free(0);
         store_close(&store);
     }
 }

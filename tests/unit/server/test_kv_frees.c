@@ -12,8 +12,8 @@ static bool call_frees(const struct wire_kv_call *call)
     struct smr_machine machine = kv_machine_new(0, 1);
     wire_kv_call_encode(call, &body);
     bool is_plain = wire_kv_is_plain(call->op);
-    bool frees = smr_passes_full_disk(machine.ops, is_plain ? WIRE_CALL_PLAIN : WIRE_CALL_WRITE,
-                                      wire_writer_span(&body));
+    struct smr_traits traits = machine.ops->describe(wire_writer_span(&body));
+    bool frees = smr_passes_full_disk(is_plain ? WIRE_CALL_PLAIN : WIRE_CALL_WRITE, &traits);
     machine.ops->destroy(machine.self);
     wire_writer_free(&body);
     return frees;
