@@ -201,10 +201,10 @@ def test_engine_is_filled_from_a_file_and_exported_for_redis(place):
 def test_engine_import_that_was_interrupted_is_repeated(place):
     """A full disk ends it. Meanwhile no empty engine starts. The second file is smaller than the first."""
     with real_redis(place) as port, Speaker(port) as redis:
-        for name, size in (("large.rdb", 32 * MB), ("small.rdb", 1)):
+        for name, size in (("large.rdb", 16 * MB), ("small.rdb", 1)):
             redis.pipeline([["SET", "k", os.urandom(size)], ["SAVE"]])
             os.rename(place.path("dump.rdb"), place.path(name))
-    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"], "size=128m"), \
+    with place.cluster(1, 1, 1) as cluster, on_small_disks(cluster, ["s0.0"]), \
             Engine(place, store_of(cluster)) as engine:
         filler = leave_room(cluster, "s0.0", 24 * MB)
         ended = transfer(engine, "--engine_import", place.path("large.rdb"), "--timeout", "2")
