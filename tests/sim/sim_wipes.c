@@ -30,7 +30,8 @@ void sim_wipe(struct sim *sim, struct sim_node *node, bool damaged)
     sim->groups[node->group_index].wiped = true;
     sim_disk_replace(sim, node, !damaged);
     node->disks++;
-    node->dir.applied_at_wipe = sim->groups[node->group_index].agreement.applied;
+    if (node->life > 0) /* a seat that has had no process has forgotten no vote */
+        node->dir.applied_at_wipe = sim->groups[node->group_index].agreement.applied;
     node->spoken_vote = 0;
     if (sim_chance(sim, 200))
         node->applier_slow_until = sim->now + (wire_time)sim_below(sim, 5 * WIRE_SECOND);
