@@ -15,7 +15,10 @@
 #include "wire/net/dial.h"
 #include "wire/net/stream.h"
 
-#define LINE_LOOK (5 * WIRE_MS) /* between two checks during a probe */
+#define LINE_LOOK (5 * WIRE_MS) /* between two checks during a probe, or of a busy thread */
+/* After a quiet time, so many checks happen at once. They cost less than a timer that wakes the
+ * thread again after each heartbeat. */
+#define LINE_BURST 8
 /* A round that runs anyway may check this much earlier, so that no timer has to wake a busy
  * thread. */
 #define LINE_EARLY (2 * WIRE_MS)

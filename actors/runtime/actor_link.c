@@ -687,7 +687,7 @@ void actor_look_at_links(struct actor *self, wire_time now)
 
 void actor_watch_soon(struct actor *self)
 {
-    wire_time due = clock_now() + LINE_LOOK;
+    wire_time due = self->lines_paced - (LINE_BURST - 1) * LINE_LOOK;
     if (self->role.ops->line != NULL && due < self->lines_due)
         self->lines_due = due;
 }
@@ -709,7 +709,7 @@ bool actor_watch_lines(struct actor *self, wire_time now)
     bool news = false, goes_on = false;
     if (now + LINE_EARLY < self->lines_due)
         return false;
-    self->lines_due = WIRE_NEVER;
+    self->lines_paced = wire_time_min(wire_time_max(self->lines_paced, now) + LINE_LOOK, now + LINE_BURST * LINE_LOOK);
     for (wire_replica peer = 0; peer < self->replica_count; peer++) {
         const struct actor_route *route = &self->routes[WIRE_ROLE_ACCEPTOR][peer];
         if (route->link == NULL)
@@ -721,8 +721,7 @@ bool actor_watch_lines(struct actor *self, wire_time now)
         }
         goes_on = goes_on || line_is_tried(line);
     }
-    if (goes_on)
-        actor_watch_soon(self);
+    self->lines_due = goes_on ? now + LINE_LOOK : WIRE_NEVER;
     return news;
 }
 

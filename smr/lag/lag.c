@@ -20,6 +20,7 @@ enum {
     HOLD_GROWTH = 4, /* each relapse multiplies the hold time by this */
     SPARSE_TICKS = 2,       /* ticks in one timing.ping ... */
     CLOSE_TICKS = 12,       /* ... or so many, while the group looks closely */
+    CLOSE_SLICES = 4,       /* it does so after a pause; rarer pauses are never evidence */
     LINK_BYTES_PER_US = 10, /* a healthy link carries at least so many */
 };
 
@@ -178,7 +179,7 @@ static void measure(struct smr_lag *self, wire_time now, uint8_t voters)
     self->peaks[SMR_LAG_DISK] = wire_time_max(smr_waits_reached(&self->disk, now, PEAK_SLICES),
                                               smr_waits_newest(&self->disk));
     self->peaks[SMR_LAG_NETWORK] = trip_to_majority(self, now, voters, PEAK_SLICES, SMR_WAITS_MAX);
-    self->has_paused = smr_waits_reached(&self->threads, now, 1) >= PAUSE_MIN;
+    self->has_paused = smr_waits_longest(&self->threads, now, CLOSE_SLICES) >= PAUSE_MIN;
 }
 
 /* --- judging ---------------------------------------------------------------------------------- */
@@ -307,6 +308,27 @@ static bool looks_closely(const struct smr_lag *self, wire_time now)
     return any;
 }
 
+/* Returns true if this replica has committed nothing lately, and sees no sign of slowness. */
+static bool is_idle(const struct smr_lag *self, wire_time now)
+{
+    bool is = !self->is_slow && !looks_closely(self, now) &&
+              smr_waits_longest(&self->disk, now, CLOSE_SLICES) == 0;
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++)
+        is = is && smr_waits_longest(&self->peers[i].trips, now, CLOSE_SLICES) < PAUSE_MIN;
+    return is;
+}
+
+/* A PING to a peer wakes threads five times, so an idle replica sends fewer. */
+static void ping_peers(struct smr_lag *self, wire_time now, uint8_t voters, struct smr_out *out)
+{
+    unsigned bits = pingable_bits(self, now, voters);
+    wire_time gap = is_idle(self, now) ? FRESH / 2 : 0;
+    for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
+        if ((bits >> i & 1) != 0 && now - self->peers[i].pinged_at >= gap)
+            ping(self, now, WIRE_ROLE_ACCEPTOR, i, out);
+    }
+}
+
 static wire_time draw_around(struct smr_lag *self, wire_time mean)
 {
     return mean - mean / 4 + (wire_time)wire_random_below(&self->random, (uint64_t)mean / 2);
@@ -334,10 +356,7 @@ bool smr_lag_wake(struct smr_lag *self, wire_time now, uint8_t voters, size_t se
         judge(self, now, voters, out);
         self->round_at = now + draw_round_gap(self);
         self->allowance = self->timing.far + (wire_time)sending_bytes / LINK_BYTES_PER_US;
-        for (wire_replica i = 0; i < WIRE_REPLICA_COUNT_MAX; i++) {
-            if ((pingable_bits(self, now, voters) >> i & 1) != 0)
-                ping(self, now, WIRE_ROLE_ACCEPTOR, i, out);
-        }
+        ping_peers(self, now, voters, out);
     }
     bool is_close = looks_closely(self, now);
     if (is_round || is_close)

@@ -52,6 +52,15 @@ wire_time smr_waits_reached(const struct smr_waits *self, wire_time now, unsigne
     return smr_time_of_rank(values, SMR_WAITS_SLICES, count);
 }
 
+wire_time smr_waits_longest(const struct smr_waits *self, wire_time now, unsigned count)
+{
+    wire_time longest = 0;
+    int64_t oldest = wire_time_max(now / SMR_WAITS_SLICE - count + 1, 0);
+    for (int64_t number = oldest; number <= self->newest; number++)
+        longest = wire_time_max(longest, smr_mean_value(&self->slices[index_of(number)]));
+    return longest;
+}
+
 wire_time smr_waits_newest(const struct smr_waits *self)
 {
     return smr_mean_value(&self->slices[index_of(self->newest)]);

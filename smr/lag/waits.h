@@ -35,6 +35,8 @@ void smr_waits_add(struct smr_waits *self, wire_time now, wire_time wait);
 void smr_waits_add_across(struct smr_waits *self, wire_time now, wire_time wait);
 /* Returns the value that `count` of the recent slices reach; count: 1 to SMR_WAITS_SLICES. */
 wire_time smr_waits_reached(const struct smr_waits *self, wire_time now, unsigned count);
+/* Returns the highest value of the last `count` slices; count: likewise. */
+wire_time smr_waits_longest(const struct smr_waits *self, wire_time now, unsigned count);
 /* Returns the value of the slice with the newest wait, however old that is. */
 wire_time smr_waits_newest(const struct smr_waits *self);
 

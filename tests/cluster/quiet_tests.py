@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import statistics
 import subprocess
 import time
 
@@ -16,6 +17,7 @@ from lab.load import judged_load
 from lab.processes import children, cpu_s, program_of, running
 
 IDLE_S = 5.0
+IDLE_RUNS = 3   # their median counts, since a virtual machine may charge its own stall to the thread that runs
 IDLE_SHARE_MAX = 0.02
 END_LIMIT_S = 5.0
 
@@ -25,9 +27,18 @@ def own_programs():
     return {f"{name} {pid}": pid for pid in children(os.getpid()) if (name := program_of(pid)).startswith("madkv-")}
 
 
+def measure_shares(programs):
+    """The share of a core that each program takes in the next IDLE_S."""
+    before = {name: cpu_s(pid) for name, pid in programs.items()}
+    began = time.monotonic()
+    hold(IDLE_S)
+    took_s = time.monotonic() - began
+    return {name: (cpu_s(pid) - before[name]) / took_s for name, pid in programs.items()}
+
+
 @pytest.mark.alone   # beside other tests each wakeup finds cold caches, and costs twice as much
 def test_idle_programs_use_under_2_percent_of_a_core_each(place):
-    """3 managers, 2 x 3 servers and clients that stay connected, for five seconds, after some calls. The sentence is
+    """3 managers, 2 x 3 servers and clients that stay connected, after some calls. The sentence is
     about a stretch of time, so this is one of the few tests that let one pass."""
     build = os.environ["MADKV_BUILD"]
     slow = any(kind in build for kind in ("asan", "tsan", "debug"))
@@ -41,11 +52,8 @@ def test_idle_programs_use_under_2_percent_of_a_core_each(place):
         hold(1.0)
         programs = own_programs()
         require(len(programs) == len(cluster.names) + 2, f"there are {sorted(programs)}")
-        before = {name: cpu_s(pid) for name, pid in programs.items()}
-        began = time.monotonic()
-        hold(IDLE_S)
-        took_s = time.monotonic() - began
-        used = {name: (cpu_s(pid) - before[name]) / took_s for name, pid in programs.items()}
+        runs = [measure_shares(programs) for _ in range(IDLE_RUNS)]
+        used = {name: statistics.median(shares[name] for shares in runs) for name in programs}
         cluster.wait_healthy()
         say("of a core: " + ", ".join(f"{name} {100 * share:.1f} %"
                                       for name, share in used.items()))

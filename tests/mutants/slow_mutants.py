@@ -4,6 +4,10 @@ LAG, PINGS, EPOCH = "smr/lag/lag.c", "smr/keeper/pings.c", "smr/chain/forwarder_
 SLOW, HAND, UNIT = "smr/proposer/slow.c", "smr/proposer/handover.c", "unit-smr"
 
 SLOW_MUTANTS = [
+    ("idle: heartbeats are skipped beside a silent peer", "smr/proposer/leading.c", ".acked == last", ".acked <= last",
+     UNIT),
+    ("idle: heartbeats are skipped beside calls", "smr/proposer/leading.c", "now >= self->busy_until", "now > 0", UNIT),
+    ("idle: peers get all pings", LAG, "? FRESH / 2 : 0", "? 1 : 0", UNIT),
     ("slow: peers are not compared with", LAG, " && is_faster(self, &self->peers[i], part)", "", "slow machines"),
     ("slow: a peer's other parts do not matter", LAG,
      " && longest_wait(peer) < lag - pauses", " + 0 * pauses", UNIT),

@@ -32,6 +32,8 @@ static struct {
     struct wire_chain_call pulse;    /* the last call to the managers, about itself ... */
     uint64_t ended;                  /* ... and of members that have ended */
     wire_time pinged_api;            /* when it has sent its API a PING */
+    unsigned heartbeats;             /* how many it has sent to replica 1 */
+    unsigned peer_pings;             /* how many it has sent to replica 1 */
 } sent;
 
 static struct wire_message pong_to(const struct smr_effect *ping)
@@ -73,8 +75,10 @@ static struct wire_message answer_to(const struct smr_effect *effect)
     case WIRE_MESSAGE_PING:
         if (effect->to == WIRE_ROLE_API)
             sent.pinged_api = stand->now;
+        sent.peer_pings += to == 1;
         return pong_to(effect);
     case WIRE_MESSAGE_HEARTBEAT:
+        sent.heartbeats += to == 1;
         return FROM(
             ACCEPTOR, to, HEARTBEAT_ACK,
             .heartbeat_ack = {m->heartbeat.ballot, m->heartbeat.round, .chosen = 1, .ready = true});
@@ -270,6 +274,37 @@ TEST(test_replica_that_often_pauses_briefly_finds_itself_slow)
     ck_assert_uint_eq(stand_figure(stand, "slow.count"), 1);
 }
 
+static unsigned count_pings_of_a_second(void)
+{
+    unsigned count = 0;
+    for (wire_time end = stand->now + WIRE_SECOND; stand->now < end;) {
+        wire_time before = sent.pinged_api;
+        live(STEP);
+        count += sent.pinged_api != before;
+    }
+    return count;
+}
+
+/* Dense pings double the cost of an idle replica, and virtual machines pause now and then. */
+TEST(test_one_pause_makes_the_pings_dense_for_two_seconds_only)
+{
+    pause_process(300 * WIRE_MS);
+    ck_assert_uint_gt(count_pings_of_a_second(), 20);
+    live(1500 * WIRE_MS);
+    ck_assert_uint_le(count_pings_of_a_second(), 8);
+}
+
+TEST(test_idle_replica_pings_its_peers_seldom_and_still_finds_its_network_slow)
+{
+    world.commit = 0;
+    live(EVIDENCE);
+    sent.peer_pings = 0;
+    live(12 * WIRE_SECOND);
+    ck_assert(sent.peer_pings >= 10 && sent.peer_pings <= 16);
+    world.trip = SLOW;
+    ck_assert_int_lt(live_until_slow_is(true), 4 * WIRE_SECOND);
+}
+
 /* With more even gaps, a sibling that pauses in a similar rhythm is always asked between pauses. */
 TEST(test_gaps_between_the_pings_of_an_idle_replica_vary_by_about_their_mean)
 {
@@ -460,6 +495,35 @@ static void lead(const struct smr_config *config)
 }
 
 TEST_CASE("lag", "leader", .teardown = teardown_stand);
+
+static unsigned count_heartbeats_of_a_second(void)
+{
+    sent.heartbeats = 0;
+    live(WIRE_SECOND);
+    return sent.heartbeats;
+}
+
+TEST_LOOP(test_idle_leader_halves_its_heartbeats_until_a_call_comes_or_a_peer_is_silent, 0, 2)
+{
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.timing.lease = smr_timing_default().lease;
+    lead(&config);
+    ck_assert_uint_eq(count_heartbeats_of_a_second(), 5);
+    if (_i == 0)
+        campaign_submit(stand, 1, "a");
+    else
+        world.silent = 1U << 2;
+    live(WIRE_SECOND / 2);
+    ck_assert_uint_eq(count_heartbeats_of_a_second(), 10);
+}
+
+TEST(test_idle_leader_keeps_its_heartbeats_if_its_lease_needs_them)
+{
+    struct smr_config config = config_of(SMR_READS_LEASE);
+    config.timing.lease = 2 * config.timing.heartbeat;
+    lead(&config);
+    ck_assert_uint_eq(count_heartbeats_of_a_second(), 10);
+}
 
 TEST_LOOP(test_slow_leader_hands_over_to_the_fastest_follower, 1, REPLICAS)
 {
