@@ -8,6 +8,7 @@
 
 #include "actors/storage/base.h"
 #include "actors/node_keys.h"
+#include "actors/probes.h"
 #include "actors/runtime/replica.h"
 #include "actors/storage/store.h"
 #include "actors/topology_file.h"
@@ -35,6 +36,7 @@ struct node_flags {
     const char *listen_flag; /* what the program calls its clients' address, without dashes */
     const char *listen;      /* its value */
     const char *p2p_listen;  /* --p2p_listen */
+    const char *probe_listen; /* --probe_listen */
     const char *peer_addrs;  /* --peer_addrs */
     const char *backer_path; /* --backer_path */
     const char *threads;     /* --threads */
@@ -99,6 +101,10 @@ struct node_flags {
      .argument = "text|time|json", \
      .help = "lines on stderr: as they are, with time and level, or as JSON objects with time, level, node and message", \
      .text = &(flags).log_format}, \
+    {.name = "probe_listen", \
+     .argument = "ADDRESS", \
+     .help = "where HTTP probes ask for /live and /ready", \
+     .text = &(flags).probe_listen}, \
     NODE_KEYS_FLAG((flags).keys), \
     NODE_KEYS_OPTIONAL_FLAG((flags).keys), \
     {.name = "allow_admin", \
@@ -128,6 +134,8 @@ struct node {
     const char *listen_flag;                           /* as in node_flags */
     struct wire_address listen;                        /* for clients */
     struct wire_address p2p_listen;                    /* for peers; empty: it has no such port */
+    struct wire_address probe_listen;                  /* for probes; likewise */
+    struct probes *probes;                             /* NULL without that port */
     struct wire_address peers[WIRE_REPLICA_COUNT_MAX]; /* by replica; the own one is empty */
     const char *backer_path;                           /* NULL: memory only */
     const struct replica_placement *placement;         /* which actor on which thread */
@@ -140,6 +148,7 @@ struct node {
     bool allow_admin;                                  /* likewise */
     bool keeps_slow;                                   /* likewise */
     bool has_predecessor;                              /* likewise */
+    bool awaits_bootstrap;                             /* likewise */
     bool accept_data_loss;                             /* alone, it may start without what it held */
     enum wire_protocol protocol;                       /* how its group agrees */
     struct smr_overseer overseer;                      /* see smr/config.h */
@@ -165,6 +174,12 @@ struct node {
  * the caller's to check. Says everything from here on in the node's name. */
 void node_init(struct node *self, const struct wire_program *program, uint32_t group,
                struct node_flags *flags);
+
+/* Sets the process up, starts its probes, and waits until DNS has the names on which it is to listen. */
+void node_begin(struct node *self);
+
+/* The `resolve` of --replica_id: "hostname" stands for 2 on the host db-2.example.org. */
+const char *node_resolve_replica(const struct wire_program *program, const char *given);
 
 /* What --protocol says. */
 enum wire_protocol node_take_protocol(const struct wire_program *program, const char *given);

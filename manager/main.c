@@ -26,6 +26,7 @@ struct settings {
     const char *protocol;     /* how the servers' replicas agree */
     const char *key_tags;     /* "on" or "off" */
     bool trust_new_disks;     /* no lookout */
+    bool awaits_bootstrap;    /* see smr/config.h */
 };
 
 static struct settings settings = {
@@ -39,8 +40,9 @@ static struct settings settings = {
 
 static const struct wire_flag flags[] = {
     {.name = "replica_id",
-     .argument = "N",
-     .help = "which manager",
+     .argument = "N|hostname",
+     .help = "which manager; hostname: the number at the end of this host's name",
+     .resolve = node_resolve_replica,
      .number = &settings.node.replica_id,
      .max = WIRE_REPLICA_COUNT_MAX - 1,
      .required = true},
@@ -55,7 +57,7 @@ static const struct wire_flag flags[] = {
      .text = &settings.node.p2p_listen},
     {.name = "peer_addrs",
      .argument = "ADDRESS,...",
-     .help = "the other managers' p2p addresses by replica, or none",
+     .help = "the other managers' p2p addresses by replica, or those of all, or none",
      .text = &settings.node.peer_addrs},
     {.name = "server_rf",
      .argument = "N",
@@ -78,6 +80,9 @@ static const struct wire_flag flags[] = {
      .argument = "on|off",
      .help = "bootstrap a cluster in which keys with the same {tag} share a partition",
      .text = &settings.key_tags},
+    {.name = "await_bootstrap",
+     .help = "on empty directories, begin a new cluster only after 'madkv-admin bootstrap'",
+     .on = &settings.awaits_bootstrap},
     NODE_TUNING_FLAGS(settings.node),
     NODE_OPERATOR_FLAGS(settings.node),
     {.name = "trust_new_disks",
@@ -263,6 +268,18 @@ static void oversee_chains(struct node *node, const struct wire_map *map)
     node->overseer = oracle_new(wire_map_partition_count(map), map->server_rf, random_u64());
 }
 
+/* The order to bootstrap may come long after the start. Servers that this manager knows by then are its own. */
+static bool look_again(void)
+{
+    if (!stored_look_again())
+        return false;
+    if (start_finds_servers() && !stored_has_cluster()) {
+        wire_say("the servers have a cluster; starting again, so that this manager bootstraps no other");
+        process_ask_to_start_again();
+    }
+    return true;
+}
+
 int main(int argc, char **argv)
 {
     static struct node node;
@@ -272,7 +289,8 @@ int main(int argc, char **argv)
     node_init(&node, &program, WIRE_GROUP_MANAGERS, &settings.node);
     founding.managers = node.replica_count;
     require_memory(&node, &founding.map);
-    node.context = process_begin();
+    node.awaits_bootstrap = settings.awaits_bootstrap;
+    node_begin(&node);
     struct wire_shape shape = stored_resolve_flags(&node, &founding);
     settle_flags(&founding);
     struct wire_map map = founding.map;
@@ -306,8 +324,8 @@ int main(int argc, char **argv)
     if (opening == NULL)
         opening = founding_call(&node, &map, topology);
     stored_begin(&node, &founding);
-    if (!node_state(&node).admitted && node.replica_count > 1)
-        node.look_again = stored_look_again;
+    if (!node_state(&node).admitted && (node.replica_count > 1 || node.awaits_bootstrap))
+        node.look_again = look_again;
     int status = node_serve(&node, topology, map_machine_new(&told), buf_span(opening));
     stored_end();
     buf_unref(&opening);

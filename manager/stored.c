@@ -151,13 +151,18 @@ void stored_begin(struct node *node, const struct founding *flags)
     places_watch(put_managers, NULL);
 }
 
-bool stored_look_again(void)
+bool stored_has_cluster(void)
 {
-    struct wire_shape shape = {0};
     pthread_mutex_lock(&stored.lock);
     bool has_joined = stored.topology.shape.map.cluster != 0;
     pthread_mutex_unlock(&stored.lock);
-    if (has_joined)
+    return has_joined;
+}
+
+bool stored_look_again(void)
+{
+    struct wire_shape shape = {0};
+    if (stored_has_cluster())
         return false;
     struct wire_seats named = ask_peers(stored.node, founding_hash(stored.flags));
     ask_for_shape(stored.flags, &named, &shape);

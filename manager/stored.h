@@ -23,6 +23,8 @@ void stored_put_shape(void *context, struct wire_shape *shape);
 /* For a new manager that could ask no peer at its start, and so may sign with a wrong hash: asks
  * them now, and starts the process again if so. Returns false once this manager has joined. */
 bool stored_look_again(void);
+/* Returns true once this manager knows its cluster's shape. */
+bool stored_has_cluster(void);
 /* After node_serve. */
 void stored_end(void);
 

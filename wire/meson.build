@@ -2,13 +2,13 @@ wire_sources = files( # by name, as the fuzzer compiles them once more with inst
   'auth/access.c', 'auth/key_files.c', 'auth/keys.c', 'auth/prefix.c', 'auth/rights.c',
   'base/address.c', 'base/buf.c', 'base/codec.c', 'base/error.c', 'base/figures.c', 'base/hash.c', 'base/histogram.c',
   'base/pack.c', 'base/slots.c', 'base/version.c',
-  'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/say.c', 'cli/text.c', 'cli/words.c',
+  'cli/flags.c', 'cli/json.c', 'cli/layout.c', 'cli/say.c', 'cli/signals.c', 'cli/text.c', 'cli/words.c',
   'cluster/chain.c', 'cluster/managers.c', 'cluster/map.c', 'cluster/note.c', 'cluster/origin.c', 'cluster/restore.c', 'cluster/seat.c',
   'cluster/shape.c', 'cluster/topology.c',
   'kv/check.c', 'kv/deal.c', 'kv/fill.c', 'kv/kv.c', 'kv/lifecycle.c', 'kv/move.c', 'kv/watch.c',
   'log/batch.c', 'log/electorate.c', 'log/entry.c', 'log/journal.c', 'log/marks.c', 'log/message.c', 'log/record.c',
   'net/connection.c', 'net/curve.c', 'net/dial.c', 'net/names.c', 'net/port.c', 'net/secret_box.c', 'net/stream.c', 'net/zmtp.c',
-  'net/zmtp_keys.c',
+  'net/http.c', 'net/own_name.c', 'net/zmtp_keys.c',
 )
 # Made anew when a source changes or git's HEAD moves. Only version.c reads it.
 wire_sources += custom_target('version', command: [find_program('../tools/version'), '@OUTPUT@', '@DEPFILE@'],

@@ -330,7 +330,7 @@ bool link_judge(const char *address, const struct wire_sender *own, wire_replica
     else if (found->group == own->group && found->replica == own->replica)
         snprintf(line, LINK_LINE_BYTES,
                  "--peer_addrs: '%s' is given for %s, but leads to %s itself; list the other "
-                 "replicas only",
+                 "replicas only, or the whole group in its order",
                  address, wanted, there);
     else if (found->group != own->group || found->replica != peer)
         snprintf(

@@ -30,6 +30,7 @@ struct actor *actor_new(const struct actor_config *config)
     self->seat = config->seat;
     self->links_due = config->reach.identity.size > 0 ? 0 : WIRE_NEVER;
     self->lines_due = WIRE_NEVER;
+    self->round_began = WIRE_NEVER;
     self->company = config->company;
     self->log = config->log;
     self->log_figures = config->log_figures;
@@ -473,6 +474,14 @@ static bool drain_all(struct actor *self, const struct pollfd *items, wire_time 
     return any;
 }
 
+static void publish_readiness(struct actor *self)
+{
+    if (self->role.ops->why_unready == NULL)
+        return;
+    const char *why = self->full ? "its disk has no room for votes" : self->role.ops->why_unready(self->role.self);
+    atomic_store_explicit(&self->why_unready, why, memory_order_relaxed);
+}
+
 /* begun: when the first thing of this round was taken up. */
 static void finish_round(struct actor *self, wire_time begun)
 {
@@ -486,6 +495,7 @@ static void finish_round(struct actor *self, wire_time begun)
     actor_flush(self);
     compact_log(self, now);
     actor_look_again(self);
+    publish_readiness(self);
     self->rounds++;
     wire_histogram_add(&self->round_us, clock_now() - begun);
 }
@@ -520,6 +530,7 @@ static wire_time role_deadline(const struct actor *self)
 void actor_round(struct actor *self, const struct pollfd *items)
 {
     wire_time begun = clock_now();
+    atomic_store_explicit(&self->round_began, begun, memory_order_relaxed);
     bool due = drain_all(self, items, begun);
     wire_time now = clock_now();
     if (role_deadline(self) <= now) {
@@ -534,6 +545,17 @@ void actor_round(struct actor *self, const struct pollfd *items)
     for (size_t i = 0; i < self->socket_count; i++)
         if (self->sockets[i].channel != NULL)
             self->sockets[i].channel->flush(self->sockets[i].handle);
+    atomic_store_explicit(&self->round_began, WIRE_NEVER, memory_order_relaxed);
+}
+
+const char *actor_why_unready(const struct actor *self)
+{
+    return atomic_load_explicit(&self->why_unready, memory_order_relaxed);
+}
+
+wire_time actor_round_began(const struct actor *self)
+{
+    return atomic_load_explicit(&self->round_began, memory_order_relaxed);
 }
 
 wire_time actor_deadline(const struct actor *self)

@@ -186,4 +186,9 @@ void actor_note_lone_client(const struct actor *self, atomic_bool *lone);
  * replica have in common (actors/net/link.h). */
 struct wire_client actor_peer_identity(enum wire_role role, wire_replica replica, uint64_t process);
 
+/* Any thread may call these two. Returns the role's `why_unready` after its last round, or that the log is full. */
+const char *actor_why_unready(const struct actor *self);
+/* Returns WIRE_NEVER between two rounds. */
+wire_time actor_round_began(const struct actor *self);
+
 #endif

@@ -67,6 +67,8 @@ struct actor {
     wire_time links_due;                                            /* the next look at them; WIRE_NEVER: it has none */
     wire_time lines_due;                                            /* likewise, at whether peers' processes have ended */
     wire_time lines_paced;                                          /* each such check moves this time LINE_LOOK ahead */
+    _Atomic(const char *) why_unready;                              /* see actor_why_unready */
+    _Atomic(wire_time) round_began;                                 /* see actor_round_began */
     wire_time company;                                              /* as configured */
     struct smr_log log;                                             /* ops NULL: none */
     void (*log_figures)(const void *self, struct wire_writer *out); /* NULL: none */

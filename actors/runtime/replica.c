@@ -261,6 +261,22 @@ void replica_p2p_address(const struct replica *self, char address[SOCKET_ENDPOIN
     actor_peers_address(self->actors[REPLICA_ACCEPTOR], address);
 }
 
+const char *replica_why_unready(const struct replica *self)
+{
+    const char *why = actor_why_unready(self->actors[REPLICA_ACCEPTOR]);
+    return why != NULL ? why : actor_why_unready(self->actors[REPLICA_PROPOSER]);
+}
+
+const char *replica_find_stuck(const struct replica *self, wire_time since)
+{
+    for (int i = 0; i < REPLICA_ACTORS; i++) {
+        bool works_long = i == REPLICA_CHECKPOINTER || i == REPLICA_STREAMER;
+        if (self->actors[i] != NULL && !works_long && actor_round_began(self->actors[i]) < since)
+            return actor_name(self->actors[i]);
+    }
+    return NULL;
+}
+
 void replica_leave(struct replica *self, long patience_ms)
 {
     runtime_leave(self->runtime, patience_ms);

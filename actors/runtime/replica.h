@@ -91,6 +91,11 @@ bool replica_start(struct replica *self);
 void replica_api_address(const struct replica *self, char address[SOCKET_ENDPOINT_BYTES]);
 void replica_p2p_address(const struct replica *self, char address[SOCKET_ENDPOINT_BYTES]);
 
+/* Any thread may call these two. Returns NULL if the replica is ready, or else a constant text that says why not. */
+const char *replica_why_unready(const struct replica *self);
+/* Returns the name of an actor that calls need, and whose present round began before `since`; or NULL. */
+const char *replica_find_stuck(const struct replica *self, wire_time since);
+
 /* Before replica_destroy: a leader hands leadership over, and calls that wait are answered. Takes at
  * most so many milliseconds. */
 void replica_leave(struct replica *self, long patience_ms);

@@ -20,6 +20,7 @@
 #include "client/net/key.h"
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
+#include "wire/cli/signals.h"
 
 /* As shells have them. */
 enum { EXIT_CANNOT_RUN = 126, EXIT_NOT_FOUND = 127, EXIT_SIGNALLED = 128 };
@@ -46,16 +47,6 @@ struct supervisor {
 static bool is_passed_on(int number, int code)
 {
     return number != SIGCHLD && !(code == SI_KERNEL && (number == SIGINT || number == SIGQUIT));
-}
-
-static void die_of(int number)
-{
-    sigset_t only;
-    sigemptyset(&only);
-    sigaddset(&only, number);
-    signal(number, SIG_DFL);
-    sigprocmask(SIG_UNBLOCK, &only, NULL);
-    raise(number);
 }
 
 /* --- the key ---------------------------------------------------------------------------------- */
@@ -111,7 +102,7 @@ static enum madkv_outcome acquire(struct supervisor *self)
             continue;
         release(self);
         madkv_close(&self->kv);
-        die_of(number);
+        wire_signals_die_of(number);
     }
     return outcome == MADKV_OK ? self->status.outcome : outcome;
 }
@@ -270,7 +261,7 @@ static int follow(pid_t supervisor, const sigset_t *signals)
         return WEXITSTATUS(status);
     if (!sigismember(signals, WTERMSIG(status)))
         descendants_kill();
-    die_of(WTERMSIG(status));
+    wire_signals_die_of(WTERMSIG(status));
     return EXIT_SIGNALLED + WTERMSIG(status);
 }
 

@@ -10,6 +10,7 @@
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 #include "wire/cli/text.h"
+#include "wire/cli/signals.h"
 
 enum {
     FILE_BYTES_MAX = 1024 * 1024, /* longer than any place, in any encoding */
@@ -28,21 +29,20 @@ struct place_file {
 static volatile sig_atomic_t defers;   /* a line is being printed */
 static volatile sig_atomic_t deferred; /* the signal that came meanwhile; 0: none */
 
-/* SA_RESETHAND: the signal that is raised here ends the process. */
 static void end_by_signal(int signal_number)
 {
     if (defers && deferred == 0) {
         deferred = signal_number;
         alarm(GRACE_S);
     } else {
-        raise(deferred != 0 ? deferred : signal_number);
+        wire_signals_die_of(deferred != 0 ? deferred : signal_number);
     }
 }
 
 static void catch_signals(void)
 {
     static const int ends[] = {SIGINT, SIGTERM, SIGHUP, SIGALRM};
-    struct sigaction action = {.sa_handler = end_by_signal, .sa_flags = SA_RESETHAND | SA_RESTART};
+    struct sigaction action = {.sa_handler = end_by_signal, .sa_flags = SA_RESTART};
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++) {
         struct sigaction before;
         if (sigaction(ends[i], NULL, &before) == 0 && before.sa_handler != SIG_IGN)
@@ -59,7 +59,7 @@ void place_file_take_signals(const struct place_file *self)
 {
     defers = 0;
     if (self != NULL && deferred != 0)
-        raise(deferred);
+        wire_signals_die_of(deferred);
 }
 
 /* --- the file --------------------------------------------------------------------------------- */

@@ -33,6 +33,7 @@
 #include "wire/base/error.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
+#include "wire/cli/signals.h"
 
 enum {
     HISTORY_LINES = 1000, /* kept between runs */
@@ -77,7 +78,7 @@ static void give_back(int signal_number)
 {
     if (tcgetpgrp(STDIN_FILENO) == getpgrp())
         tcsetattr(STDIN_FILENO, TCSANOW, &terminal);
-    raise(signal_number); /* ends the process after this: SA_RESETHAND */
+    wire_signals_die_of(signal_number);
 }
 
 static void catch_signals(void)
@@ -86,7 +87,7 @@ static void catch_signals(void)
     struct sigaction action = {.sa_handler = interrupt}; /* no SA_RESTART: reading ends */
     sigaction(SIGINT, &action, NULL);
     tcgetattr(STDIN_FILENO, &terminal);
-    action = (struct sigaction){.sa_handler = give_back, .sa_flags = SA_RESETHAND};
+    action = (struct sigaction){.sa_handler = give_back};
     for (size_t i = 0; i < sizeof ends / sizeof ends[0]; i++)
         sigaction(ends[i], &action, NULL);
 }

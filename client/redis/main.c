@@ -24,6 +24,7 @@
 #include "wire/cli/flags.h"
 #include "wire/cli/say.h"
 #include "wire/cli/text.h"
+#include "wire/net/own_name.h"
 
 enum {
     FILES_KEPT = 512,     /* descriptors that clients leave to the connections to the store */
@@ -180,6 +181,7 @@ static void listen_at_all(struct loop_config *config, size_t count, char *text, 
     char problem[SOCKET_PROBLEM_BYTES];
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
+        wire_own_name_await("--listen", listens[i].text);
         if (!listen_at(config, listens[i].text, problem))
             wire_say_die(WIRE_EXIT_ADDRESS, "%s", problem);
         used +=

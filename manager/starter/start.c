@@ -85,6 +85,7 @@ void start_prepare(struct node *node, const struct founding *flags, const struct
     struct start_flags given = {.replica = node->replica,
                                 .replica_count = node->replica_count,
                                 .backer_path = path,
+                                .awaits_bootstrap = node->awaits_bootstrap,
                                 .founding = flags,
                                 .shape = shape};
     for (wire_replica i = 0; i < node->replica_count; i++)
@@ -101,5 +102,16 @@ void start_finish(struct node *node, bool is_rebuilt)
         starter.state = node_state(node);
     } while (step(node) != START_SERVE);
     node->has_predecessor = starter.has_predecessor;
+    node->awaits_bootstrap = starter.awaits_bootstrap;
     starter_free(&starter);
+}
+
+bool start_finds_servers(void)
+{
+    if (!starter.awaits_bootstrap)
+        return false;
+    ask();
+    bool has_found = starter_has_found_servers(&starter);
+    starter_free(&starter);
+    return has_found;
 }

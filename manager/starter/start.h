@@ -13,5 +13,8 @@
 void start_prepare(struct node *node, const struct founding *flags, const struct wire_shape *shape);
 /* Runs the other steps on the open directory. is_rebuilt: `madkv-admin rebuild` made it. */
 void start_finish(struct node *node, bool is_rebuilt);
+/* Asks the servers again. Returns true if this manager awaited a bootstrap, and they have a
+ * cluster. */
+bool start_finds_servers(void);
 
 #endif

@@ -228,7 +228,19 @@ static enum start_task judge_new(struct starter *self)
                     "the servers run cluster %016" PRIx64
                     ", so this manager founds none, and waits for peers that have it; %s",
                     cluster, remedy);
+    self->awaits_bootstrap = self->flags.awaits_bootstrap && !self->has_predecessor &&
+                             self->identity.birth.generation <= 1;
+    if (self->awaits_bootstrap)
+        smr_out_say(&self->lines, false,
+                    "this manager has no data, and waits for peers that have some; for a new, "
+                    "empty cluster, run 'madkv-admin bootstrap'");
     return take_birth(self);
+}
+
+bool starter_has_found_servers(const struct starter *self)
+{
+    assert(self->awaits_bootstrap);
+    return find_witness(self, founding_hash(self->flags.founding)).cluster != 0;
 }
 
 /* --- the directory ---------------------------------------------------------------------------- */
@@ -252,7 +264,7 @@ static enum start_task note_voters(struct starter *self)
         self->state.electorate = managers->electorate;
         return then(self, START_PUT_STATE, note_voters);
     }
-    if (self->state.admitted || self->has_predecessor || !is_alone(self))
+    if (self->state.admitted || self->has_predecessor || self->awaits_bootstrap || !is_alone(self))
         return serve(self);
     self->state.admitted = true;
     return then(self, START_PUT_STATE, serve);

@@ -30,7 +30,7 @@ enum start_task {
     START_OPEN,         /* the directory may change from now on -> is_rebuilt */
     START_PUT_IDENTITY, /* make `identity` durable */
     START_PUT_STATE,    /* make `state` durable */
-    START_SERVE,        /* the last task; with `has_predecessor` */
+    START_SERVE,        /* the last task; with `has_predecessor` and `awaits_bootstrap` */
     START_REFUSE,       /* likewise: end the process with `status` and `refusal` */
 };
 
@@ -40,6 +40,7 @@ struct start_flags {
     uint8_t replica_count;                     /* the peers and this one */
     const char *peers[WIRE_REPLICA_COUNT_MAX]; /* --peer_addrs, by replica; NULL: none */
     const char *backer_path;                   /* for messages */
+    bool awaits_bootstrap;                     /* --await_bootstrap */
     const struct founding *founding;           /* as at the first start of the cluster */
     const struct wire_shape *shape;            /* stored, or from the peers; may be empty */
 };
@@ -58,6 +59,7 @@ struct starter {
     uint32_t address_count;                 /* how many */
     int64_t timeout_ms;                     /* for all of them together */
     bool has_predecessor;                   /* as in smr/config.h */
+    bool awaits_bootstrap;                  /* likewise */
     enum wire_exit status;                  /* of REFUSE */
     struct buf *refusal;                    /* likewise: the line */
     struct smr_out lines; /* for people; the shell prints and clears them after each step */
@@ -72,5 +74,8 @@ void starter_init(struct starter *self, const struct start_flags *flags, uint64_
 void starter_free(struct starter *self);
 /* Takes the result of the last task, and returns the next one. */
 enum start_task starter_step(struct starter *self);
+/* After SERVE with `awaits_bootstrap`, the shell repeats the last ASK now and then, since servers
+ * may start later. Returns true if their answers show a cluster: the process must start again. */
+bool starter_has_found_servers(const struct starter *self);
 
 #endif

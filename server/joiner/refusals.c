@@ -37,7 +37,7 @@ static bool refuses_peers(struct joiner *self, uint64_t cluster)
         return false;
     return join_refuse(self, WIRE_EXIT_TOPOLOGY,
                        "--peer_addrs: names %u other replicas, but the managers %s groups of %u, "
-                       "so it must name %u",
+                       "so it must name %u others",
                        count - 1U, shape->orders == 0 ? "founded" : "have", shape->map.server_rf,
                        shape->map.server_rf - 1U);
 }

@@ -18,20 +18,22 @@ static void answer_order(struct api *self, const struct wire_client *client, uin
 /* The role that carries out an order. Only a leader takes those for the proposer. */
 static enum wire_role role_for(uint8_t action)
 {
-    return action == WIRE_ADMIN_CHECKPOINT ? WIRE_ROLE_APPLIER
-           : action == WIRE_ADMIN_KEEP     ? WIRE_ROLE_ACCEPTOR
-           : action == WIRE_ADMIN_VERIFY   ? WIRE_ROLE_STREAMER
-                                           : WIRE_ROLE_PROPOSER;
+    return action == WIRE_ADMIN_CHECKPOINT  ? WIRE_ROLE_APPLIER
+           : action == WIRE_ADMIN_KEEP      ? WIRE_ROLE_ACCEPTOR
+           : action == WIRE_ADMIN_BOOTSTRAP ? WIRE_ROLE_ACCEPTOR
+           : action == WIRE_ADMIN_VERIFY    ? WIRE_ROLE_STREAMER
+                                            : WIRE_ROLE_PROPOSER;
 }
 
 /* Returns WIRE_ADMIN_DONE if the order may be carried out. */
 static enum wire_admin_outcome judge_order(const struct api *self, const struct wire_message *m)
 {
     bool only_reads = m->admin.action == WIRE_ADMIN_VERIFY;
+    bool disturbs = !only_reads && m->admin.action != WIRE_ADMIN_BOOTSTRAP;
     if (!wire_right_allows((enum wire_right)m->client.right,
                            only_reads ? WIRE_RIGHT_READ : WIRE_RIGHT_ADMIN))
         return WIRE_ADMIN_DENIED;
-    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && !only_reads)
+    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && disturbs)
         return WIRE_ADMIN_NOT_ALLOWED;
     if (m->admin.action >= WIRE_ADMIN_ACTIONS || !api_means_us(self, m))
         return WIRE_ADMIN_MALFORMED;

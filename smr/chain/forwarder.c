@@ -439,6 +439,15 @@ static void forwarder_figures(const void *role, wire_time now, struct wire_write
     smr_counters_figures(&self->counters, "proposer", out);
 }
 
+/* Only once the managers have logged this member as whole can the chain do without the others. */
+static const char *forwarder_why_unready(const void *role)
+{
+    const struct forwarder *self = role;
+    if (self->place < 0 || self->old_disk.since != 0)
+        return "it is no member of its chain";
+    return self->view.members[self->place].whole ? NULL : "it is catching up to rejoin its chain";
+}
+
 static void forwarder_destroy(void *role)
 {
     struct forwarder *self = role;
@@ -459,6 +468,7 @@ static const struct smr_role_ops forwarder_ops = {
     .leave = forwarder_leave,
     .left = forwarder_left,
     .deadline = forwarder_deadline,
+    .why_unready = forwarder_why_unready,
     .figures = forwarder_figures,
     .destroy = forwarder_destroy,
 };

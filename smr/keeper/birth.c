@@ -26,7 +26,8 @@
  * reborn at once, all of them wait.
  *
  * Managers that all lost their disks would take each other for first ones, and found another cluster. So one that has found
- * servers of a cluster neither votes nor writes a new disk down before a voter has answered it.
+ * servers of a cluster neither votes nor writes a new disk down before a voter has answered it. Neither does one that awaits
+ * the order to bootstrap, until that comes.
  *
  * A manager is reborn only where its peers look for it: once a message has come that a proposer of theirs sent by
  * itself.
@@ -63,6 +64,11 @@ static uint8_t witnesses(const struct keeper *self)
 static unsigned others_needed(const struct keeper *self)
 {
     return smr_quorum(witnesses(self));
+}
+
+static bool waits_for_voter(const struct keeper *self)
+{
+    return self->has_predecessor || self->awaits_bootstrap;
 }
 
 static bool may_ask(const struct keeper *self)
@@ -192,7 +198,7 @@ void birth_receive(struct keeper *self, const struct wire_message *m, struct smr
 {
     struct wire_birth birth = m->sender.birth;
     const struct wire_birth *known = &self->hard.births[m->sender.replica];
-    if (m->sender.replica == self->self.replica || (self->has_predecessor && !m->birth.admitted))
+    if (m->sender.replica == self->self.replica || (waits_for_voter(self) && !m->birth.admitted))
         return;
     bool pushes_out = m->birth.admitted && birth.generation == known->generation;
     if (birth.generation > known->generation || (pushes_out && !birth_equal(birth, *known)))
@@ -316,9 +322,21 @@ static void admit(struct keeper *self, struct smr_out *out)
     keeper_put_state(self, out);
 }
 
+void birth_receive_order(struct keeper *self, const struct wire_message *m, struct smr_out *out)
+{
+    struct wire_message *n = smr_out_tell(out, &self->self, WIRE_MESSAGE_ADMIN_DONE, WIRE_ROLE_API);
+    n->admin_done.tag = m->admin.tag;
+    n->admin_done.outcome = self->has_predecessor ? WIRE_ADMIN_FAILED : WIRE_ADMIN_DONE;
+    if (!self->awaits_bootstrap)
+        return;
+    self->awaits_bootstrap = false;
+    if (keeper_is_alone(self))
+        admit(self, out);
+}
+
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out)
 {
-    if (self->hard.admitted || !self->loaded || self->has_predecessor || self->marks.doubt != WIRE_DOUBT_NONE)
+    if (self->hard.admitted || !self->loaded || waits_for_voter(self) || self->marks.doubt != WIRE_DOUBT_NONE)
         return;
     if (!self->adopted && self->self.birth.generation <= generations_taken(self) && self->other < generations_taken(self))
         self->other = generations_taken(self);
@@ -438,6 +456,7 @@ void birth_receive_known(struct keeper *self, wire_time now, const struct wire_m
     if (m->birth_known.nonce != self->self.birth.nonce)
         return; /* late, and about a disk that was here before */
     self->has_predecessor &= !m->birth_known.votes;
+    self->awaits_bootstrap &= !m->birth_known.votes;
     if (!m->birth_known.recorded)
         hear_of_another(self, now, m, out);
     self->peers.known[m->sender.replica].disk.answer = (struct birth_answer){

@@ -106,6 +106,12 @@ struct pings {
     struct wire_ping_body own; /* that PING; at 0: there was none */
 };
 
+struct readiness {
+    wire_time counts_from; /* an earlier heartbeat sets no goal */
+    bool has_goal;         /* the replica is ready once it has applied ... */
+    wire_slot goal;        /* ... this slot */
+};
+
 struct keeper {
     struct wire_sender self;      /* how it signs as an acceptor */
     struct wire_sender learner;   /* how it signs as a learner */
@@ -216,6 +222,8 @@ struct keeper {
     struct doubt doubt;           /* see there */
     struct keep_order keep;       /* see there */
     bool has_predecessor;         /* as in smr_config, until a voter has answered */
+    bool awaits_bootstrap;        /* likewise, or until the order has come */
+    struct readiness ready;       /* see ready.c */
     wire_slot replays_to;         /* a manager cannot tell its cluster before it has applied this slot; 0: it can */
     bool has_met_stranger;        /* the log has said that a peer is of another cluster */
 
@@ -315,6 +323,8 @@ void birth_adopt(struct keeper *self, wire_time now, wire_slot wanted, struct sm
 /* Takes the next step towards voting if all it needs is there. */
 void birth_settle(struct keeper *self, wire_time now, struct smr_out *out);
 void birth_durable(struct keeper *self, wire_time now, struct smr_out *out);
+/* Answers the order BOOTSTRAP. */
+void birth_receive_order(struct keeper *self, const struct wire_message *m, struct smr_out *out);
 void birth_wake(struct keeper *self, wire_time now, struct smr_out *out);
 /* Sends BIRTH to the peer, which answers with BIRTH_KNOWN. */
 void birth_show(struct keeper *self, wire_replica peer, struct smr_out *out);
@@ -522,5 +532,13 @@ void room_note_state(struct keeper *self, wire_time now, const struct wire_appli
 /* Returns true if the message brings slots while too many wait for the applier. The log would else grow until the disk
  * is full, since it is cut only behind a checkpoint. The sender repeats the message, or goes on without this replica. */
 bool room_refuses(const struct keeper *self, const struct wire_message *m);
+
+/* --- ready.c ---------------------------------------------------------------------------------- */
+
+void ready_load(struct keeper *self);
+/* The replica has acknowledged a leader, who has chosen all slots up to `chosen`. */
+void ready_note_heartbeat(struct keeper *self, wire_time now, wire_slot chosen);
+/* The keeper's `why_unready` (smr/role.h). */
+const char *ready_why_not(const void *keeper);
 
 #endif

@@ -4,6 +4,16 @@ CLONES, STARTER = "smr/clones.c", "manager/starter/starter.c"
 SMR, MANAGER = "unit-smr", "unit-manager"
 
 CLONE_MUTANTS = [
+    ("bootstrap: needs no order", "smr/keeper/birth.c", " || self->awaits_bootstrap;", ";", "unit-smr"),
+    ("bootstrap: a lone manager needs no order", "manager/starter/starter.c", " || self->awaits_bootstrap", "",
+     "unit-manager"),
+    ("bootstrap: a new disk waits beside voters", "smr/keeper/birth.c",
+     "    self->awaits_bootstrap &= !m->birth_known.votes;\n", "", "unit-smr"),
+    ("ready: before it may elect", "smr/keeper/ready.c", "now < self->ready.counts_from", "now < 0", "unit-smr"),
+    ("ready: before it has caught up", "smr/keeper/ready.c", " || self->applied < self->ready.goal", "", "unit-smr"),
+    ("ready: far behind", "smr/keeper/ready.c", " || self->behind_from != 0", "", "unit-smr"),
+    ("ready: a member that lacks data", "smr/chain/forwarder.c", "self->view.members[self->place].whole ?", "true ?",
+     "unit-smr"),
     ("clone: is heard while the question is open", CLONES, "return SMR_CLONE_HOLD;", "return SMR_CLONE_PASS;", SMR),
     ("clone: a moved peer is never heard", CLONES, "if (!is_overdue)", "if (true)",
      SMR),

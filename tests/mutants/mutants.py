@@ -560,7 +560,7 @@ MUTANTS = [
     ("call left open when all was not chosen", "smr/proposer/proposer.c",
      "    if (!all_chosen)\n        proposer_tell_api(self, now, false, out);\n", "", "unit-smr"),
     ("orders taken from anybody", "smr/api/api_orders.c",
-     "    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && !only_reads)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
+     "    if (m->client.right == WIRE_RIGHT_KEYLESS && !self->allow_admin && disturbs)\n        return WIRE_ADMIN_NOT_ALLOWED;\n", "", "unit-smr"),
 
     # --- the leader's own disk -----------------------------------------------------------------
     ("reads put off what a leader looks after", "smr/proposer/leading.c",

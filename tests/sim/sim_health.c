@@ -38,6 +38,18 @@ void sim_health_verify(struct sim *sim, struct sim_node *node)
         sim_network_from_monitor(sim, node, &order);
 }
 
+/* Returns NULL if a probe would find the node ready. */
+static const char *why_unready(const struct sim_node *node)
+{
+    const char *why = NULL;
+    for (int i = 0; i < SIM_NODE_ROLES && why == NULL; i++) {
+        struct smr_role role = sim_role_of(node, sim_node_roles[i]);
+        if (role.ops != NULL && role.ops->why_unready != NULL)
+            why = role.ops->why_unready(role.self);
+    }
+    return why;
+}
+
 const char *sim_health_trouble(struct sim *sim)
 {
     static char reason[PICTURE_REASON_BYTES];
@@ -60,6 +72,13 @@ const char *sim_health_trouble(struct sim *sim)
     bool is_healthy = picture->healthy;
     snprintf(reason, sizeof reason, "%s", picture->reason);
     picture_free(&picture);
+    for (size_t i = 0; i < count && is_healthy; i++) {
+        const struct sim_node *node = sim_node_at(sim, sim_host_of(addresses[i]));
+        const char *why = node == NULL ? NULL : why_unready(node);
+        is_healthy = why == NULL;
+        if (!is_healthy)
+            snprintf(reason, sizeof reason, "%s is not ready: %s", node->name, why);
+    }
     for (size_t i = 0; i < count; i++)
         wire_writer_free(&answers[i].figures);
     if (!is_healthy)

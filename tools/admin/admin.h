@@ -31,6 +31,7 @@ struct admin_command {
 };
 
 extern const struct admin_command admin_backup;
+extern const struct admin_command admin_bootstrap;
 extern const struct admin_command admin_check;
 extern const struct admin_command admin_checkpoint;
 extern const struct admin_command admin_diff;

@@ -20,7 +20,7 @@ static const struct admin_command *const commands[] = {
     &admin_check,    &admin_prune,   &admin_checkpoint, &admin_restore,    &admin_salvage,
     &admin_dump,     &admin_keys,    &admin_replicas,   &admin_partitions, &admin_tags,
     &admin_topology, &admin_verify,  &admin_diff,       &admin_keep,       &admin_lease,
-    &admin_managers, &admin_rebuild,
+    &admin_managers, &admin_rebuild, &admin_bootstrap,
 };
 #define COMMAND_COUNT (sizeof commands / sizeof commands[0])
 

@@ -123,6 +123,13 @@ static bool group_lost_chain(const struct subject *of, char text[PICTURE_REASON_
            say(text, "%s: no replica that is up has all acknowledged writes", of->name);
 }
 
+static bool managers_await_bootstrap(const struct subject *of, char text[PICTURE_REASON_BYTES])
+{
+    return any_says(of->group, "acceptor.awaits_bootstrap") &&
+           !any_says(of->group, "acceptor.admitted") &&
+           say(text, "%s: their directories hold no cluster", of->name);
+}
+
 static bool group_has_old_managers(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     return any_says(of->group, "chain.old_managers") &&

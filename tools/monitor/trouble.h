@@ -23,6 +23,8 @@
       "check the hosts and ports in --manager_addrs; start the managers")                          \
     X(OTHER_CLUSTER, "other_cluster", true, manager_is_of_other_cluster,                           \
       "correct --manager_addrs or DNS; or restart with the other one as --cluster")                \
+    X(AWAITS_BOOTSTRAP, "awaits_bootstrap", false, managers_await_bootstrap,                       \
+      "start them on their data; only for a new, empty cluster run 'madkv-admin bootstrap'")       \
     X(OUTDATED, "outdated", true, replica_is_outdated,                                             \
       "start its group; if this stays, put back any newer disks, then order 'madkv-admin keep'")   \
     X(OUTVOTED, "outvoted", true, replica_is_outvoted,                                             \

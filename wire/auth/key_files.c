@@ -3,12 +3,15 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/magic.h>
 #include <sodium.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
+#include <sys/statvfs.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum { LIST_BYTES_MAX = 1024 * 1024 }; /* some ten thousand clients */
@@ -64,6 +67,27 @@ static bool is_private(const char *path, mode_t mode)
     return (mode & (is_credential ? S_IRWXO : S_IRWXG | S_IRWXO)) == 0;
 }
 
+/* Linux tells that from 5.8 on. */
+static bool is_mount_point(const char *path)
+{
+    struct statx about;
+    return statx(AT_FDCWD, path, 0, 0, &about) == 0 &&
+           (about.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0;
+}
+
+/* A container cannot change the mode of a mounted secret; its host guards it. Compose mounts the file
+ * itself read-only, and Kubernetes a folder in memory. That a file system is read-only proves
+ * nothing: systemd shows /etc so to a service, while all users of the host can read it. */
+static bool is_mounted_secret(int file, const char *path, mode_t mode)
+{
+    char copy[PATH_MAX];
+    struct statfs system;
+    snprintf(copy, sizeof copy, "%s", path);
+    if ((mode & S_IWOTH) != 0 || fstatfs(file, &system) != 0 || (system.f_flags & ST_RDONLY) == 0)
+        return false;
+    return is_mount_point(path) || (system.f_type == TMPFS_MAGIC && is_mount_point(dirname(copy)));
+}
+
 /* Checks the content before the mode: advice to chmod would not help with the wrong file. */
 static bool read_keys(int file, mode_t mode, const char *path, struct wire_keys *keys,
                       char *problem)
@@ -77,7 +101,7 @@ static bool read_keys(int file, mode_t mode, const char *path, struct wire_keys 
         return fail(problem, path, wrong, "");
     snprintf(remedy, sizeof remedy, "(mode %04o); run: chmod 600 '%s'", (unsigned)(mode & 07777),
              keys->path);
-    return is_private(path, mode) ||
+    return is_private(path, mode) || is_mounted_secret(file, path, mode) ||
            fail(problem, path, "holds a secret, and others have access to it ", remedy);
 }
 

@@ -47,7 +47,7 @@ static bool is_name_byte(char c)
 }
 
 /* Labels of letters, digits, - and _ with single dots between; none begins or ends with a hyphen.
- */
+ * An absolute name ends with a dot. */
 static bool is_name(const char *host)
 {
     char before = '.';
@@ -56,7 +56,7 @@ static bool is_name(const char *host)
         if (*host == '.' ? edge || before == '-' : !is_name_byte(*host) || (edge && *host == '-'))
             return false;
     }
-    return before != '.' && before != '-';
+    return before != '-';
 }
 
 static bool is_host(const char *host)

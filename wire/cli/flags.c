@@ -12,6 +12,7 @@
 
 #include "wire/base/error.h"
 #include "wire/cli/layout.h"
+#include "wire/cli/signals.h"
 #include "wire/cli/text.h"
 #include "wire/base/version.h"
 #include "wire/cli/words.h"
@@ -311,7 +312,7 @@ static void take_value(const struct wire_program *program, const struct wire_fla
     if (flag->argument == NULL)
         *flag->on = true;
     else if (flag->number != NULL)
-        take_number(program, flag, given);
+        take_number(program, flag, flag->resolve == NULL ? given : flag->resolve(program, given));
     else if (given[0] == '\0')
         fail_value(program, flag, given);
     else
@@ -433,6 +434,7 @@ static void open_missing_streams(void)
 int wire_flags_parse(const struct wire_program *program, int argc, char **argv)
 {
     open_missing_streams();
+    wire_signals_begin();
     int end = check_names(program, argc, argv);
     bool seen[FLAG_COUNT_MAX] = {false};
     struct option options[FLAG_COUNT_MAX + 1] = {{0}};

@@ -1,7 +1,7 @@
 /* Command lines of all programs, over getopt_long: a table of flags in, values out, one clear line on
  * stderr and exit status 2 for anything wrong. Hyphens for underscores are taken too; --help, --version
  * and their letters -h and -V are built in. Parsing comes first in every main: standard streams that are closed lead to /dev/null from
- * then on. */
+ * then on, and signals end process 1 as they end any other. */
 #ifndef MADKV_WIRE_FLAGS_H
 #define MADKV_WIRE_FLAGS_H
 
@@ -13,6 +13,8 @@
 #include "wire/base/address.h"
 #include "wire/base/pack.h"
 
+struct wire_program;
+
 struct wire_flag {
     const char *name;     /* with underscores, without dashes */
     char letter;          /* a short form: -w; 0: none */
@@ -22,6 +24,8 @@ struct wire_flag {
     bool *on;             /* of a switch: where it goes */
     uint64_t *number;     /* of a number: where it goes, instead of text */
     uint64_t min, max;    /* of a number: the range */
+    /* Of a number: returns the digits that a word stands for, or else `given`. May be NULL. */
+    const char *(*resolve)(const struct wire_program *program, const char *given);
     bool required;        /* must be given */
     bool is_unstored;     /* it counts for this start only: see wire_program.recall */
     bool *given;          /* set when the flag was given; may be NULL */

@@ -709,6 +709,7 @@ enum wire_admin_action {
     WIRE_ADMIN_PREFER,      /* of a leader: that replica is to lead whenever it can; WIRE_NO_REPLICA: any may */
     WIRE_ADMIN_VERIFY,      /* of any replica, by any reader: compare all saved pairs with their digest; STATUS tells when */
     WIRE_ADMIN_KEEP,        /* of any replica: the data of that replica are the right ones (smr/keeper/keep.c) */
+    WIRE_ADMIN_BOOTSTRAP,   /* of a manager that awaits it: begin a new cluster (smr/keeper/birth.c) */
     WIRE_ADMIN_ACTIONS
 };
 

@@ -16,6 +16,7 @@
 #include "client/redis/engine/rules/role.h"
 #include "wire/cli/say.h"
 #include "wire/net/port.h"
+#include "wire/net/own_name.h"
 
 #define EVENT_LETTERS "KEg$lshzxetmdnA"
 
@@ -184,8 +185,8 @@ static bool find_route(const char *address, char host[WIRE_ADDRESS_TEXT_MAX])
     return has_route;
 }
 
-/* Loopback counts only if no node of the cluster is elsewhere. */
-static void find_host(const struct client_service *service, char host[WIRE_ADDRESS_TEXT_MAX])
+/* Returns false if no route leads to the cluster. Loopback counts only if no node is elsewhere. */
+static bool find_host(const struct client_service *service, char host[WIRE_ADDRESS_TEXT_MAX])
 {
     char found[WIRE_ADDRESS_TEXT_MAX];
     host[0] = '\0';
@@ -194,8 +195,16 @@ static void find_host(const struct client_service *service, char host[WIRE_ADDRE
             continue;
         memcpy(host, found, sizeof found);
         if (strncmp(host, "127.", strlen("127.")) != 0 && strcmp(host, "[::1]") != 0)
-            return;
+            break;
     }
+    return host[0] != '\0';
+}
+
+static void await_host(const struct client_service *service, char host[WIRE_ADDRESS_TEXT_MAX])
+{
+    int tries = 0;
+    while (!find_host(service, host) && wire_own_name_pause("--engine", service->texts[0], tries))
+        tries++;
     if (host[0] == '\0')
         wire_say_die(WIRE_EXIT_ADDRESS,
                      "--engine_listen: no route leads to %s, so this host's address is not known; "
@@ -209,7 +218,9 @@ void engine_settings_listen(struct engine_settings *self, const struct engine_fl
     char host[WIRE_ADDRESS_TEXT_MAX] = "", problem[SOCKET_PROBLEM_BYTES];
     char bound[WIRE_ADDRESS_TEXT_MAX];
     if (flags->listen == NULL || wire_address_is_any(flags->listen))
-        find_host(service, host);
+        await_host(service, host);
+    else
+        wire_own_name_await("--engine_listen", flags->listen);
     snprintf(self->address, sizeof self->address, "%.200s:0", host);
     self->listener = socket_listen("--engine_listen",
                                    flags->listen == NULL ? self->address : flags->listen, problem);

@@ -118,6 +118,23 @@ TEST(starter_bootstraps_no_cluster_over_running_servers)
     ck_assert(run() == WIRE_EXIT_OK && starter.has_predecessor);
 }
 
+TEST(starter_awaits_the_order_to_bootstrap_only_without_any_sign_of_a_cluster)
+{
+    begin(1);
+    starter.flags.awaits_bootstrap = true;
+    ck_assert(run() == WIRE_EXIT_OK && starter.awaits_bootstrap && !starter.state.admitted);
+    begin_as_voter();
+    starter.flags.awaits_bootstrap = true;
+    ck_assert(run() == WIRE_EXIT_OK && !starter.awaits_bootstrap);
+    world.servers = CLUSTER;
+    begin(3);
+    starter.flags.awaits_bootstrap = true;
+    ck_assert(run() == WIRE_EXIT_OK && !starter.awaits_bootstrap && starter.has_predecessor);
+    begin_rebuilt(1);
+    starter.flags.awaits_bootstrap = true;
+    ck_assert(run() == WIRE_EXIT_OK && starter.state.admitted);
+}
+
 TEST(starter_without_a_directory_bootstraps_its_cluster_again)
 {
     world.servers = founding_hash(&founding);

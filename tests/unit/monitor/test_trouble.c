@@ -55,6 +55,14 @@ static void lose_chain(void)
     say(S01, "chain.lost", 1);
 }
 
+static void await_bootstrap(void)
+{
+    for (int node = M0; node <= M2; node++) {
+        wire_writer_clear(&canned.answers[node].figures);
+        say(node, "acceptor.awaits_bootstrap", 1);
+    }
+}
+
 static void put_managers_back(void)
 {
     say(S01, "chain.old_managers", 1);
@@ -295,6 +303,7 @@ static void (*const causes[TROUBLE_KIND_COUNT])(void) = {
     [TROUBLE_DIVERGED] = diverge,
     [TROUBLE_ORDER_STALLS] = stall_move,
     [TROUBLE_CHAIN_LOST] = lose_chain,
+    [TROUBLE_AWAITS_BOOTSTRAP] = await_bootstrap,
     [TROUBLE_OLD_MANAGERS] = put_managers_back,
     [TROUBLE_REFUSES_WRITES] = refuse_writes,
     [TROUBLE_STOPPED] = silence_majority,

@@ -517,10 +517,10 @@ TEST_LOOP(test_idle_leader_halves_its_heartbeats_until_a_call_comes_or_a_peer_is
     ck_assert_uint_eq(count_heartbeats_of_a_second(), 10);
 }
 
-TEST(test_idle_leader_keeps_its_heartbeats_if_its_lease_needs_them)
+TEST_LOOP(test_idle_leader_keeps_its_heartbeats_if_its_lease_or_a_timeout_needs_them, 0, 2)
 {
     struct smr_config config = config_of(SMR_READS_LEASE);
-    config.timing.lease = 2 * config.timing.heartbeat;
+    *(_i == 0 ? &config.timing.lease : &config.timing.step_down) = 2 * config.timing.heartbeat;
     lead(&config);
     ck_assert_uint_eq(count_heartbeats_of_a_second(), 10);
 }
@@ -681,6 +681,19 @@ TEST(test_slow_member_asks_for_no_lease_and_returns_when_it_keeps_up)
 }
 
 /* It may be the only member that survives the loss of a site. */
+TEST(test_member_is_ready_only_while_the_managers_list_it_as_whole)
+{
+    ck_assert_ptr_null(stand->role.ops->why_unready(stand->role.self));
+    world.chain.epoch++;
+    world.chain.count--;
+    live(WIRE_SECOND);
+    ck_assert_ptr_nonnull(stand->role.ops->why_unready(stand->role.self));
+    world.chain.members[world.chain.count].since = ++world.chain.epoch;
+    world.chain.members[world.chain.count++].whole = false;
+    live(WIRE_SECOND);
+    ck_assert_ptr_nonnull(stand->role.ops->why_unready(stand->role.self));
+}
+
 TEST(test_far_member_is_named_but_stays_unless_its_own_machine_is_slow)
 {
     world.commit = QUICK;

@@ -16,6 +16,7 @@ TEST(test_address_takes_names_and_numbers)
         {"[::1]:3606", 3606},
         {"[fe80::1:2]:80", 80},
         {"a_b:9", 9},
+        {"absolute.example.:9", 9},
         {"7up.example:7", 7},
     };
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
@@ -34,7 +35,7 @@ TEST(test_address_refuses_what_is_none)
         "",           ":",           "host",    "host:",     ":3666",      "host:0",
         "host:65536", "host:-1",     "host:+1", "host:01",   "host:1x",    "host: 1",
         "ho st:1",    "256.0.0.1:1", "1.2.3:1", "1:1",       "::1:3606",   "[::1:3606",
-        "[]:1",       "[1.2.3.4]:1", "[x]:1",   "a..b:1",    ".a:1",       "a.:1",
+        "[]:1",       "[1.2.3.4]:1", "[x]:1",   "a..b:1",    ".a:1",       "a..:1",
         "-a:1",       "a-:1",        "a/b:1",   "tcp://a:1", "none",       "host:99999999999999",
         "[::1]3606",  "a-.b:1",      "a.-b:1",  "host:1:2",  "\xc3\xa9:1",
     };

@@ -68,10 +68,11 @@ static int lock(const char *path, int how, struct archive_place *place)
     return WIRE_EXIT_IDENTITY;
 }
 
+/* The top of a new volume has a folder lost+found, which stays. */
 static bool is_ours(const char *name)
 {
     return strcmp(name, ".") == 0 || strcmp(name, "..") == 0 || strcmp(name, UNFINISHED) == 0 ||
-           strncmp(name, "partition-", 10) == 0;
+           strncmp(name, "partition-", 10) == 0 || strcmp(name, "lost+found") == 0;
 }
 
 /* Looks for a file that neither belongs to an unfinished backup nor is called `beside`. Returns

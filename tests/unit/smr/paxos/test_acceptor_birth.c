@@ -617,3 +617,84 @@ TEST_LOOP(test_manager_hears_a_recorded_disk_until_a_newer_one_is_recorded, 0, 2
     feed((struct wire_message){.type = WIRE_MESSAGE_FEATURES_ASK, .sender = asks.sender});
     ck_assert_uint_eq(stand_count(stand, WIRE_MESSAGE_FEATURES), _i == 0);
 }
+
+/* --- the order to bootstrap, and readiness -------------------------------------------------------- */
+
+/* Its peers have no data either, and have written its birth down. */
+static void begin_waiting(bool has_predecessor)
+{
+    struct smr_config config = stand_config(5);
+    struct smr_log log = smr_memory_log_new();
+    config.self.group = WIRE_GROUP_MANAGERS;
+    config.has_predecessor = has_predecessor;
+    config.awaits_bootstrap = !has_predecessor;
+    stand = stand_new(&config, smr_group_keeper(&config, log), log);
+    for (wire_replica peer = 1; peer < 4; peer++) {
+        struct wire_message m = known(peer);
+        m.birth_known.votes = false;
+        feed(m);
+    }
+    stand_commit(stand);
+    ck_assert(!votes());
+    stand_forget(stand);
+}
+
+static bool is_ready(void)
+{
+    return stand->role.ops->why_unready(stand->role.self) == NULL;
+}
+
+static void heartbeat(wire_slot chosen)
+{
+    feed(FROM(PROPOSER, 1, HEARTBEAT, .heartbeat = {.ballot = BALLOT(3, 1), .chosen = chosen}));
+}
+
+static void begin_as_voter(void)
+{
+    setup_first();
+    known_to_three_peers();
+    stand_commit(stand);
+}
+
+TEST_CASE("acceptor_birth", "bootstrap", .teardown = teardown_stand);
+
+TEST_LOOP(test_manager_obeys_the_order_to_bootstrap_unless_it_has_found_servers, 0, 2)
+{
+    begin_waiting(_i == 1);
+    feed(FROM(API, 0, ADMIN, .admin = {.action = WIRE_ADMIN_BOOTSTRAP}));
+    ck_assert_int_eq(stand_find(stand, WIRE_MESSAGE_ADMIN_DONE)->admin_done.outcome,
+                     _i == 1 ? WIRE_ADMIN_FAILED : WIRE_ADMIN_DONE);
+    stand_commit(stand);
+    ck_assert(votes() == (_i == 0));
+}
+
+TEST(test_manager_needs_no_order_to_join_a_peer_that_votes)
+{
+    begin_waiting(false);
+    feed(known(4));
+    stand_commit(stand);
+    ck_assert(votes());
+}
+
+TEST(test_voter_is_ready_once_it_may_elect_and_has_heard_a_leader_and_stays_so_without_one)
+{
+    begin_as_voter();
+    heartbeat(0);
+    ck_assert(!is_ready());
+    stand_outwait_leases(stand);
+    ck_assert(!is_ready());
+    heartbeat(0);
+    stand_pass(stand, 60 * WIRE_SECOND);
+    heartbeat(1);
+    ck_assert(is_ready());
+    heartbeat((wire_slot)10 * WIRE_WINDOW_SLOTS);
+    ck_assert(!is_ready());
+}
+
+TEST(test_voter_is_not_ready_while_it_lacks_a_slot_from_before_its_first_heartbeat)
+{
+    begin_as_voter();
+    stand_outwait_leases(stand);
+    heartbeat(1);
+    ck_assert(!is_ready());
+}

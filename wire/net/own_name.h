@@ -1,0 +1,16 @@
+/* Waits for host names that a program needs before it can listen. A container often starts before
+ * DNS has its name, or while DNS still has the address of its predecessor. */
+#ifndef MADKV_WIRE_OWN_NAME_H
+#define MADKV_WIRE_OWN_NAME_H
+
+#include <stdbool.h>
+
+/* Returns once the host of host:port is this machine, or after a minute; at once if it is no name.
+ * The caller then listens, and reports a failure. */
+void wire_own_name_await(const char *flag, const char *address);
+
+/* Pauses before the next look-up, and warns before the first pause. Returns false at once if the
+ * host is no name, or if `tries` earlier pauses have taken a minute. */
+bool wire_own_name_pause(const char *flag, const char *address, int tries);
+
+#endif
