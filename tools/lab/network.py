@@ -24,6 +24,7 @@ payload pass, so that one direction is cut and the other goes on as if nothing h
 
 import contextlib
 import ctypes
+import itertools
 import json
 import os
 import shutil
@@ -37,6 +38,7 @@ os.environ["PATH"] += ":/usr/sbin:/sbin"  # where ip and nft are, and a user's P
 NETMASK_BITS = 16
 BRIDGE = "madkv0"
 BRIDGE_ADDRESS = "10.77.0.1"
+BRIDGE_MAC = "02:00:0a:4d:00:01"  # else it changes when a link comes or goes
 NAMES_PATH = "/run/netns"         # where ip keeps namespaces by name
 INSIDE = "MADKV_NETWORK_INSIDE"   # set in the environment of a process that has entered
 NEW_NETWORK, NEW_MOUNTS, NEW_USERS = 0x40000000, 0x20000, 0x10000000   # CLONE_NEW* of unshare(2)
@@ -105,16 +107,17 @@ class Network:
     """Namespaces and links for the nodes called `names`; `close` removes them."""
 
     def __init__(self, names):
-        self._index = {name: index for index, name in enumerate(names)}
-        self.hosts = {name: f"10.77.1.{index + 1}" for name, index in self._index.items()}
-        _run("ip", "link", "add", BRIDGE, "type", "bridge")
+        self._index, self.hosts, self._numbers = {}, {}, itertools.count()
+        _run("ip", "link", "add", BRIDGE, "address", BRIDGE_MAC, "type", "bridge")
         _run("ip", "addr", "add", f"{BRIDGE_ADDRESS}/{NETMASK_BITS}", "dev", BRIDGE)
         _run("ip", "link", "set", BRIDGE, "up")
         for name in names:
-            self._join(name)
+            self.add(name)
 
-    def _join(self, name):
-        """A namespace for one node, with a link to the bridge."""
+    def add(self, name):
+        """A namespace for one node, with a link to the bridge. Returns its address, which no node had before."""
+        self._index[name] = next(self._numbers)
+        self.hosts[name] = f"10.77.1.{self._index[name] + 1}"
         space, link = name, f"veth{self._index[name]}"  # at the bridge's end
         _run("ip", "netns", "add", space)
         _run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", space)
@@ -122,12 +125,18 @@ class Network:
         _run("ip", "-n", space, "addr", "add", f"{self.hosts[name]}/{NETMASK_BITS}", "dev", "eth0")
         _run("ip", "-n", space, "link", "set", "eth0", "up")
         _run("ip", "-n", space, "link", "set", "lo", "up")
+        return self.hosts[name]
+
+    def remove(self, name):
+        """Undo `add`."""
+        _run("ip", "link", "del", f"veth{self._index.pop(name)}")
+        _run("ip", "netns", "del", name)
+        del self.hosts[name]
 
     def close(self):
         """Remove it all, so that this process can make another one."""
-        for name, index in self._index.items():
-            _run("ip", "link", "del", f"veth{index}")
-            _run("ip", "netns", "del", name)
+        for name in list(self._index):
+            self.remove(name)
         _run("ip", "link", "del", BRIDGE)
 
     def __enter__(self):

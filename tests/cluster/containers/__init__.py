@@ -1,0 +1,1 @@
+"""Tests of tools/containers, and of the programs in containers."""

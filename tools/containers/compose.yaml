@@ -1,0 +1,86 @@
+# Three managers, one partition of three replicas, and madkv-redis, on one machine. README.md has the steps.
+
+x-program: &program
+  image: ${MADKV_IMAGE:-madkv:1}
+  # Compose mounts a secret with the owner and mode that it has on the host.
+  user: ${MADKV_USER:?set it to the id of the user who owns ./keys}
+  read_only: true
+  cap_drop: [ALL]
+  security_opt: ["no-new-privileges:true"]
+  mem_limit: 1g
+  environment:
+    MADKV_MANAGER_ADDRS: m-0:3666,m-1:3666,m-2:3666
+    MADKV_KEY_FILE: /run/secrets/client.key
+    MADKV_LOG_FORMAT: time
+
+x-node: &node
+  <<: *program
+  restart: unless-stopped
+  secrets: [cluster.key, clients]
+  healthcheck:
+    test: [CMD, curl, --silent, --fail-with-body, --noproxy, "*", "http://127.0.0.1:3600/ready"]
+    interval: 2s
+    timeout: 5s
+    start_period: 10m
+
+x-manager: &manager
+  <<: *node
+  command:
+    - madkv-manager
+    - --replica_id=hostname
+    - --man_listen=0.0.0.0:3666
+    - --p2p_listen=0.0.0.0:3606
+    - --probe_listen=0.0.0.0:3600
+    - --peer_addrs=m-0:3606,m-1:3606,m-2:3606
+    - --server_rf=3
+    - --server_addrs=s0-0:3777,s0-1:3777,s0-2:3777
+    - --key_tags=on
+    - --await_bootstrap
+    - --keys=/run/secrets
+    - --backer_path=/data
+
+x-s0: &s0
+  <<: *node
+  command:
+    - madkv-server
+    - --partition_id=0
+    - --replica_id=hostname
+    - --api_listen=0.0.0.0:3777
+    - --p2p_listen=0.0.0.0:3707
+    - --probe_listen=0.0.0.0:3600
+    - --peer_addrs=s0-0:3707,s0-1:3707,s0-2:3707
+    - --manager_addrs=m-0:3666,m-1:3666,m-2:3666
+    - --keys=/run/secrets
+    - --backer_path=/data
+
+services:
+  m-0: {<<: *manager, hostname: m-0, volumes: ["m-0:/data"]}
+  m-1: {<<: *manager, hostname: m-1, volumes: ["m-1:/data"]}
+  m-2: {<<: *manager, hostname: m-2, volumes: ["m-2:/data"]}
+  s0-0: {<<: *s0, hostname: s0-0, volumes: ["s0-0:/data"]}
+  s0-1: {<<: *s0, hostname: s0-1, volumes: ["s0-1:/data"]}
+  s0-2: {<<: *s0, hostname: s0-2, volumes: ["s0-2:/data"]}
+
+  redis:
+    <<: *program
+    restart: unless-stopped
+    command: [madkv-redis, "--listen=0.0.0.0:6379", --password_file=/run/secrets/redis.password]
+    secrets: [{source: redis.key, target: client.key}, redis.password]
+    ports: ["127.0.0.1:6379:6379"]
+
+  # Runs one command with the admin key: docker compose run --rm tools madkv-admin status
+  tools:
+    <<: *program
+    profiles: [tools]
+    secrets: [{source: admin.key, target: client.key}]
+    volumes: ["backups:/backups"]
+    tmpfs: [/tmp]
+
+volumes: {m-0: {}, m-1: {}, m-2: {}, s0-0: {}, s0-1: {}, s0-2: {}, backups: {}}
+
+secrets:
+  cluster.key: {file: keys/cluster.key}
+  clients: {file: keys/clients}
+  admin.key: {file: keys/admin.key}
+  redis.key: {file: keys/redis.key}
+  redis.password: {file: keys/redis.password}
