@@ -159,10 +159,15 @@ def test_gaps_take_the_values_that_fit_them(place):
         user.fill(20000)
         user.delete(0.5)
         cluster.wait_healthy()
-        user.fill(1 << 20)
-        require(20000 <= figure(cluster, "s0.0", "state.value_bytes_max") < 1 << 20, "no size is named")
-        cluster.wait_for("warned", lambda status: status["healthy"] and
-                         [notice["notice"] for notice in status["notices"]] == ["disk_fills"])
+
+        def fill_until_warned():
+            """Some seconds after the deletes the log gives space back, which has to be filled, too."""
+            user.fill(1 << 20)
+            status = cluster.status()
+            return (status["healthy"] and [notice["notice"] for notice in status["notices"]] == ["disk_fills"]
+                    and figure(cluster, "s0.0", "state.value_bytes_max"))
+        size = wait_until("warned, with a size", fill_until_warned)
+        require(20000 <= size < 1 << 20, f"the size is {size}")
         user.patient.put_many({f"again/{number}": bytes(20000) for number in range(500)})
         require("checkpoint has failed" not in cluster.log("s0.0"), "it has accepted what it could not save")
 
