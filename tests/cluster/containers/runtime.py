@@ -86,12 +86,12 @@ class Container:
             "--proc", "/proc", "--dev", "/dev", "--dir", "/etc", "--dir", "/madkv", *system, *programs, *spec.mounts,
             "--remount-ro", "/", "--chdir", "/",
             "setpriv", f"--reuid={user}", f"--regid={group or 0}", f"--groups={spec.group}", "--inh-caps=-all",
-            "--pdeathsig=KILL", "env", "-i", "PATH=/madkv:/usr/bin:/bin",
+            "env", "-i", "PATH=/madkv:/usr/bin:/bin",
             *(f"{name}={value}" for name, value in spec.env.items()), *command])
 
     def execute(self, *command):
         """Runs a further command with the same network, mounts, user and environment."""
-        return execute(local.with_parent(self._inside(command)), timeout=TOOL_TIMEOUT_S)
+        return execute(self._inside(["timeout", str(TOOL_TIMEOUT_S), *command]))
 
     def log(self):
         return read(self._log)
