@@ -1,6 +1,7 @@
 #include "wire/net/own_name.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <netdb.h>
 #include <poll.h>
 #include <stdio.h>
@@ -15,6 +16,15 @@ enum {
     PAUSE_MS = 500,
     TIMEOUT_S = 60, /* twice as long as Kubernetes' DNS usually caches an answer */
 };
+
+/* Compares the first labels. Any other name that DNS lacks is more likely a typing error. */
+static bool names_this_host(const char *address)
+{
+    char own[HOST_NAME_MAX + 1] = "";
+    gethostname(own, sizeof own - 1);
+    size_t size = strcspn(own, ".");
+    return size == strcspn(address, ".:") && strncasecmp(own, address, size) == 0;
+}
 
 /* Returns true if the name is unknown, or has no address of this machine. */
 static bool is_elsewhere(const char *address)
@@ -51,7 +61,7 @@ bool wire_own_name_pause(const char *flag, const char *address, int tries)
 void wire_own_name_await(const char *flag, const char *address)
 {
     int tries = 0;
-    while (wire_dial_is_name(address) && is_elsewhere(address) &&
+    while (names_this_host(address) && is_elsewhere(address) &&
            wire_own_name_pause(flag, address, tries))
         tries++;
 }

@@ -5,8 +5,8 @@
 
 #include <stdbool.h>
 
-/* Returns once the host of host:port is this machine, or after a minute; at once if it is no name.
- * The caller then listens, and reports a failure. */
+/* If host:port begins with this host's name, waits up to a minute until DNS leads it here. The
+ * caller then listens, and reports a failure. */
 void wire_own_name_await(const char *flag, const char *address);
 
 /* Pauses before the next look-up, and warns before the first pause. Returns false at once if the
