@@ -509,6 +509,10 @@ TEST_LOOP(test_idle_leader_halves_its_heartbeats_until_a_call_comes_or_a_peer_is
     config.timing.lease = smr_timing_default().lease;
     lead(&config);
     ck_assert_uint_eq(count_heartbeats_of_a_second(), 5);
+    campaign_read(stand, 1);
+    ck_assert_uint_ge(count_heartbeats_of_a_second(), 9);
+    live(WIRE_SECOND);
+    ck_assert_uint_eq(count_heartbeats_of_a_second(), 5);
     if (_i == 0)
         campaign_submit(stand, 1, "a");
     else
