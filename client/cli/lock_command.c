@@ -262,7 +262,6 @@ static int follow(pid_t supervisor, const sigset_t *signals)
     if (!sigismember(signals, WTERMSIG(status)))
         descendants_kill();
     wire_signals_die_of(WTERMSIG(status));
-    return EXIT_SIGNALLED + WTERMSIG(status);
 }
 
 int lock_command_run(const struct madkv_options *options, const struct madkv_leasing *what,
