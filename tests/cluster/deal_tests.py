@@ -147,6 +147,8 @@ def test_check_takes_keys_of_any_partitions(place: Place) -> None:
             import sys, madkv
             keys = [f"key{i}" for i in range(64)]
             with madkv.Client(sys.argv[1]) as kv:
+                for _ in range(100):   # versions are places in the logs, so one log must be ahead for them to differ
+                    kv.incr("ahead")
                 write = madkv.Check()
                 for i, key in enumerate(keys):
                     write.absent(key).put(key, str(i))

@@ -420,8 +420,7 @@ def test_redis_client_is_not_read_from_while_a_command_waits(place):
     address = nobody()
     with service(address) as server, madkv_redis(place, "--server_addrs", address) as port, Speaker(port) as speaker:
         speaker.call("SET", "k", 0)
-        server.send_signal(signal.SIGSTOP)
-        os.waitpid(server.pid, os.WUNTRACED)  # until then its other threads may answer
+        local.pause_child(server.pid)
         speaker.send("SET", "k", 1)
         speaker.send("DBSIZE")
         command = b"*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1000000\r\n" + b"v" * 1_000_000 + b"\r\n"
