@@ -10,9 +10,12 @@ bool change_is_under_way(const struct picture_group *group)
     return group->electorate.before != 0 || group->wish != group->electorate.voters;
 }
 
-uint64_t change_idle_ms(const struct picture_group *group)
+uint64_t change_idle_ms(const struct picture *picture, const struct picture_group *group)
 {
-    uint64_t idle_ms = picture_figure(picture_best(group), "topology.unchanged_ms").value;
+    /* Only servers tell when the topology changed. */
+    const bool asks_servers = group->id == WIRE_GROUP_MANAGERS && picture->group_count > 1;
+    const struct picture_group *witness = asks_servers ? &picture->groups[1] : group;
+    uint64_t idle_ms = picture_figure(picture_best(witness), "topology.unchanged_ms").value;
     for (wire_replica r = 0; r < group->replica_count; r++) {
         const struct picture_replica *replica = &group->replicas[r];
         struct picture_number learned = picture_figure(replica, "acceptor.learned_ms");

@@ -9,7 +9,7 @@
 /* Whether the group has another number of voters than the operator wishes, or just gets it. */
 bool change_is_under_way(const struct picture_group *group);
 /* For how long such a change has made no progress; 0 if there is none, or the replicas do not tell. */
-uint64_t change_idle_ms(const struct picture_group *group);
+uint64_t change_idle_ms(const struct picture *picture, const struct picture_group *group);
 /* Of such a group: "s0 grows from 3 to 5 replicas: s0.4 does not answer". Returns text. */
 char *change_text(const struct picture_group *group, char text[CHANGE_TEXT_BYTES]);
 

@@ -174,8 +174,9 @@ static bool group_passes_no_write(const struct subject *of, char text[PICTURE_RE
 static bool order_stalls(const struct subject *of, char text[PICTURE_REASON_BYTES])
 {
     char age[WORDS_BYTES];
-    bool is_of_slots = of->group->id == WIRE_GROUP_MANAGERS;
-    uint64_t idle_ms = is_of_slots ? stages_idle_ms(of->picture) : change_idle_ms(of->group);
+    bool is_of_slots = of->group->id == WIRE_GROUP_MANAGERS && !change_is_under_way(of->group);
+    uint64_t idle_ms =
+        is_of_slots ? stages_idle_ms(of->picture) : change_idle_ms(of->picture, of->group);
     return idle_ms >= STALLED_MS &&
            say(text, "%s: the change of %s has made no progress for %s", of->name,
                is_of_slots ? "partitions" : "replicas", words_age(age, idle_ms));

@@ -514,6 +514,16 @@ TEST(test_order_does_not_stall_while_pairs_are_copied)
     assert_only(NULL);
 }
 
+TEST(test_change_of_the_managers_stalls_too)
+{
+    say(M0, "map.managers_version", 1);
+    say(M0, "map.wished_managers", 1);
+    say(M0, "acceptor.voters", 3);
+    assert_only(NULL);
+    say(S01, "topology.unchanged_ms", 60000);
+    assert_only("managers: the change of replicas has made no progress for 60 s");
+}
+
 TEST(test_hash_slots_are_not_counted_while_the_map_is_out_of_date)
 {
     say(M0, "map.partitions", 3);
