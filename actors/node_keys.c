@@ -7,7 +7,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "actors/os/small_file.h"
 #include "wire/auth/key_files.h"
 #include "wire/cli/say.h"
 
@@ -24,16 +23,9 @@ static const char *absolute_path(const char *path)
 /* Returns NULL, or why the file cannot be read. Leaves *access empty if there is none. */
 static const char *read_access(const char *backer_path, struct wire_access *access)
 {
-    struct wire_writer bytes = {0};
     if (backer_path == NULL || faccessat(AT_FDCWD, backer_path, X_OK, 0) != 0)
         return NULL; /* the store makes the directory, or says what is wrong with it */
-    enum wire_error error = small_file_read(backer_path, KEY_LIST_FILE, &bytes);
-    if (error == WIRE_OK)
-        error = wire_access_decode(wire_writer_span(&bytes), access);
-    const char *problem =
-        error == WIRE_OK || error == WIRE_NOT_FOUND ? NULL : small_file_problem(error);
-    wire_writer_free(&bytes);
-    return problem;
+    return key_list_read_access(backer_path, KEY_LIST_FILE, access);
 }
 
 /* A file that cannot be read may have required credentials, and removed keys. */
@@ -76,6 +68,19 @@ static void read_files(struct node_keys *self, struct node_keys_flags *flags)
     flags->directory = absolute_path(flags->directory);
 }
 
+/* An old copy of cluster.key must not undo a rotation. */
+static void forget_dropped_pair(struct node_keys *self)
+{
+    struct wire_keys *own = self->own;
+    if (key_list_is_removed(self->key_list, &own->ways[0].cluster))
+        wire_say_die(WIRE_EXIT_USAGE,
+                     "--keys: a rotation has dropped the key in '%s'; copy the "
+                     "newest cluster.key there",
+                     own->path);
+    if (own->count > 1 && key_list_is_removed(self->key_list, &own->ways[1].cluster))
+        own->count = 1;
+}
+
 void node_keys_load(struct node_keys *self, const struct wire_program *program,
                     struct node_keys_flags *flags, const char *backer_path)
 {
@@ -84,6 +89,8 @@ void node_keys_load(struct node_keys *self, const struct wire_program *program,
     if (flags->directory != NULL)
         read_files(self, flags);
     recall_access(self, backer_path);
+    if (self->own != NULL)
+        forget_dropped_pair(self);
 }
 
 static void put_access(void *key_list, const struct wire_access *access)

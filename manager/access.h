@@ -4,11 +4,16 @@
 
 #include "wire/auth/access.h"
 
-/* Runs a call on the list of that cluster, and appends the answer. A PUT changes the list only if
+/* Runs a call on the list of that cluster, and appends the answer. An order changes the list only if
  * its sender has seen the newest version, so a late duplicate changes nothing. Returns MALFORMED if
  * its list is. */
 enum wire_status access_run(struct wire_access *access, uint64_t cluster,
                             const struct wire_access_call *call, struct wire_writer *out);
+
+/* Builds the list that an order leads to; the caller frees *next. Returns true if it differs from
+ * the old one. */
+bool access_build(const struct wire_access *old, const struct wire_access *wanted,
+                  struct wire_access *next);
 
 /* For a checkpoint: WIRE_ACCESS_ANSWER and the list. Nothing before the first order, so that the
  * checkpoints of other clusters keep their bytes. */

@@ -262,7 +262,9 @@ static uint64_t needed_to_apply(struct span body)
     struct wire_access_call of_access;
     enum wire_shape_op of_shape = wire_shape_op_of(body);
     if (wire_access_call_decode(body, &of_access) == WIRE_OK)
-        return of_access.op == WIRE_ACCESS_GET ? 0 : WIRE_FEATURE_ACCESS;
+        return of_access.op == WIRE_ACCESS_GET   ? 0
+               : of_access.op == WIRE_ACCESS_PUT ? WIRE_FEATURE_ACCESS
+                                                 : WIRE_FEATURE_ACCESS | WIRE_FEATURE_DATES;
     if (wire_electorate_call_decode(body, &of_electorate) == WIRE_OK)
         return of_electorate.op == WIRE_ELECTORATE_ASK ? 0 : WIRE_FEATURE_SHAPE;
     if (of_shape == WIRE_SHAPE_REBUILD)
@@ -337,7 +339,7 @@ static enum wire_status run_access_call(struct map_machine *self, const struct w
                                         struct wire_writer *answer)
 {
     enum wire_status status = access_run(&self->access, self->shape.all.map.cluster, call, answer);
-    if (call->op == WIRE_ACCESS_PUT) {
+    if (call->op != WIRE_ACCESS_GET) {
         self->changes++;
         tell_access(self);
     }
@@ -607,7 +609,8 @@ struct smr_machine map_machine_new(const struct map_flags *flags)
 {
     static const struct smr_machine_ops ops = {
         .features = WIRE_FEATURE_COMPARE | WIRE_FEATURE_DOUBT | WIRE_FEATURE_SEATS | WIRE_FEATURE_PREFER | WIRE_FEATURE_SHAPE | WIRE_FEATURE_LIFE_CYCLE |
-                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN,
+                    WIRE_FEATURE_RESTORE | WIRE_FEATURE_ACCESS | WIRE_FEATURE_NOTES | WIRE_FEATURE_MANAGERS | WIRE_FEATURE_ORIGIN |
+                    WIRE_FEATURE_DATES,
         .describe = map_describe,
         .summarize = map_summarize,
         .apply = map_apply,

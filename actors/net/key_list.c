@@ -1,8 +1,12 @@
 #include "actors/net/key_list.h"
 
+#include <fcntl.h>
+#include <libgen.h>
 #include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/file.h>
+#include <unistd.h>
 
 #include "actors/os/clock.h"
 #include "actors/os/small_file.h"
@@ -16,17 +20,18 @@ struct key_list {
     struct wire_writer text;            /* of `file`; the reading thread's own */
     char said[WIRE_KEYS_PROBLEM_BYTES]; /* what is wrong with the file, or empty; likewise */
     int store_error;                    /* errno of the last write of the access list; likewise */
-    pthread_mutex_t lock;               /* of the next seven */
-    struct wire_list file;              /* the last good one */
-    struct wire_access access;          /* the newest one */
-    bool is_unknown;                    /* the stored access list was unreadable, and none came */
-    bool is_unstored;                   /* `access` is still to be written */
-    struct wire_list list;              /* in force */
-    uint64_t hash;                      /* of its keys and rights */
-    wire_time changed_at;               /* when it replaced another list; 0: it is the first */
-    atomic_uint_fast64_t version;       /* counts the lists that came into force */
-    atomic_uint_fast64_t stored;        /* version of the access list in the directory */
-    atomic_bool is_bad;                 /* the file is not a valid list now */
+    uint64_t refreshed;           /* the `version` at which the file was last compared; likewise */
+    pthread_mutex_t lock;         /* of the next seven */
+    struct wire_list file;        /* the last good one */
+    struct wire_access access;    /* the newest one */
+    bool is_unknown;              /* the stored access list was unreadable, and none came */
+    bool is_unstored;             /* `access` is still to be written */
+    struct wire_list list;        /* in force */
+    uint64_t hash;                /* of its keys and rights */
+    wire_time changed_at;         /* when it replaced another list; 0: it is the first */
+    atomic_uint_fast64_t version; /* counts the lists that came into force */
+    atomic_uint_fast64_t stored;  /* version of the access list in the directory */
+    atomic_bool is_bad;           /* the file is not a valid list now */
 };
 
 /* The caller holds the lock. */
@@ -35,7 +40,7 @@ static void merge(struct key_list *self)
     const uint64_t before = self->hash;
     wire_list_free(&self->list);
     if (!self->is_unknown)
-        self->list = wire_access_merge(&self->access, &self->file);
+        self->list = wire_access_merge(&self->access, &self->file, WIRE_TRUST_UNORDERED);
     self->hash = wire_list_hash(&self->list);
     if (self->version++ > 0 && self->hash != before)
         self->changed_at = clock_now();
@@ -106,6 +111,53 @@ void key_list_reload(struct key_list *self)
     self->is_bad = !is_good;
 }
 
+/* Returns the file's new content, or a list without clients and removed keys if the file is current.
+ * A version would turn the differences of a file of unknown age into edits. */
+static struct wire_list current_file(struct key_list *self)
+{
+    struct wire_list list = {0};
+    pthread_mutex_lock(&self->lock);
+    self->refreshed = self->version;
+    if (!self->is_unknown && self->hash != wire_list_hash(&self->file)) {
+        struct wire_list ordered = wire_access_clients(&self->access);
+        list = wire_access_merge(&self->access, &self->file, WIRE_TRUST_UNORDERED);
+        if (!wire_access_is_source(&self->access, &self->file) &&
+            wire_list_hash(&ordered) != self->hash)
+            list.version = 0;
+        wire_list_free(&ordered);
+    }
+    pthread_mutex_unlock(&self->lock);
+    return list;
+}
+
+/* The caller has locked the file's directory. */
+static void rewrite(struct key_list *self)
+{
+    char path[PATH_MAX], problem[WIRE_KEYS_PROBLEM_BYTES];
+    if (!load(self, problem) || realpath(self->path, path) == NULL)
+        return;
+    struct wire_list list = current_file(self);
+    if (list.count + list.removed_count > 0 && !key_files_write_list(path, &list, problem))
+        wire_say("--keys: %s; the managers' newer list is in force. Copy it there before this node "
+                 "goes back to version 0.2.0 or older",
+                 problem);
+    wire_list_free(&list);
+}
+
+void key_list_refresh(struct key_list *self)
+{
+    char copy[PATH_MAX];
+    if (self->refreshed == self->version)
+        return;
+    memcpy(copy, self->path, sizeof copy);
+    const int directory = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (directory < 0)
+        return;
+    if (flock(directory, LOCK_EX | LOCK_NB) == 0)
+        rewrite(self);
+    close(directory);
+}
+
 void key_list_follow(struct key_list *self, const struct wire_access *access)
 {
     pthread_mutex_lock(&self->lock);
@@ -121,6 +173,19 @@ void key_list_follow(struct key_list *self, const struct wire_access *access)
         merge(self);
     }
     pthread_mutex_unlock(&self->lock);
+}
+
+const char *key_list_read_access(const char *directory, const char *name,
+                                 struct wire_access *access)
+{
+    struct wire_writer bytes = {0};
+    enum wire_error error = small_file_read(directory, name, &bytes);
+    if (error == WIRE_OK)
+        error = wire_access_decode(wire_writer_span(&bytes), access);
+    const char *problem =
+        error == WIRE_OK || error == WIRE_NOT_FOUND ? NULL : small_file_problem(error);
+    wire_writer_free(&bytes);
+    return problem;
 }
 
 /* The list is written once more, since a start may empty the directory. */
@@ -181,6 +246,14 @@ bool key_list_find(struct key_list *self, const struct wire_key *key, struct wir
         *client = *found;
     pthread_mutex_unlock(&self->lock);
     return found != NULL;
+}
+
+bool key_list_is_removed(struct key_list *self, const struct wire_key *key)
+{
+    pthread_mutex_lock(&self->lock);
+    const bool is_removed = wire_list_is_removed(&self->list, key);
+    pthread_mutex_unlock(&self->lock);
+    return is_removed;
 }
 
 void key_list_figures(struct key_list *self, struct wire_writer *out)

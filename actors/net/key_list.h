@@ -18,7 +18,14 @@ void key_list_close(struct key_list **key_list);
 /* Reads the file again, and compares its bytes, since a time stamp can miss a change. A bad list
  * leaves the old one in force. Says each change once. */
 void key_list_reload(struct key_list *self);
+/* Rewrites the file if it has other clients than are in force, since an older release follows it
+ * alone. While another node or `madkv-admin keys` has locked the directory, a later call does so. */
+void key_list_refresh(struct key_list *self);
 
+/* Reads a stored access list, and leaves *access untouched if there is none. Returns NULL, or why the
+ * file cannot be read. */
+const char *key_list_read_access(const char *directory, const char *name,
+                                 struct wire_access *access);
 /* Before other threads use it: begins with the list from that directory, which may be NULL and must
  * outlive it. stored: NULL if the file cannot be read; then no client is listed until
  * key_list_follow brings a list. */
@@ -36,6 +43,7 @@ bool key_list_is_required(struct key_list *self);
 uint64_t key_list_version(const struct key_list *self);
 /* False: the key is not listed. */
 bool key_list_find(struct key_list *self, const struct wire_key *key, struct wire_listed *client);
+bool key_list_is_removed(struct key_list *self, const struct wire_key *key);
 /* Appends keys.listed, keys.list_is_bad and keys.knows_prefixes; keys.version, of the stored access
  * list; keys.list_hash, which is equal in nodes that admit the same clients; and, once the list has
  * changed, keys.list_changed_ms, the time since then. */

@@ -112,6 +112,7 @@ static void answer(struct warden *self, const struct question *question)
 static void look_at_list(const struct warden *self)
 {
     key_list_reload(self->key_list);
+    key_list_refresh(self->key_list);
     if (key_list_store(self->key_list) && self->keys->is_optional) {
         wire_warn("this cluster requires credentials; starting again without --keys_optional");
         process_ask_to_start_again();

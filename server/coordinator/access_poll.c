@@ -2,7 +2,8 @@
 
 void access_poll_encode(const struct access_poll *self, struct wire_writer *out)
 {
-    const struct wire_access_call call = {.op = WIRE_ACCESS_GET, .seen = self->seen};
+    const struct wire_access_call call = {WIRE_ACCESS_GET, self->seen,
+                                          span_text(WIRE_ACCESS_DATES)};
     wire_access_call_encode(&call, out);
 }
 

@@ -3,14 +3,18 @@
 The nodes have their own copy of the keys, as on other hosts.
 """
 
+import concurrent.futures
 import contextlib
 import os
+import re
 import shutil
 from collections.abc import Iterator
 
+import pytest
+
 import releases
 from harness import EXIT_FAILED, EXIT_IDENTITY, EXIT_OK, EXIT_UNHEALTHY, EXIT_USAGE, run
-from keys_tests import as_client, call, keys, make_keys, put
+from keys_tests import as_client, call, keyed_cluster, keys, make_keys, put
 from lab import cluster as local
 from lab.checks import Place, end, figure, require, wait_until
 from lab.load import judged_load
@@ -54,6 +58,7 @@ def test_orders_reach_all_nodes_and_no_old_copy_undoes_them(place: Place) -> Non
         end(cluster, "s0.2")
         order(cluster, "remove", directory, "writer")
         require_refused(cluster, "s0.0", f"{old}/writer.key")
+        wait_until("the nodes' file is current", lambda: read(f"{old}/clients") == read(f"{directory}/clients"))
         start(cluster, "s0.2")
         require_refused(cluster, "s0.2", f"{old}/writer.key")
 
@@ -69,6 +74,7 @@ def test_orders_reach_all_nodes_and_no_old_copy_undoes_them(place: Place) -> Non
         require_refused(cluster, "s0.1", f"{old}/writer.key")
         start(cluster, "m.0")
         keys("remove", directory, "app").succeeded()
+        wait_until("rewritten", lambda: read(f"{old}/clients") == read(place.path("colleague/clients")))
         put(f"{old}/clients", read(f"{directory}/clients"), 0o644)
         wait_until("removed by hand", lambda: "does not list the key" in call(
             cluster, place.path("colleague/app.key"), "get", "a/k").stderr)
@@ -85,16 +91,24 @@ def test_old_directory_neither_revokes_nor_restores_a_key_unasked(place: Place) 
     with cluster_with_copy(place, directory, rf=1) as cluster:
         managers = ["--manager_addrs", cluster.manager_addrs]
         order(cluster, "add", directory, "app", "write")
-        keys("add", old, "app", "read", *managers).refused(EXIT_USAGE, "'app'", "remove the client first")
-        keys("sync", old, *managers).refused(EXIT_IDENTITY, "lacks the key of app")
+        require("app write" in order(cluster, "list", old), "it lists the directory's clients")
+        keys("add", old, "app", "write", *managers).refused(EXIT_USAGE, "'app'", "--replace_key")
+        plain = re.sub("#.*", "", read(f"{old}/clients"))   # as version 0.2.0 writes it
+        keys("add", old, "app", "read").succeeded()
+        require("app keeps its key" in keys("sync", old, *managers).stderr, "no word on the second key")
+        put(f"{old}/clients", plain, 0o644)
+        keys("sync", old, *managers).refused(EXIT_IDENTITY, "would remove app", "its line `end`", "--edited")
         put(f"{old}/clients", "end\n", 0o644)
         require("cluster:" not in order(cluster, "sync", old), "an empty list has changed the cluster")
         call(cluster, f"{directory}/app.key", "put", "k", "v").succeeded()
 
+        put(f"{old}/clients", re.sub("#.*|reader .*", "", read(f"{old}/clients")), 0o644)
+        require(order(cluster, "sync", old, "--edited") == "cluster: remove reader\n", "the edit does not count")
+
         os.mkdir(fresh, 0o700)
         shutil.copy(f"{directory}/cluster.key", fresh)
         keys("new", fresh).succeeded()
-        keys("sync", fresh, *managers).refused(EXIT_IDENTITY, "lacks the key of admin")
+        require("cluster:" not in keys("sync", fresh, "--dry_run", *managers).ended_with(EXIT_OK), "it would win")
         order(cluster, "mode", "optional")
         require("cluster: replace the key of admin" in order(cluster, "sync", fresh), "the old list stays")
         require_refused(cluster, "s0.0", f"{directory}/app.key")
@@ -139,3 +153,51 @@ def test_released_cluster_follows_its_files_until_all_nodes_are_upgraded(place: 
         order(cluster, "add", directory, "writer", "write", "--prefix", "a/")
         call(cluster, f"{directory}/writer.key", "get", "b").refused(EXIT_FAILED, "the key 'b'")
         load.wait_each(20)
+
+
+def test_removal_waits_neither_for_a_colleague_nor_for_an_upgrade(place: Place) -> None:
+    """Orders from several directories meet, at managers that know no dates. The old program works on afterwards."""
+    directory, released = make_keys(place), releases.programs(releases.FORMAT_9)
+    with cluster_with_copy(place, directory, rf=1, build=released) as cluster:
+        order(cluster, "sync", directory)
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            list(pool.map(lambda words: order(cluster, words[0], shutil.copytree(directory, place.path(words[1])),
+                                              *words[1:]),
+                          [("remove", "reader"), ("add", "writer", "read"), ("add", "app", "write")]))
+        end(cluster, "m.0")
+        cluster.restart("m.0", build=os.environ["MADKV_BUILD"])
+        cluster.wait_healthy()
+        order(cluster, "add", place.path("app"), "app", "write", "--prefix", "a/")
+        said = run("madkv-admin", ["keys", "sync", directory, "--manager_addrs", cluster.manager_addrs], build=released)
+        require(said.succeeded() == "directory: add app (write a/)\ndirectory: change writer (read)\n"
+                                    "directory: remove reader\n", said.stdout)
+
+
+@pytest.mark.parametrize("source", ["backup", "salvage"])
+def test_restore_brings_the_clients_to_a_cluster_with_the_same_credentials(place: Place, source: str) -> None:
+    """The new clusters' managers keep no list before."""
+    directory, saved = make_keys(place), place.path("saved")
+    old = shutil.copytree(directory, place.path("old"))
+    with cluster_with_copy(place, directory, rf=1) as cluster:
+        order(cluster, "remove", directory, "writer")
+        order(cluster, "add", directory, "admin", "admin", "--replace_key")
+        if source == "backup":
+            call(cluster, f"{directory}/admin.key", "backup", saved, program="madkv-admin").succeeded()
+        else:
+            end(cluster, "s0.0")
+            run("madkv-admin", ["salvage", cluster.data_path("s0.0"), "--into", saved]).ended_with(EXIT_OK)
+    with keyed_cluster(place, old, managers=1, rf=1) as cluster:
+        call(cluster, f"{old}/admin.key", "restore", saved, program="madkv-admin").refused(EXIT_FAILED, "keys add")
+        order(cluster, "add", old, "rescue", "admin")
+        call(cluster, f"{old}/rescue.key", "restore", saved, program="madkv-admin").succeeded()
+        for name in ("writer", "admin"):
+            require_refused(cluster, "s0.0", f"{old}/{name}.key")
+        call(cluster, f"{directory}/admin.key", "put", "k", "v").succeeded()
+    other = make_keys(place, "other")
+    with keyed_cluster(place, other, managers=1, rf=1) as cluster:
+        done = call(cluster, f"{other}/admin.key", "restore", saved, program="madkv-admin")
+        require(done.status == EXIT_OK and "keeps its own clients" in done.stderr, done.stderr)
+        call(cluster, f"{other}/writer.key", "put", "k", "v").succeeded()
+    os.remove(f"{saved}/partition-access")
+    require("partition-access' cannot be read" in (done := run("madkv-admin", ["check", saved])).stderr
+            and done.status != EXIT_OK, done.stderr)

@@ -34,8 +34,7 @@ def test_node_that_misses_a_new_list_of_clients_is_named(place: Place) -> None:
         end(cluster, "s0.1")
         cluster.restart("s0.1", env={"MADKV_KEYS": own})
         cluster.wait_healthy()
-        shutil.move(f"{directory}/writer.key", place.path("lost.key"))
-        keys("add", directory, "writer", "write").succeeded()
+        keys("add", directory, "writer", "write", "--replace_key").succeeded()
         wait_problems(cluster, ("other_list", "s0.1"))
         # Each command leaves out a node that answers late.
         wait_until("named by status", lambda: "s0.1 has another list of clients" in

@@ -113,8 +113,27 @@ def test_keys_are_made_private_and_never_overwritten(place):
             "a new right changed the key, or not the list")
     listed = read(f"{directory}/clients")
     os.remove(f"{directory}/admin.key")
-    keys("add", directory, "admin", "admin").succeeded()
-    require(read(f"{directory}/clients") != listed, "a lost key is still listed")
+    keys("add", directory, "admin", "admin").refused(EXIT_USAGE, "'admin'", "--replace_key")
+    keys("add", directory, "admin", "admin", "--replace_key").succeeded()
+    require(re.search(r"admin +admin .*", listed)[0] not in read(f"{directory}/clients"), "a lost key is still listed")
+
+
+def test_keys_take_input_as_people_type_it(place):
+    """Indents and other line ends mean the same, and a prefix that may be a mistake is named."""
+    directory = make_keys(place)
+    keys("add", directory, "app", "read", "--prefix", "a/", "--prefix=b/").refused(EXIT_USAGE, "'b/'", "only once")
+    for name, prefix, said in (("shop", "shop/", ""), ("twin", "shop/", ""), ("star", "x/*", "is no pattern"),
+                               ("wide", "sh", "'sh' of wide also covers all keys of shop"),
+                               ("part", "shop/a", "'shop/' of shop also covers all keys of part")):
+        done = keys("add", directory, name, "read", "--prefix", prefix)
+        require(done.status == EXIT_OK and said in done.stderr and bool(said) == bool(done.stderr), done.stderr)
+    lines = ["#!version 00000000000000ab 7", *read(f"{directory}/clients").splitlines()]
+    results = set()
+    for indent, ending in (("", "\n"), ("  ", "\n"), ("\t", "\r\n"), ("", "\r"), (" ", " \r")):
+        put(f"{directory}/clients", "".join(indent + line + ending for line in lines), 0o644)
+        keys("remove", directory, "reader").succeeded()
+        results.add(read(f"{directory}/clients"))
+    require(len(results) == 1, f"the lists differ: {results}")
 
 
 def test_list_of_clients_is_never_written_larger_than_it_is_read(place):
@@ -149,7 +168,8 @@ def test_bad_key_files_are_named_with_the_remedy(place):
     node = ["--manager_addrs", "none", "--api_listen", f"127.0.0.1:{local.free_ports(1)[0]}", "--backer_path", "none"]
     for name, text, mode, said in (("cluster.key", secret, 0o604, "chmod 600"),
                                    ("cluster.key", own, 0o600, "a client's key"),
-                                   ("clients", listed[:-20], 0o644, "line 4"), ("clients", listed[:-4], 0o644, "`end`"),
+                                   ("clients", listed[:listed.index("reader") + 50], 0o644, "line 4"),
+                                   ("clients", listed[:-4], 0o644, "`end`"),
                                    ("clients", "", 0o644, "`end`"), ("clients", secret, 0o644, "holds a secret key"),
                                    ("clients", listed, 0o666, "chmod 644")):
         shutil.copytree(good, bad, dirs_exist_ok=True)
@@ -319,6 +339,7 @@ def test_running_cluster_gets_rotates_and_loses_keys(place):
                 restart_each(cluster, cluster.names, required)
                 call(cluster, "", "get", "k").refused(EXIT_FAILED, "requires a key")
                 shutil.copy(f"{directory}/writer.key", place.path("old.key"))
+                before = shutil.copytree(directory, place.path("before"))
                 keys("rotate", directory).succeeded()
                 until_it_says("m.0 does not speak the new key", lambda: keys(*finish)).refused(EXIT_FAILED)
                 restart_each(cluster, cluster.names, required)
@@ -328,6 +349,9 @@ def test_running_cluster_gets_rotates_and_loses_keys(place):
             with load_goes_on(place, cluster, "finish"):
                 restart_each(cluster, cluster.names, optional)
             call(cluster, place.path("old.key"), "get", "k").refused(EXIT_FAILED, "another cluster's key")
+            shutil.copy(f"{directory}/clients", before)
+            run("madkv-server", ["--manager_addrs", "none", "--api_listen", "127.0.0.1:1", "--backer_path", "none",
+                                 "--keys", before]).refused(EXIT_USAGE, "a rotation has dropped")
         with load_goes_on(place, cluster, "lose"):
             restart_each(cluster, cluster.names[::-1], [])
         call(cluster, f"{directory}/admin.key", "get", "k").refused(EXIT_FAILED, "has no keys")

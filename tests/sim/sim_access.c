@@ -26,7 +26,7 @@ static uint64_t admitted(const struct sim *sim, const struct wire_access *access
         if ((sim->access.listed[version] >> i & 1) != 0)
             wire_list_add(&file, &client);
     }
-    struct wire_list list = wire_access_merge(access, &file);
+    struct wire_list list = wire_access_merge(access, &file, WIRE_TRUST_UNORDERED);
     for (size_t i = 0; i < list.count; i++)
         clients |= UINT64_C(1) << list.clients[i].key.bytes[0];
     wire_list_free(&list);
@@ -47,13 +47,15 @@ void sim_access_order(struct sim *sim)
         clients ^= UINT64_C(1) << sim_below(sim, CLIENTS);
     struct wire_access wanted = {.cluster = SIM_CLUSTER, .version = seen + 1};
     struct wire_writer list = {0}, body = {0};
+    const enum wire_access_op op = sim_chance(sim, 500) ? WIRE_ACCESS_SET : WIRE_ACCESS_PUT;
     for (unsigned i = 0; i < CLIENTS; i++) {
+        struct wire_access_entry entry = {.client = client_of(i)};
+        entry.client.date = op == WIRE_ACCESS_SET ? sim_below(sim, seen + 2) : 0;
         if ((clients >> i & 1) != 0)
-            wire_access_add(&wanted, &(struct wire_access_entry){.client = client_of(i)});
+            wire_access_add(&wanted, &entry);
     }
     wire_access_encode(&wanted, &list);
-    wire_access_call_encode(
-        &(struct wire_access_call){WIRE_ACCESS_PUT, seen, wire_writer_span(&list)}, &body);
+    wire_access_call_encode(&(struct wire_access_call){op, seen, wire_writer_span(&list)}, &body);
     sim_call_managers(sim, &body);
     wire_writer_free(&list);
     wire_access_free(&wanted);

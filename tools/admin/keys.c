@@ -1,30 +1,28 @@
 /* madkv-admin keys: makes and changes a directory of keys (wire/auth/keys.h). It replaces each file
  * atomically, and orders its writes so that repeating an interrupted command completes it.
  *
- * Given the managers, it also changes their access list (wire/auth/access.h). It then merges that
- * list with the directory's, orders the result, and writes it back with its version. */
+ * Each change is recorded in the file `clients`. Given the managers, the command merges the recorded
+ * changes into their access list (wire/auth/access.h), and writes the result back. */
 #include <errno.h>
-#include <fcntl.h>
-#include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
-#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "client/net/key.h"
-#include "tools/admin/keys_log.h"
+#include "client/net/clock.h"
 #include "tools/admin/keys_nodes.h"
+#include "tools/admin/keys_ring.h"
 #include "wire/cli/json.h"
 #include "wire/auth/key_files.h"
 #include "wire/auth/prefix.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
 
-enum { GLANCE_MS = 3000 }; /* for managers that the command can do without */
-
 static bool finishes;      /* --finish */
 static const char *prefix; /* --prefix; NULL: not given */
+static bool replaces;      /* --replace_key */
+static bool is_edited;     /* --edited */
 static bool is_dry;        /* --dry_run */
 static const char *before; /* --before; NULL: not given */
 
@@ -35,7 +33,14 @@ static const struct wire_flag flags[] = {
     {.name = "prefix",
      .argument = "PREFIX",
      .help = "keys add: the right covers only keys that begin with this",
+     .is_single = true,
      .text = &prefix},
+    {.name = "replace_key",
+     .help = "keys add: remove the client's key, and make a new one",
+     .on = &replaces},
+    {.name = "edited",
+     .help = "keys sync: DIR has all clients, whatever the cluster has",
+     .on = &is_edited},
     {.name = "dry_run", .help = "keys sync: only print the changes", .on = &is_dry},
     {.name = "before",
      .argument = "FILE",
@@ -43,112 +48,12 @@ static const struct wire_flag flags[] = {
      .text = &before},
 };
 
-/* A directory of keys, which this process has locked. */
-struct ring {
-    const struct admin *admin;
-    const char *directory;
-    struct wire_keys *cluster; /* of cluster.key */
-    struct wire_list own;      /* of its file `clients` before this command */
-    struct wire_list list;     /* of clients */
-    struct wire_list in_force; /* in the cluster before this command, as far as is known */
-    struct keys_log log;       /* the managers' list */
-    bool is_logged;            /* the change goes to the managers */
-    char problem[WIRE_KEYS_PROBLEM_BYTES];
-};
-
-/* --- files ------------------------------------------------------------------------------------ */
-
-static const char *path_of(const struct ring *self, const char *name, const char *ending,
-                           char path[PATH_MAX])
-{
-    snprintf(path, PATH_MAX, "%s/%s%s", self->directory, name, ending);
-    return path;
-}
-
-/* A file that cannot be examined counts as present, so that reading it reports the error. */
-static bool is_missing(const struct ring *self, const char *name, const char *ending)
-{
-    char path[PATH_MAX];
-    return access(path_of(self, name, ending, path), F_OK) != 0 && errno == ENOENT;
-}
-
-static void require(const struct ring *self, bool is_done, int status)
-{
-    if (!is_done)
-        wire_say_die(status, "%s", self->problem);
-}
-
-/* The lock lasts until the process ends. */
-static void lock(const struct ring *self)
-{
-    int directory = open(self->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (directory < 0 || flock(directory, LOCK_EX) != 0)
-        wire_say_die(WIRE_EXIT_USAGE,
-                     "'%s': %s; expected a directory that `madkv-admin keys new` made",
-                     self->directory, strerror(errno));
-}
-
-static struct wire_keys *read_keys(struct ring *self, const char *name, bool is_node)
-{
-    char path[PATH_MAX];
-    struct wire_keys *keys =
-        key_files_read(path_of(self, name, ".key", path), is_node, self->problem);
-    require(self, keys != NULL, WIRE_EXIT_USAGE);
-    return keys;
-}
-
-static void write_keys(struct ring *self, const char *name, const struct wire_keys *keys)
-{
-    char path[PATH_MAX];
-    require(self, key_files_write(path_of(self, name, ".key", path), keys, self->problem),
-            WIRE_EXIT_STORAGE);
-}
-
-static void write_list(struct ring *self)
-{
-    char path[PATH_MAX];
-    require(
-        self,
-        key_files_write_list(path_of(self, KEY_FILES_LIST, "", path), &self->list, self->problem),
-        WIRE_EXIT_STORAGE);
-}
-
-static struct wire_list read_list(struct ring *self, const char *path)
-{
-    struct wire_writer text = {0};
-    struct wire_list list = {0};
-    require(self,
-            key_files_read_text(path, &text, self->problem) &&
-                key_files_parse_list(path, wire_writer_span(&text), &list, self->problem),
-            WIRE_EXIT_USAGE);
-    wire_writer_free(&text);
-    return list;
-}
-
-static void load(struct ring *self)
-{
-    char path[PATH_MAX];
-    lock(self);
-    self->cluster = read_keys(self, "cluster", true);
-    self->own = read_list(self, path_of(self, KEY_FILES_LIST, "", path));
-    self->list = read_list(self, path);
-}
-
-/* Writes a client's file, with the cluster's public keys as they are now. */
-static void write_client(struct ring *self, const char *name, struct wire_keys *client)
-{
-    client->count = self->cluster->count;
-    for (size_t i = 0; i < client->count; i++)
-        client->ways[i].cluster = self->cluster->ways[i].cluster;
-    write_keys(self, name, client);
-}
-
 /* Makes the directory's admin.key the default for questions to the nodes. */
 static void use_admin_key(const struct ring *self)
 {
     static char own[PATH_MAX];
     if (client_key_file == NULL)
-        client_key_file = path_of(self, "admin", ".key", own);
+        client_key_file = ring_path(self, "admin", ".key", own);
     client_key_take(self->admin->program);
 }
 
@@ -183,113 +88,19 @@ tell(const struct ring *self, const char *format, ...)
     return WIRE_EXIT_OK;
 }
 
-/* --- the managers' list ----------------------------------------------------------------------- */
-
-static void drop_client(struct wire_list *list, struct wire_listed *client)
+static void remove_client(struct wire_list *list, struct wire_listed *client)
 {
+    wire_list_add_removed(list, &client->key);
     list->count--;
     memmove(client, client + 1, (size_t)(list->clients + list->count - client) * sizeof *client);
-}
-
-/* Returns true if the cluster has given up its credentials, and this directory is a new one. */
-static bool begins_anew(const struct ring *self)
-{
-    for (size_t i = 0; i < self->own.count; i++) {
-        if (wire_access_find(&self->log.access, &self->own.clients[i].key) != NULL)
-            return false;
-    }
-    return self->own.version == 0 && self->own.count > 0 && !self->log.access.is_required;
-}
-
-/* A client that was removed by a copy to the nodes stays removed. Only a file with a version proves
- * that: any other may be older than the client. */
-static void follow_nodes_file(struct ring *self)
-{
-    struct wire_list file = read_list(self, before);
-    struct wire_list admitted = wire_access_merge(&self->log.access, &file);
-    const bool proves = file.version != 0 && file.cluster == self->log.access.cluster;
-    for (size_t i = 0; proves && i < self->in_force.count; i++) {
-        const struct wire_listed *client = &self->in_force.clients[i];
-        struct wire_listed *listed = wire_list_find_name(&self->list, client->name);
-        if (listed != NULL && wire_key_equal(&listed->key, &client->key) &&
-            wire_list_find(&admitted, &client->key) == NULL)
-            drop_client(&self->list, listed);
-    }
-    wire_list_free(&admitted);
-    wire_list_free(&file);
-}
-
-/* A directory without a version may be older than any removal, so the managers' list replaces its
- * own. */
-static void take_managers_list(struct ring *self)
-{
-    const struct wire_access *access = &self->log.access;
-    if (self->list.version != 0 && self->list.cluster != access->cluster)
-        wire_say_die(WIRE_EXIT_IDENTITY,
-                     "'%s/clients' is of cluster %016" PRIx64 ", expected %016" PRIx64 "; for this "
-                     "cluster, use a copy of the directory without that file's line `#!version`",
-                     self->directory, self->list.cluster, access->cluster);
-    self->in_force = wire_access_clients(access);
-    if (begins_anew(self))
-        return;
-    struct wire_list merged = self->list.version == 0 ? wire_access_clients(access)
-                                                      : wire_access_merge(access, &self->list);
-    wire_list_free(&self->list);
-    self->list = merged;
-    if (before != NULL)
-        follow_nodes_file(self);
-}
-
-/* Speaks with the cluster's own key, since the command may replace admin.key. Returns NULL if the
- * managers keep the list or can begin to, else why not. needs_answer: their silence ends the
- * process. */
-static const char *consult(struct ring *self, bool needs_answer)
-{
-    char path[PATH_MAX];
-    wire_keys_set_default(self->cluster);
-    const char *problem = keys_log_read(&self->log, needs_answer ? ADMIN_MANAGERS_MS : GLANCE_MS);
-    if (problem != NULL && problem != admin_unknown_call && needs_answer)
-        wire_say_die(WIRE_EXIT_FAILED,
-                     "%s; nothing was changed. To do without the managers, leave out "
-                     "--manager_addrs and MADKV_MANAGER_ADDRS, and copy %s/clients to the nodes",
-                     problem, self->directory);
-    if (self->log.access.version > 0) {
-        take_managers_list(self);
-    } else {
-        path_of(self, KEY_FILES_LIST, "", path);
-        self->in_force = read_list(self, before != NULL ? before : path);
-        if (problem == admin_unknown_call)
-            problem = "the managers are of an older version";
-        else if (problem == NULL)
-            problem = keys_log_prepare(&self->log, &self->in_force);
-    }
-    self->is_logged = problem == NULL;
-    return problem;
 }
 
 /* Loads the directory for `add` or `remove`. Returns NULL, or why only the directory can change
  * although the managers were given. */
 static const char *load_to_change(struct ring *self)
 {
-    load(self);
-    return self->admin->managers.count == 0 ? NULL : consult(self, self->list.version != 0);
-}
-
-/* The managers first get the clients that were in force, so that they know the removed keys. */
-static void save_list(struct ring *self)
-{
-    struct wire_writer changes = {0};
-    if (self->is_logged) {
-        if (self->log.access.version == 0)
-            keys_log_put(&self->log, &self->in_force);
-        keys_log_compare(&self->in_force, &self->list, &changes);
-        if (changes.size > 0)
-            keys_log_put(&self->log, &self->list);
-        wire_list_free(&self->list);
-        self->list = wire_access_clients(&self->log.access);
-    }
-    wire_writer_free(&changes);
-    write_list(self);
+    ring_load(self);
+    return self->admin->managers.count == 0 ? NULL : ring_consult(self, self->list.version != 0);
 }
 
 /* Returns an exit status. */
@@ -310,35 +121,56 @@ static void warn_if_unlogged(const char *why)
 
 /* --- new, add, remove ------------------------------------------------------------------------- */
 
-/* A listed client whose file is here keeps its key. Any other client gets a new one, so that a
- * revoked or lost key never returns. Returns true if the client kept its key. */
-static bool add_client(struct ring *self, const char *name, enum wire_right right)
+/* Returns the client's file if it is here and has the listed key, else NULL. */
+static struct wire_keys *read_listed(struct ring *self, const struct wire_listed *client)
 {
-    struct wire_listed *listed = wire_list_find_name(&self->list, name), client = {.right = right};
-    bool keeps = listed != NULL && !is_missing(self, name, ".key");
-    struct wire_keys *keys = keeps ? read_keys(self, name, false) : wire_keys_new();
-    const struct wire_access_entry *known =
-        wire_access_find(&self->log.access, &keys->ways[0].own.public);
-    keeps = keeps && (known == NULL || !known->is_removed);
-    /* A new key would revoke the one in use, of which this directory knows nothing. */
-    if (listed != NULL && wire_list_find(&self->own, &listed->key) == NULL &&
-        !wire_key_equal(&listed->key, &keys->ways[0].own.public))
-        wire_flags_fail(self->admin->program, NULL, name,
-                        "a new name, or the directory that made this client's key; to replace that "
-                        "key, remove the client first");
-    if (!keeps)
-        wire_key_pair_make(&keys->ways[0].own);
-    write_client(self, name, keys);
+    struct wire_keys *keys =
+        ring_lacks(self, client->name, ".key") ? NULL : ring_read_keys(self, client->name, false);
+    if (keys != NULL && !wire_key_equal(&keys->ways[0].own.public, &client->key))
+        wire_keys_free(&keys);
+    return keys;
+}
+
+/* A listed client keeps its key. Any other client gets a new one, so that a removed key never
+ * returns. Returns what became of the key file, in words. */
+static const char *add_client(struct ring *self, const char *name, enum wire_right right)
+{
+    static char outcome[PATH_MAX + 2 * WIRE_KEYS_NAME_BYTES];
+    struct wire_listed client = {.right = right, .date = (uint64_t)(client_date() / WIRE_MS)};
+    struct wire_listed *listed = wire_list_find_name(&self->list, name);
+    const bool keeps = listed != NULL && !replaces;
+    struct wire_keys *keys = keeps ? read_listed(self, listed) : wire_keys_new();
     snprintf(client.name, sizeof client.name, "%s", name);
     snprintf(client.prefix, sizeof client.prefix, "%s", prefix == NULL ? "" : prefix);
-    client.key = keys->ways[0].own.public;
-    if (listed != NULL)
+    if (keeps) {
+        client.key = listed->key;
+        client.date = client.date > listed->date ? client.date : listed->date + 1;
+        if (keys == NULL && wire_listed_equal(listed, &client)) /* the operator wants a key file */
+            wire_flags_fail(self->admin->program, NULL, name,
+                            "a new name, another right or --replace_key: this client has that "
+                            "right already, and its key is not in '%s'",
+                            self->directory);
         *listed = client;
-    else
+    } else {
+        wire_key_pair_make(&keys->ways[0].own);
+        client.key = keys->ways[0].own.public;
+        if (listed != NULL)
+            remove_client(&self->list, listed);
         wire_list_add(&self->list, &client);
-    save_list(self);
+    }
+    snprintf(outcome, sizeof outcome, "kept the key of %s", name);
+    if (keys != NULL) {
+        ring_write_client(self, name, keys);
+        snprintf(outcome, sizeof outcome, "%s %s/%s.key", keeps ? "kept" : "made", self->directory,
+                 name);
+    }
     wire_keys_free(&keys);
-    return keeps;
+    ring_save(self);
+    listed = wire_list_find_name(&self->list, name);
+    if (listed == NULL || !wire_listed_equal(listed, &client))
+        wire_say_die(WIRE_EXIT_FAILED, "another command has just changed %s; see `keys list`",
+                     name);
+    return outcome;
 }
 
 static void put_new_pair_first(struct ring *self)
@@ -348,7 +180,7 @@ static void put_new_pair_first(struct ring *self)
     cluster->count++;
     wire_key_pair_make(&cluster->ways[0].own);
     cluster->ways[0].cluster = cluster->ways[0].own.public;
-    write_keys(self, "cluster", cluster);
+    ring_write_keys(self, "cluster", cluster);
 }
 
 static int run_new(struct ring *self, char **arguments)
@@ -357,18 +189,18 @@ static int run_new(struct ring *self, char **arguments)
     if (mkdir(self->directory, 0755) != 0 && errno != EEXIST)
         wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be made: %s", self->directory,
                      strerror(errno));
-    lock(self);
-    if (!is_missing(self, KEY_FILES_LIST, ""))
+    ring_lock(self);
+    if (!ring_lacks(self, KEY_FILES_LIST, ""))
         wire_say_die(WIRE_EXIT_IDENTITY,
                      "'%s' has keys already; give another directory, or renew them with "
                      "`madkv-admin keys rotate`",
                      self->directory);
-    if (is_missing(self, KEY_FILES_CLUSTER, "")) {
+    if (ring_lacks(self, KEY_FILES_CLUSTER, "")) {
         self->cluster = wire_keys_new();
         self->cluster->is_node = true;
         put_new_pair_first(self);
     } else {
-        self->cluster = read_keys(self, "cluster", true);
+        self->cluster = ring_read_keys(self, "cluster", true);
     }
     add_client(self, "admin", WIRE_RIGHT_ADMIN);
     return tell(
@@ -394,6 +226,26 @@ static void judge_prefix(const struct ring *self, const char *name, enum wire_ri
         wire_flags_fail(program, NULL, "admin", "read or write, the rights that take a --prefix");
 }
 
+static void warn_of_prefix(const struct ring *self, const struct wire_listed *client)
+{
+    if (strchr(client->prefix, '*') != NULL)
+        wire_warn("a prefix is no pattern: '%s' covers only keys that have this very `*`",
+                  client->prefix);
+    for (size_t i = 0; i < self->list.count; i++) {
+        const struct wire_listed *other = &self->list.clients[i];
+        const bool is_wider = strlen(client->prefix) < strlen(other->prefix);
+        const struct wire_listed *wide = is_wider ? client : other,
+                                 *narrow = is_wider ? other : client;
+        const size_t size = strlen(wide->prefix);
+        if (size > 0 && narrow->prefix[size] != '\0' &&
+            strncmp(wide->prefix, narrow->prefix, size) == 0) {
+            wire_warn("the prefix '%s' of %s also covers all keys of %s, whose prefix is '%s'",
+                      wide->prefix, wide->name, narrow->name, narrow->prefix);
+            return;
+        }
+    }
+}
+
 static int run_add(struct ring *self, char **arguments)
 {
     const char *name = arguments[0];
@@ -408,17 +260,17 @@ static int run_add(struct ring *self, char **arguments)
     judge_prefix(self, name, right);
     if (prefix != NULL && self->admin->managers.count > 0 && !keys_nodes_know_prefixes(self->admin))
         return WIRE_EXIT_FAILED;
-    bool keeps = add_client(self, name, right);
+    const char *outcome = add_client(self, name, right);
     const struct wire_listed *listed = wire_list_find_name(&self->list, name);
+    warn_of_prefix(self, listed);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
-        return tell(self, "%s %s/%s.key, with the right %s; copy %s/clients to the nodes",
-                    keeps ? "kept" : "made", self->directory, name, right_text(listed),
-                    self->directory);
+        return tell(self, "%s, with the right %s; run `apply`, or copy %s/clients to the nodes",
+                    outcome, right_text(listed), self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
         return WIRE_EXIT_UNHEALTHY;
-    return tell(self, "%s %s/%s.key, with the right %s; all nodes that answer admit it",
-                keeps ? "kept" : "made", self->directory, name, right_text(listed));
+    return tell(self, "%s, with the right %s; all nodes that answer admit it", outcome,
+                right_text(listed));
 }
 
 /* Returns true if the managers have or had a client of that name. */
@@ -439,15 +291,17 @@ static int run_remove(struct ring *self, char **arguments)
     if (listed == NULL && !was_logged(self, name))
         wire_flags_fail(self->admin->program, NULL, name, "a name in '%s/clients'",
                         self->directory);
-    if (unlink(path_of(self, name, ".key", path)) != 0 && errno != ENOENT)
+    if (unlink(ring_path(self, name, ".key", path)) != 0 && errno != ENOENT)
         wire_say_die(WIRE_EXIT_STORAGE, "'%s' cannot be removed: %s", path, strerror(errno));
     if (listed != NULL)
-        drop_client(&self->list, listed);
-    save_list(self);
+        remove_client(&self->list, listed);
+    ring_save(self);
     warn_if_unlogged(unlogged);
     if (!self->is_logged)
-        return tell(self, "removed %s; its key works until you copy %s/clients to the nodes", name,
-                    self->directory);
+        return tell(
+            self,
+            "removed %s; its key works until you run `apply`, or copy %s/clients to the nodes",
+            name, self->directory);
     if (await_nodes(self) != WIRE_EXIT_OK)
         return WIRE_EXIT_UNHEALTHY;
     return tell(self, "removed %s; all nodes that answer refuse its key", name);
@@ -482,6 +336,8 @@ static void show_sync(const struct ring *self, struct span changes)
     struct wire_writer taken = {0}, text = {0};
     struct json json = {.out = &text};
     keys_log_compare(&self->own, &self->list, &taken);
+    if (ring_has_dropped_pair(self))
+        wire_write_raw(&taken, span_text("drop the cluster's old key\n"));
     json_open(&json, '{');
     show_changes(self, &json, "cluster", changes);
     show_changes(self, &json, "directory", wire_writer_span(&taken));
@@ -492,48 +348,37 @@ static void show_sync(const struct ring *self, struct span changes)
     wire_writer_free(&taken);
 }
 
-/* A directory without a version may lack a client because it is old, or because the operator has
- * removed the client. An empty one is neither. */
-static void judge_lacking(const struct ring *self)
-{
-    for (size_t i = 0; self->own.version == 0 && self->own.count > 0 && i < self->list.count; i++) {
-        const struct wire_listed *client = &self->list.clients[i];
-        if (wire_list_find(&self->own, &client->key) == NULL)
-            wire_say_die(
-                WIRE_EXIT_IDENTITY,
-                "'%s/clients' has no line `#!version`, and lacks the key of %s, which the "
-                "cluster admits; remove that client with `keys remove` and the managers' "
-                "addresses, or cut the file down to its line `end` to get the cluster's list",
-                self->directory, client->name);
-    }
-}
-
-/* With --before and no change, the managers do not begin a list: they could not go back to an older
- * version afterwards. */
+/* Without the managers, it only merges the nodes' file into the directory. */
 static int run_sync(struct ring *self, char **arguments)
 {
     char path[PATH_MAX];
     struct wire_writer changes = {0};
+    const bool has_managers = self->admin->managers.count > 0;
     (void)arguments;
-    require_managers(self);
-    load(self);
-    const char *unlogged = consult(self, true);
-    judge_lacking(self);
-    if (keys_log_compare(&self->in_force, &self->list, &changes) &&
+    if (before == NULL)
+        require_managers(self);
+    ring_load(self);
+    const char *unlogged = ring_consult(self, has_managers);
+    ring_refuse_unknown_age(self);
+    if (keys_log_compare(&self->in_force, &self->list, &changes) && has_managers &&
         !keys_nodes_know_prefixes(self->admin))
         wire_say_die(WIRE_EXIT_FAILED, "nothing was changed");
     show_sync(self, wire_writer_span(&changes));
-    bool is_idle = before != NULL && changes.size == 0 && self->log.access.version == 0;
+    const bool is_idle = before != NULL && changes.size == 0 && self->log.access.version == 0;
     wire_writer_free(&changes);
-    if (is_dry || is_idle)
+    if (is_dry)
         return WIRE_EXIT_OK;
-    if (unlogged != NULL) {
-        wire_say("the managers cannot keep the list yet: %s; copy %s to the nodes", unlogged,
-                 path_of(self, KEY_FILES_LIST, "", path));
-        return WIRE_EXIT_UNHEALTHY;
-    }
-    save_list(self);
-    return await_nodes(self);
+    self->is_logged &= !is_idle; /* a list would keep the managers from going back to 0.2.0 */
+    if (self->is_logged || self->own.has_history || self->in_force.has_history ||
+        self->own.count == 0)
+        ring_save(self);
+    if (is_idle || !has_managers)
+        return WIRE_EXIT_OK;
+    if (unlogged == NULL)
+        return await_nodes(self);
+    wire_say("the managers cannot keep the list yet: %s; copy %s to the nodes", unlogged,
+             ring_path(self, KEY_FILES_LIST, "", path));
+    return WIRE_EXIT_UNHEALTHY;
 }
 
 /* Returns NULL, or why credentials cannot be required. */
@@ -565,9 +410,10 @@ static int run_mode(struct ring *self, char **arguments)
         problem = is_required ? judge_required(self) : NULL;
     if (problem == NULL && self->log.access.version > 0) {
         self->list = wire_access_clients(&self->log.access);
-        self->log.is_required = is_required;
-        if (is_required != self->log.access.is_required)
-            keys_log_put(&self->log, &self->list);
+        while (is_required != self->log.access.is_required) {
+            self->log.is_required = is_required;
+            keys_log_order(&self->log, &self->list);
+        }
         problem = keys_log_await(&self->log, false);
     }
     if (problem != NULL)
@@ -578,22 +424,6 @@ static int run_mode(struct ring *self, char **arguments)
 
 /* --- rotate, list, status --------------------------------------------------------------------- */
 
-static void rewrite_clients(struct ring *self)
-{
-    for (size_t i = 0; i < self->list.count; i++) {
-        const char *name = self->list.clients[i].name;
-        if (is_missing(self, name, ".key")) {
-            wire_warn(
-                "'%s/%s.key' is not here; make that client a new key with `madkv-admin keys add`",
-                self->directory, name);
-            continue;
-        }
-        struct wire_keys *client = read_keys(self, name, false);
-        write_client(self, name, client);
-        wire_keys_free(&client);
-    }
-}
-
 static int finish_rotation(struct ring *self)
 {
     if (self->cluster->count == 1)
@@ -602,9 +432,11 @@ static int finish_rotation(struct ring *self)
     use_admin_key(self);
     if (!keys_nodes_have_rotated(self->admin, &self->cluster->ways[0].cluster))
         return WIRE_EXIT_FAILED;
-    self->cluster->count = 1;
-    rewrite_clients(self);
-    write_keys(self, "cluster", self->cluster);
+    ring_consult(self, true);
+    self->is_logged = self->log.access.version > 0; /* a rotation begins no list */
+    if (!ring_has_dropped_pair(self))
+        wire_list_add_removed(&self->list, &self->cluster->ways[1].cluster);
+    ring_save(self);
     return tell(
         self,
         "dropped the old pair; it works until you copy %s/cluster.key to the nodes and restart "
@@ -616,12 +448,14 @@ static int finish_rotation(struct ring *self)
 static int run_rotate(struct ring *self, char **arguments)
 {
     (void)arguments;
-    load(self);
+    ring_load(self);
     if (finishes)
         return finish_rotation(self);
+    ring_consult(self, false);
+    ring_follow_rotation(self);
     if (self->cluster->count == 1)
         put_new_pair_first(self);
-    rewrite_clients(self);
+    ring_rewrite_clients(self);
     return tell(self,
                 "%s/cluster.key has a new pair beside the old one. Copy it to the nodes and "
                 "restart them one by "
@@ -635,10 +469,17 @@ static int run_list(struct ring *self, char **arguments)
     struct wire_writer text = {0};
     struct json json = {.out = &text};
     (void)arguments;
-    load(self);
+    ring_load(self);
+    const char *problem = self->admin->managers.count == 0 ? NULL : ring_consult(self, false);
+    const struct wire_list *shown = self->is_logged ? &self->in_force : &self->own;
+    if (problem != NULL)
+        wire_warn("this is the directory's list, which may not be the cluster's: %s", problem);
+    else if (wire_list_hash(shown) != wire_list_hash(&self->list))
+        wire_warn("'%s' has changes that the cluster lacks; `keys sync` orders them",
+                  self->directory);
     json_open(&json, '{');
-    for (size_t i = 0; i < self->list.count; i++) {
-        const struct wire_listed *client = &self->list.clients[i];
+    for (size_t i = 0; i < shown->count; i++) {
+        const struct wire_listed *client = &shown->clients[i];
         json_text_member(&json, client->name, right_text(client));
         if (!self->admin->json)
             printf("%s %s\n", client->name, right_text(client));
@@ -671,22 +512,29 @@ static const struct {
                {"list", 1, run_list}, {"rotate", 1, run_rotate}, {"status", 0, run_status},
                {"sync", 1, run_sync}, {"mode", 1, run_mode}};
 
+static void require_action(const struct admin *admin, const char *given, const char *action,
+                           const char *flag, bool has_flag)
+{
+    if (has_flag && strcmp(given, action) != 0)
+        wire_flags_fail(admin->program, flag, given, "%s, the action with this flag", action);
+}
+
 static int run(const struct admin *admin, int count, char **arguments)
 {
-    struct ring ring = {
-        .admin = admin, .directory = count > 1 ? arguments[1] : NULL, .log.admin = admin};
+    struct ring ring = {.admin = admin,
+                        .directory = count > 1 ? arguments[1] : NULL,
+                        .before = before,
+                        .is_edited = is_edited,
+                        .log.admin = admin};
     for (size_t i = 0; i < sizeof actions / sizeof actions[0]; i++) {
         if (strcmp(arguments[0], actions[i].name) != 0 || count != 1 + actions[i].count)
             continue;
-        if (finishes && actions[i].run != run_rotate)
-            wire_flags_fail(admin->program, "finish", arguments[0],
-                            "rotate, the action with this flag");
-        if (prefix != NULL && actions[i].run != run_add)
-            wire_flags_fail(admin->program, "prefix", arguments[0],
-                            "add, the action with this flag");
-        if ((is_dry || before != NULL) && actions[i].run != run_sync)
-            wire_flags_fail(admin->program, is_dry ? "dry_run" : "before", arguments[0],
-                            "sync, the action with this flag");
+        require_action(admin, arguments[0], "rotate", "finish", finishes);
+        require_action(admin, arguments[0], "add", "prefix", prefix != NULL);
+        require_action(admin, arguments[0], "add", "replace_key", replaces);
+        require_action(admin, arguments[0], "sync", "dry_run", is_dry);
+        require_action(admin, arguments[0], "sync", "before", before != NULL);
+        require_action(admin, arguments[0], "sync", "edited", is_edited);
         key_files_forbid_dumps();
         int status = actions[i].run(&ring, arguments + 2);
         wire_keys_free(&ring.cluster);
@@ -712,7 +560,8 @@ const struct admin_command admin_keys = {
             "  remove DIR NAME     take a client off the list\n"
             "  sync DIR            give the cluster DIR's changes, and DIR the cluster's\n"
             "  mode MODE           required: no node starts open; optional: its flags decide\n"
-            "  list DIR            check the files, and print each client with its right\n"
+            "  list DIR            print each client with its right; given the managers, the "
+            "cluster's\n"
             "  rotate DIR          give the cluster a new pair; with --finish, drop the old one\n"
             "  status              show which keys each running node and its connections use\n"
             "\n"

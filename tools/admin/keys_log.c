@@ -1,23 +1,27 @@
 #include "tools/admin/keys_log.h"
 
 #include "client/net/ask.h"
+#include "manager/access.h"
+#include "tools/admin/home.h"
 #include "tools/admin/keys_nodes.h"
 #include "tools/admin/retry.h"
 #include "wire/cli/say.h"
 #include "wire/cli/words.h"
 
-enum { AGAIN_MS = 100 };
+enum { AGAIN_MS = 100, ORDER_TRIES = 10 };
 #define SPREAD_TIME (15 * WIRE_SECOND) /* many polls, and an election of the managers */
 
 /* --- the managers ----------------------------------------------------------------------------- */
+
+static const char STALE[] = "other commands keep changing the list of clients; repeat this";
+static const char FULL[] = "the managers' list of clients and removed keys would be larger than "
+                           "1 MiB; let several clients share a key";
 
 /* Frees the bytes. Returns NULL, or what is wrong. */
 static const char *take_answer(struct keys_log *self, struct wire_writer *bytes)
 {
     static const char *const problems[WIRE_ACCESS_VERDICTS] = {
-        [WIRE_ACCESS_STALE] = "another command has just changed the list of clients; repeat this",
-        [WIRE_ACCESS_FULL] = "the managers' list of clients and removed keys would be larger than "
-                             "1 MiB; let several clients share a key"};
+        [WIRE_ACCESS_STALE] = STALE, [WIRE_ACCESS_FULL] = FULL};
     struct wire_access_answer answer;
     wire_access_free(&self->access);
     bool is_sound = wire_access_answer_decode(wire_writer_span(bytes), &answer) == WIRE_OK &&
@@ -29,10 +33,14 @@ static const char *take_answer(struct keys_log *self, struct wire_writer *bytes)
 
 const char *keys_log_read(struct keys_log *self, int64_t timeout_ms)
 {
-    const struct client_service *managers = &self->admin->managers;
+    const struct wire_access_call call = {WIRE_ACCESS_GET, 0, span_text(WIRE_ACCESS_DATES)};
+    struct admin_home_managers managers;
     struct wire_writer body = {0}, answer = {0};
-    wire_access_call_encode(&(struct wire_access_call){.op = WIRE_ACCESS_GET}, &body);
-    enum wire_error error = client_ask(managers->texts, managers->count, WIRE_CALL_READ,
+    const char *problem = admin_home_find_managers(self->admin, &managers);
+    if (problem != NULL)
+        return problem;
+    wire_access_call_encode(&call, &body);
+    enum wire_error error = client_ask(managers.addresses, managers.count, WIRE_CALL_READ,
                                        wire_writer_span(&body), timeout_ms, &answer);
     wire_writer_free(&body);
     if (error == WIRE_OK)
@@ -54,30 +62,94 @@ const char *keys_log_prepare(struct keys_log *self, const struct wire_list *in_f
     if (nodes.unable[0] != '\0')
         return admin_problem("%s has no keys, or is of an older version", nodes.unable);
     if (nodes.other[0] != '\0')
-        return admin_problem("%s has another file `clients`", nodes.other);
+        return admin_problem(
+            "%s has another file `clients`, which `keys sync --before FILE` can merge",
+            nodes.other);
     return NULL;
 }
 
-void keys_log_put(struct keys_log *self, const struct wire_list *list)
+/* Returns the order that these are all clients; the caller frees it. */
+static struct wire_access order_of(const struct keys_log *self, const struct wire_list *list)
 {
-    const uint64_t seen = self->access.version;
-    struct wire_access wanted = {.cluster = self->access.cluster,
-                                 .version = 1 + (seen > self->highest ? seen : self->highest),
-                                 .is_required = self->is_required};
+    struct wire_access wanted = wire_access_of(list);
+    wanted.cluster = self->access.cluster;
+    wanted.version =
+        1 + (self->access.version > self->highest ? self->access.version : self->highest);
+    wanted.is_required = self->is_required;
+    return wanted;
+}
+
+static const char *send_order(struct keys_log *self, enum wire_access_op op, struct wire_list list)
+{
     struct wire_writer encoded = {0}, body = {0}, answer = {0};
-    for (size_t i = 0; i < list->count; i++)
-        wire_access_add(&wanted, &(struct wire_access_entry){.client = list->clients[i]});
-    wire_access_sort(&wanted);
-    wire_access_encode(&wanted, &encoded);
+    list.removed_count = op == WIRE_ACCESS_SET ? list.removed_count : 0;
+    struct wire_access wanted = order_of(self, &list);
+    if (op == WIRE_ACCESS_SET)
+        wire_access_encode(&wanted, &encoded);
+    else
+        wire_access_encode_undated(&wanted, &encoded);
     wire_access_call_encode(
-        &(struct wire_access_call){WIRE_ACCESS_PUT, seen, wire_writer_span(&encoded)}, &body);
-    const char *problem =
-        admin_ask(self->admin, WIRE_CALL_PLAIN, wire_writer_span(&body), ADMIN_QUEST_TIME, &answer);
-    if (problem != NULL || (problem = take_answer(self, &answer)) != NULL)
-        wire_say_die(WIRE_EXIT_FAILED, "%s", problem);
+        &(struct wire_access_call){op, self->access.version, wire_writer_span(&encoded)}, &body);
+    const char *problem = encoded.size > (size_t)WIRE_CHECK_BYTES_MAX
+                              ? FULL
+                              : admin_ask(self->admin, WIRE_CALL_PLAIN, wire_writer_span(&body),
+                                          ADMIN_QUEST_TIME, &answer);
     wire_access_free(&wanted);
     wire_writer_free(&encoded);
     wire_writer_free(&body);
+    return problem != NULL ? problem : take_answer(self, &answer);
+}
+
+/* Returns true if a PUT cannot lead to that list. */
+static bool needs_set(const struct wire_access *old, const struct wire_access *next)
+{
+    for (size_t i = 0; i < next->count; i++) {
+        const struct wire_access_entry *entry = &next->entries[i];
+        if (entry->client.date != 0 ||
+            (entry->is_removed && !wire_access_find(old, &entry->client.key)))
+            return true;
+    }
+    return false;
+}
+
+/* The first SET needs all managers at this version, and room for dates. A removal must not wait for
+ * either, so a PUT takes its place. */
+static const char *try_order(struct keys_log *self, const struct wire_list *list)
+{
+    struct wire_access wanted = order_of(self, list), next;
+    const bool differs = access_build(&self->access, &wanted, &next);
+    const bool sets = needs_set(&self->access, &next), is_required = self->is_required;
+    wire_access_free(&wanted);
+    wire_access_free(&next);
+    if (!differs && self->access.version > 0)
+        return NULL;
+    const char *problem = sets ? send_order(self, WIRE_ACCESS_SET, *list) : admin_unknown_call;
+    if (problem != admin_unknown_call && problem != FULL)
+        return problem;
+    self->is_required = is_required;
+    return send_order(self, WIRE_ACCESS_PUT, *list);
+}
+
+static void merge_answer(const struct keys_log *self, struct wire_list *list)
+{
+    struct wire_list merged = wire_access_merge(&self->access, list, WIRE_TRUST_DATES);
+    wire_list_free(list);
+    *list = merged;
+}
+
+void keys_log_order(struct keys_log *self, struct wire_list *list)
+{
+    const char *problem = STALE;
+    list->cluster = self->access.cluster;
+    list->version = self->access.version;
+    for (int i = 0; i < ORDER_TRIES && problem == STALE && list->cluster == self->access.cluster;
+         i++) {
+        problem = try_order(self, list);
+        if (list->cluster == self->access.cluster)
+            merge_answer(self, list);
+    }
+    if (problem != NULL)
+        wire_say_die(WIRE_EXIT_FAILED, "%s", problem);
 }
 
 /* --- the nodes -------------------------------------------------------------------------------- */
@@ -129,4 +201,24 @@ bool keys_log_compare(const struct wire_list *old, const struct wire_list *list,
             wire_write_format(lines, "remove %s\n", old->clients[i].name);
     }
     return has_prefix;
+}
+
+void keys_log_warn_of_conflicts(const struct wire_list *file, const struct wire_list *list,
+                                const char *path)
+{
+    for (size_t i = 0; i < file->count; i++) {
+        const struct wire_listed *asked = &file->clients[i];
+        const struct wire_listed *client = wire_list_find_name(list, asked->name);
+        if (client == NULL || wire_listed_equal(asked, client) ||
+            wire_list_is_removed(list, &asked->key))
+            continue;
+        if (!wire_key_equal(&asked->key, &client->key))
+            wire_warn("%s keeps its key, though '%s' has another one for it; only `keys add "
+                      "--replace_key` replaces a key",
+                      asked->name, path);
+        else if (asked->date > client->date)
+            wire_warn("%s keeps the right that an undated order gave it, though '%s' has another "
+                      "one; to change it, repeat `keys add`",
+                      asked->name, path);
+    }
 }

@@ -1,4 +1,4 @@
-/* madkv-admin lease, through which madkv-cluster holds the lease for `apply`; and the note of a
+/* madkv-admin lease, through which madkv-cluster holds the operators' lease; and the note of a
  * backup. */
 #include "tools/admin/notes.h"
 
@@ -62,12 +62,13 @@ static struct wire_note_call call_of(const struct admin *admin, int count, char 
 }
 
 /* notes: NULL if the managers cannot keep a lease, or not for this key. */
-static void print_json(const struct wire_notes *notes)
+static void print_json(const struct wire_notes *notes, bool is_denied)
 {
     struct wire_writer out = {0};
     struct json json = {.out = &out};
     json_open(&json, '{');
     json_bool_member(&json, "is_offered", notes != NULL);
+    json_bool_member(&json, "is_denied", is_denied);
     if (notes != NULL) {
         json_number_member(&json, "turn", notes->turn);
         json_text_member(&json, "holder", notes->turn == 0 ? NULL : notes->holder);
@@ -85,7 +86,8 @@ static int run(const struct admin *admin, int count, char **arguments)
     const char *problem = ask(admin, &call, &notes);
     if (admin->json &&
         (problem == NULL || problem == admin_unknown_call || client_ask_refusal() != NULL))
-        print_json(problem == NULL ? &notes : NULL);
+        print_json(problem == NULL ? &notes : NULL,
+                   problem != NULL && problem != admin_unknown_call);
     if (problem == NULL && count > 0 && strcmp(notes.holder, call.holder) != 0)
         problem = notes.turn == 0 ? "the lease was never taken"
                                   : admin_problem("the lease belongs to %s", notes.holder);
@@ -110,10 +112,10 @@ const struct admin_command admin_lease = {
     .name = "lease",
     .arguments = "[take|free HOLDER]",
     .argument_max = 2,
-    .purpose = "show, take or free the lease that lets one `madkv-cluster apply` run at a time",
-    .more = "`apply` takes the lease by itself. Others get it once they have asked every second "
-            "for 30 s\n"
-            "in which its holder has not taken it again.\n"
+    .purpose =
+        "show, take or free the lease that lets one `madkv-cluster` at a time change a cluster",
+    .more = "`madkv-cluster` takes the lease by itself. Others get it once they have asked every\n"
+            "second for 30 s in which its holder has not taken it again.\n"
             "It keeps out only those that ask for it: other commands go on.",
     .flags = flags,
     .flag_count = sizeof flags / sizeof flags[0],

@@ -54,38 +54,141 @@ static int compare_names(const void *one, const void *other)
     return strcmp(left->name, right->name);
 }
 
-/* The clients that this version or a later one has listed or changed, by name. */
-static struct wire_list clients_since(const struct wire_access *access, uint64_t version)
+static void sort_names(struct wire_list *list)
 {
-    struct wire_list list = {.cluster = access->cluster, .version = access->version};
-    for (size_t i = 0; i < access->count; i++) {
-        if (!access->entries[i].is_removed && access->entries[i].version >= version)
-            wire_list_add(&list, &access->entries[i].client);
-    }
-    if (list.count > 0)
-        qsort(list.clients, list.count, sizeof *list.clients, compare_names);
-    return list;
+    if (list->count > 0)
+        qsort(list->clients, list->count, sizeof *list->clients, compare_names);
+}
+
+uint64_t wire_access_date(const struct wire_access_entry *entry)
+{
+    return entry->client.date != 0 ? entry->client.date : entry->version;
 }
 
 struct wire_list wire_access_clients(const struct wire_access *access)
 {
-    return clients_since(access, 0);
+    return wire_access_merge(access, &(struct wire_list){0}, WIRE_TRUST_DATES);
 }
 
-struct wire_list wire_access_merge(const struct wire_access *access, const struct wire_list *file)
+struct wire_access wire_access_of(const struct wire_list *list)
 {
-    const uint64_t known = file->cluster == access->cluster ? file->version : 0;
-    struct wire_list list = clients_since(access, known + 1);
-    const size_t later = list.count;
-    for (size_t i = 0; i < file->count; i++) {
-        const struct wire_listed *client = &file->clients[i];
-        const struct wire_access_entry *entry = wire_access_find(access, &client->key);
-        if (entry != NULL && (entry->is_removed || entry->version > known))
-            continue;
-        if (later == 0 || !bsearch(client, list.clients, later, sizeof *client, compare_names))
-            wire_list_add(&list, client);
+    struct wire_access access = {.cluster = list->cluster, .version = list->version};
+    struct wire_access_entry removed = {.client = {.name = "removed", .right = WIRE_RIGHT_READ},
+                                        .is_removed = true};
+    for (size_t i = 0; i < list->count; i++)
+        wire_access_add(&access, &(struct wire_access_entry){.client = list->clients[i]});
+    for (size_t i = 0; i < list->removed_count; i++) {
+        removed.client.key = list->removed[i];
+        wire_access_add(&access, &removed);
     }
-    return list;
+    wire_access_sort(&access);
+    return access;
+}
+
+bool wire_access_is_source(const struct wire_access *access, const struct wire_list *file)
+{
+    return file->version != 0 && file->cluster == access->cluster;
+}
+
+struct merge {
+    const struct wire_access *access; /* the managers' list */
+    const struct wire_list *file;     /* the file */
+    enum wire_access_trust trust;     /* in that file */
+    struct wire_list list;            /* the result so far */
+};
+
+/* Returns true if the file was made from the entry as it is now, so a difference is an edit. */
+static bool has_seen(const struct merge *self, const struct wire_access_entry *entry)
+{
+    return self->trust == WIRE_TRUST_ALL || (wire_access_is_source(self->access, self->file) &&
+                                             entry->version <= self->file->version);
+}
+
+static bool is_left_to_file(const struct merge *self, const struct wire_access_entry *entry)
+{
+    return self->trust == WIRE_TRUST_UNORDERED && entry->version == 0;
+}
+
+/* An order without a date may be later than any date in the file. */
+static bool is_later(const struct merge *self, const struct wire_listed *line,
+                     const struct wire_access_entry *entry)
+{
+    const bool is_of_other =
+        self->file->version != 0 && !wire_access_is_source(self->access, self->file);
+    const bool compares =
+        entry->client.date > WIRE_LIST_VERSION_MAX || entry->version == 0 || is_of_other;
+    return compares && line->date > wire_access_date(entry);
+}
+
+static bool has_name(const struct wire_access *access, const char *name)
+{
+    for (size_t i = 0; i < access->count; i++) {
+        if (!access->entries[i].is_removed && strcmp(access->entries[i].client.name, name) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* line: the file's client with the entry's key; NULL: it has none. */
+static struct wire_listed choose(const struct merge *self, const struct wire_access_entry *entry,
+                                 const struct wire_listed *line)
+{
+    struct wire_listed client = entry->client;
+    const uint64_t date = client.date = wire_access_date(entry);
+    if (line == NULL || (wire_listed_equal(line, &client) && line->date <= WIRE_LIST_VERSION_MAX) ||
+        (strcmp(line->name, client.name) != 0 && has_name(self->access, line->name)))
+        return client;
+    if (has_seen(self, entry) && !wire_listed_equal(line, &client)) {
+        client = *line;
+        client.date = line->date > date ? line->date : date + 1;
+    } else if (is_later(self, line, entry) || (is_left_to_file(self, entry) && line->date == 0)) {
+        client = *line;
+    }
+    return client;
+}
+
+static void merge_entry(struct merge *self, const struct wire_access_entry *entry,
+                        const struct wire_access_entry *line)
+{
+    if (entry->is_removed || (line != NULL ? line->is_removed : has_seen(self, entry))) {
+        wire_list_add_removed(&self->list, &entry->client.key);
+    } else if (line != NULL || !is_left_to_file(self, entry)) {
+        const struct wire_listed client = choose(self, entry, line == NULL ? NULL : &line->client);
+        wire_list_add(&self->list, &client);
+    }
+}
+
+/* Takes a key that the list never had. Without a date or a version, it may have been removed before
+ * the managers kept a list. named: how many of the result's clients are sorted. */
+static void merge_new(struct merge *self, const struct wire_access_entry *line, size_t named)
+{
+    const struct wire_listed *client = &line->client;
+    const bool counts =
+        self->trust != WIRE_TRUST_DATES || client->date != 0 || self->file->version != 0;
+    if (line->is_removed)
+        wire_list_add_removed(&self->list, &client->key);
+    else if (counts && (named == 0 ||
+                        !bsearch(client, self->list.clients, named, sizeof *client, compare_names)))
+        wire_list_add(&self->list, client);
+}
+
+struct wire_list wire_access_merge(const struct wire_access *access, const struct wire_list *file,
+                                   enum wire_access_trust trust)
+{
+    struct merge self = {
+        access, file, trust, {.cluster = access->cluster, .version = access->version}};
+    struct wire_access lines = wire_access_of(file);
+    for (size_t i = 0; i < access->count; i++)
+        merge_entry(&self, &access->entries[i],
+                    wire_access_find(&lines, &access->entries[i].client.key));
+    sort_names(&self.list);
+    for (size_t i = 0, named = self.list.count; i < lines.count; i++) {
+        if (wire_access_find(access, &lines.entries[i].client.key) == NULL)
+            merge_new(&self, &lines.entries[i], named);
+    }
+    sort_names(&self.list);
+    wire_access_free(&lines);
+    return self.list;
 }
 
 /* --- codecs ----------------------------------------------------------------------------------- */
@@ -103,7 +206,7 @@ static void code_entry(struct wire_codec codec, struct wire_access_entry *entry)
 {
     struct wire_listed *client = &entry->client;
     struct span key = span_of(client->key.bytes, WIRE_KEYS_KEY_BYTES);
-    wire_code_array(codec, 6);
+    const uint32_t values = wire_code_any_array(codec, 6 + (client->date != 0));
     wire_code_bin(codec, &key, WIRE_KEYS_KEY_BYTES);
     WIRE_EXPECT(codec, key.size == WIRE_KEYS_KEY_BYTES);
     if (codec.reads && key.size > 0)
@@ -113,6 +216,9 @@ static void code_entry(struct wire_codec codec, struct wire_access_entry *entry)
     code_text(codec, client->prefix, sizeof client->prefix);
     WIRE_CODE_UINT(codec, entry->version, WIRE_LIST_VERSION_MAX);
     wire_code_bool(codec, &entry->is_removed);
+    if (values > 6)
+        wire_code_u64(codec, &client->date);
+    WIRE_EXPECT(codec, values == 6U + (client->date != 0));
     WIRE_EXPECT(codec, wire_list_name_ok(span_text(client->name)));
     WIRE_EXPECT(codec, client->right >= WIRE_RIGHT_READ);
     WIRE_EXPECT(codec, client->prefix[0] == '\0' || (client->right != WIRE_RIGHT_ADMIN &&
@@ -126,12 +232,25 @@ static void code_head(struct wire_codec codec, struct wire_access *access)
     wire_code_bool(codec, &access->is_required);
 }
 
-void wire_access_encode(const struct wire_access *access, struct wire_writer *out)
+static void encode(const struct wire_access *access, bool has_dates, struct wire_writer *out)
 {
     code_head(wire_writing(out), (struct wire_access *)access);
     wire_write_array(out, (uint32_t)access->count);
-    for (size_t i = 0; i < access->count; i++)
-        code_entry(wire_writing(out), &access->entries[i]);
+    for (size_t i = 0; i < access->count; i++) {
+        struct wire_access_entry entry = access->entries[i];
+        entry.client.date = has_dates ? entry.client.date : 0;
+        code_entry(wire_writing(out), &entry);
+    }
+}
+
+void wire_access_encode(const struct wire_access *access, struct wire_writer *out)
+{
+    encode(access, true, out);
+}
+
+void wire_access_encode_undated(const struct wire_access *access, struct wire_writer *out)
+{
+    encode(access, false, out);
 }
 
 enum wire_error wire_access_decode(struct span bytes, struct wire_access *access)

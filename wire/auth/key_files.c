@@ -205,26 +205,16 @@ bool key_files_write(const char *path, const struct wire_keys *keys,
     return is_done;
 }
 
-/* Drops the comment in the first line and the blanks that align the columns. No list that a reader
- * accepts is shorter, so a client can always be removed from it. */
-static void squeeze(struct wire_writer *text)
-{
-    const uint8_t *comment_end = memchr(text->data, '\n', text->size);
-    size_t size = 0;
-    for (size_t i = (size_t)(comment_end - text->data) + 1; i < text->size; i++) {
-        if (text->data[i] != ' ' || text->data[size - 1] != ' ')
-            text->data[size++] = text->data[i];
-    }
-    text->size = size;
-}
-
+/* The short form lets a client be removed from any list that a reader accepts. */
 bool key_files_write_list(const char *path, const struct wire_list *list,
                           char problem[WIRE_KEYS_PROBLEM_BYTES])
 {
     struct wire_writer text = {0};
     wire_list_print(list, &text);
-    if (text.size > LIST_BYTES_MAX)
-        squeeze(&text);
+    if (text.size > LIST_BYTES_MAX) {
+        wire_writer_clear(&text);
+        wire_list_print_short(list, &text);
+    }
     bool is_done = text.size <= LIST_BYTES_MAX
                        ? replace(path, wire_writer_span(&text), 0644, problem)
                        : fail(problem, path, "would be larger than 1 MiB, which no node reads; ",

@@ -14,12 +14,10 @@
 #define SECRET "madkv-secret-"
 #define PUBLIC "madkv-public-"
 #define CLUSTER "madkv-cluster-"
-#define PREFIXED "#!prefix "
-#define VERSIONED "#!version "
 #define BASE64 sodium_base64_VARIANT_URLSAFE_NO_PADDING
 
 enum {
-    WORDS_MAX = 5,  /* of a line: one more than any line may have */
+    WORDS_MAX = 6,  /* of a line: one more than any line may have */
     HASH_BITS = 48, /* readers of JSON round larger numbers */
 };
 
@@ -118,7 +116,7 @@ static bool parse_key(struct span word, const char *prefix, struct wire_key *key
 
 static bool is_blank(uint8_t byte)
 {
-    return byte == ' ' || byte == '\t' || byte == '\r';
+    return byte == ' ' || byte == '\t';
 }
 
 /* Skips the byte-order mark that editors on Windows may put before UTF-8. */
@@ -127,12 +125,21 @@ static struct span without_mark(struct span text)
     return has_prefix(text, "\xef\xbb\xbf") ? span_of(text.data + 3, text.size - 3) : text;
 }
 
-/* Takes a line off `text`. Returns how many words stand before its comment. */
+static struct span without_indent(struct span text)
+{
+    while (text.size > 0 && is_blank(text.data[0]))
+        text = span_of(text.data + 1, text.size - 1);
+    return text;
+}
+
+/* Takes a line off `text`, which ends with LF, CR or both. Returns how many words stand before its comment. */
 static size_t take_line(struct span *text, struct span words[WORDS_MAX])
 {
-    const uint8_t *at = text->data, *newline = memchr(at, '\n', text->size);
-    const uint8_t *end = newline != NULL ? newline : at + text->size;
-    size_t taken = (size_t)(end - at) + (newline != NULL), count = 0;
+    size_t taken = 0, count = 0;
+    while (taken < text->size && text->data[taken] != '\n' && text->data[taken] != '\r')
+        taken++;
+    const uint8_t *at = text->data, *end = at + taken;
+    taken += has_prefix(span_of(end, text->size - taken), "\r\n") ? 2 : taken < text->size;
     *text = span_of(at + taken, text->size - taken);
     while (at < end && *at != '#' && count < WORDS_MAX) {
         const uint8_t *begin = at;
@@ -260,25 +267,37 @@ static struct span key_of(const struct wire_listed *client)
     return span_of(client->key.bytes, sizeof client->key.bytes);
 }
 
+/* Returns the cell of the client that has this part, or else the free cell for it. */
+static size_t *find_cell(size_t *cells, size_t size, const struct wire_list *list, struct span part,
+                         struct span (*part_of)(const struct wire_listed *))
+{
+    size_t at = wire_hash(part) % size;
+    while (cells[at] != 0 && !span_equal(part, part_of(&list->clients[cells[at] - 1])))
+        at = (at + 1) % size;
+    return &cells[at];
+}
+
 /* Notes that part of the list's last client. Returns false if an earlier client has the same. */
 static bool note_last(size_t *cells, size_t size, const struct wire_list *list,
                       struct span (*part_of)(const struct wire_listed *))
 {
-    const struct span part = part_of(&list->clients[list->count - 1]);
-    size_t at = wire_hash(part) % size;
-    for (; cells[at] != 0; at = (at + 1) % size) {
-        if (span_equal(part, part_of(&list->clients[cells[at] - 1])))
-            return false;
-    }
-    cells[at] = list->count;
-    return true;
+    size_t *cell = find_cell(cells, size, list, part_of(&list->clients[list->count - 1]), part_of);
+    if (*cell == 0)
+        *cell = list->count;
+    return *cell == list->count;
+}
+
+static uint64_t hash_of(const struct wire_listed *client)
+{
+    const uint64_t hash = wire_hash_seeded(key_of(client), client->right);
+    return client->prefix[0] == '\0' ? hash : wire_hash_seeded(span_text(client->prefix), hash);
 }
 
 /* prefix: no bytes if the client has none. */
 static const char *parse_listed(struct span prefix, const struct span *words, size_t count,
                                 struct wire_list *list, struct seen *seen)
 {
-    struct wire_listed client = {0};
+    struct wire_listed client = {.date = 1}; /* an edit, unless the history has its key */
     if (count > 0 && has_prefix(words[count - 1], SECRET))
         return "holds a secret key, expected a public one; remove the line";
     if (count != 3 || !wire_list_name_ok(words[0]) || !parse_key(words[2], PUBLIC, &client.key))
@@ -306,51 +325,103 @@ static bool parse_number(struct span word, int base, uint64_t *number)
     return end == text + word.size;
 }
 
-/* Takes the line off `text`. */
-static const char *parse_version(struct span *text, struct wire_list *list)
+/* A line of a list. */
+struct line {
+    struct span words[WORDS_MAX]; /* those before its comment; the first one lacks its `#!` */
+    size_t count;                 /* how many */
+    bool is_marked;               /* it begins with `#!` */
+};
+
+static struct line take_list_line(struct span *text)
 {
-    struct span words[WORDS_MAX];
-    *text = span_of(text->data + strlen("#!"), text->size - strlen("#!"));
-    bool is_good = take_line(text, words) == 3 && parse_number(words[1], 16, &list->cluster) &&
-                   parse_number(words[2], 10, &list->version) &&
+    *text = without_indent(*text);
+    struct line line = {.is_marked =
+                            has_prefix(*text, "#!") && text->size > 2 && !is_blank(text->data[2])};
+    if (line.is_marked)
+        *text = span_of(text->data + 2, text->size - 2);
+    line.count = take_line(text, line.words);
+    return line;
+}
+
+static bool has_mark(const struct line *line, const char *mark)
+{
+    return line->is_marked && line->count > 1 && span_equal(line->words[0], span_text(mark));
+}
+
+static const char *parse_version(const struct line *line, struct wire_list *list)
+{
+    bool is_good = line->count == 3 && parse_number(line->words[1], 16, &list->cluster) &&
+                   parse_number(line->words[2], 10, &list->version) &&
                    list->version <= WIRE_LIST_VERSION_MAX;
     return is_good ? NULL : "is not a cluster and a version; copy the list again";
+}
+
+/* Reads all lines but the history. */
+static const char *parse_clients(struct span text, struct wire_list *list, struct seen *seen,
+                                 size_t *number)
+{
+    const char *problem = NULL;
+    bool has_ended = false;
+    for (*number = 0; text.size > 0 && problem == NULL; ++*number) {
+        const struct line line = take_list_line(&text);
+        if (has_mark(&line, "version"))
+            problem = parse_version(&line, list);
+        else if (line.count == 0 || (line.is_marked && !has_mark(&line, "prefix")))
+            continue;
+        else if (has_ended)
+            problem = "follows the line `end`; move it before that line";
+        else if (line.is_marked)
+            problem = parse_listed(line.words[1], line.words + 2, line.count - 2, list, seen);
+        else if (line.count == 1 && span_equal(line.words[0], span_text("end")))
+            has_ended = true;
+        else
+            problem = parse_listed(span_text(""), line.words, line.count, list, seen);
+    }
+    if (problem != NULL || has_ended)
+        return problem;
+    ++*number;
+    return "is missing, expected `end`; copy the whole list again";
+}
+
+/* Dates the list's clients, and finds its removed keys. */
+static const char *parse_history(struct span text, struct wire_list *list, const struct seen *seen,
+                                 size_t *number)
+{
+    for (*number = 1; text.size > 0; ++*number) {
+        const struct line line = take_list_line(&text);
+        struct wire_listed past = {0};
+        uint64_t checksum;
+        if (!has_mark(&line, "key"))
+            continue;
+        if (line.count != 4 || !parse_key(line.words[1], "", &past.key) ||
+            !parse_number(line.words[2], 10, &past.date) ||
+            !parse_number(line.words[3], 16, &checksum))
+            return "is not a key, a date and a checksum; copy the list again";
+        list->has_history = true;
+        const size_t cell = *find_cell(seen->keys, seen->size, list, key_of(&past), key_of);
+        if (cell != 0)
+            list->clients[cell - 1].date =
+                past.date + (checksum != (uint32_t)hash_of(&list->clients[cell - 1]));
+        else if (!wire_list_is_removed(list, &past.key))
+            wire_list_add_removed(list, &past.key);
+    }
+    for (size_t i = 0; !list->has_history && i < list->count; i++)
+        list->clients[i].date = list->version;
+    return NULL;
 }
 
 const char *wire_list_parse(struct span text, struct wire_list *list, size_t *line)
 {
     struct wire_list found = {0};
-    struct span words[WORDS_MAX];
-    const char *problem = NULL;
-    bool has_ended = false;
     /* A client's line is longer than its key. */
     struct seen seen = {.size = 2 * (text.size / sizeof(struct wire_key)) + 1};
     seen.names = wire_calloc(seen.size, sizeof *seen.names);
     seen.keys = wire_calloc(seen.size, sizeof *seen.keys);
-    *line = 0;
-    for (text = without_mark(text); text.size > 0 && problem == NULL; ++*line) {
-        if (has_prefix(text, VERSIONED)) {
-            problem = parse_version(&text, &found);
-            continue;
-        }
-        size_t skip = has_prefix(text, PREFIXED) ? strlen(PREFIXED) : 0;
-        text = span_of(text.data + skip, text.size - skip);
-        size_t count = take_line(&text, words);
-        if (count > 0 && has_ended)
-            problem = "follows the line `end`; move it before that line";
-        else if (count > 0 && skip > 0)
-            problem = parse_listed(words[0], words + 1, count - 1, &found, &seen);
-        else if (count == 1 && span_equal(words[0], span_text("end")))
-            has_ended = true;
-        else if (count > 0)
-            problem = parse_listed(span_text(""), words, count, &found, &seen);
-    }
+    const char *problem = parse_clients(without_mark(text), &found, &seen, line);
+    if (problem == NULL)
+        problem = parse_history(without_mark(text), &found, &seen, line);
     free(seen.names);
     free(seen.keys);
-    if (problem == NULL && !has_ended) {
-        problem = "is missing, expected `end`; copy the whole list again";
-        ++*line;
-    }
     if (problem != NULL)
         wire_list_free(&found);
     else
@@ -358,21 +429,47 @@ const char *wire_list_parse(struct span text, struct wire_list *list, size_t *li
     return problem;
 }
 
-void wire_list_print(const struct wire_list *list, struct wire_writer *out)
+static void print_clients(const struct wire_list *list, bool aligns, struct wire_writer *out)
 {
-    char line[WIRE_KEYS_NAME_BYTES + 2 * WIRE_KEYS_TEXT_BYTES], key[WIRE_KEYS_TEXT_BYTES];
-    wire_write_raw(out, span_text("# The clients of a MadKV cluster: name, right, public key.\n"));
+    char key[WIRE_KEYS_TEXT_BYTES];
     if (list->version != 0)
-        wire_write_format(out, VERSIONED "%016" PRIx64 " %" PRIu64 "\n", list->cluster,
+        wire_write_format(out, "#!version %016" PRIx64 " %" PRIu64 "\n", list->cluster,
                           list->version);
     for (size_t i = 0; i < list->count; i++) {
         const struct wire_listed *client = &list->clients[i];
         if (client->prefix[0] != '\0')
-            wire_write_format(out, PREFIXED "%s ", client->prefix);
-        snprintf(line, sizeof line, "%-15s %-5s %s\n", client->name, wire_right_text(client->right),
-                 wire_key_text(&client->key, key));
-        wire_write_raw(out, span_text(line));
+            wire_write_format(out, "#!prefix %s ", client->prefix);
+        wire_write_format(out, aligns ? "%-15s %-5s %s\n" : "%s %s %s\n", client->name,
+                          wire_right_text(client->right), wire_key_text(&client->key, key));
     }
+}
+
+static void print_past(const struct wire_key *key, uint64_t date, uint32_t checksum,
+                       struct wire_writer *out)
+{
+    char text[WIRE_KEYS_TEXT_BYTES];
+    print_key("", key, text);
+    wire_write_format(out, "#!key %s %" PRIu64 " %" PRIx32 "\n", text, date, checksum);
+}
+
+void wire_list_print(const struct wire_list *list, struct wire_writer *out)
+{
+    wire_write_raw(out, span_text("# The clients of a MadKV cluster: name, right, public key.\n"));
+    print_clients(list, true, out);
+    wire_write_raw(out,
+                   span_text("# Keep the next lines: they tell your edits from an old copy.\n"));
+    for (size_t i = 0; i < list->count; i++) {
+        const struct wire_listed *client = &list->clients[i];
+        print_past(&client->key, client->date, (uint32_t)hash_of(client), out);
+    }
+    for (size_t i = 0; i < list->removed_count; i++)
+        print_past(&list->removed[i], 0, 0, out);
+    wire_write_raw(out, span_text("end\n"));
+}
+
+void wire_list_print_short(const struct wire_list *list, struct wire_writer *out)
+{
+    print_clients(list, false, out);
     wire_write_raw(out, span_text("end\n"));
 }
 
@@ -381,6 +478,22 @@ void wire_list_add(struct wire_list *list, const struct wire_listed *client)
     if ((list->count & (list->count - 1)) == 0) /* the room doubles at each power of two */
         list->clients = wire_realloc(list->clients, (2 * list->count + 1) * sizeof *list->clients);
     list->clients[list->count++] = *client;
+}
+
+void wire_list_add_removed(struct wire_list *list, const struct wire_key *key)
+{
+    if ((list->removed_count & (list->removed_count - 1)) == 0)
+        list->removed = wire_realloc(list->removed, (2 * list->removed_count + 1) * sizeof *key);
+    list->removed[list->removed_count++] = *key;
+}
+
+bool wire_list_is_removed(const struct wire_list *list, const struct wire_key *key)
+{
+    for (size_t i = 0; i < list->removed_count; i++) {
+        if (wire_key_equal(&list->removed[i], key))
+            return true;
+    }
+    return false;
 }
 
 const struct wire_listed *wire_list_find(const struct wire_list *list, const struct wire_key *key)
@@ -404,16 +517,14 @@ struct wire_listed *wire_list_find_name(const struct wire_list *list, const char
 uint64_t wire_list_hash(const struct wire_list *list)
 {
     uint64_t sum = 0;
-    for (size_t i = 0; i < list->count; i++) {
-        const struct wire_listed *client = &list->clients[i];
-        uint64_t hash = wire_hash_seeded(key_of(client), client->right);
-        sum += client->prefix[0] == '\0' ? hash : wire_hash_seeded(span_text(client->prefix), hash);
-    }
+    for (size_t i = 0; i < list->count; i++)
+        sum += hash_of(&list->clients[i]);
     return sum % (UINT64_C(1) << HASH_BITS);
 }
 
 void wire_list_free(struct wire_list *list)
 {
     free(list->clients);
+    free(list->removed);
     *list = (struct wire_list){0};
 }

@@ -7,13 +7,17 @@
  *     clients       NAME RIGHT madkv-public-…     a line for each client
  *                   #!prefix PREFIX NAME RIGHT madkv-public-…     or this one, if it has a prefix
  *                   #!version CLUSTER NUMBER      of the access list that it was made from
+ *                   #!key KEY DATE CHECKSUM       for each key that the list has or has had
  *                   end                           shows that the list is whole
  *
  * A key is 32 bytes of Curve25519 in base64url; `#` begins a comment. No problem that is reported
  * here quotes a file, because the quoted line could hold a secret.
  *
- * Programs that know no prefixes or versions take these lines for comments. So they refuse a client
- * with a prefix, and follow the rest of the list. */
+ * The lines `#!key` are the list's history, which tells a change from an old copy. A key that has
+ * only such a line is removed. A client that lacks one, or does not fit its checksum, was edited.
+ *
+ * Older programs take the lines with `#!` that they do not know for comments. So they refuse a
+ * client with a prefix, and follow the rest of the list. */
 #ifndef MADKV_WIRE_KEYS_H
 #define MADKV_WIRE_KEYS_H
 
@@ -85,6 +89,9 @@ struct wire_listed {
     enum wire_right right;           /* READ, WRITE or ADMIN */
     struct wire_key key;             /* public */
     char prefix[WIRE_PREFIX_BYTES];  /* see wire_prefix_ok; empty: none, as always with ADMIN */
+    /* Of two rights for one key, the one with the later date counts. `keys add` sets milliseconds
+     * since 1970, and an edit adds 1. Without those, it is a version of the access list, or 0. */
+    uint64_t date;
 };
 
 /* The content of `clients`. Zero-initialised is empty. */
@@ -92,10 +99,14 @@ struct wire_list {
     struct wire_listed *clients; /* in the file's order; owned */
     size_t count;                /* how many */
     uint64_t cluster, version;   /* of the access list that it was made from; 0: of none */
+    struct wire_key *removed;    /* the removed keys of clients and of the cluster; owned */
+    size_t removed_count;        /* how many */
+    bool has_history;            /* its file had lines `#!key` */
 };
 
 #define WIRE_LIST_VERSION_MAX UINT32_MAX
 
+/* Compares all but the dates. */
 bool wire_listed_equal(const struct wire_listed *one, const struct wire_listed *other);
 
 /* Returns true if the name can be a file's name: letters, digits, `-` and `_`, and not
@@ -105,7 +116,12 @@ bool wire_list_name_ok(struct span name);
  * *line to the bad line (from 1), and leaves *list untouched. */
 const char *wire_list_parse(struct span text, struct wire_list *list, size_t *line);
 void wire_list_print(const struct wire_list *list, struct wire_writer *out);
+/* Leaves out the history and the padding. No shorter text has the same clients and version. */
+void wire_list_print_short(const struct wire_list *list, struct wire_writer *out);
 void wire_list_add(struct wire_list *list, const struct wire_listed *client);
+/* The key must be neither listed nor removed already. */
+void wire_list_add_removed(struct wire_list *list, const struct wire_key *key);
+bool wire_list_is_removed(const struct wire_list *list, const struct wire_key *key);
 /* NULL: the list has no such client. */
 const struct wire_listed *wire_list_find(const struct wire_list *list, const struct wire_key *key);
 struct wire_listed *wire_list_find_name(const struct wire_list *list, const char *name);

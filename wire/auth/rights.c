@@ -161,6 +161,7 @@ static enum wire_right right_of_access(enum wire_access_op op)
     switch (op) {
     case WIRE_ACCESS_GET:
     case WIRE_ACCESS_PUT:
+    case WIRE_ACCESS_SET:
         return WIRE_RIGHT_ADMIN;
     case WIRE_ACCESS_OPS:
         break;

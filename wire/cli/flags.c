@@ -306,6 +306,8 @@ wire_time wire_flags_seconds(const struct wire_program *program, const char *fla
 static void take_value(const struct wire_program *program, const struct wire_flag *flag,
                        const char *given, bool *seen)
 {
+    if (*seen && flag->is_single)
+        wire_flags_fail(program, flag->name, given, "this flag only once");
     *seen = true;
     if (flag->given != NULL)
         *flag->given = true;

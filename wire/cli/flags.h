@@ -27,6 +27,7 @@ struct wire_flag {
     /* Of a number: returns the digits that a word stands for, or else `given`. May be NULL. */
     const char *(*resolve)(const struct wire_program *program, const char *given);
     bool required;        /* must be given */
+    bool is_single;       /* it is refused if it is given twice */
     bool is_unstored;     /* it counts for this start only: see wire_program.recall */
     bool *given;          /* set when the flag was given; may be NULL */
     const char *variable; /* of the environment: counts where the flag is not given; NULL: none */

@@ -163,10 +163,10 @@ TEST(test_no_cut_list_is_taken)
     struct wire_list list = {0}, read = {0};
     struct wire_writer text = {0};
     size_t line;
-    wire_list_add(
-        &list, &(struct wire_listed){"one", WIRE_RIGHT_READ, client->ways[0].own.public, "one/"});
+    wire_list_add(&list, &(struct wire_listed){"one", WIRE_RIGHT_READ, client->ways[0].own.public,
+                                               "one/", 0});
     wire_list_add(&list,
-                  &(struct wire_listed){"two", WIRE_RIGHT_ADMIN, cluster->ways[0].cluster, ""});
+                  &(struct wire_listed){"two", WIRE_RIGHT_ADMIN, cluster->ways[0].cluster, "", 0});
     wire_list_print(&list, &text);
     for (size_t size = 0; size + 1 < text.size; size++)
         ck_assert_msg(wire_list_parse(span_of(text.data, size), &read, &line) != NULL, "%zu bytes",

@@ -188,7 +188,7 @@ TEST(test_plain_libzmq_gets_in_while_keys_are_optional)
 
 TEST(test_connection_has_its_own_salt_and_ends_with_its_prefix)
 {
-    struct wire_listed client = {"app", WIRE_RIGHT_READ, listed->ways[0].own.public, "app/"};
+    struct wire_listed client = {"app", WIRE_RIGHT_READ, listed->ways[0].own.public, "app/", 0};
     echo(connected(new_dealer(listed), address), 1);
     uint64_t salt = last_client.salt;
     ck_assert(

@@ -44,14 +44,13 @@ static struct wire_listed client_of(char letter)
 }
 
 /* Frees the list. Returns the verdict, or -1 if the machine refuses the command. */
-static int put_list(uint64_t seen, struct wire_access *wanted)
+static int order(enum wire_access_op op, uint64_t seen, struct wire_access *wanted)
 {
     struct wire_writer list = {0}, body = {0}, bytes = {0};
     struct wire_access_answer answer;
     int verdict = -1;
     wire_access_encode(wanted, &list);
-    wire_access_call_encode(
-        &(struct wire_access_call){WIRE_ACCESS_PUT, seen, wire_writer_span(&list)}, &body);
+    wire_access_call_encode(&(struct wire_access_call){op, seen, wire_writer_span(&list)}, &body);
     if (machine.ops->apply(machine.self, &moment, wire_writer_span(&body), &bytes) ==
         WIRE_STATUS_OK) {
         wire_access_free(&answered);
@@ -65,6 +64,11 @@ static int put_list(uint64_t seen, struct wire_access *wanted)
     wire_writer_free(&body);
     wire_writer_free(&bytes);
     return verdict;
+}
+
+static int put_list(uint64_t seen, struct wire_access *wanted)
+{
+    return order(WIRE_ACCESS_PUT, seen, wanted);
 }
 
 static int put(uint64_t seen, const char *letters)
@@ -98,7 +102,7 @@ static const char *admitted(uint64_t cluster, uint64_t version, const char *lett
         const struct wire_listed client = client_of(*letters);
         wire_list_add(&file, &client);
     }
-    const char *found = letters_of(wire_access_merge(&answered, &file));
+    const char *found = letters_of(wire_access_merge(&answered, &file, WIRE_TRUST_UNORDERED));
     wire_list_free(&file);
     return found;
 }
@@ -204,4 +208,108 @@ TEST(test_full_list_refuses_a_client_and_takes_a_removal)
         ck_assert_int_eq(put_list(answered.version, &wanted),
                          counts[i] > FITTING ? WIRE_ACCESS_FULL : WIRE_ACCESS_OK);
     }
+}
+
+/* --- dates and histories ---------------------------------------------------------------------- */
+
+#define DAY(number) ((uint64_t)WIRE_LIST_VERSION_MAX + (uint64_t)(number)*1000)
+
+/* text: a letter for each client, followed by the day of its change, or by `-` if it is removed. */
+static struct wire_list dated(uint64_t version, const char *text)
+{
+    struct wire_list file = {.cluster = CLUSTER, .version = version};
+    for (; *text != '\0'; text += 2) {
+        struct wire_listed client = client_of(text[0]);
+        client.date = DAY(text[1] - '0');
+        if (text[1] == '-')
+            wire_list_add_removed(&file, &client.key);
+        else
+            wire_list_add(&file, &client);
+    }
+    return file;
+}
+
+/* Orders the file's changes, and frees it. Returns the clients afterwards. */
+static const char *synced(struct wire_list file)
+{
+    struct wire_list list = wire_access_merge(map_machine_access(machine), &file, WIRE_TRUST_DATES);
+    struct wire_access wanted = wire_access_of(&list);
+    wanted.cluster = CLUSTER;
+    wanted.version++;
+    ck_assert_int_eq(order(WIRE_ACCESS_SET, list.version, &wanted), WIRE_ACCESS_OK);
+    wire_list_free(&file);
+    wire_list_free(&list);
+    return letters_of(wire_access_clients(&answered));
+}
+
+TEST(test_later_change_counts_once_and_a_removal_always)
+{
+    ck_assert_str_eq(synced(dated(0, "a1b1c1z-")), "abc");
+    ck_assert_str_eq(synced(dated(1, "A3B3C3d3")), "ABCd");
+    ck_assert_str_eq(synced(dated(1, "a2b4c-z9")), "Abd");
+    ck_assert_str_eq(synced(dated(1, "A3B3C3d3")), "Abd");
+    ck_assert_str_eq(synced(dated(0, "")), "Abd");
+}
+
+TEST(test_name_keeps_its_key_until_that_is_removed)
+{
+    synced(dated(0, "a1"));
+    for (int removes = 0; removes <= 1; removes++) {
+        struct wire_list file = dated(0, removes ? "B2a-" : "B2");
+        file.clients[0].name[0] = 'a';
+        ck_assert_str_eq(synced(file), removes ? "A" : "a");
+    }
+}
+
+TEST(test_undated_order_outranks_a_dated_file_from_before)
+{
+    put(0, "A");
+    synced(dated(0, "B1"));
+    put(2, "ab");
+    ck_assert_uint_eq(answered.entries[1].client.date, 0); /* its sender knows no dates */
+    ck_assert_uint_eq(map_machine_access(machine)->entries[1].client.date, DAY(1) + 1);
+    ck_assert_str_eq(synced(dated(0, "A1B1")), "ab");
+}
+
+TEST(test_dates_need_their_order_and_its_feature)
+{
+    struct wire_list file = dated(1, "a1");
+    moment.features &= ~(uint64_t)WIRE_FEATURE_DATES;
+    for (enum wire_access_op op = WIRE_ACCESS_PUT; op <= WIRE_ACCESS_SET; op++) {
+        struct wire_access wanted = wire_access_of(&file);
+        ck_assert_int_eq(order(op, 0, &wanted), -1);
+    }
+    wire_list_free(&file);
+}
+
+/* Returns the file after an editor has overwritten the first `old` by a text of the same size. */
+static struct wire_list edited(struct wire_list file, const char *old, const char *text)
+{
+    struct wire_writer out = {0};
+    size_t line;
+    wire_list_print(&file, &out);
+    wire_list_free(&file);
+    memcpy(memmem(out.data, out.size, old, strlen(old)), text, strlen(old));
+    ck_assert_ptr_null(wire_list_parse(wire_writer_span(&out), &file, &line));
+    wire_writer_free(&out);
+    return file;
+}
+
+TEST(test_edit_of_an_old_file_counts_once)
+{
+    synced(dated(0, "A1b1"));
+    synced(dated(1, "A1B2"));
+    ck_assert_str_eq(synced(edited(dated(0, "A1b1"), "write", "read ")), "aB");
+    ck_assert_str_eq(synced(edited(dated(0, "A1b1"), "\nb ", "\n#b")), "a");
+    ck_assert_str_eq(synced(edited(dated(0, "c1A1"), "#!key", "#    ")), "ac");
+    ck_assert_str_eq(synced(dated(0, "A3")), "Ac");
+    ck_assert_str_eq(synced(edited(dated(0, "A1b1"), "write", "read ")), "Ac");
+}
+
+TEST(test_key_without_a_date_or_a_version_is_no_change)
+{
+    struct wire_list file = dated(0, "b1");
+    file.clients[0].date = 0;
+    put(0, "a");
+    ck_assert_str_eq(synced(file), "a");
 }

@@ -9,6 +9,7 @@ void seed_access(struct wire_random *random, struct wire_writer *out)
     for (uint8_t i = 0; i < 3; i++) {
         const struct wire_access_entry entry = {.client = {.name = {(char)('a' + i)},
                                                            .key.bytes = {i},
+                                                           .date = i,
                                                            .right = WIRE_RIGHT_WRITE,
                                                            .prefix = {i == 0 ? 'p' : '\0'}},
                                                 .version =

@@ -10,13 +10,15 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "actors/net/key_list.h"
+#include "actors/os/small_file.h"
 #include "smr/snapshot/snapshot.h"
 #include "wire/base/error.h"
 #include "wire/base/hash.h"
 #include "wire/cli/say.h"
 
 static const char MANIFEST[] = "manifest", UNFINISHED[] = "manifest.new",
-                  MARK[] = "partition-unfinished";
+                  MARK[] = "partition-unfinished", ACCESS[] = "partition-access";
 
 enum {
     NAME_BYTES = 32,
@@ -434,6 +436,41 @@ int archive_file_read(struct archive_file *file, const struct archive_part *expe
     return WIRE_EXIT_OK;
 }
 
+/* --- the access list -------------------------------------------------------------------------- */
+
+int archive_write_access(const struct archive_place *place, struct archive *archive,
+                         const struct wire_access *access)
+{
+    struct wire_writer bytes = {0};
+    archive->has_access = access->version != 0;
+    wire_access_encode(access, &bytes);
+    const int error =
+        archive->has_access ? small_file_write(place->path, ACCESS, wire_writer_span(&bytes)) : 0;
+    wire_writer_free(&bytes);
+    errno = error;
+    return error == 0 ? WIRE_EXIT_OK : fail(place->path, "the list of clients cannot be written");
+}
+
+int archive_read_access(const struct archive_place *place, const struct archive *archive,
+                        struct wire_access *access)
+{
+    const char *problem =
+        archive->has_access ? key_list_read_access(place->path, ACCESS, access) : NULL;
+    if (!archive->has_access || (access->version != 0 && access->cluster == archive->cluster))
+        return WIRE_EXIT_OK;
+    wire_say("'%s/%s' cannot be read: %s", place->path, ACCESS,
+             problem != NULL ? problem : "it is missing, or of another cluster");
+    return WIRE_EXIT_STORAGE;
+}
+
+static int check_access(const struct archive_place *place, const struct archive *archive)
+{
+    struct wire_access access = {0};
+    const int status = archive_read_access(place, archive, &access);
+    wire_access_free(&access);
+    return status;
+}
+
 /* --- all of it -------------------------------------------------------------------------------- */
 
 static int check_part(const struct archive_place *place, const struct archive *archive,
@@ -464,12 +501,12 @@ bool archive_has_files(const struct archive_place *place, const struct archive *
         wire_say("'%s/%s' is missing or cut short", place->path, name);
         return false;
     }
-    return true;
+    return check_access(place, archive) == WIRE_EXIT_OK;
 }
 
 int archive_check(const struct archive_place *place, const struct archive *archive)
 {
-    int status = WIRE_EXIT_OK;
+    int status = check_access(place, archive);
     for (uint32_t i = 0; i < archive->partition_count; i++) {
         int found = check_part(place, archive, i);
         status = found == WIRE_EXIT_OK ? status : found;

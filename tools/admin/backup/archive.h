@@ -2,16 +2,18 @@
  *
  *     DIR/manifest               written last, by rename: without it the backup is incomplete
  *     DIR/partition-0000         one for each partition
+ *     DIR/partition-access       the managers' access list, as a node stores it, if they keep one
  *     DIR/partition-unfinished   the mark: names the writing host, until the manifest exists
  *
  *     manifest    the line "madkv backup", checksum of the rest (8 bytes), then
  *                 [format, cluster, id, time, partitions [part]...,
- *                  tags, missing slots, undecided, lost [partition...]]
+ *                  tags, missing slots, undecided, lost [partition...], cluster key]
  *     part        [slot, known, log time, version, blocks, bytes, pairs, pair bytes, hash sum]
  *     partition   per block: bytes of its pairs (4 bytes), their checksum (8 bytes), and the pairs
  *                 as in a snapshot (smr/snapshot/snapshot.h), keys ascending
  *
- * That is format 2. In format 1 the manifest ends after the partitions, and a part holds the era of
+ * That is format 3. A backup without an access list has format 2, which lacks the cluster key.
+ * In format 1 the manifest ends after the partitions, and a part holds the era of
  * its versions (wire/kv/fill.h) in place of the highest version.
  *
  * A block's checksum also covers the numbers of the block and of its partition. The last blocks
@@ -26,6 +28,7 @@
 #include <stdio.h>
 
 #include "smr/machine.h"
+#include "wire/auth/access.h"
 #include "wire/kv/deal.h"
 #include "wire/base/limits.h"
 
@@ -55,7 +58,9 @@ struct archive {
     enum archive_tags tags;                              /* of that cluster */
     struct wire_partitions lost;                         /* partitions that --lost left out */
     uint32_t missing_slots;                              /* hash slots of those partitions */
-    uint64_t undecided; /* parts of transactions whose coordinator's state was missing */
+    uint64_t undecided;          /* parts of transactions whose coordinator's state was missing */
+    bool has_access;             /* it holds an access list */
+    struct wire_key cluster_key; /* then the public key of the cluster; zero: not known */
 };
 
 static inline bool archive_is_partial(const struct archive *archive)
@@ -117,6 +122,13 @@ int archive_file_rewind(struct archive_file *file);
 int archive_file_read(struct archive_file *file, const struct archive_part *expected,
                       struct span *pairs);
 void archive_file_close(struct archive_file *file);
+
+/* Adds the access list to the backup, unless its version is 0. */
+int archive_write_access(const struct archive_place *place, struct archive *archive,
+                         const struct wire_access *access);
+/* Leaves *access empty if the backup has no access list. The caller frees it. */
+int archive_read_access(const struct archive_place *place, const struct archive *archive,
+                        struct wire_access *access);
 
 /* Writes the manifest, which completes the backup. All other files must be durable. */
 int archive_complete(struct archive_place *place, const struct archive *archive);

@@ -9,15 +9,28 @@
 #include "tools/admin/backup/consistent_cut.h"
 #include "tools/admin/backup/backup_dir.h"
 #include "tools/admin/backup/summary.h"
+#include "tools/admin/keys_log.h"
 #include "tools/admin/notes.h"
 #include "wire/base/error.h"
+#include "wire/cli/say.h"
 
 static uint64_t rate_mb = CONSISTENT_CUT_RATE_MB;
 
 static int back_up(const struct admin *admin, struct consistent_cut *cut, struct wire_shape *shape,
                    struct archive_place *place)
 {
+    struct keys_log log = {.admin = admin};
+    const char *problem = keys_log_read(&log, ADMIN_MANAGERS_MS);
+    if (problem != NULL && problem != admin_unknown_call) {
+        wire_say("cannot read the list of clients: %s", problem);
+        return WIRE_EXIT_FAILED;
+    }
     int status = consistent_cut_take(cut, admin, shape, place, rate_mb);
+    if (wire_keys_default() != NULL)
+        cut->archive.cluster_key = wire_keys_default()->ways[0].cluster;
+    if (status == WIRE_EXIT_OK)
+        status = archive_write_access(place, &cut->archive, &log.access);
+    wire_access_free(&log.access);
     for (uint32_t i = 0; i < cut->archive.partition_count && status == WIRE_EXIT_OK; i++) {
         status = settle_end_file(cut->settle, &cut->files[i]);
         cut->archive.parts[i] = cut->files[i].part;
@@ -82,7 +95,8 @@ const struct admin_command admin_backup = {
         "write all pairs of the running cluster, as they are at one moment, into a new directory",
     .more = "Clients pause once, for some milliseconds. One replica of each partition sends its\n"
             "state, a follower if possible, and slows down while clients are at work. Sessions\n"
-            "and addresses are not in the backup. It also works while hash slots move.\n"
+            "and addresses are not in the backup; the managers' list of clients is, without\n"
+            "secrets. The command also works while hash slots move.\n"
             "\n"
             "If the command was interrupted, repeat it with the same directory: it starts over.\n"
             "A backup that fails removes its files, and the next one beside it removes those of\n"

@@ -7,12 +7,12 @@
 static const char TITLE[] = "madkv backup\n";
 
 enum {
-    FORMAT = 2,
-    VALUES = 9,
-    FORMAT_1_VALUES = 5,
+    FORMAT = 3,
     PART_VALUES = 9,
     HEAD_BYTES = sizeof TITLE - 1 + 8, /* with the checksum */
 };
+
+static const uint32_t VALUES[FORMAT + 1] = {[1] = 5, [2] = 9, [3] = 10}; /* by format */
 
 static void write_part(const struct archive_part *part, struct wire_writer *out)
 {
@@ -44,8 +44,9 @@ void archive_encode(const struct archive *archive, struct wire_writer *out)
 {
     struct wire_writer rest = {0};
     uint8_t checksum[8];
-    wire_write_array(&rest, VALUES);
-    wire_write_uint(&rest, FORMAT);
+    const unsigned format = archive->has_access ? 3 : 2;
+    wire_write_array(&rest, VALUES[format]);
+    wire_write_uint(&rest, format);
     wire_write_uint(&rest, archive->cluster);
     wire_write_uint(&rest, archive->id);
     wire_write_uint(&rest, archive->time_s);
@@ -56,6 +57,8 @@ void archive_encode(const struct archive *archive, struct wire_writer *out)
     wire_write_uint(&rest, archive->missing_slots);
     wire_write_uint(&rest, archive->undecided);
     write_lost(&archive->lost, &rest);
+    if (archive->has_access)
+        wire_write_bin(&rest, span_of(archive->cluster_key.bytes, WIRE_KEYS_KEY_BYTES));
     wire_put_u64(checksum, wire_hash(wire_writer_span(&rest)));
     wire_write_raw(out, span_text(TITLE));
     wire_write_raw(out, span_of(checksum, sizeof checksum));
@@ -104,14 +107,20 @@ enum wire_error archive_decode(struct span bytes, struct archive *archive)
     read.id = wire_read_uint(&in, UINT64_MAX);
     read.time_s = wire_read_uint(&in, UINT64_MAX);
     read.partition_count = wire_read_array(&in);
-    if (in.bad || format == 0 || values != (format == 1 ? FORMAT_1_VALUES : VALUES) ||
-        read.id == 0 || read.partition_count == 0 ||
-        read.partition_count > WIRE_PARTITION_COUNT_MAX)
+    if (in.bad || format == 0 || values != VALUES[format] || read.id == 0 ||
+        read.partition_count == 0 || read.partition_count > WIRE_PARTITION_COUNT_MAX)
         return WIRE_MALFORMED;
     for (uint32_t i = 0; i < read.partition_count; i++)
         read_part(&in, format, &read.parts[i]);
     if (format > 1)
         read_rest(&in, &read);
+    read.has_access = format > 2;
+    if (read.has_access) {
+        const struct span key = wire_read_bin(&in, WIRE_KEYS_KEY_BYTES);
+        if (key.size != WIRE_KEYS_KEY_BYTES)
+            return WIRE_MALFORMED;
+        memcpy(read.cluster_key.bytes, key.data, key.size);
+    }
     if (wire_read_end(&in) != WIRE_OK)
         return WIRE_MALFORMED;
     *archive = read;

@@ -10,6 +10,7 @@
 #include "tools/admin/backup/archive.h"
 #include "tools/admin/backup/earlier.h"
 #include "tools/admin/backup/floor.h"
+#include "tools/admin/backup/restore_clients.h"
 #include "tools/admin/backup/restore_lock.h"
 #include "tools/admin/backup/summary.h"
 #include "tools/admin/cluster/reshape.h"
@@ -29,13 +30,14 @@ enum {
 static_assert(WIRE_KEY_BYTES_MAX + WIRE_VALUE_BYTES_MAX + 1024 < WIRE_COMMAND_BYTES_MAX,
               "a pair of any size fits a command of its own");
 
-static bool without_tags, cancels;
+static bool without_tags, without_clients, cancels;
 
 struct restore {
     const struct admin *admin;      /* the command line */
     struct client_net *net;         /* the new cluster */
     const struct archive *archive;  /* what is restored */
     const struct wire_shape *shape; /* of the new cluster */
+    struct restore_clients clients; /* the lists of clients */
     bool is_repeated;               /* an earlier command was interrupted */
     uint32_t count;                 /* partitions of the new cluster */
     uint64_t floor;                 /* new versions begin above it */
@@ -233,6 +235,8 @@ static void restore(struct restore *self, const struct archive_place *place, boo
     if (self->status != WIRE_EXIT_OK || *is_over)
         return;
     self->is_unfinished = true;
+    self->status =
+        restore_clients_order(&self->clients, place); /* before there is anything to read */
     if (lacks_tags(self))
         take_tags_on(self->admin);
     for (uint32_t i = 0; i < self->archive->partition_count && self->status == WIRE_EXIT_OK; i++)
@@ -319,6 +323,8 @@ static void restore_into(struct restore *self, const struct archive_place *place
         return;
     bool is_read = read_lock(self->admin, &lock);
     const bool was_locked = self->is_unfinished = lock.backup != 0;
+    if (is_read && !without_clients)
+        is_read = restore_clients_check(&self->clients, place, self->archive) == WIRE_EXIT_OK;
     if (!is_read || !restore_lock_take(self->admin, self->archive->id, &lock)) {
         self->status = WIRE_EXIT_FAILED;
         return;
@@ -355,7 +361,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     struct archive_place place;
     wire_time begun = client_clock();
     bool is_over = false;
-    self->admin = admin;
+    self->admin = self->clients.log.admin = admin;
     self->archive = archive;
     self->status = archive_open(arguments[0], &place, archive);
     if (self->status == WIRE_EXIT_OK) {
@@ -367,6 +373,7 @@ static int run(const struct admin *admin, int count, char **arguments)
     if (self->status == WIRE_EXIT_OK && (!is_over || admin->json))
         summary_print(admin, "restored", arguments[0], archive, client_clock() - begun);
     int status = self->status;
+    restore_clients_free(&self->clients);
     free(self);
     free(archive);
     return status;
@@ -376,6 +383,9 @@ static const struct wire_flag flags[] = {
     {.name = "without_tags",
      .help = "go on although keys with the same {tag} may part",
      .on = &without_tags},
+    {.name = "without_clients",
+     .help = "of restore: leave the cluster's list of clients as it is",
+     .on = &without_clients},
     {.name = "cancel",
      .help = "of restore, in place of DIR: give up a restore that was interrupted",
      .on = &cancels},
@@ -397,6 +407,9 @@ const struct admin_command admin_restore = {
             "Keys keep their versions and remaining TTLs. New versions begin at this host's\n"
             "clock, in nanoseconds, so that none repeats; the clock has to be right. Such\n"
             "versions need all 64 bits: do not read them from JSON as floating-point numbers.\n"
+            "\n"
+            "If the cluster has the backup's credentials, it gets the backup's clients, rights\n"
+            "and removed keys. Changes that were made after the backup stay.\n"
             "\n"
             "If the backup's cluster had hash tags, a single partition turns them on, and\n"
             "several partitions without tags refuse it. If the backup does not tell, the\n"

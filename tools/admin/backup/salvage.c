@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "actors/net/key_list.h"
 #include "actors/os/random.h"
 #include "client/net/clock.h"
 #include "server/store/kv_founding.h"
@@ -298,14 +299,35 @@ static int write_files(const struct archive_place *place, struct archive *archiv
     return status;
 }
 
+/* Saves the newest access list that one of the directories holds. */
+static int write_access(const struct archive_place *place, struct archive *archive, int count,
+                        char **paths)
+{
+    struct wire_access newest = {0};
+    for (int i = 0; i < count; i++) {
+        struct wire_access found = {0};
+        const char *problem = key_list_read_access(paths[i], KEY_LIST_FILE, &found);
+        if (problem != NULL)
+            wire_warn("'%s/" KEY_LIST_FILE "' cannot be read: %s", paths[i], problem);
+        const bool is_newer = found.cluster == archive->cluster && found.version > newest.version;
+        wire_access_free(is_newer ? &newest : &found);
+        newest = is_newer ? found : newest;
+    }
+    const int status = archive_write_access(place, archive, &newest);
+    wire_access_free(&newest);
+    return status;
+}
+
 static int write_archive(struct archive *archive, const struct rescued *rescued,
-                         struct settle *settle)
+                         struct settle *settle, int count, char **paths)
 {
     struct archive_place place;
     int status = archive_create(into, &place);
     if (status != WIRE_EXIT_OK)
         return status;
     status = write_files(&place, archive, rescued, settle);
+    if (status == WIRE_EXIT_OK)
+        status = write_access(&place, archive, count, paths);
     if (status == WIRE_EXIT_OK)
         status = archive_complete(&place, archive);
     archive_close(&place);
@@ -327,7 +349,7 @@ static int salvage_all(int count, char **paths, struct archive *archive, struct 
         status = judge_missing(archive, partitions, settle);
     settle_describe(settle, archive);
     if (status == WIRE_EXIT_OK)
-        status = write_archive(archive, rescued, settle);
+        status = write_archive(archive, rescued, settle, count, paths);
     for (uint32_t i = 0; i < archive->partition_count; i++) {
         buf_unref(&rescued[i].image);
         if (rescued[i].state != NULL)

@@ -42,16 +42,12 @@ struct stored {
 
 static void read_stored(const char *directory, struct stored *self)
 {
-    struct wire_writer bytes = {0};
     cluster_read_directory(directory, &self->topology);
-    enum wire_error error = small_file_read(directory, KEY_LIST_FILE, &bytes);
-    if (error == WIRE_OK)
-        error = wire_access_decode(wire_writer_span(&bytes), &self->access);
-    if (error != WIRE_OK && error != WIRE_NOT_FOUND)
+    const char *problem = key_list_read_access(directory, KEY_LIST_FILE, &self->access);
+    if (problem != NULL)
         wire_say_die(WIRE_EXIT_STORAGE,
                      "'%s/" KEY_LIST_FILE "' cannot be read (%s); take another server's directory",
-                     directory, small_file_problem(error));
-    wire_writer_free(&bytes);
+                     directory, problem);
 }
 
 static void take_managers(const struct admin *admin, int count, char **arguments,
